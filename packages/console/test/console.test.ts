@@ -378,7 +378,8 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.getByText('Outbox: 1 waiting').waitFor()
     await page.locator('.card p', { hasText: /onAnswer of the message hello to .*not yet/ }).waitFor()
     await page.getByText('Failed messages and webhooks').waitFor()
-    assert.equal(await page.locator('main img').count(), 0)
+    // The editor surrounds the control character in the code with images of its own.
+    assert.equal(await page.locator('main img:not(.cm-widgetBuffer)').count(), 0)
     await shoot(page, 'outbox')
     await send(node, 'DELETE', '/v1/ordered/sender')
   })

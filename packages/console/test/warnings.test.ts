@@ -75,6 +75,7 @@ test('each mistake gives one warning', () => {
 test('correct code gives none', () => {
   for (const code of [
     'const cart = { items: [], onUpdate: (it) => { cart.items.push(it) } }; export default cart',
+    "const jobs = comet.rows.within('job/'), all = comet.rows; export default { onUpdate(id) { jobs.delete(id); all.delete(id) } }",
     'let n = 0; export default { onUpdate() { let n = 0; n++; [1].forEach(() => n++) } }',
     'const table = []; for (let i = 0; i < 9; i++) table.push(i); export default { onGet: () => table }',
     'function build() { const all = []; [1].forEach((i) => all.push(i)); return all } const all = build(); export default { onGet: () => all }',

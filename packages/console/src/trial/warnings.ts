@@ -117,11 +117,17 @@ function forgottenChanges(module: Module): Finding[] {
     if (changed?.name !== 'VariableName' || !isRunning(functionOf(node)) || isObject(module, changed))
       return []
     const definition = syntax.definitionOf(changed)
+    if (definition !== undefined && isRows(syntax, definition)) return []
     const name = syntax.text(changed)
     const isPersistent = definition === undefined ? name === 'globalThis' : !isRunning(functionOf(definition))
     const message = `a handler changes ${name}, which is forgotten when the event ends: keep what has to last in \`this\` or in \`local\``
     return isPersistent ? { message, at: node } : []
   })
+}
+
+/** Whether the variable is `comet.rows` or a part of it, whose changes are stored. A bundler may have renamed `comet`. */
+function isRows(syntax: Syntax, definition: Node): boolean {
+  return /\.rows$|\.within\b/.test(syntax.text(initialiserOf(definition) ?? definition))
 }
 
 /** The functions that can run in an event: those that the default export leads to, unless they are called while the module loads. */
