@@ -49,7 +49,8 @@ export async function bench(_input?: string, isShort = false): Promise<OrderedRe
     await clusters.pop()?.close()
 
     await put(cluster, 'a', PATH, { code: TICKETS })
-    await change(cluster, 10 * shorter)
+    // The cost of a change keeps falling for some 20,000 of them, while V8 optimises.
+    await change(cluster, 30 * shorter)
     const serve = async (rttMs: number): Promise<Served> => {
       await cluster.proxies.weather(NAMES, NAMES, { delayMs: rttMs / 2 })
       return { ...(await change(cluster, 20 * shorter)), readMs: await timeReads(cluster) }
