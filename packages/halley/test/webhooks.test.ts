@@ -175,6 +175,9 @@ test('a response becomes a value, without the credentials that it repeats', asyn
   const responses = [
     [json, '\ufeff{"a":[1]}', { a: [1] }],
     [json, '{"a":', '{"a":'],
+    ...['1e999', '[-1e999]', '1e-999', '{"id":12345678901234567890}', '{"a":1,"a":2}', '"\\ud800"'].map(
+      (lossy) => [json, lossy, lossy] as const
+    ),
     [json, nested(30_000), nested(30_000)],
     [json, nested(64), nested(64)],
     [{}, '[1]', '[1]'],

@@ -7,7 +7,7 @@ import { lookup } from 'node:dns/promises'
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { wallMs } from '@halley/clock'
-import { checkAnswer, encodeValue, ModelError, SEND_BYTES, urlOf } from '@halley/model'
+import { checkAnswer, encodeValue, ModelError, parseJsonText, SEND_BYTES, urlOf } from '@halley/model'
 import type { Webhook, WebhookResult } from '@halley/node'
 import { OWN_VERSION } from '../versions.ts'
 import { checkedLookup, PrivateAddress, type Resolve } from './addresses.ts'
@@ -132,16 +132,17 @@ function masked(bytes: Buffer, { url, headers }: Destination): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
-/** JSON if it says so and can be stored. Otherwise text, or bytes if it is not UTF-8. */
+/** JSON if it says so and a handler can receive it without loss. Otherwise text, or bytes if it is not UTF-8. */
 function encodedBody(bytes: Buffer, contentType: string): Uint8Array {
   if (!isUtf8(bytes)) return encodeValue(new Uint8Array(bytes))
   const text = new TextDecoder().decode(bytes)
   try {
-    const value: unknown = /^application\/([\w.-]+\+)?json\b/i.test(contentType) ? JSON.parse(text) : text
+    const isJson = /^application\/([\w.-]+\+)?json\b/i.test(contentType)
+    const value = isJson ? parseJsonText(text, 'the body') : text
     checkAnswer(value)
     return encodeValue(value)
   } catch (error) {
-    if (!(error instanceof SyntaxError || error instanceof ModelError)) throw error
+    if (!(error instanceof ModelError)) throw error
     return encodeValue(text)
   }
 }
