@@ -1,6 +1,7 @@
 // Checks and encodes what handlers give to comet.send and comet.webhook.
 import {
   encodeValue,
+  instanceKey,
   isClassName,
   isPlainObject,
   METHOD_CHARACTERS,
@@ -49,6 +50,9 @@ function messageOf({ to, method, args, options }: SendAction): Send {
   const { context } = optionsOf('comet.send', options, ['context'])
   try {
     parseKey(to)
+    // A message must not create an instance that no client can call.
+    const [name = '', ...id] = to.split('/')
+    if (id.length > 0 && isClassName(name)) instanceKey(name, id.join('/'))
   } catch (error) {
     throw invalid(`comet.send needs the key of the receiver: ${(error as Error).message}`)
   }
