@@ -247,6 +247,7 @@ test('what cannot be sent fails the event, with the reason', async () => {
     [hook({ attempts: 0 }), 'SEND_INVALID', /from 1 to 440/],
     [hook({ body: ['\u0000'.repeat(20_000)] }), 'VALUE_TOO_LARGE', /at most 65536/],
     [['tell', '', 'note', [[]]], 'SEND_INVALID', /at least one character/],
+    [['tell', 'peer/', 'note', [[]]], 'SEND_INVALID', /at least one character/],
     [['tell', 'halley:classes', 'note', [[]]], 'SEND_INVALID', /Halley's own/],
     [['hook', 'shop', {}, 65], 'ACTIONS_EXCEEDED', /at most 64/]
   ] as const
@@ -418,4 +419,75 @@ test('what a deleted object has sent is delivered, and its successor gets no ans
   await world.call('b', 'tell', 'peer/a', 'open', [['new']])
   assert.deepEqual(await world.settled('a'), { notes: ['new'], answers: [] })
   assert.equal(requests.length, 3)
+})
+
+test('the full outbox of a deleted object does not block its successor', async () => {
+  const { requests, webhooks } = shop(() => new Promise(() => {}))
+  await using world = await start({ webhooks, nodes: 1, n: 1 }, await peerCode())
+  for (let left = 40; left > 0; left--) await world.call('a', 'hook', 'shop', {}, 50)
+  await world.node.ordered.delete('peer/a')
+  for (const path of ['first', 'second']) await world.call('a', 'hook', 'shop', { path })
+  await world.network.advance('1s')
+  assert.deepEqual(
+    requests.map(({ path }) => path).filter((path) => path !== ''),
+    ['first', 'second']
+  )
+  assert.equal((await world.outboxOf('a'))?.size, 2_002)
+})
+
+test('hanging webhooks leave room for those of other objects', async () => {
+  const { requests, webhooks } = shop((attempt) =>
+    requests[attempt - 1]?.path === 'hangs' ? new Promise(() => {}) : {}
+  )
+  await using world = await start({ webhooks, nodes: 1, n: 1 }, await peerCode())
+  const countOf = (path: string) => requests.filter((request) => request.path === path).length
+  await world.call('slow', 'hook', 'shop', { path: 'hangs' }, 64)
+  await world.network.advance('1s')
+  assert.equal(countOf('hangs'), 16)
+  for (const at of numbers(16)) await world.call(`slow${at}`, 'hook', 'shop', { path: 'hangs' }, 64)
+  for (const at of numbers(24)) await world.call(`quick${at}`, 'hook', 'shop', { path: 'works' })
+  await world.network.advance('1s')
+  assert.equal(countOf('works'), 24)
+})
+
+test('a chain of objects with an onAnswer has at most 13 messages', async () => {
+  const code = await classCode(`import { comet } from 'halley-dht/object'
+  export default class Peer {
+    static senders = { pass: ['peer'] }
+    failed = []
+    begin() { this.pass(0) }
+    pass(hops) { comet.send('peer/a').pass(hops + 1) }
+    onAnswer({ args, error }) { if (error) this.failed.push([args[0], error.code]) }
+    state() { return this.failed }
+  }`)
+  await using world = await start({ nodes: 1, n: 1 }, code)
+  await world.call('a', 'begin')
+  assert.deepEqual(await world.settled('a'), [[13, 'SENDS_EXCEEDED']])
+})
+
+test('onAnswer receives the largest arguments, context and value together', async () => {
+  const code = await classCode(`import { comet } from 'halley-dht/object'
+  export default class Peer {
+    static senders = { echo: ['peer'] }
+    lengths = []
+    begin() { const part = 'x'.repeat(65_000); comet.send('peer/b', { context: part }).echo(part) }
+    echo(part) { return part }
+    onAnswer({ args, context, value }) { this.lengths = [args[0].length, context.length, value.length] }
+    state() { return this.lengths }
+  }`)
+  await using world = await start({ nodes: 1, n: 1 }, code)
+  await world.call('a', 'begin')
+  assert.deepEqual(await world.settled('a'), [65_000, 65_000, 65_000])
+})
+
+test('removing a class ends the watches of its methods, but not its sends', async () => {
+  const { requests, webhooks } = shop((attempt) => ({ status: attempt < 5 ? 503 : 200 }))
+  await using world = await start({ webhooks, nodes: 1, n: 1 })
+  await world.call('a', 'hook', 'shop', {})
+  const states = world.node.classes.watch('peer', 'a', 'state', [])
+  await states.next()
+  await world.node.classes.remove('peer')
+  await assert.rejects(Array.fromAsync(states), { code: 'CLASS_UNKNOWN' })
+  await world.network.advance('1m')
+  assert.equal(requests.length, 5)
 })

@@ -323,11 +323,12 @@ export class Service {
   #commitWithSends(run: Run, request: EventRequest, commit: Commit): ReturnType<OrderedEvent['commit']> {
     const { key, base, sending } = commit
     if (sending === undefined) return this.#commit(run, request, commit)
-    const failure = this.#outbox.pending.roomFailure(key, sending, run.mail !== undefined)
+    const bornBefore = base.siblings[0]?.born ?? ''
+    const failure = this.#outbox.pending.roomFailure(key, bornBefore, sending, run.mail !== undefined)
     // A tick has no client who would see this.
     if (failure !== undefined && request.op === 'tick') this.#init.couriers.report(key, failure)
     const written = failure ?? this.#commit(run, request, commit)
-    const born = (run.draft?.after ?? base.siblings[0])?.born ?? ''
+    const born = run.draft?.after?.born ?? bornBefore
     if (!('code' in written)) run.sent = { key, born, sending }
     return written
   }

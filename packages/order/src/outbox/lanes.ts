@@ -1,5 +1,7 @@
-// Queues that share a number of slots. A lane is served by one task at a time, so its items keep their order. Lanes take turns, and one that
-// pauses holds up no other.
+// Queues that share a number of slots. A lane is served by one task at a time, so its items keep their order. A lane that pauses holds up
+// no other.
+//
+// The owners of lanes take turns. An owner gets a slot only while it holds fewer than are free, so a few slow owners leave slots for others.
 import type { Millis } from '@halley/model'
 
 /** Works on the first items of a lane, and deletes those that it is done with. It calls `done` once, with the lane's pause. */
@@ -9,7 +11,10 @@ export class Lanes<T> {
   readonly #serve: Serve<T>
   readonly #later: (ms: Millis, task: () => void) => void
   readonly #lanes = new Map<string, Set<T>>()
-  readonly #ready = new Set<string>()
+  /** The lanes that wait for a slot, by owner. */
+  readonly #ready = new Map<string, Set<string>>()
+  /** The number of slots that each owner holds. */
+  readonly #held = new Map<string, number>()
   #free: number
 
   constructor(slots: number, later: (ms: Millis, task: () => void) => void, serve: Serve<T>) {
@@ -20,29 +25,51 @@ export class Lanes<T> {
 
   /** Whether `run` has something to do. */
   get isDue(): boolean {
-    return this.#free > 0 && this.#ready.size > 0
+    return this.#next() !== undefined
   }
 
-  add(lane: string, item: T): void {
+  add(lane: string, item: T, owner = lane): void {
     if (this.#lanes.get(lane)?.add(item) !== undefined) return
     this.#lanes.set(lane, new Set([item]))
-    this.#ready.add(lane)
+    this.#wait(owner, lane)
   }
 
-  /** Fills each free slot once. */
+  /** Fills each free slot at most once. */
   run(): void {
-    let left = this.#free
-    for (const lane of this.#ready) {
-      if (left-- === 0) return
-      this.#ready.delete(lane)
-      this.#free--
+    for (let left = this.#free; left > 0; left--) {
+      const next = this.#next()
+      if (next === undefined) return
+      const [owner, lanes] = next
+      const lane = lanes.values().next().value as string
+      lanes.delete(lane)
+      // The owner goes to the back of the queue.
+      this.#ready.delete(owner)
+      if (lanes.size > 0) this.#ready.set(owner, lanes)
+      this.#hold(owner, 1)
       const items = this.#lanes.get(lane) as Set<T>
-      const resume = (): void => void (items.size === 0 ? this.#lanes.delete(lane) : this.#ready.add(lane))
+      const resume = (): void => void (items.size === 0 ? this.#lanes.delete(lane) : this.#wait(owner, lane))
       this.#serve(items, (pauseMs) => {
-        this.#free++
+        this.#hold(owner, -1)
         if (pauseMs > 0) this.#later(pauseMs, resume)
         else resume()
       })
     }
+  }
+
+  #next(): [owner: string, lanes: Set<string>] | undefined {
+    if (this.#free === 0) return undefined
+    for (const next of this.#ready) if ((this.#held.get(next[0]) ?? 0) < this.#free) return next
+    return undefined
+  }
+
+  #wait(owner: string, lane: string): void {
+    this.#ready.set(owner, (this.#ready.get(owner) ?? new Set<string>()).add(lane))
+  }
+
+  #hold(owner: string, change: 1 | -1): void {
+    const held = (this.#held.get(owner) ?? 0) + change
+    this.#free -= change
+    if (held === 0) this.#held.delete(owner)
+    else this.#held.set(owner, held)
   }
 }

@@ -31,13 +31,16 @@ import { groupOf } from '../groups/group-of.ts'
 import { type Answer, type Delivered, type Envelope, LETTERS, type Letter, sendError } from './format.ts'
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isPassing, type MailParts, type WebhookResult } from './parts.ts'
-import { type Entry, Pending, removal } from './pending.ts'
+import { type Entry, Pending, removal, senderOf } from './pending.ts'
 import { BACKOFF, backoffMs, judge } from './retries.ts'
 
 type Done = Parameters<Serve<Entry>>[1]
 
-/** Of one group: deliveries in flight to each other group, webhooks in flight to each destination, and runs of onAnswer. */
+/** Of one group: deliveries in flight to each other group, and runs of onAnswer. */
 const SLOTS = 16
+
+/** Of one group: webhooks in flight to each destination. One sender gets at most half of them. */
+const WEBHOOK_SLOTS = 32
 
 export class Outbox {
   readonly pending: Pending
@@ -91,15 +94,16 @@ export class Outbox {
     const { kind, to, from, isAnswered } = entry.envelope
     if (isAnswered) this.#pool('answers', this.#runAnswer).add(from, entry)
     // Each webhook has a lane of its own, so one that keeps failing holds up no other.
-    else if (kind === 'webhook') this.#pool(`to ${to}`, this.#post).add(entry.serial, entry)
+    else if (kind === 'webhook')
+      this.#pool(`to ${to}`, this.#post, WEBHOOK_SLOTS).add(entry.serial, entry, senderOf(entry.envelope))
     else {
       this.#unanswered.add(entry)
       this.#pool(`group ${groupOf(orderedKey(to), this.#parts.groups)}`, this.#deliver).add(to, entry)
     }
   }
 
-  #pool(name: string, serve: Serve<Entry>): Lanes<Entry> {
-    const pool = this.#pools.get(name) ?? new Lanes(SLOTS, this.#later, serve)
+  #pool(name: string, serve: Serve<Entry>, slots = SLOTS): Lanes<Entry> {
+    const pool = this.#pools.get(name) ?? new Lanes(slots, this.#later, serve)
     this.#pools.set(name, pool)
     return pool
   }

@@ -55,6 +55,7 @@ export class Pending {
   readonly damaged: { readonly serial: Serial; readonly damage: Damaged }[] = []
   readonly #parts: MailParts
   readonly #all: Box = { entries: new Set(), bytes: 0 }
+  /** By `senderOf`. */
   readonly #bySender = new Map<string, Box>()
   readonly #failed: Entry[]
 
@@ -83,11 +84,11 @@ export class Pending {
     return `msg_${sha256(`${actor} ${group} ${serial}`).slice(0, 32)}`
   }
 
-  /** Why there is no room for the sends, if so. */
-  roomFailure(key: Key, { sends }: Sending, isMail: boolean): Failure | undefined {
+  /** Why there is no room for the sends, if so. `born` is empty for an object that the event creates. */
+  roomFailure(key: Key, born: string, { sends }: Sending, isMail: boolean): Failure | undefined {
     const bytes = sends.reduce((sum, send) => sum + bytesOf(send), 0)
     for (const [box, limit, whose] of [
-      [this.#bySender.get(bareKey(key)), LIMITS.object, 'this object'],
+      [this.#bySender.get(senderOf({ from: bareKey(key), born })), LIMITS.object, 'this object'],
       [this.#all, LIMITS.group, 'the objects of this group']
     ] as const)
       for (const [used, most, unit] of [
@@ -139,13 +140,13 @@ export class Pending {
   }
 
   remove(entry: Entry): Change[] {
-    const { from, bytes } = entry.envelope
-    const own = this.#bySender.get(from) as Box
+    const [sender, { bytes }] = [senderOf(entry.envelope), entry.envelope]
+    const own = this.#bySender.get(sender) as Box
     for (const box of [own, this.#all]) {
       box.entries.delete(entry)
       box.bytes -= bytes
     }
-    if (own.entries.size === 0) this.#bySender.delete(from)
+    if (own.entries.size === 0) this.#bySender.delete(sender)
     return removal(entry.serial)
   }
 
@@ -172,27 +173,27 @@ export class Pending {
     return ANSWER.decode(this.#parts.store.view.read(answerKey(serial)))
   }
 
-  /** Undefined if there is nothing to show. */
+  /** Includes the sends of deleted objects with this key. Undefined if there is nothing to show. */
   summaryOf(key: Key): OutboxSummary | undefined {
     const from = bareKey(key)
-    const waiting = this.#bySender.get(from)?.entries ?? new Set()
+    const waiting = [...this.entries].filter(({ envelope }) => envelope.from === from)
     const failed = this.#failed.filter(({ envelope }) => envelope.from === from).slice(-SHOWN)
-    if (waiting.size + failed.length === 0) return undefined
+    if (waiting.length + failed.length === 0) return undefined
     const summary = (entry: Entry): SendSummary => {
       const { kind, to, method, sentAt, attempts, isAnswered, error } = entry.envelope
       return { id: this.idOf(entry), kind, to, method, sentAt, attempts, isAnswered, ...(error && { error }) }
     }
     return {
-      size: waiting.size,
-      waiting: [...waiting].slice(0, SHOWN).map(summary),
+      size: waiting.length,
+      waiting: waiting.slice(0, SHOWN).map(summary),
       failed: failed.map(summary)
     }
   }
 
   #enter(entry: Entry): void {
-    const { from, bytes } = entry.envelope
-    const own = this.#bySender.get(from) ?? { entries: new Set(), bytes: 0 }
-    this.#bySender.set(from, own)
+    const [sender, { bytes }] = [senderOf(entry.envelope), entry.envelope]
+    const own = this.#bySender.get(sender) ?? { entries: new Set(), bytes: 0 }
+    this.#bySender.set(sender, own)
     for (const box of [own, this.#all]) {
       box.entries.add(entry)
       box.bytes += bytes
@@ -215,6 +216,11 @@ export class Pending {
 }
 
 const UNTRIED = { attempts: 0, isAnswered: false, error: undefined }
+
+/** Sends outlive their sender. A later object with its key is another sender, with its own limits and turns. */
+export function senderOf({ from, born }: Pick<Envelope, 'from' | 'born'>): string {
+  return `${born} ${from}`
+}
 
 export function removal(serial: Serial): Change[] {
   return [MAIL_KEYS.envelope + serial, MAIL_KEYS.content + serial, answerKey(serial)].map((key) => [
