@@ -101,6 +101,12 @@ export const CLI_ERRORS = {
     advice: 'Start it again: it will continue to leave.',
     retry: false
   },
+  DOWNGRADE_UNSAFE: {
+    means:
+      '`halley downgrade` has found objects that earlier versions would remove as damaged, and nothing was changed; details: keys',
+    advice: 'Start the node, export the objects, and delete or shrink them. `--force` accepts their loss.',
+    retry: false
+  },
   STOP_UNSAFE: {
     means: 'no further node may be stopped now, says `halley health --before-stop`; details: reasons',
     advice: 'Wait until the copies are repaired, and ask again. The message says what is missing.',

@@ -52,3 +52,26 @@ test('a backup that fails leaves nothing behind', async (t) => {
   assert.deepEqual(await readdir(join(folder, 'monday')), [])
   assert.match((await run('restore', join(folder, 'monday'))).err, /there is no backup in/)
 })
+
+test('a downgrade names what earlier versions would remove, and needs --force to lose objects', async (t) => {
+  const data = join(temporaryFolder(t), 'data')
+  const first = await startNode(t, data)
+  await first.node.put('small', { code: 'export default {}' })
+  await first.node.put('long-code', { code: 'export default {} //'.padEnd(65_537, '.') })
+  await first.node.put('long-value', { value: 'x'.repeat(102_400) })
+  await first.node.stop()
+  const refused = await captured('downgrade', data)
+  assert.deepEqual([refused.code, refused.out], [1, ''])
+  assert.match(
+    refused.err,
+    /--max-code .*\n {2}long-code\nVersion 0\.1\.0 .*\n {2}long-value\n.*DOWNGRADE_UNSAFE/
+  )
+  assert.match((await captured('downgrade', data, '--force')).out, /losses listed above; .* back: 1\nOrdered/)
+
+  const second = await startNode(t, data)
+  await second.node.delete('long-code')
+  await second.node.stop()
+  const { code, err } = await captured('downgrade', data)
+  assert.equal(code, 0)
+  assert.match(err, /^Version 0\.1\.0 .*\n {2}long-value$/)
+})

@@ -1,6 +1,8 @@
 // Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads or downgrades such folders without starting a node.
 import { wallMs } from '@halley/clock'
 import {
+  hasLargeValue,
+  isLargeObject,
   type Key,
   keyBytes,
   keyFromBytes,
@@ -113,6 +115,36 @@ function intactCopy(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8
     if (!(error instanceof ModelError) && (error as { code?: unknown }).code !== 'CORRUPT_VALUE') throw error
     damaged.add(key)
     return []
+  }
+}
+
+/** The keys whose copies earlier versions would remove as damaged. */
+export interface Oversized {
+  /** Code over 64 KiB, or code with a state over 100 KiB. Versions without `--max-code` remove them. */
+  readonly objects: readonly string[]
+  /** Values without code over 100 KiB. Only version 0.1.0 removes them. */
+  readonly values: readonly string[]
+}
+
+/**
+ * Searches the data folder of a stopped node for copies that are too large for earlier versions.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export async function findOversized(folder: string): Promise<Oversized> {
+  const { openLmdbStorage } = await import('@halley/storage')
+  let storage: Storage | undefined
+  try {
+    storage = await openLmdbStorage({ folder })
+    const [objects, values]: [Key[], Key[]] = [[], []]
+    for (const [key, record] of mergedRecords([storage], new Set())) {
+      if (record.siblings.some(({ code, state }) => isLargeObject(code?.source, state))) objects.push(key)
+      else if (hasLargeValue(record)) values.push(key)
+    }
+    return { objects, values }
+  } catch (error) {
+    throw publicError(error)
+  } finally {
+    await storage?.close()
   }
 }
 

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
 import { example } from '../options.ts'
-import { grouped } from '../print.ts'
+import { grouped, plural, printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 import { hasDatabase } from './backup.ts'
 
@@ -11,13 +11,34 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
     .command('downgrade')
     .description('Prepare the data folder of a stopped node for an earlier version.')
     .argument('<folder>', 'data folder that no node uses')
-    .action(async (folder: string) => {
+    .option('--force', 'continue although earlier versions will remove objects that are too large for them')
+    .action(async (folder: string, { force }: { force?: boolean }) => {
       if (!hasDatabase(folder))
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
       // Loaded only here, because other commands need no database.
-      const { downgradeFolder } = await import('halley')
+      const { downgradeFolder, findOversized } = await import('halley')
+      const { objects, values } = await findOversized(folder)
+      const warn = (keys: readonly string[], heading: string): void => {
+        if (keys.length > 0)
+          terminal.err([heading, ...keys.map((key) => `  ${printableLine(key)}`)].join('\n'))
+      }
+      warn(
+        objects,
+        'Versions without --max-code remove these objects, whose code is over 64 KiB or whose state is over 100 KiB:'
+      )
+      warn(values, 'Version 0.1.0 removes these values, which are over 100 KiB:')
+      if (objects.length > 0 && !force) {
+        const message = `earlier versions would remove ${plural(objects.length, 'object')} from ${folder}, so nothing was changed; start the node and delete or shrink what is listed, or accept the loss with --force`
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: objects })
+      }
       const copies = await downgradeFolder(folder)
-      terminal.out(`earlier versions can open ${folder}; copies that got their code back: ${grouped(copies)}`)
+      const caveat = objects.length + values.length === 0 ? '' : ', with the losses listed above'
+      terminal.out(
+        `earlier versions can open ${folder}${caveat}; copies that got their code back: ${grouped(copies)}`
+      )
+      terminal.out(
+        'Ordered objects stay in the folder, with their rows and outboxes, but versions without them do not see them.'
+      )
     })
   example(command, 'halley downgrade data')
 }
