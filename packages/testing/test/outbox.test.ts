@@ -487,7 +487,7 @@ test('removing a class ends the watches of its methods, but not its sends', asyn
   const states = world.node.classes.watch('peer', 'a', 'state', [])
   await states.next()
   await world.node.classes.remove('peer')
-  await assert.rejects(Array.fromAsync(states), { code: 'CLASS_UNKNOWN' })
+  await assert.rejects(states.next(), { code: 'CLASS_UNKNOWN' })
   await world.network.advance('1m')
   assert.equal(requests.length, 5)
 })
