@@ -145,10 +145,10 @@ test('what cannot be ordered is refused with its alternative, and stores nothing
   const refusals = [
     [onPut('local.x = 1'), /Keep the data in `this`/],
     [onPut("comet.setTimer('t', { every: 60000, on: 'replica' })"), /Leave out on: 'replica'/],
-    [onPut('await comet.get(comet.getASOKey())'), /comet\.reply/],
-    [onPut('await comet.put(comet.getASOKey(), 1)'), /comet\.reply/],
-    [onPut('await comet.delete(comet.getASOKey())'), /comet\.reply/],
-    [onPut('await comet.lookup(comet.getASOKey())'), /comet\.reply/],
+    [onPut('await comet.get(comet.getASOKey())'), /comet\.send/],
+    [onPut('await comet.put(comet.getASOKey(), 1)'), /comet\.send/],
+    [onPut('await comet.delete(comet.getASOKey())'), /comet\.send/],
+    [onPut('await comet.lookup(comet.getASOKey())'), /comet\.send/],
     [{ code: 'export default { selectReplicas(all) { return all } }' }, /Remove selectReplicas/],
     [{ value: 1, n: 2 }, /Leave out n, r and w/],
     [{ value: 1, w: 1 }, /Leave out n, r and w/]
