@@ -10,6 +10,8 @@ export function useRoute(): readonly [section: string, key: string, className?: 
   useEffect(() => {
     const changed = () => setHash(location.hash)
     addEventListener('hashchange', changed)
+    // Effects run after the first paint, and the address may have changed since the render.
+    changed()
     return () => removeEventListener('hashchange', changed)
   }, [])
   const [, section = '', kind, rest = ''] = /^#(\w*)(?:\.(ordered|class)(?=\/.))?\/?(.*)$/s.exec(hash) ?? []
