@@ -140,7 +140,9 @@ function checkAvailable({ faults, founders, world, nodes }: Plan, history: reado
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
   const [fault, ...others] = faults
   const isFormed = (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
-  if (trouble > 0 || others.length > 0 || !isFormed) return []
+  // A bank is so busy that a member may fall behind a short log. Its snapshot, in tiny pieces, then takes longer than a request waits.
+  const copiesSlowly = node.destinations !== undefined && node.logEntries <= 20 && node.pieceBytes <= 2_000
+  if (trouble > 0 || others.length > 0 || !isFormed || copiesSlowly) return []
   const spared = nodes.filter((id) => fault === undefined || isSpared(id, fault))
   if (fault !== undefined && (Math.min(founders, node.quorum.n) < 3 || spared.length < nodes.length - 1))
     return []
