@@ -119,13 +119,13 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.locator('.changes ins', { hasText: 'pears' }).waitFor()
     await send(other, 'PUT', '/v1/objects/cart', ['plums'])
     await page.getByText('2 concurrent versions').waitFor()
-    assert.deepEqual(await page.locator('.comparison tbody tr > *').allInnerTexts(), [
-      '[0]',
-      '"apples"',
-      '"plums"',
-      '[1]',
-      '"pears"',
-      'absent'
+    // Siblings are in the order of their writers' ids, which are random.
+    const cells = await page.locator('.comparison tbody tr > *').allInnerTexts()
+    const column = (at: number) => cells.filter((_, cell) => cell % 3 === at)
+    assert.deepEqual(column(0), ['[0]', '[1]'])
+    assert.deepEqual([column(1), column(2)].sort(), [
+      ['"apples"', '"pears"'],
+      ['"plums"', 'absent']
     ])
     await shoot(page, 'siblings')
     await button('Merge, from this one').first().click()
