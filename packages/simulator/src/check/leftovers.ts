@@ -5,7 +5,8 @@
 //
 // - The object was deleted or has expired, and the grace time has passed.
 // - The copy is older than the grace time, no home knows any of its versions, and each of them has been superseded.
-// - The copy is from before the node slept past the grace time, no home knows any of its versions, and two homes were up all the time.
+// - The copy is from before the node slept past the grace time, no home knows any of its versions, and two homes were up
+//   ever since it was written.
 import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
@@ -30,7 +31,7 @@ export const leftovers: Checker = (story, plan) => {
     siblings.every(({ dot }) => wasSuperseded(key, dot))
   const isGivenUp = (node: NodeId, homes: readonly NodeId[], before: ObjectRecord, at: number): boolean =>
     absences.isFromBefore(before, node, at) &&
-    homes.filter((home) => !absences.absentees.has(home)).length >= WITNESSES
+    homes.filter((home) => absences.isWitness(home, before)).length >= WITNESSES
   const holdsAll = (home: NodeId, key: Key, { context }: ObjectRecord): boolean => {
     const known = disks.get(`${home} ${key}`)?.context ?? {}
     return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))

@@ -23,6 +23,8 @@ export class Absences {
   readonly cutOff: ReadonlySet<NodeId>
   readonly #away: ReadonlySet<NodeId>
   readonly #graceMs: Millis
+  /** The wall time by which each node that joined during the run was known as a home. */
+  readonly #joinedAt = new Map<NodeId, Millis>()
 
   constructor(story: Story, plan: Plan) {
     const { faults, world } = plan
@@ -40,6 +42,16 @@ export class Absences {
     this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
     this.absentees = new Set([...this.#away, ...late, ...seemingNewcomers(plan)])
     this.#graceMs = graceMs
+    for (const step of faults)
+      if (step.do === 'join')
+        this.#joinedAt.set(step.node, readingOf(AHEAD, FOUNDING_MS + step.atMs + noticeMs))
+  }
+
+  /** Whether the home can tell that the copy's object was deleted. An isolated node may have written its copy after a latecomer joined. */
+  isWitness(home: NodeId, { siblings }: ObjectRecord): boolean {
+    if (!this.absentees.has(home)) return true
+    const joinedAt = this.#joinedAt.get(home) ?? Number.POSITIVE_INFINITY
+    return !this.#away.has(home) && siblings.every(({ writtenAt }) => joinedAt < writtenAt)
   }
 
   /** Whether the node was away past the grace time, and the copy is from before that. */
