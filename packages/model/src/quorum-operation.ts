@@ -5,6 +5,7 @@ import type { Key } from './key.ts'
 import type { Sending } from './mail.ts'
 import type { Quorum } from './quorum.ts'
 import type { Edit, ObjectRecord } from './record/record.ts'
+import type { Dot } from './record/version.ts'
 import type { NodeId } from './request.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
@@ -45,13 +46,15 @@ export interface ReadObject {
   readonly attachments?: Attachments | undefined
 }
 
-/** The changes that one event of an object makes. */
+/** The changes of one event of an object, or of several that share a write. */
 export interface Commit {
   readonly key: Key
   /** The record that the edits were decided on. */
   readonly base: ObjectRecord
   /** New versions. If there are none, only the state of this replica has changed, and other nodes are not told. */
   readonly edits: readonly Edit[]
+  /** For events that share the commit: the dot that the first new version must get, because later edits supersede it. */
+  readonly firstDot?: Dot
   /** When the event read the object, by the wall clock. New versions have this date. */
   readonly at: Millis
   readonly quorum: Quorum

@@ -536,7 +536,8 @@ export class Node {
       case 'permit':
         return this.#coordinator.permit(effect.turn)
       case 'commit':
-        this.#coordinator.repeats.acts(effect.turn, 'write')
+        for (const turn of [effect.turn, ...(effect.sharers ?? [])])
+          this.#coordinator.repeats.acts(turn, 'write')
         return this.#replication.write(effect.turn, effect.commit, this.#now)
       case 'ended':
         return this.#backgroundEvents.ended(effect.turn, effect.done, this.#now)

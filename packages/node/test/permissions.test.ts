@@ -6,14 +6,19 @@ import { Permissions } from '../src/request/permission.ts'
 
 const GET = { op: 'get', key: 'k' } as const
 
-function begun(isIdle = true) {
+function begun({ isIdle = true, isBlocked = false } = {}) {
   const said: string[] = []
   const permissions = new Permissions({
     hints: new KeyHints(),
     ask: (turn) => said.push(`ask ${turn}`),
     onDecision: (turn, granted) => said.push(`${turn} ${granted ? 'may' : 'may not'}`),
-    isIdle: () => isIdle
+    objects: { eventsOf: () => (isIdle ? 0 : 2), isBlocked: () => isBlocked }
   })
+  const { begun } = permissions
+  permissions.begun = (turn, request) => {
+    begun.call(permissions, turn, request)
+    if (!('conditions' in request)) permissions.running(turn)
+  }
   // The first get needs permission, and asks for it only then.
   permissions.begun(1, GET)
   assert.deepEqual(said, [])
@@ -55,13 +60,28 @@ describe('permission for a request like one that needed it', () => {
     assert.deepEqual(said, ['ask 2', '2 may not', 'ask 3', '3 may not'])
   })
 
-  it('is not asked for if the request has to wait, has conditions, or the last one did not need it after all', () => {
-    const busy = begun(false)
+  it('is requested at once at a busy object, even after a read', () => {
+    const { permissions, said } = begun({ isIdle: false })
+    permissions.begun(2, GET)
+    permissions.ended(2)
+    permissions.begun(3, GET)
+    assert.deepEqual(said, ['ask 2', 'ask 3'])
+  })
+
+  it('is requested for the whole queue when the first one needs it', () => {
+    const { permissions, said } = begun({ isIdle: false })
+    for (const [at, key] of ['l', 'l', 'm', 'l'].entries()) permissions.begun(2 + at, { ...GET, key })
+    permissions.needed(2)
+    assert.deepEqual(said, ['ask 2', 'ask 3', 'ask 5'])
+  })
+
+  it('is not asked for if the request has to wait for a network call, may be redirected, or the last one did not need it after all', () => {
+    const busy = begun({ isIdle: false, isBlocked: true })
     busy.permissions.begun(2, GET)
     assert.deepEqual(busy.said, [])
 
     const { permissions, said } = begun()
-    permissions.begun(2, { op: 'delete', key: 'k', conditions: { match: '*' } })
+    permissions.begun(2, { ...GET, conditions: {} } as typeof GET)
     assert.deepEqual(said, [])
     permissions.begun(3, GET)
     permissions.answered(3, true)

@@ -30,6 +30,8 @@ export const OBJECTS_COUNTS = {
   budgetsRunDry: 'times that the budget of an object or an owner ran dry',
   chainsLate: 'handlers aborted because they kept calling after their time limit',
   busyChains: 'handlers that wanted to wait, refused because too many were waiting',
+  commitsShared:
+    'events of busy always-writable objects that needed no write of their own, because they shared one',
   contextsAhead: 'writes refused because no reachable replica knew the versions that their contexts name',
   selections: 'times that objects chose here, by their selectReplicas, who holds copies of them',
   selectionsFailed: 'runs of selectReplicas that failed, or named a node that is not among its neighbors',

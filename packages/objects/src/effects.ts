@@ -57,7 +57,13 @@ export type ObjectsEffect =
       readonly key: Key
       readonly nodes: readonly NodeId[]
     }
-  | { readonly type: 'commit'; readonly turn: number; readonly commit: Commit }
+  /** Answered by `committed` or `uncommitted`. `sharers`: the other turns whose changes it has (shared-commit.ts). */
+  | {
+      readonly type: 'commit'
+      readonly turn: number
+      readonly commit: Commit
+      readonly sharers?: readonly number[]
+    }
   /** Asks the request's origin for permission to write. Answered by `permitted`. */
   | { readonly type: 'permit'; readonly turn: number }
   /** A merge or a tick is over. `done`: the object was read and, if necessary, written, whatever the handler's outcome. */

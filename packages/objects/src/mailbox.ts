@@ -1,6 +1,6 @@
 // Mailboxes serialize the events of each object. Each key has a gate, a lock that admits one turn (the execution of an event) at a time.
 // The other turns wait in a bounded queue.
-import { type Key, TransitMap } from '@halley/model'
+import { type Actor, type Key, TransitMap } from '@halley/model'
 
 interface Gate {
   /** The turn that holds the gate. */
@@ -10,7 +10,12 @@ interface Gate {
   changes: number
   /** Turns that are reading, waiting or inside. */
   present: number
+  /** The actor of the object's last write. */
+  actor?: Actor
 }
+
+/** Holds the gate in place of a turn while a shared commit is written. The ids of turns are positive. */
+export const SHARED = 0
 
 export class Mailboxes {
   readonly #max: number
@@ -30,8 +35,8 @@ export class Mailboxes {
     return true
   }
 
-  isIdle(key: Key): boolean {
-    return !this.#gates.has(key)
+  present(key: Key): number {
+    return this.#gates.get(key)?.present ?? 0
   }
 
   /** The number of changes so far, to be compared with that of a later call. */
@@ -59,7 +64,40 @@ export class Mailboxes {
       this.#gates.delete(key)
       return undefined
     }
-    if (gate.inside !== turn) return undefined
+    return this.pass(key, turn)
+  }
+
+  /** The turn that holds the gate. */
+  inside(key: Key): number | undefined {
+    return this.#gates.get(key)?.inside
+  }
+
+  /** The turn that would be admitted next. */
+  next(key: Key): number | undefined {
+    return this.#gates.get(key)?.queue[0]
+  }
+
+  actor(key: Key): Actor | undefined {
+    return this.#gates.get(key)?.actor
+  }
+
+  wrote(key: Key, actor: Actor): void {
+    const gate = this.#gates.get(key) as Gate
+    gate.actor = actor
+  }
+
+  /** A shared commit takes the gate. These turns go back to the front of the queue, and all have to read the object again. */
+  hold(key: Key, turns: readonly number[]): void {
+    const gate = this.#gates.get(key) as Gate
+    gate.inside = SHARED
+    gate.changes++
+    gate.queue.unshift(...turns)
+  }
+
+  /** Frees the gate if `turn` holds it. Returns the turn that is admitted next, if any. */
+  pass(key: Key, turn: number): number | undefined {
+    const gate = this.#gates.get(key)
+    if (gate?.inside !== turn) return undefined
     const next = gate.queue.shift()
     if (next === undefined) delete gate.inside
     else gate.inside = next

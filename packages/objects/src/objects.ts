@@ -8,7 +8,8 @@
 //                                                           (chains.ts). [permitting]: the client is asked for permission to write.
 //
 // An event is a transaction. State, reply and actions are released together, when the write that they depend on is durable. An event
-// that fails releases nothing but its failure. The next event may read the object meanwhile, but decides only when this one is over.
+// that fails releases nothing but its failure. The next event may read the object meanwhile, but decides only when this one is over, or
+// has joined a shared commit (shared-commit.ts).
 import {
   type Caller,
   type ClassVersion,
@@ -52,10 +53,11 @@ import { checkTimers, type TimersOptions } from './events/timers.ts'
 import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
 import type { Invocation, Outcome } from './invocation.ts'
 import { repliesOf } from './invocation.ts'
-import { Mailboxes } from './mailbox.ts'
+import { Mailboxes, SHARED } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
-import type { EventContext, Step } from './step.ts'
+import { isShareable, type Member, mayShare, REFUSED_UNSTORED, SharedCommit } from './shared-commit.ts'
+import type { Answer, EventContext, Step } from './step.ts'
 import {
   eventContextOf,
   isBackground,
@@ -93,12 +95,16 @@ export class Objects {
   readonly #emit: (effect: ObjectsEffect) => void
   readonly #turns = new TransitMap<number, Turn>()
   readonly #mailboxes: Mailboxes
+  /** Shared commits that turns may still join, by key, and those being written, by the turn that is told the result. */
+  readonly #gathering = new TransitMap<Key, SharedCommit>()
+  readonly #writing = new TransitMap<number, SharedCommit>()
   readonly #chains: Chains
   readonly spending: Spending
   readonly #refusals = new Refusals()
   #now: Millis = 0
   /** When the process last resumed after a pause. */
   #resumedAt = Number.NEGATIVE_INFINITY
+  #pauses = 0
 
   constructor(init: ObjectsInit) {
     const { self, options, wall, emit, owe = () => {} } = init
@@ -155,6 +161,7 @@ export class Objects {
     if (mayLackVersions && !isOrdered(request.key)) return this.#readMoreReplicas(turn)
     const failure = clockFailure(this.#clockAhead(turn), request, object.record)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
+    turn.read = object.record
     turn.ctx = eventContextOf(turn, object, this.#init.secret, object.at ?? this.#init.wall())
     const { live } = turn.ctx
     if (shouldDecline(request, object, live, this.#init.self, turn.target))
@@ -175,10 +182,13 @@ export class Objects {
       return this.reconciled(id, { ...copy, quorum: SINGLE_REPLICA, list: [], answers: new Map() }, now)
     if (turn?.phase !== 'refreshing' || turn.ctx === undefined) return
     this.#now = now
-    const record = isOrdered(turn.request.key) ? copy.record : mergeToFit(turn.ctx.record, copy.record)
+    const { key } = turn.request
+    turn.read = isOrdered(key) ? copy.record : mergeToFit(turn.read as ObjectRecord, copy.record)
+    const stored = { record: turn.read, local: copy.local }
+    const { record, local } = this.#gathering.get(key)?.over(stored) ?? stored
     turn.ctx = eventContextOf(
       turn,
-      { ...turn.ctx, record, local: copy.local, attachments: copy.attachments },
+      { record, local, quorum: turn.ctx.quorum, attachments: copy.attachments },
       this.#init.secret,
       copy.at ?? this.#init.wall()
     )
@@ -203,7 +213,15 @@ export class Objects {
     const [spender, trigger] = [spenderOf(turn.ctx, invocation), triggerOf(turn.ctx, invocation.source)]
     turn.measured += result.micros ?? 0
     // A result with a `chain` is from a handler that has not ended, but waits for its network calls.
-    if ('chain' in result) this.spending.chargeBytes(spender, trigger, bytesOf(result.calls), now)
+    if ('chain' in result) {
+      const { key } = turn.request
+      turn.isAlone = true
+      if (this.#gathering.has(key)) {
+        this.#emit({ type: 'sandbox.drop', turn: id, key, chain: result.chain })
+        return this.#flush(key, turn)
+      }
+      this.spending.chargeBytes(spender, trigger, bytesOf(result.calls), now)
+    }
     const outcome =
       'chain' in result
         ? this.#chains.wait(turn, result, now)
@@ -231,6 +249,7 @@ export class Objects {
    */
   resumed(now: Millis): void {
     this.#resumedAt = now
+    this.#pauses++
   }
 
   /** The result of a handler's call: answers `call`. */
@@ -253,6 +272,7 @@ export class Objects {
     if (turn?.phase !== 'permitting') return
     turn.permitted = granted
     if (this.#chains.permitted(turn, this.#now)) return
+    turn.pauses = this.#pauses
     if (granted && turn.commit !== undefined) this.#write(turn, turn.commit)
     else
       this.#end(
@@ -266,6 +286,12 @@ export class Objects {
   committed(id: number, record: ObjectRecord, dots: readonly Dot[]): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'committing' || turn.answer === undefined) return
+    if (dots[0] !== undefined) this.#mailboxes.wrote(turn.request.key, dots[0].actor)
+    const shared = this.#takeWritten(id)
+    if (shared !== undefined) {
+      for (const { turn, response, writes } of shared.members) this.#end(turn, response, writes)
+      return this.#pass(turn.request.key, SHARED)
+    }
     this.#end(turn, responseOf(turn, turn.answer(record, dots), record, this.#init.self), true)
   }
 
@@ -277,9 +303,19 @@ export class Objects {
   uncommitted(id: number, failure: Failure, mayBeVisible = false): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'committing') return
-    // No other coordinator repeats a write that had permission, so the client is told that its write may still become visible.
-    const isUncertain = mayBeVisible && turn.permitted === true
-    this.#end(turn, { ok: false, failure: isUncertain ? uncertainWrite(failure) : failure }, true)
+    const fail = (writer: Turn): void => {
+      // No other coordinator repeats a write that had permission, so the client is told that its write may still become visible.
+      const isUncertain = mayBeVisible && writer.permitted === true
+      this.#end(writer, { ok: false, failure: isUncertain ? uncertainWrite(failure) : failure }, true)
+    }
+    const shared = this.#takeWritten(id)
+    if (shared === undefined) return fail(turn)
+    const isUnstored = !mayBeVisible && REFUSED_UNSTORED.has(failure.code)
+    const failed = isUnstored ? [] : shared.members.filter(({ writes }) => writes)
+    const again = shared.members.filter((member) => !failed.includes(member)).map(({ turn }) => turn)
+    this.#runAgainAlone(shared, again)
+    for (const member of failed) fail(member.turn)
+    this.#pass(turn.request.key, SHARED)
   }
 
   /** Bytes of the object were sent to other nodes, as its handlers asked. */
@@ -292,9 +328,14 @@ export class Objects {
     return isOrdered(request.key) ? 0 : (this.#init.clockAhead?.() ?? 0)
   }
 
-  /** Whether no event of the object is in progress. */
-  isIdle(key: Key): boolean {
-    return this.#mailboxes.isIdle(key)
+  /** How many events of the object are in progress. */
+  eventsOf(key: Key): number {
+    return this.#mailboxes.present(key)
+  }
+
+  /** Whether the object's events wait for a handler that has called the network. */
+  isBlocked(key: Key): boolean {
+    return this.#turns.get(this.#mailboxes.inside(key) ?? SHARED)?.phase === 'calling'
   }
 
   /** Turns in progress. */
@@ -344,7 +385,7 @@ export class Objects {
 
   #begin(turn: Turn): void {
     const { id, request, seenChanges } = turn
-    if (this.#mailboxes.changes(request.key) === seenChanges) {
+    if (this.#mailboxes.changes(request.key) === seenChanges && !this.#gathering.has(request.key)) {
       this.#advance(turn)
       return
     }
@@ -429,20 +470,112 @@ export class Objects {
       ...(sending === undefined ? {} : { sending }),
       ...packedLocal(turn.ctx as EventContext, edits, local, ticks)
     }
+    const { key } = turn.request
+    const shared = this.#gathering.get(key)
+    if (shared && !(shared.fits(turn.commit) && isShareable(turn.commit, turn, this.#mailboxes.actor(key))))
+      return this.#flush(key, turn)
+    // A turn that runs again may have permission already. That is void after a pause: the client may have given up since.
+    if ((turn.pauses ?? this.#pauses) !== this.#pauses) turn.permitted = false
     const mayPredatePause =
       edits.length > 0 && !isBackground(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
     if (turn.permitted !== true && (mayPredatePause || needsPermission(turn.ctx as EventContext, edits))) {
       turn.phase = 'permitting'
       this.#emit({ type: 'permit', turn: turn.id })
+      if (turn.phase === 'permitting' && this.#turns.has(turn.id)) this.#flush(key, turn)
     } else this.#write(turn, turn.commit)
   }
 
   #write(turn: Turn, commit: Commit): void {
-    turn.phase = 'committing'
-    this.#emit({ type: 'commit', turn: turn.id, commit })
+    const { key } = commit
+    const actor = this.#mailboxes.actor(key)
+    let shared = this.#gathering.get(key)
+    if (shared === undefined && this.#mayNextShare(key) && isShareable(commit, turn, actor)) {
+      shared = new SharedCommit(commit, this.#now, this.#pauses)
+      this.#gathering.set(key, shared)
+    }
+    if (shared === undefined) {
+      turn.phase = 'committing'
+      return this.#emit({ type: 'commit', turn: turn.id, commit })
+    }
+    const { record, dots } = shared.add(commit, turn.read as ObjectRecord, actor)
+    const parts = (turn.answer as Answer)(record, dots)
+    this.#join(shared, { turn, response: responseOf(turn, parts, record, this.#init.self), writes: true })
   }
 
+  // ── shared commits ──
+
+  #mayNextShare(key: Key): boolean {
+    const next = this.#turns.get(this.#mailboxes.next(key) ?? SHARED)
+    return next !== undefined && mayShare(next)
+  }
+
+  #join(shared: SharedCommit, member: Member): void {
+    const { id, request } = member.turn
+    member.turn.phase = 'sharing'
+    shared.members.push(member)
+    if (shared.hasRoom(this.#now) && this.#mayNextShare(request.key)) this.#pass(request.key, id)
+    else this.#flush(request.key)
+  }
+
+  /** Begins to write the object's shared commit, if it has one. @param outsider a turn that has seen its changes, but cannot join */
+  #flush(key: Key, outsider?: Turn): void {
+    const shared = this.#gathering.get(key)
+    if (shared === undefined) return
+    this.#gathering.delete(key)
+    this.#runAgain(key, outsider === undefined ? [] : [outsider])
+    const turns = shared.members.map(({ turn }) => turn)
+    if (shared.pauses !== this.#pauses) {
+      this.#runAgainAlone(shared, turns)
+      return this.#pass(key, SHARED)
+    }
+    const [first, ...sharers] = turns.filter((_, at) => shared.members[at]?.writes) as [Turn, ...Turn[]]
+    first.phase = 'committing'
+    this.#writing.set(first.id, shared)
+    this.counts.add('commitsShared', sharers.length)
+    this.#emit({
+      type: 'commit',
+      turn: first.id,
+      commit: shared.commit,
+      sharers: sharers.map(({ id }) => id)
+    })
+  }
+
+  #takeWritten(id: number): SharedCommit | undefined {
+    const shared = this.#writing.get(id)
+    if (shared !== undefined) this.#writing.delete(id)
+    return shared
+  }
+
+  #runAgainAlone({ commit }: SharedCommit, turns: readonly Turn[]): void {
+    for (const turn of turns) turn.isAlone = true
+    this.#runAgain(commit.key, turns)
+  }
+
+  /** Discards what the turns have decided. Nothing of it has left this node. */
+  #runAgain(key: Key, turns: readonly Turn[]): void {
+    for (const turn of turns) {
+      turn.phase = 'waiting'
+      turn.outcomes.length = 0
+      turn.invocation = undefined
+    }
+    this.#mailboxes.hold(
+      key,
+      turns.map(({ id }) => id)
+    )
+  }
+
+  #pass(key: Key, from: number): void {
+    const next = this.#turns.get(this.#mailboxes.pass(key, from) ?? SHARED)
+    if (next !== undefined) this.#begin(next)
+  }
+
+  // ── the end ──
+
   #end(turn: Turn, response: ClientResponse | undefined, changed: boolean): void {
+    const shared = this.#gathering.get(turn.request.key)
+    // Even a failure may tell of the changes that the turn has seen.
+    if (shared !== undefined && this.#mailboxes.inside(turn.request.key) === turn.id)
+      return this.#join(shared, { turn, response, writes: false })
     this.#turns.delete(turn.id)
     const next = this.#mailboxes.end(turn.request.key, turn.id, changed)
     if (changed) this.#refusals.changed(turn.request.key)

@@ -51,6 +51,8 @@ export type TurnPhase =
   | 'permitting'
   /** For the write to become durable. */
   | 'committing'
+  /** For a write that it shares with other turns (shared-commit.ts). */
+  | 'sharing'
 
 export interface Turn {
   readonly id: number
@@ -67,13 +69,19 @@ export interface Turn {
   askedEveryone: boolean
   /** Everything that the next step depends on. Absent until the object is read. */
   ctx?: EventContext
+  /** The object as the replicas had it, without changes that are only in memory. */
+  read?: ObjectRecord
+  /** The turn shares no commit. */
+  isAlone?: boolean
   readonly outcomes: Outcome[]
   /** Measured microseconds of the invocation so far. A handler that waits for the network runs in several parts. */
   measured: number
   /** The latest invocation. */
-  invocation?: Invocation
+  invocation?: Invocation | undefined
   /** Whether the request's origin has granted permission. From then on it asks no other coordinator. */
   permitted?: boolean
+  /** How often the process had been paused when permission to write came. */
+  pauses?: number
   /** Nodes that handlers of this turn gave copies to. They receive the object as it is after the event. */
   copies?: readonly NodeId[]
   /** What happens to the extra copies after the commit. */

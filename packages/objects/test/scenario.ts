@@ -65,6 +65,8 @@ class Player {
   readonly #core: Objects
   readonly #invocations = new Map<number, Invocation>()
   readonly #asked = new Map<number, number>()
+  /** Turns whose permission has come in advance. */
+  readonly #granted = new Set<number>()
   #now = 100
 
   constructor(options: ObjectsOptions) {
@@ -103,6 +105,8 @@ class Player {
         return core.unread(id, failure)
       case 'permitted':
         return core.permitted(id, rest === 'yes')
+      case 'granted':
+        return void this.#granted.add(id)
       case 'size?':
         this.trace.push(`${core.size} turns`)
         return
@@ -146,6 +150,7 @@ class Player {
   #heard(effect: ObjectsEffect): void {
     if (effect.type === 'sandbox.invoke') this.#invocations.set(effect.turn, effect.invocation)
     this.trace.push(showEffect(effect))
+    if (effect.type === 'permit' && this.#granted.has(effect.turn)) this.#core.permitted(effect.turn, true)
   }
 }
 
@@ -266,9 +271,10 @@ function showEffect(effect: ObjectsEffect): string {
     case 'sandbox.invoke':
       return `${head} ${showInvocation(effect.invocation)}`
     case 'commit': {
-      const { edits, quorum, local } = effect.commit
+      const { edits, quorum, local, firstDot } = effect.commit
+      const shared = `${firstDot ? ` from ${showDot(firstDot)}` : ''}${effect.sharers?.length ? `, with ${effect.sharers}` : ''}`
       const kept = local === undefined ? '' : ` local=${local === null ? 'none' : showLocal(local)}`
-      return `${head} [${edits.map(showEdit).join(', ')}] as ${showQuorum(quorum)}${kept}`
+      return `${head} [${edits.map(showEdit).join(', ')}] as ${showQuorum(quorum)}${kept}${shared}`
     }
     case 'ended':
       return `${head}${effect.done ? '' : ' not'}`

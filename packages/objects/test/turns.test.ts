@@ -91,11 +91,8 @@ describe('turns of one object', () => {
         invoke 1 get x
       > reconciled 2 {a1} a1=x!get
       > finished 1 keep local=1
-        commit 1 [] as 3.2.2 local=1
-      > committed 1 {a1} a1=x!get as
-        respond 1 ok {a1} a1=null
         refresh 2
-      > refreshed 2 {a1} a1=x!get local=1
+      > refreshed 2 {a1} a1=x!get
         invoke 2 get x, local 1
     `)
   })

@@ -77,7 +77,7 @@ export class Coordinator {
       hints,
       ask: (turn) => this.#askPermission(turn),
       onDecision: (turn, granted) => objects.permitted(turn, granted),
-      isIdle: (key) => objects.isIdle(key)
+      objects
     })
     this.repeats = new Repeats({
       self,
@@ -154,10 +154,14 @@ export class Coordinator {
   #run(turn: number, request: ClientRequest, caller: Caller): void {
     const { self, objects, replication, firstUp } = this.#init
     const now = this.#init.now()
-    if (!('conditions' in request)) return objects.arrive(turn, request, caller, now)
+    const arrive = (): void => {
+      this.permissions.running(turn)
+      objects.arrive(turn, request, caller, now)
+    }
+    if (!('conditions' in request)) return arrive()
     replication.nodesOf(request.key, now, (list) => {
       const first = firstUp(list)
-      if (first === self) objects.arrive(turn, request, caller, now)
+      if (first === self) arrive()
       else this.respond(turn, { ok: false, failure: redirectTo(first) })
     })
   }

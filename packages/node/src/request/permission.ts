@@ -13,7 +13,8 @@
 // Once the origin has granted it, it asks no other coordinator, and waits for this one until the request times out.
 //
 // Asking takes a round trip. If the last request of the same kind for a key needed permission, the coordinator asks while it reads the
-// object. It does not if the request has to queue behind others: should the coordinator die meanwhile, the request could not move on.
+// object, so that the events of a busy object can share a commit. It does not if the request has to queue behind a handler that waits for
+// the network: should the coordinator die meanwhile, the request could not move on.
 import {
   type CausalHistory,
   type ClientRequest,
@@ -23,6 +24,7 @@ import {
   type NodeId,
   TransitMap
 } from '@halley/model'
+import type { Objects } from '@halley/objects'
 import type { Replication } from '@halley/replication'
 import type { Hint, KeyHints } from './key-hints.ts'
 import type { OriginInit } from './origin.ts'
@@ -80,14 +82,15 @@ export interface PermissionsInit {
   readonly ask: (turn: number) => void
   /** Tells the objects core. */
   readonly onDecision: (turn: number, granted: boolean) => void
-  /** Whether the object has no event in flight. */
-  readonly isIdle: (key: Key) => boolean
+  readonly objects: Pick<Objects, 'eventsOf' | 'isBlocked'>
 }
 
 /** The turn of a peer's request. */
 interface OpenRequest {
+  readonly turn: number
   readonly key: Key
   readonly hint: Hint
+  isRunning: boolean
   /** How often this node had been paused when it asked. Absent if it has not asked. */
   askedAfter?: number
   granted?: boolean
@@ -104,13 +107,17 @@ export class Permissions {
   }
 
   /** The turn of a peer's request begins. */
-  begun(turn: number, request: ClientRequest): void {
-    const { hints, isIdle } = this.#init
-    const { op, key } = request
-    const open: OpenRequest = { key, hint: `${op} needs permission`, isNeeded: false }
-    this.#open.set(turn, open)
-    // A request with conditions may still be redirected to another coordinator.
-    if (!('conditions' in request) && hints.has(key, open.hint) && isIdle(key)) this.#ask(turn, open)
+  begun(turn: number, { op, key }: ClientRequest): void {
+    this.#open.set(turn, { turn, key, hint: `${op} needs permission`, isRunning: false, isNeeded: false })
+  }
+
+  /** This node carries the request out. Until now it could have been redirected to another coordinator. */
+  running(turn: number): void {
+    const open = this.#open.get(turn)
+    if (open === undefined) return
+    open.isRunning = true
+    const { hints, objects } = this.#init
+    if (hints.has(open.key, open.hint) && !objects.isBlocked(open.key)) this.askEarly(turn)
   }
 
   /** Asks now, so that the origin does not move on while the turn waits. */
@@ -124,8 +131,16 @@ export class Permissions {
     const open = this.#open.get(turn)
     if (open === undefined) return this.#init.ask(turn)
     open.isNeeded = true
-    if (open.askedAfter === undefined) this.#ask(turn, open)
-    else this.#decide(turn, open)
+    if (open.askedAfter !== undefined) return this.#decide(turn, open)
+    this.#ask(turn, open)
+    if (this.#init.objects.eventsOf(open.key) > 1) this.#askForQueue(open)
+  }
+
+  /** The requests that queue behind one of their kind would otherwise take a round trip each. */
+  #askForQueue({ key, hint }: OpenRequest): void {
+    this.#init.hints.set(key, hint)
+    for (const other of [...this.#open.values()])
+      if (other.key === key && other.hint === hint && other.isRunning) this.askEarly(other.turn)
   }
 
   answered(turn: number, granted: boolean): void {
@@ -139,8 +154,10 @@ export class Permissions {
     const open = this.#open.get(turn)
     if (open === undefined) return
     this.#open.delete(turn)
-    if (open.isNeeded || open.askedAfter !== undefined)
-      this.#init.hints.set(open.key, open.hint, open.isNeeded)
+    const { hints, objects } = this.#init
+    // A read among the writes of a busy object does not make them stop asking early.
+    if (open.isNeeded || (open.askedAfter !== undefined && objects.eventsOf(open.key) === 0))
+      hints.set(open.key, open.hint, open.isNeeded)
   }
 
   /** The process resumes after a pause. */

@@ -128,7 +128,7 @@ export class Writes {
 
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
     const { self, strict, isDown, handoff, replica, counts, emit } = this.#init
-    const { key, base, edits, local, quorum } = commit
+    const { key, base, edits, firstDot, local, quorum } = commit
     const failure = this.#wasPausedTooLong(commit)
       ? PAUSED_TOO_LONG
       : this.#tooLargeForOlderNodes(commit, list)
@@ -143,6 +143,7 @@ export class Writes {
     const change: Change = {
       record: base,
       edits,
+      ...(firstDot === undefined ? {} : { firstDot }),
       ...(local === undefined ? {} : { local }),
       ...(hint === undefined ? {} : { hint })
     }

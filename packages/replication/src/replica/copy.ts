@@ -35,6 +35,8 @@ export interface Change {
   readonly record?: ObjectRecord
   /** New versions on top of `record`. They get this node's dots. */
   readonly edits?: readonly Edit[]
+  /** The change is refused if its first new version would get another dot. */
+  readonly firstDot?: Dot
   readonly local?: EncodedValue | null
   /** Adds a hint: the copy is kept for this unreachable replica, until hinted handoff delivers it. */
   readonly hint?: NodeId

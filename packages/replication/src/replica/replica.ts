@@ -35,6 +35,7 @@ import {
   ownQuorum,
   positionOf,
   recordOverflow,
+  sameDot,
   sameRecord,
   TransitMap,
   wakeOf,
@@ -303,6 +304,8 @@ export class Replica {
     const { record, merged, dots, epoch } = revise(previous, change, this.#rules, () =>
       this.#renewEpoch(before)
     )
+    if (change.firstDot !== undefined && !sameDot(change.firstDot, dots[0] as Dot))
+      return writer.refused({ code: 'BUSY', message: 'the copy has begun to write as another actor' })
     const hasRecordChanged = record !== before.record
     const overflow = hasRecordChanged ? recordOverflow(record) : undefined
     if (overflow !== undefined) return writer.refused({ code: 'RECORD_FULL', message: overflow })

@@ -16,6 +16,18 @@ export interface Mutation {
 
 const REQUESTS: readonly Mutation[] = [
   {
+    what: 'runs an event without the changes of those that it shares a commit with',
+    file: 'objects/src/objects.ts',
+    find: 'this.#gathering.get(key)?.over(stored) ?? stored',
+    replace: 'stored'
+  },
+  {
+    what: 'acknowledges the events of a shared commit that has failed',
+    file: 'objects/src/objects.ts',
+    find: 'for (const member of failed) fail(member.turn)',
+    replace: 'for (const member of failed) this.#end(member.turn, member.response, true)'
+  },
+  {
     way: 'direct',
     what: 'lets a handler have side effects on the direct way',
     file: 'node/src/request/coordinator.ts',
@@ -305,8 +317,8 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'writes although another event has changed the object since the read',
     file: 'objects/src/objects.ts',
-    find: 'if (this.#mailboxes.changes(request.key) === seenChanges) {',
-    replace: 'if (seenChanges >= 0) {'
+    find: 'this.#mailboxes.changes(request.key) === seenChanges',
+    replace: 'seenChanges >= 0'
   },
   {
     what: 'supersedes only one of the versions that it has merged',

@@ -4,6 +4,7 @@ import { createPrng, type Millis, type Prng } from '@halley/model'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
 import { drawClients, drawKeys, drawWatchers } from './clients.ts'
 import { withCounting } from './counting.ts'
+import { withCrowds } from './crowds.ts'
 import { withLargeValues, withOddKeys } from './extremes.ts'
 import { drawFaults, drawRestores, drawRingSteps } from './faults.ts'
 import { withNat } from './nat.ts'
@@ -21,6 +22,7 @@ export interface DrawOptions {
 
 /** The variations that some plans get at the end, in this order, by the name of their random stream. */
 const VARIATIONS = {
+  crowds: withCrowds,
   nat: withNat,
   counting: withCounting,
   'large values': withLargeValues,
