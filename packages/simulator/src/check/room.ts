@@ -71,7 +71,8 @@ export const room: Checker = ({ only }, { world: { node: options } }) => {
     for (const [owner, bytes] of change.grown) {
       if (owner === NO_OWNER || bytes <= 0) continue
       const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
-      const min = usage.min(owner, at)
+      // A store that a broken disk has refused may still turn up after the next crash.
+      const min = usage.min(owner, Math.min(at - FULL_FOR_MS, event.askedAt))
       if (min <= allowed) continue
       const earlier = ever.filter(({ context }) => !fresh.some(({ dot }) => knows(context, dot)))
       const replaced = replacedRemotely(usage.copyOf(key).record, change.before, earlier)
@@ -170,10 +171,10 @@ class DiskUsage {
     return { before: before.record, grown, versions: came.length }
   }
 
-  /** The smallest size of the owner's objects during the last FULL_FOR_MS. */
-  min(owner: OwnerMark, at: Millis): number {
-    if (at - this.#since < FULL_FOR_MS) return 0
-    const recent = this.#past.filter((one) => one.at >= at - FULL_FOR_MS)
+  /** The smallest size of the owner's objects since `from`. */
+  min(owner: OwnerMark, from: Millis): number {
+    if (from < this.#since) return 0
+    const recent = this.#past.filter(({ at }) => at >= from)
     return Math.min(...recent.map(({ sums }) => sums.get(owner) ?? 0))
   }
 }
