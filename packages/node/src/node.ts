@@ -499,7 +499,6 @@ export class Node {
       case 'unread':
         return this.#objects.unread(effect.turn, effect.failure)
       case 'committed':
-        this.#coordinator.repeats.wrote(effect.dots)
         return this.#objects.committed(effect.turn, effect.record, effect.dots)
       case 'uncommitted':
         return this.#objects.uncommitted(effect.turn, effect.failure, effect.mayBeVisible)

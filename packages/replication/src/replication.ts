@@ -79,7 +79,7 @@ export class Replication {
   /** The parts of this core that the request path (packages/node/src/request) also uses. */
   readonly shared: {
     readonly rpcs: Rpcs
-    readonly replica: Pick<Replica, 'read'>
+    readonly replica: Pick<Replica, 'read' | 'hasWrittenAs'>
     /** Also makes membership check whether a node that is down has come back. */
     readonly isDown: (node: NodeId) => boolean
   }

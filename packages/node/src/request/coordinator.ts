@@ -82,6 +82,7 @@ export class Coordinator {
     this.repeats = new Repeats({
       self,
       wall,
+      isOwnActor: (actor) => init.replication.shared.replica.hasWrittenAs(actor),
       run: (turn, request, caller) => this.#run(turn, request, caller),
       answer: (turn, response) => this.respond(turn, response),
       hold: (turn) => this.permissions.askEarly(turn)

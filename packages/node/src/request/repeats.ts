@@ -20,7 +20,6 @@ import {
   type ClientRequest,
   type ClientResponse,
   Counts,
-  type Dot,
   descends,
   digestOfRequest,
   FAILURES,
@@ -28,7 +27,6 @@ import {
   type FailureCode,
   idReused,
   isEmptyRecord,
-  LruMap,
   type Millis,
   mayTakeEffect,
   type NodeId,
@@ -46,6 +44,8 @@ import { RememberedAnswers } from './remembered-answers.ts'
 export interface RepeatsInit {
   readonly self: NodeId
   readonly wall: () => Millis
+  /** Whether this node has written as that actor since it started. */
+  readonly isOwnActor: (actor: Actor) => boolean
   /** Carries the request out. `ended` has to follow. */
   readonly run: (turn: number, request: ClientRequest, caller: Caller) => void
   /** Answers the request without carrying it out. */
@@ -86,9 +86,6 @@ const CLOCK_SKEW_MS = 60_000
 /** After a pause, the node receives its whole backlog within this time. */
 export const BACKLOG_MS = 5_000
 
-/** Actors that this node has written as. It takes a new one whenever it drops a copy. */
-const OWN_ACTORS = 1_024
-
 /** Failures of a write that has stored nothing. */
 const NOTHING_STORED: ReadonlySet<string> = new Set(['STORAGE_FAILED', 'STORAGE_EXCEEDED'])
 
@@ -98,7 +95,6 @@ export class Repeats {
   readonly #answers: RememberedAnswers
   readonly #byTurn = new TransitMap<number, OpenRequest>()
   readonly #byName = new TransitMap<string, OpenRequest>()
-  readonly #ownActors = new LruMap<Actor, true>(OWN_ACTORS)
   /** This node knows of all attempts that were first sent after this time. */
   #completeSince: Millis = Number.NEGATIVE_INFINITY
 
@@ -172,7 +168,7 @@ export class Repeats {
   #hasOtherWriter(record: ObjectRecord, time: Millis, now: Millis): boolean {
     const since = this.#init.wall() - (now - time) - CLOCK_SKEW_MS
     return Object.entries(record.times ?? {}).some(
-      ([actor, second]) => second * 1_000 >= since && this.#ownActors.peek(actor) === undefined
+      ([actor, second]) => second * 1_000 >= since && !this.#init.isOwnActor(actor)
     )
   }
 
@@ -188,11 +184,6 @@ export class Repeats {
   acts(turn: number, effect: 'write' | 'call'): void {
     const entry = this.#byTurn.get(turn)
     if (entry !== undefined) entry.effect ??= effect
-  }
-
-  /** This node has written these versions. */
-  wrote([dot]: readonly Dot[]): void {
-    if (dot !== undefined) this.#ownActors.set(dot.actor, true)
   }
 
   /** A turn is over. Returns the response for its client. */

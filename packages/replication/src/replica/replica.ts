@@ -20,6 +20,7 @@
 // Failing disks. If the disk fails while it forgets a copy, the copy may be gone anyway, which only the next start would show. Until
 // the disk has stored that copy again, no node is told that it is durable here.
 import {
+  type Actor,
   actorOfStart,
   type Dot,
   EMPTY_RECORD,
@@ -121,6 +122,9 @@ interface PendingStore {
 /** For this many keys, the replica asserts that it issues no dot twice. */
 const CHECKED_KEYS = 1_024
 
+/** Actors that are remembered as this node's own. It takes a new one whenever it drops a copy. */
+const OWN_ACTORS = 1_024
+
 export class Replica {
   readonly #init: ReplicaInit
   #epoch: number
@@ -128,6 +132,7 @@ export class Replica {
   readonly #stores = new TransitMap<number, Entry>()
   /** The last dot issued for each recently written key. */
   readonly #issued = new LruMap<Key, Dot>(CHECKED_KEYS)
+  readonly #ownActors = new LruMap<Actor, true>(OWN_ACTORS)
   /** Keys whose copies the disk failed to forget: they may be gone. */
   readonly #maybeDropped = new Set<Key>()
   #rules: RevisionRules
@@ -162,6 +167,11 @@ export class Replica {
   /** The `local` that handlers may see, given the record of a quorum read. */
   localOf(copy: Copy, record: ObjectRecord): Copy['local'] {
     return trustedLocal(copy, record, this.#rules)
+  }
+
+  /** Whether this node has issued dots of that actor since it started. */
+  hasWrittenAs(actor: Actor): boolean {
+    return this.#ownActors.peek(actor) !== undefined
   }
 
   // ── what the disk answers ──
@@ -293,6 +303,7 @@ export class Replica {
         message: `the dot ${dot.actor}:${dot.counter} was issued twice`
       })
     this.#issued.set(key, dot)
+    this.#ownActors.set(dot.actor, true)
   }
 
   #apply(entry: Entry, change: Change, writer: Writer): void {
