@@ -56,12 +56,12 @@ describe('a busy object', () => {
 
   for (const fault of ['crash', 'pause', 'partition', 'drop'] as const)
     it(`loses and doubles nothing through a ${fault}`, async () => {
-      for (let seed = 1; seed <= 2; seed++) {
+      for (const seed of ['1', '2']) {
         await using network = await createTestNetwork({ nodes: 5, latencyMs: ONE_WAY_MS, seed })
         const { coordinator } = await network.nodes[0]!.put('list', { code: LIST })
         const victim = network.nodes.find(({ id }) => id === coordinator)!
         const calling = crowd(network, 6)
-        await network.advance(100 + 77 * seed)
+        await network.advance(100 + 77 * Number(seed))
         if (fault === 'crash') victim.crash()
         else if (fault === 'pause') victim.pause(3_000)
         else if (fault === 'partition') network.partition([victim])
