@@ -14,6 +14,12 @@ export function steadyMs(): number {
   return performance.timeOrigin + performance.now()
 }
 
+/** The CPU time of this thread in microseconds, or undefined before Node 22.19. It may lag by one tick of the kernel. */
+export function threadMicros(): number | undefined {
+  const usage = process.threadCpuUsage?.()
+  return usage && usage.user + usage.system
+}
+
 /**
  * Calls `act` every `ms` milliseconds, without keeping the process alive. All such timers of a process are aligned, because waking an idle
  * node costs more than the work that it then does.

@@ -1,7 +1,7 @@
 // A worker thread of the sandbox: its interpreters (../machine/machines.ts), and a loop that runs the jobs in its ring buffer (ring.ts).
 // Between jobs the thread sleeps without returning to its event loop.
 import { parentPort, workerData } from 'node:worker_threads'
-import { steadyMs } from '@halley/clock'
+import { steadyMs, threadMicros } from '@halley/clock'
 import { SANDBOX_LIMITS } from '../limits.ts'
 import { Machines } from '../machine/machines.ts'
 import type { RowAnswer, RowExchange } from '../rows.ts'
@@ -65,15 +65,26 @@ function run(machines: Machines, { code, request, hasRows }: ReceivedJob): numbe
     waitedMs += steadyMs() - since
     return answer
   }
+  const cpuBefore = threadMicros()
   const reply = machines.run(hasRows ? { ...request, rows } : request)
-  // How long the caller's thread took to get round to an answer says nothing about the handler.
-  const microseconds = Math.max(0, reply.usage.microseconds - Math.round(1_000 * waitedMs))
+  // Neither the wait for the caller's thread nor the time that other processes took says anything about the handler.
+  const elapsed = Math.max(0, reply.usage.microseconds - Math.round(1_000 * waitedMs))
+  const microseconds = elapsed > TICK_MICROS ? Math.min(elapsed, cpuSince(cpuBefore)) : elapsed
   replies.send(
-    waitedMs === 0 ? reply : { ...reply, usage: { ...reply.usage, microseconds } },
+    microseconds === reply.usage.microseconds ? reply : { ...reply, usage: { ...reply.usage, microseconds } },
     reply.ok && !code.hasSentHandlers
   )
   if (reply.ok) code.hasSentHandlers = true
   return reply.usage.microseconds
+}
+
+/** The CPU time of a thread is exact only to one tick of the kernel. */
+const TICK_MICROS = 4_000
+
+function cpuSince(before: number | undefined): number {
+  return before === undefined
+    ? Number.POSITIVE_INFINITY
+    : Math.max(TICK_MICROS, (threadMicros() as number) - before)
 }
 
 function notify(): void {
