@@ -6,8 +6,8 @@
 //                     ▲                          └──► nothing new ──┐
 //                     └─────────────────────────────────────────────┘
 //
-// - One get answers all watchers of an object if no handler ran for it. Otherwise each watcher has its own get, because onGet may answer
-//   each one differently.
+// - One get answers all watchers of an object if no handler ran for it. Otherwise each view has its own get, because onGet may answer
+//   each one differently. Watchers have the same view if a handler cannot tell them apart.
 // - A watcher's first get is an ordinary one. Otherwise watching would bypass an object that counts its gets, or that deletes itself when
 //   it is read. The changes of later gets are discarded, because they would trigger the watch again, endlessly.
 // - A slow client asks for the next state later, and skips the states in between. So nothing is buffered for it here.
@@ -62,6 +62,8 @@ interface Watcher {
   readonly since: number
   seen: WatchCursor | undefined
   isGone: boolean
+  /** Other watchers with the same view, which its next get answers too. */
+  readonly riders: Watcher[]
 }
 
 /** An object with watchers. */
@@ -169,7 +171,15 @@ export class Watchers {
       })
     }
     const watched = known ?? this.#follow(request.key, source)
-    const watcher = { client, request, caller, since: this.#sequence++, seen, isGone: false }
+    const watcher: Watcher = {
+      client,
+      request,
+      caller,
+      since: this.#sequence++,
+      seen,
+      isGone: false,
+      riders: []
+    }
     this.#byClient.set(client, watcher)
     this.#watcherQuota.add(source, 1)
     if (seen !== undefined) return this.#rest(watched, watcher)
@@ -186,7 +196,7 @@ export class Watchers {
     this.#remove(watcher)
     const watched = this.#keys.get(watcher.request.key)
     watched?.resting.delete(watcher)
-    watched?.behind.delete(watcher)
+    if (watcher.riders.length === 0) watched?.behind.delete(watcher)
     if (watched !== undefined) this.#lingerIfIdle(watched)
   }
 
@@ -230,7 +240,7 @@ export class Watchers {
     watched.emptyRounds = isUpToDate ? 0 : watched.emptyRounds + 1
     for (const one of [watcher, ...others]) {
       watched.behind.delete(one)
-      if (!one.isGone) this.#serve(watched, one, seen)
+      for (const each of [one, ...one.riders.splice(0)]) if (!each.isGone) this.#serve(watched, each, seen)
     }
     this.#lingerIfIdle(watched)
     this.#advance(watched)
@@ -322,13 +332,18 @@ export class Watchers {
     watched.roundAt = this.#now
     let lastChecked: WatchCursor | undefined
     let isBehind = false
+    const views = new Map<string, Watcher>()
     for (const watcher of watched.resting) {
       if (watcher.seen === undefined || watcher.seen !== lastChecked)
         isBehind = this.#changeSince(watched, watcher.seen) !== 'none'
       lastChecked = watcher.seen
       if (!isBehind) continue
       watched.resting.delete(watcher)
-      watched.behind.add(watcher)
+      const view = watched.isActive ? viewOf(watcher) : undefined
+      const first = view === undefined ? undefined : views.get(view)
+      if (first !== undefined) first.riders.push(watcher)
+      else watched.behind.add(watcher)
+      if (view !== undefined) views.set(view, first ?? watcher)
     }
     if (isIdle(watched)) this.#forget(watched)
     else this.#advance(watched)
@@ -379,6 +394,14 @@ const FULL: Failure = {
   code: 'BUSY',
   message: 'this node has no room for more watches from this address; ask another node',
   details: { allowed: WATCHERS }
+}
+
+/** All that a handler can know about the watcher. Undefined before its first state, whose get may have effects. */
+function viewOf({ request: { payload, pin, instance }, caller, seen }: Watcher): string | undefined {
+  if (seen === undefined) return undefined
+  const { address, user, proof, login } = caller
+  const bytes = [payload, login?.claims].map((value) => value && Buffer.from(value).toString('base64'))
+  return JSON.stringify([bytes, pin, instance, address, user, proof])
 }
 
 function storedVersions(response: ClientResponse): number {

@@ -26,3 +26,45 @@ test('a watcher on the other side of a split sees the last state after it', asyn
   await network.close()
   await watching
 })
+
+for (const space of ['always-writable', 'ordered'])
+  test(`watchers of an ${space} object share a run if it cannot tell them apart`, async () => {
+    await using network = await createTestNetwork({ nodes: 3 })
+    const [node] = network.nodes
+    const objects = space === 'ordered' ? node!.ordered : node!
+    await objects.put('k', {
+      code: `export default {
+        n: 0,
+        onUpdate() { this.n++ },
+        onGet({ payload, address }) { return [this.n, payload, address, Math.random()] }
+      }`
+    })
+    const views = [
+      ['a', '203.0.113.1'],
+      ['b', '203.0.113.1'],
+      ['a', '203.0.113.2']
+    ] as const
+    const leaving = new AbortController()
+    const last: unknown[][] = []
+    for (let at = 0; at < 30; at++) {
+      const [payload, address] = views[at % 3]!
+      // The first watcher of a view is the one whose get the others share.
+      const states = objects.watch('k', { payload, address, ...(at === 0 && { signal: leaving.signal }) })
+      void (async () => {
+        for await (const { value } of states) last[at] = value as unknown[]
+      })()
+    }
+    await network.advance('1s')
+    const draws = (from: number) => new Set(last.slice(from).map((value) => value[3])).size
+    assert.equal(draws(0), 30, 'each first get is an ordinary one')
+    for (const [n, from] of [
+      [1, 0],
+      [2, 1]
+    ] as const) {
+      await objects.put('k', { value: 1 })
+      if (n === 2) leaving.abort()
+      await network.advance('1s')
+      for (let at = from; at < 30; at++) assert.deepEqual(last[at]?.slice(0, 3), [n, ...views[at % 3]!])
+      assert.equal(draws(from), 3)
+    }
+  })
