@@ -108,7 +108,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),
     uptime: readUptime(storage),
-    options: { ...settings, trustsClasses: isPrivate(options, [...addressBook.nodes.values()].flat()) },
+    options: { ...settings, isPrivate: isPrivate(options, [...addressBook.nodes.values()].flat()) },
     disk: orderDisk(storage),
     sources: diskSources(storage),
     classOf: (key) => classes.catalog.classOf(key),

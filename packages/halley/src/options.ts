@@ -40,7 +40,7 @@ export interface CreateNodeOptions extends DeclaredOptions {
   readonly tuning?: Partial<
     Omit<
       NodeOptions,
-      'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed' | 'trustsClasses' | 'destinations'
+      'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed' | 'isPrivate' | 'destinations'
     >
   >
 }

@@ -40,7 +40,7 @@ test('while the secret is optional, the object decides about a deploy through an
 test('with a secret, any node repairs an object that has used up its budget', async () => {
   await using nodes = new Nodes({ secrets: SECRETS, tuning: { objectBytes: 1_000 } })
   await nodes.start('ab')
-  await nodes.at('a').deploy('loud', { code: 'export default { onGet: () => "x".repeat(20_000) }' })
+  await nodes.at('a').put('loud', { code: 'export default { onGet: () => "x".repeat(20_000) }' })
   await eventually(() => assert.rejects(nodes.at('b').get('loud'), { code: 'BUDGET_EXCEEDED' }))
   const { coordinator } = await nodes.at('a').inspect('loud')
   await eventually(() =>

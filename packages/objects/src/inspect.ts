@@ -17,6 +17,7 @@ import {
   type VersionSummary
 } from '@halley/model'
 import type { Spending } from './budgets/spending.ts'
+import { DEPLOYED } from './budgets/trust.ts'
 import type { Chains } from './chains.ts'
 import { ownedBy, type Turn } from './turn.ts'
 
@@ -57,7 +58,7 @@ function summary({ dot, kind, code, owner, state, timers, writtenAt, expiresAt }
     kind,
     ...(code === undefined ? {} : { codeHash: code.hash }),
     ...(owner === undefined ? {} : { owner }),
-    handlers: code?.handlers ?? [],
+    handlers: code?.handlers.filter((name) => name !== DEPLOYED) ?? [],
     stateBytes: state.length,
     ...(timers === undefined ? {} : { timers }),
     writtenAt,

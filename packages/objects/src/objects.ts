@@ -36,6 +36,7 @@ import type { Debt } from './budgets/debts.ts'
 import { bytesOf, priceOf } from './budgets/price.ts'
 import { Refusals } from './budgets/refusals.ts'
 import { BUDGET_EXCEEDED, Spending } from './budgets/spending.ts'
+import { WritingMethods } from './budgets/writing-methods.ts'
 import type { CallResult, Waiting } from './calls.ts'
 import { Chains } from './chains.ts'
 import { clockFailure, lifetimeFailure } from './clock-off.ts'
@@ -52,7 +53,7 @@ import { checkReplicaTick, countTick } from './events/tick.ts'
 import { checkTimers, type TimersOptions } from './events/timers.ts'
 import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
 import type { Invocation, Outcome } from './invocation.ts'
-import { repliesOf } from './invocation.ts'
+import { hasSideEffects, repliesOf } from './invocation.ts'
 import { Mailboxes, SHARED } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
@@ -101,6 +102,7 @@ export class Objects {
   readonly #chains: Chains
   readonly spending: Spending
   readonly #refusals = new Refusals()
+  readonly #writingMethods = new WritingMethods()
   #now: Millis = 0
   /** When the process last resumed after a pause. */
   #resumedAt = Number.NEGATIVE_INFINITY
@@ -118,7 +120,8 @@ export class Objects {
   /** An event arrives at its coordinator. It is answered exactly once: by `respond`, or by `ended` if no client waits for it. */
   arrive(id: number, request: TurnRequest, caller: Caller, now: Millis): void {
     this.#now = now
-    const failure = this.#refusal(request, caller, now)
+    const isWritingCall = this.#writingMethods.has(request)
+    const failure = this.#refusal(request, caller, isWritingCall, now)
     if (failure !== undefined) {
       this.#emit(resultEffect(id, request, { ok: false, failure }))
       return
@@ -131,6 +134,7 @@ export class Objects {
       startedAt: now,
       options: this.#init.options,
       target: 'instance' in request ? undefined : this.#init.classOf?.(request.key),
+      isWritingCall,
       seenChanges,
       phase: 'reading',
       askedEveryone: false,
@@ -237,6 +241,8 @@ export class Objects {
       checkOutcome(invocation, outcome, options),
       options.destinations
     )
+    if (invocation.event === 'get' && !trigger.isTrusted && checked.ok && hasSideEffects(checked))
+      this.#writingMethods.note(turn.request)
     if (outcome.ok && !checked.ok) this.#emit(violationEffect(id, invocation, checked.failure))
     // `turn.ctx` holds the same array.
     turn.outcomes.push(withoutDroppedAttachments(turn.request, invocation, checked))
@@ -344,10 +350,10 @@ export class Objects {
   }
 
   /** The reason why the event is refused, or undefined. Otherwise it has been counted in its object's mailbox. */
-  #refusal(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
+  #refusal(request: TurnRequest, caller: Caller, isWritingCall: boolean, now: Millis): Failure | undefined {
     if (request.op === 'put' && isEmpty(request))
       return { code: 'REQUEST_INVALID', message: 'a put needs code, or a value, or both' }
-    const cached = this.#refusals.cached({ request, caller, options: this.#init.options }, now)
+    const cached = this.#refusals.cached({ request, caller, isWritingCall, options: this.#init.options }, now)
     if (cached !== undefined) {
       this.counts.add('refusedUnread')
       return cached
@@ -421,7 +427,7 @@ export class Objects {
     const spender = spenderOf(ctx, step.invocation)
     const failure = this.spending.refusal(spender, triggerOf(ctx, step.invocation.source), this.#now)
     if (failure === undefined) return step
-    if (failure.code === BUDGET_EXCEEDED) this.#refusals.note(request, spender.owner, failure, this.#now)
+    if (failure.code === BUDGET_EXCEEDED) this.#refusals.note(ctx, spender.owner, failure, this.#now)
     return { do: 'fail', failure }
   }
 

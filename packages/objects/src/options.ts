@@ -13,8 +13,8 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   readonly limits: ObjectLimits
   /** Only nodes with the cluster's secret are admitted, so a deploy through any of them is an operator's. */
   readonly isClosed?: boolean
-  /** No stranger can run a node of the cluster, so each class is an operator's. */
-  readonly trustsClasses?: boolean
+  /** No stranger can run a node of the cluster, so each class and each deploy is an operator's. */
+  readonly isPrivate?: boolean
   readonly destinations?: DestinationUsers
 }
 

@@ -55,13 +55,15 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly options: ReplicationBounds & {
     readonly limits: ObjectLimits
     readonly isClosed?: boolean
-    readonly trustsClasses?: boolean
+    readonly isPrivate?: boolean
   }
   /**
    * If the key belongs to a class, the version that this node's catalog names for it. Absent in the call of a method, which names the
    * version itself.
    */
   readonly target?: ClassVersion | undefined
+  /** For a call: whether its method is known to change instances (budgets/writing-methods.ts). */
+  readonly isWritingCall?: boolean
   readonly quorum: Quorum
   readonly now: Millis
   /** The seed of the event's randomness. It is computed on demand, which most events never need. */

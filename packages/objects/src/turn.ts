@@ -16,7 +16,6 @@ import {
   type ObjectRecord,
   ownQuorum,
   type PutRequest,
-  parseStub,
   type ReadObject,
   type ReadScope,
   type Sibling,
@@ -29,6 +28,7 @@ import {
 } from '@halley/model'
 import { bringsCode } from './budgets/price.ts'
 import type { Spender, Trigger } from './budgets/spending.ts'
+import { isTrusted } from './budgets/trust.ts'
 import { conditionsOf } from './events/conditions.ts'
 import { mailOf } from './events/mail.ts'
 import type { TimersOptions } from './events/timers.ts'
@@ -62,6 +62,7 @@ export interface Turn {
   readonly options: TimersOptions & EventContext['options']
   /** Looked up once, so that all steps see the same. */
   readonly target: EventContext['target']
+  readonly isWritingCall: boolean
   /** The object's number of changes when this turn began to read. */
   readonly seenChanges: number
   phase: TurnPhase
@@ -99,7 +100,7 @@ export function eventContextOf(
   secret: string,
   now: Millis
 ): EventContext {
-  const { request, caller, options, outcomes, target } = turn
+  const { request, caller, options, outcomes, target, isWritingCall } = turn
   const alive = correctForClockRollback(liveSiblings(record, now), now)
   const live = distinctSiblings(alive).map((sibling) => withTimersOfEquals(sibling, alive))
   const incarnations = live.map(({ born }) => born)
@@ -115,6 +116,7 @@ export function eventContextOf(
     timerContext: { key: request.key, now, options },
     options,
     target,
+    isWritingCall,
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
     now,
@@ -155,15 +157,15 @@ export function ownedBy(
 
 /** What the budgets need to know about an event that runs this code. */
 export function triggerOf(ctx: EventContext, source: string | undefined): Trigger {
-  const { request, options } = ctx
-  const isTrusted = options.trustsClasses === true && parseStub(source) !== undefined
+  const { request, isWritingCall } = ctx
+  const isOperators = isTrusted(ctx, source)
   const isMail = mailOf(request) !== undefined
   return {
-    isGet: request.op === 'get',
-    isTrusted,
+    isGet: request.op === 'get' && !isWritingCall,
+    isTrusted: isOperators,
     isOwnerWrite: isOwnerWrite(ctx),
-    // The messages of trusted classes have to keep up with the calls that cause them.
-    isBackground: isBackground(request) || (isMail && !isTrusted)
+    // The messages of trusted code have to keep up with the calls that cause them.
+    isBackground: isBackground(request) || (isMail && !isOperators)
   }
 }
 

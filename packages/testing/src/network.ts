@@ -160,7 +160,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const simulation = createSimulation({
     seed,
     nodes: names,
-    options: { ...nodeOptions, trustsClasses: true },
+    options: { ...nodeOptions, isPrivate: true },
     latencyMs,
     coordinates,
     behindNat: behindNat.map((name) => known(name, names)),

@@ -5,7 +5,9 @@
 // another coordinator may have changed the object meanwhile. A change at this node clears it at once.
 import { type Failure, type Key, LruMap, type Millis, type NodeId } from '@halley/model'
 import type { EventContext } from '../step.ts'
-import { actsAsOwner, type TurnRequest } from '../turn-request.ts'
+import { actsAsOwner } from '../turn-request.ts'
+
+type Event = Pick<EventContext, 'request' | 'caller' | 'options' | 'isWritingCall'>
 
 interface Refusal {
   readonly failure: Failure
@@ -19,21 +21,21 @@ const TTL_MS = 1_000
 export class Refusals {
   readonly #recent = new LruMap<string, Refusal>(MAX_ENTRIES)
 
-  note({ op, key }: TurnRequest, owner: NodeId, failure: Failure, now: Millis): void {
-    this.#recent.set(nameOf(op, key), { failure, owner, at: now })
+  note(event: Event, owner: NodeId, failure: Failure, now: Millis): void {
+    this.#recent.set(nameOf(kindOf(event), event.request.key), { failure, owner, at: now })
   }
 
   /** The object has changed. */
   changed(key: Key): void {
     if (this.#recent.size === 0) return
-    for (const op of ['get', 'put', 'delete'] as const) this.#recent.delete(nameOf(op, key))
+    for (const op of ['get', 'call', 'put', 'delete'] as const) this.#recent.delete(nameOf(op, key))
   }
 
   /** The cached failure, if there is one for the event. The owner's writes bypass the cache, because it may repair the object. */
-  cached(event: Pick<EventContext, 'request' | 'caller' | 'options'>, now: Millis): Failure | undefined {
+  cached(event: Event, now: Millis): Failure | undefined {
     const { request } = event
     if (this.#recent.size === 0 || (request.op === 'get' && request.source)) return undefined
-    const refusal = this.#recent.get(nameOf(request.op, request.key))
+    const refusal = this.#recent.get(nameOf(kindOf(event), request.key))
     if (refusal === undefined || (request.op !== 'get' && actsAsOwner(event, refusal.owner))) return undefined
     const { failure, at } = refusal
     const left = Number(failure.details?.retryAfterMs) - (now - at)
@@ -42,6 +44,10 @@ export class Refusals {
   }
 }
 
-function nameOf(op: TurnRequest['op'], key: Key): string {
-  return `${op} ${key}`
+function kindOf({ request, isWritingCall }: Event): string {
+  return isWritingCall ? 'call' : request.op
+}
+
+function nameOf(kind: string, key: Key): string {
+  return `${kind} ${key}`
 }

@@ -3,8 +3,8 @@
 // The budgets are checked before an event's first handler, and charged after each handler. Each node counts only what it has run itself.
 // The node's own budget is called its share: the part of a core that all handlers together may take.
 //
-// Objects and owners have each budget twice: for gets, and for all other events. So readers cannot use up what writers need. Instances of an
-// operator's class have no budgets, and only their background events count against the share.
+// Objects and owners have each budget twice: for gets, and for all other events. So readers cannot use up what writers need. An operator's
+// code (trust.ts) has no budgets, and only its background events count against the share.
 //
 //   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers

@@ -13,6 +13,7 @@
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
 // - No onMerge runs, because it may be the handler that the deploy fixes. Versions with the same new code are merged by the next event.
 import {
+  type Code,
   type Content,
   type Edit,
   EMPTY_VECTOR,
@@ -20,6 +21,7 @@ import {
   type PutRequest,
   type Sibling
 } from '@halley/model'
+import { isDeployed, storedHandlers } from '../budgets/trust.ts'
 import { contextAfter, dotsOf } from '../edits.ts'
 import type { Succeeded } from '../invocation.ts'
 import { siblingsFull, tooLargeForHandlers } from '../size-limits.ts'
@@ -56,7 +58,8 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
     return invoke(ctx, decider.code, 'update', { state: decider.state, incoming: loaded.state })
 
   const upgrades = laterOutcomes.slice(deciders.length)
-  const former = live.filter((version) => isReplaced(version, live, code))
+  const newCode = { ...code, handlers: storedHandlers(ctx, loaded.handlers) }
+  const former = live.filter((version) => isReplaced(version, live, newCode))
   const next = former[upgrades.length]
   if (next !== undefined) return upgrade(ctx, code, loaded.handlers, next)
   if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
@@ -70,13 +73,10 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
 }
 
 /** Whether the version gets the new code. A plain value beside versions with code does not: a client meant it as an update for them. */
-function isReplaced(
-  { code }: Sibling,
-  live: readonly Sibling[],
-  { hash, signature }: ReturnType<typeof codeOf>
-): boolean {
+function isReplaced({ code }: Sibling, live: readonly Sibling[], newCode: Code): boolean {
   if (code === undefined) return !live.some((other) => other.code !== undefined)
-  return code.hash !== hash || code.signature !== signature
+  const gainsTrust = isDeployed(newCode) && !isDeployed(code)
+  return code.hash !== newCode.hash || code.signature !== newCode.signature || gainsTrust
 }
 
 function upgrade(
@@ -85,7 +85,7 @@ function upgrade(
   handlers: readonly string[],
   { state, code: former }: Sibling
 ): Step {
-  // Only the signature is new.
+  // Only the signature is new, or that an operator deploys the code.
   const isSameCode = former?.hash === code.hash
   const failure = former === undefined ? tooLargeForHandlers(state, ctx.options.limits.stateBytes) : undefined
   if (failure !== undefined) return { do: 'fail', failure }
@@ -105,7 +105,7 @@ function contentOf(
   return {
     ...version,
     ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, timerContext),
-    code: { ...codeOf(request, request.code ?? ''), handlers },
+    code: { ...codeOf(request, request.code ?? ''), handlers: storedHandlers(ctx, handlers) },
     state,
     owner: caller.id,
     writtenAt: now

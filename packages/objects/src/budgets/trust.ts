@@ -1,0 +1,32 @@
+// Says which code is an operator's, and therefore has no budgets. In a private cluster, where no stranger can run a node, that is each class
+// and each object that was deployed: both need the right `operate`. Code that came with a put is a stranger's.
+import { type Code, HANDLERS, parseStub } from '@halley/model'
+import type { EventContext } from '../step.ts'
+import { deploys } from '../turn-request.ts'
+
+/**
+ * Marks deployed code. It is stored among the names of the handlers, because every release keeps those as they are, and no client can choose
+ * them: the sandbox reports only names that begin with "on", and selectReplicas.
+ */
+export const DEPLOYED = '(deployed)'
+
+/** The names to store with the code that the request brings. */
+export function storedHandlers(
+  { request, options }: EventContext,
+  handlers: readonly string[]
+): readonly string[] {
+  const isMarked = options.isPrivate === true && deploys(request) && handlers.length < HANDLERS
+  return isMarked ? [...handlers, DEPLOYED] : handlers
+}
+
+export function isDeployed(code: Pick<Code, 'handlers'> | undefined): boolean {
+  return code?.handlers.includes(DEPLOYED) === true
+}
+
+/** Whether the code that the event runs is an operator's. */
+export function isTrusted({ options, live }: EventContext, source: string | undefined): boolean {
+  if (options.isPrivate !== true) return false
+  return (
+    parseStub(source) !== undefined || live.some(({ code }) => isDeployed(code) && code?.source === source)
+  )
+}

@@ -1,0 +1,40 @@
+// Remembers which methods of classes change their instances. Every call is a get, but calls of these methods are paid from the budgets of
+// writes. Otherwise readers could use up what writers need.
+import { decodeValue, LruMap, ModelError, PAYLOAD_BYTES } from '@halley/model'
+import { isForWatcher, type TurnRequest } from '../turn-request.ts'
+
+const METHODS = 10_000
+
+/** Longer names are not remembered. */
+const NAME_CHARACTERS = 200
+
+export class WritingMethods {
+  readonly #names = new LruMap<string, true>(METHODS)
+
+  /** The request has changed its object. */
+  note(request: TurnRequest): void {
+    const name = nameOf(request)
+    if (name !== undefined) this.#names.set(name, true)
+  }
+
+  has(request: TurnRequest): boolean {
+    return this.#names.size > 0 && this.#names.get(nameOf(request) ?? '') === true
+  }
+}
+
+function nameOf(request: TurnRequest): string | undefined {
+  if (request.op !== 'get' || isForWatcher(request)) return undefined
+  const { instance, payload } = request
+  if (instance === undefined || payload === undefined) return undefined
+  try {
+    const call = decodeValue(payload, 'the payload', PAYLOAD_BYTES)
+    const method = Array.isArray(call) ? call[0] : undefined
+    return typeof method === 'string' && method.length <= NAME_CHARACTERS
+      ? `${instance.hash} ${method}`
+      : undefined
+  } catch (error) {
+    // The sandbox adapter refuses such a payload.
+    if (error instanceof ModelError) return undefined
+    throw error
+  }
+}
