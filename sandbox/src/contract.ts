@@ -35,7 +35,7 @@ export interface Caller {
 export interface SandboxEvent {
   readonly type: EventType
   readonly caller?: Caller
-  /** For an update: the value that was put. For an upgrade: the object's state under its previous code. For a message or an answer: that. */
+  /** For an update: the value that was put. For an upgrade: the object's state under its previous code. For a message, an answer or a validation: that. */
   readonly incoming?: Value
   /** For a merge: the concurrent versions. */
   readonly siblings?: Value

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { ATTEMPT, type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { joinMessages } from './machine/frame.ts'
-import { CREATING_EVENTS } from './machine/handlers.ts'
+import { CREATING_EVENTS, PURE_EVENTS } from './machine/handlers.ts'
 import type { MachineRequest } from './machine/outcome.ts'
 import { LruCache } from './pool/lru.ts'
 import { encodeMessages, encodeParts, type Part } from './values/encode.ts'
@@ -94,7 +94,7 @@ export function encodeInvocation(
     { name: 'local', value: withholdLocal ? {} : local, maxBytes: stored },
     { ...first, maxBytes: 10 * (event.type === 'merge' || event.type === 'upgrade' ? stored : maxBytes) },
     { ...second, maxBytes },
-    { name: 'merge', value: event.type === 'merge', maxBytes },
+    { name: 'pure', value: PURE_EVENTS.has(event.type), maxBytes },
     { name: "the caller's index", value: first.name === CALLER ? 1 : 2, maxBytes },
     { name: 'withheld', value: withholdLocal, maxBytes },
     { name: 'the key', value: key ?? '', maxBytes }
@@ -154,6 +154,8 @@ function argumentsOf(event: SandboxEvent): readonly [Argument, Argument] {
       return [{ name: 'the incoming value', value: event.incoming }, caller]
     case 'answer':
       return [{ name: 'the answer', value: event.incoming, wrapping: 2 }, NONE]
+    case 'validate':
+      return [{ name: 'the entry', value: event.incoming, wrapping: 1 }, NONE]
     case 'timer':
       return [{ name: 'the timer', value: event.timer }, NONE]
     case 'merge':

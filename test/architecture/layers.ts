@@ -54,8 +54,8 @@ function isSharedByTests(home: Package, target: string): boolean {
   return PACKAGES.some(({ folder, layer }) => layer <= home.layer && target.startsWith(`${folder}/test/`))
 }
 
-/** The one file that is imported by itself. Browsers load it, and its package's index needs Node.js. */
-const REMOTE = '@halley/aso/remote'
+/** The files that are imported by themselves. Browsers load them, and the indexes of their packages need Node.js. */
+const FOR_BROWSERS = new Set(['@halley/aso/remote', '@halley/model/entries'])
 
 function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {
   const target = PACKAGES.find(({ name }) => specifier === name || specifier.startsWith(`${name}/`))
@@ -64,7 +64,7 @@ function packageImport({ home, isTest }: Source, specifier: string): Reason | un
     if (isTest) return undefined
     return { found: `${home.name} imports itself by name`, instead: 'use a relative import of the file' }
   }
-  if (specifier !== target.name && specifier !== REMOTE) {
+  if (specifier !== target.name && !FOR_BROWSERS.has(specifier)) {
     return { found: `'${specifier}' reaches into ${target.name}`, instead: `import '${target.name}'` }
   }
   return mayImport(home, target, isTest) ? undefined : tooHigh(home, target)

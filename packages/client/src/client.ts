@@ -10,6 +10,9 @@ import { Hedging } from './hedging.ts'
 import { Instances } from './instances.ts'
 import type { JwtSource } from './jwt.ts'
 import { KeySpace } from './key-space.ts'
+import type { Memory } from './owned/memory.ts'
+import { OwnedKeys } from './owned/owned-keys.ts'
+import { gatewaySource } from './owned/source.ts'
 import type { ObjectOptions } from './types.ts'
 import type { User } from './user.ts'
 
@@ -27,6 +30,8 @@ export interface ClientOptions {
   readonly jwt?: JwtSource
   /** Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a node reports. */
   readonly cluster?: string
+  /** Keeps what was seen of [owned keys](owned.md), such as `localStorage`. Default: it is forgotten when the program ends. */
+  readonly memory?: Memory
   /** Milliseconds for a request, with all its attempts. Default: 10,000. */
   readonly timeoutMs?: number
 }
@@ -39,10 +44,12 @@ export function createClient(options: ClientOptions = {}): Client {
 export class Client extends KeySpace {
   /** The same methods for [ordered objects](ordered.md). Each call takes effect once, and is retried after any failure of a node. */
   readonly ordered: KeySpace
+  /** [Owned keys](owned.md), whose entries the client signs and verifies. */
+  readonly owned: OwnedKeys
   readonly #instances: Instances
   readonly #connections: readonly Transport[]
 
-  constructor({ nodes = ownServer(), token, user, jwt, cluster, timeoutMs = 10_000 }: ClientOptions) {
+  constructor({ nodes = ownServer(), token, user, jwt, cluster, memory, timeoutMs = 10_000 }: ClientOptions) {
     const addresses = [nodes].flat().map(addressOf)
     if (addresses.length === 0)
       throw new HalleyError('REQUEST_INVALID', 'a client needs the address of a node')
@@ -52,6 +59,7 @@ export class Client extends KeySpace {
     const hedging = new Hedging(addresses, token, timeoutMs)
     super({ connection, isOrdered: false, user, jwt, cluster, timeoutMs })
     this.ordered = new KeySpace({ connection: hedging, isOrdered: true, user, jwt, cluster, timeoutMs })
+    this.owned = new OwnedKeys(gatewaySource(connection, timeoutMs), { user, memory })
     this.#instances = new Instances({ connection: hedging, user, jwt, cluster, timeoutMs })
     this.#connections = [connection, hedging]
   }

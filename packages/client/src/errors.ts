@@ -13,6 +13,12 @@ export const CLIENT_ERRORS = {
     advice: 'Serve the page over HTTPS, or from localhost. Update the browser: all have Ed25519 since 2025.',
     retry: false
   },
+  DECRYPTION_FAILED: {
+    means:
+      'the value of an owned key is [encrypted](owned.md#private-values), and the `secret` is missing or wrong',
+    advice: 'Pass the secret that the value was put with.',
+    retry: false
+  },
   NODE_UNREACHABLE: {
     means: 'none of the nodes that the client knows answers; details: node',
     advice: 'Check that the addresses in `nodes` are right, and that a node runs there.',
@@ -23,10 +29,22 @@ export const CLIENT_ERRORS = {
     advice: 'Update that node, or ask another one.',
     retry: false
   },
-  SECRET_INVALID: {
-    means: 'the text given to `createUser` is not the secret of a user',
-    advice: 'Keep `user.secret` as it is, or make a new user.',
+  OWNED_ABSENT: {
+    means: 'the node runs a version without owned keys',
+    advice: 'Update that node, or ask another one.',
     retry: false
+  },
+  SECRET_INVALID: {
+    means:
+      'the text given to `createUser` is not the secret of a user, or a `secret` is not from `createSecret`',
+    advice: 'Keep the secret as it is, or make a new one.',
+    retry: false
+  },
+  STEPPED_BACK: {
+    means:
+      'the nodes show an earlier state of an owned key than this client has seen: they lie, or have lost copies, or are cut off',
+    advice: 'Try again later, or ask another node.',
+    retry: true
   }
 } as const
 

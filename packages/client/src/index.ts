@@ -1,9 +1,23 @@
 // @halley/client: the client for web pages and other programs, which talks to a node's gateway. Start reading at client.ts.
 export type { Remote, Watched } from '@halley/aso/remote'
+export type { Rules } from '@halley/model/entries'
 export { Client, type ClientOptions, createClient } from './client.ts'
 export { HalleyError } from './errors.ts'
 export type { JwtSource } from './jwt.ts'
 export type { KeySpace } from './key-space.ts'
+export { createSecret } from './owned/cryptography.ts'
+export {
+  type OwnedChange,
+  type OwnedEntry,
+  type OwnedGetOptions,
+  type OwnedKeys,
+  type OwnedKeysOptions,
+  type OwnedPutOptions,
+  type OwnedResult,
+  type OwnedWatchOptions,
+  type OwnedWrite,
+  ownedKeys
+} from './owned/owned-keys.ts'
 export type {
   Change,
   DeleteOptions,

@@ -2,6 +2,7 @@
 // them.
 import { wallMs } from '@halley/clock'
 import { HalleyError } from './errors.ts'
+import { toBase64Url } from './values.ts'
 
 /** The signed parts of a request, besides its terms. */
 export interface Signed {
@@ -48,8 +49,7 @@ const keys = new WeakMap<User, PrivateKey>()
  * @throws HalleyError CRYPTO_MISSING where a page may not use cryptography; SECRET_INVALID
  */
 export async function createUser(secret?: string): Promise<User> {
-  const { subtle } = crypto
-  if (subtle === undefined) throw missing('offer cryptography only to pages from HTTPS or localhost')
+  const subtle = subtleCrypto()
   try {
     if (secret === undefined) {
       const made = (await subtle.generateKey('Ed25519', true, ['sign', 'verify'])) as {
@@ -70,27 +70,36 @@ export async function createUser(secret?: string): Promise<User> {
   }
 }
 
+/** @throws HalleyError CRYPTO_MISSING */
+export function subtleCrypto(): typeof crypto.subtle {
+  if (crypto.subtle === undefined) throw missing('offer cryptography only to pages from HTTPS or localhost')
+  return crypto.subtle
+}
+
 function missing(what: string): HalleyError {
   return new HalleyError('CRYPTO_MISSING', `browsers ${what}`)
 }
 
 /** Signs the request, and returns the proof (a JWT). */
 export async function prove(user: User, signed: Signed, terms: Terms = {}): Promise<string> {
-  const key = keys.get(user)
-  if (key === undefined) throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
-  const { subtle } = crypto
-  const hash = await subtle.digest('SHA-256', bytesOf(textOf(signed)))
+  const hash = await subtleCrypto().digest('SHA-256', bytesOf(textOf(signed)))
   const req = hexOf(new Uint8Array(hash))
   const claims = { sub: user.id, iat: Math.floor(wallMs() / 1_000), jti: newId(), req, ...terms }
   // Nodes of earlier versions accept no other header.
-  const text = `${base64Url('{"alg":"EdDSA"}')}.${base64Url(JSON.stringify(claims))}`
-  const signature = new Uint8Array(await subtle.sign('Ed25519', key, bytesOf(text)))
-  return `${text}.${base64Url(String.fromCharCode(...signature))}`
+  const text = ['{"alg":"EdDSA"}', JSON.stringify(claims)].map((json) => toBase64Url(bytesOf(json))).join('.')
+  return `${text}.${await signText(user, text)}`
+}
+
+/** The user's signature, in base64url. */
+export async function signText(user: User, text: string): Promise<string> {
+  const key = keys.get(user)
+  if (key === undefined) throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
+  return toBase64Url(new Uint8Array(await crypto.subtle.sign('Ed25519', key, bytesOf(text))))
 }
 
 /** 96 random bits. */
 export function newId(): string {
-  return base64Url(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(12))))
+  return toBase64Url(crypto.getRandomValues(new Uint8Array(12)))
 }
 
 export function hexOf(bytes: Uint8Array): string {
@@ -119,11 +128,6 @@ function textOf({
   ])
 }
 
-function bytesOf(text: string): Uint8Array<ArrayBuffer> {
+export function bytesOf(text: string): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(text)
-}
-
-/** @param text a binary string: character codes up to 255 */
-function base64Url(text: string): string {
-  return btoa(text).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
 }

@@ -93,7 +93,15 @@ function toBase64(bytes: Uint8Array): string {
   return btoa(text)
 }
 
-function fromBase64(text: string): Uint8Array {
+export function toBase64Url(bytes: Uint8Array): string {
+  return toBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
+}
+
+export function fromBase64Url(text: string): Uint8Array<ArrayBuffer> {
+  return fromBase64(text.replaceAll('-', '+').replaceAll('_', '/'))
+}
+
+function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   const characters = atob(text)
   // `Uint8Array.from` would first make an array of all characters, which takes ten times as long.
   const bytes = new Uint8Array(characters.length)

@@ -126,6 +126,13 @@ export class FakeNode implements HalleyNode {
     return this.#ordered
   }
 
+  /** Owned keys are tested with real nodes. */
+  readonly owned: HalleyNode['owned'] = {
+    read: async () => [],
+    write: async () => [],
+    watch: (key, { signal } = {}) => this.watch(key, signal && { signal })
+  }
+
   /** Classes are tested with real nodes. */
   readonly classes: HalleyNode['classes'] = {
     deploy: noClass,

@@ -9,6 +9,7 @@ import type { CallOptions, Classes } from './classes/api.ts'
 import type { ExportedRows, ExportedVersion, ExportPage } from './exports.ts'
 import type { Timing } from './health/timings.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
+import type { OwnedEntries } from './owned.ts'
 import type {
   Change,
   DeleteOptions,
@@ -33,6 +34,8 @@ export interface HalleyNode {
   addresses(): string[]
   /** The key space of [ordered objects](ordered.md). The methods of the node itself act on the always-writable ones. */
   readonly ordered: OrderedObjects
+  /** The signed entries of [owned keys](owned.md). */
+  readonly owned: OwnedEntries
   /** Deploys and manages [classes](classes.md). */
   readonly classes: Classes
   /**

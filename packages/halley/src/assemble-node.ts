@@ -52,6 +52,7 @@ import { Logs } from './logs.ts'
 import { Operators } from './operators.ts'
 import { type CreateNodeOptions, isPrivate, nodeOptions, withAddressLists } from './options.ts'
 import { orderedObjects } from './ordered.ts'
+import { ownedEntries } from './owned.ts'
 import { RunningNode } from './running-node.ts'
 import type { Provider } from './sign-in/provider.ts'
 import { OWN_VERSION } from './versions.ts'
@@ -208,6 +209,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const running: HalleyNode = new RunningNode({
     client,
     ordered,
+    owned: ownedEntries(driver, client, identity.id, counters),
     classes: classes.api,
     audience,
     network,

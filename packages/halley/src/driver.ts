@@ -34,6 +34,7 @@ import { findClass, postWebhook } from './adapters/mail.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
 import { orderEvent, writeOrder } from './adapters/order-disk.ts'
+import { refusalLog, validate } from './adapters/owned.ts'
 import { faultLog } from './adapters/peer-faults.ts'
 import type { NodeClasses } from './classes/classes.ts'
 import { STOPPING } from './errors.ts'
@@ -74,6 +75,7 @@ export class Driver {
   /** Inputs are held back, because the process has just resumed after a pause. */
   #isHeld = false
   readonly #logFault = faultLog((entry) => this.#init.log?.(entry), steadyMs)
+  readonly #logRefusal = refusalLog((entry) => this.#init.log?.(entry), steadyMs)
   readonly #stopWatchingClock: () => void
   readonly #tracer: RequestTracer
   /** For each peer, when the node was last told that a large message is being transferred. */
@@ -332,6 +334,10 @@ export class Driver {
           message: effect.message,
           remedy: 'This is a bug in Halley. Please report it, with the lines of this log around it'
         })
+      case 'owned.validate':
+        return this.#feedWhenDone(validate(sandbox, effect))
+      case 'owned.refused':
+        return this.#logRefusal(effect)
       case 'peer.addresses':
         return network.learn(effect.peer, effect.addresses)
       case 'sandbox.invoke':

@@ -1,7 +1,7 @@
 // halley: the library. It assembles a node from the cores, and connects them to disk, network and sandbox. Start reading at api.ts.
 export type { Storable } from '@halley/aso'
 export type { Remote, Watched } from '@halley/aso/remote'
-export type { Coordinate, Usage, Value } from '@halley/model'
+export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
 export type { GroupMember, GroupView } from '@halley/node'
 export { evaluate } from './adapters/evaluate.ts'
@@ -48,6 +48,7 @@ export { Logs } from './logs.ts'
 export { createOperatorKey, type OperatorKey, Operators, signCode, signText } from './operators.ts'
 export type { CreateNodeOptions } from './options.ts'
 export { orderedObjects } from './ordered.ts'
+export type { OwnedEntries, OwnedOptions } from './owned.ts'
 export type {
   Change,
   DeleteOptions,

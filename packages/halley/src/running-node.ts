@@ -38,6 +38,7 @@ import type { Health } from './health/health.ts'
 import type { Timing } from './health/timings.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
 import type { Logs } from './logs.ts'
+import type { OwnedEntries } from './owned.ts'
 import type {
   Change,
   DeleteOptions,
@@ -57,6 +58,7 @@ import { programsView, versionOf } from './versions.ts'
 export interface Parts {
   readonly client: Client
   readonly ordered: OrderedObjects
+  readonly owned: OwnedEntries
   readonly classes: Classes
   /** The names of this cluster that users put into signed requests (the claim `aud`). */
   readonly audience: Audience
@@ -78,6 +80,7 @@ export interface Parts {
 export class RunningNode implements HalleyNode {
   readonly id: string
   readonly ordered: OrderedObjects
+  readonly owned: OwnedEntries
   readonly classes: Classes
   readonly #parts: Parts
   readonly #startedAt = steadyMs()
@@ -87,6 +90,7 @@ export class RunningNode implements HalleyNode {
     this.#parts = parts
     this.id = parts.network.self
     this.ordered = parts.ordered
+    this.owned = parts.owned
     this.classes = parts.classes
   }
 

@@ -300,6 +300,22 @@ export const FAILURES = {
     advice: "Change `local`, or use a timer with `on: 'primary'`.",
     retry: false
   },
+  SIGNATURE_INVALID: {
+    means: 'an entry of an [owned key](owned.md) is malformed, or is not signed by its author for this key',
+    advice:
+      'If a get or watch reports it, the node that the client asked has altered the entry: ask another one.',
+    retry: false
+  },
+  NOT_A_WRITER: {
+    means: 'the rules of an owned key do not let this user write the entry, or no longer do',
+    advice: 'Ask the owner to [share](owned.md#sharing) the key. Guests can write only named entries.',
+    retry: false
+  },
+  SUPERSEDED: {
+    means: 'an owned key already has an entry with the same author and name, and a higher `seq`',
+    advice: 'Get the key, and sign the entry again with a higher `seq`. The client does that by itself.',
+    retry: false
+  },
   VALUE_TOO_LARGE: {
     means: 'a value, a payload or a reply is larger than the limit',
     advice: 'Split it over several objects. The message has the limit.',

@@ -48,7 +48,9 @@ export const FORMS = {
   /** The flag `instance` of a get, and the message `catalog`. */
   classes: 16,
   /** A copy that names its code by the hash, and the messages `fetch` and `source`. */
-  codeByHash: 17
+  codeByHash: 17,
+  /** Reads and copies of owned keys, which the node verifies. */
+  owned: 18
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

@@ -123,6 +123,8 @@ export interface GetRequest {
   /** Makes the get a call on an instance of a class, and names the version of that class. */
   readonly instance?: InstanceTerms
   readonly mail?: Mail
+  /** For an owned key: wait for all homes that are up, not only for R. It is never sent, because the client's node serves such a get. */
+  readonly everyHome?: true
 }
 
 export interface DeleteRequest {

@@ -24,7 +24,7 @@ export {
   type WebhookResult,
   withoutSeats
 } from '@halley/order'
-export type { Collected, Collection, CopyCount, HintsState } from '@halley/replication'
+export type { Collected, Collection, CopyCount, HintsState, Verdict } from '@halley/replication'
 export { NODE_COUNTS, type NodeCount } from './counts.ts'
 export type { Effect } from './effects.ts'
 export { InputQueue } from './input-queue.ts'

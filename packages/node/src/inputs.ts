@@ -15,7 +15,7 @@ import type {
 } from '@halley/model'
 import type { Debt, Outcome, Waiting } from '@halley/objects'
 import type { Beginnings, Listing, MailInput, RowQuery } from '@halley/order'
-import type { BackgroundInput, Copy, Damage, PreferenceList } from '@halley/replication'
+import type { BackgroundInput, Copy, Damage, PreferenceList, Verdict } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
 export type Input =
@@ -100,6 +100,8 @@ export type Input =
   | { readonly type: 'order.list'; readonly id: number; readonly group: number; readonly listing: Listing }
   /** Answers `order.post` and `order.findClass`. */
   | MailInput
+  /** Answers `owned.validate`. */
+  | { readonly type: 'owned.validated'; readonly id: number; readonly verdict: Verdict }
   /** Answers `sandbox.invoke` and `sandbox.resume`. */
   | { readonly type: 'sandbox.finished'; readonly turn: number; readonly outcome: Outcome | Waiting }
   /**

@@ -7,7 +7,7 @@
 //                                   └──get── watchers ◄──news── replication ──silent──► peers ──up, down──► replication
 //                                                                    └──locate──► membership (if there is a ring) ──moved──► replication
 //
-// Requests for ordered objects leave the intake for ordered.ts instead of the origin.
+// Requests for ordered objects leave the intake for ordered.ts instead of the origin, and those for owned keys for replication/owned.
 import { isGossip, Membership, type MembershipEffect, Peers, type PeersEffect } from '@halley/membership'
 import {
   type Actor,
@@ -23,6 +23,7 @@ import {
   type Failure,
   FORMS,
   isOrdered,
+  isOwned,
   type Key,
   type Message,
   type Millis,
@@ -161,6 +162,7 @@ export class Node {
       clockAhead,
       reads,
       lacks,
+      isSigned: verifier?.isSigned,
       emit: (effect) => this.#onReplication(effect)
     })
     this.#objects = new Objects({
@@ -219,7 +221,11 @@ export class Node {
     this.#ordered = ordered
     const bothOrigins = {
       start: (id: number, request: ClientRequest, caller: Caller) =>
-        (isOrdered(request.key) ? ordered : origin).start(id, request, caller),
+        isOwned(request.key) && request.op !== 'inspect'
+          ? this.#replication
+              .owned(this.#now)
+              .start(request, caller.address, (response) => this.#answered(id, response))
+          : (isOrdered(request.key) ? ordered : origin).start(id, request, caller),
       abandon: (id: number) => {
         origin.abandon(id)
         ordered.abandon(id)
@@ -442,6 +448,8 @@ export class Node {
       case 'order.posted':
       case 'order.class':
         return this.#ordered.take(input)
+      case 'owned.validated':
+        return replication.validated(input.id, input.verdict, now)
       case 'sandbox.finished':
         return this.#objects.finished(input.turn, input.outcome, now)
       case 'time.resumed':

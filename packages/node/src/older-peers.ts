@@ -16,6 +16,7 @@
 //   ordered            the message `ordered`              none: it gets no seats. While its version is unknown, see unmet-peers.ts
 //   login              a user who has signed in           none: SIGN_IN_UNSUPPORTED
 //   classes            the event of an instance           none: CLASS_UNAVAILABLE
+//   owned              reads and copies of owned keys     none: it would merge them unverified. Other nodes stand in for it
 //
 // Optional features are simply not used with such a peer: see request/plan.ts, and replication/src/watch.
 import {
@@ -26,6 +27,8 @@ import {
   carriesLargeValue,
   type Failure,
   FORMS,
+  isOwned,
+  isOwnedRecord,
   type Message,
   type NodeId,
   OUTCOME_UNKNOWN,
@@ -57,10 +60,16 @@ export function adapt(to: NodeId, message: Message, forms: PeerForms): Message |
         ? { ...message, response: adaptResponse(to, message.response, forms) }
         : message
   if ('code' in adapted) return adapted
+  if (concernsOwnedKey(adapted) && lacks(to, FORMS.owned)) return withoutOwnedKeys(to)
   const isTooLarge =
     (carriesLargeValue(adapted) && lacks(to, FORMS.largeValues)) ||
     (carriesLargeObject(adapted) && lacks(to, FORMS.largeObjects))
   return isTooLarge ? tooLargeFor(to) : adapted
+}
+
+function concernsOwnedKey(message: Message): boolean {
+  if (message.type === 'record') return isOwnedRecord(message.record)
+  return (message.type === 'read' || message.type === 'write') && isOwned(message.key)
 }
 
 // A peer that has not been met yet gets the user and the id: without them, the request would do something else.
@@ -125,7 +134,8 @@ export function undeliverable(
       ? { type: 'response', id, response: { ok: false, failure } }
       : { type: 'failed', id, failure }
   if (type === 'response' || type === 'record') return { type: 'message.send', to, message }
-  if (type === 'request' || type === 'write') return { type: 'message.received', from: to, message }
+  if (type === 'request' || type === 'write' || type === 'read')
+    return { type: 'message.received', from: to, message }
   return { type: 'peer.lost', peer: to }
 }
 
@@ -139,6 +149,10 @@ function withoutClasses(node: NodeId): Failure {
     code: 'CLASS_UNAVAILABLE',
     message: `${node} runs a version without classes; nothing was done. Update that node`
   }
+}
+
+function withoutOwnedKeys(node: NodeId): Failure {
+  return { code: 'NO_REPLICA', message: `${node} runs a version without owned keys. Update that node` }
 }
 
 const CANNOT_KEEP: Failure = {

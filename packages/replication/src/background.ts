@@ -44,7 +44,7 @@ import type { Replica } from './replica/replica.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
 import type { Trees } from './replica/trees.ts'
-import type { RemoteCopies, Rpcs } from './rpc.ts'
+import type { OwnedRecords, RemoteCopies, Rpcs } from './rpc.ts'
 import { Throttle } from './throttle.ts'
 
 /** Inputs that concern only the background work. */
@@ -88,6 +88,7 @@ export interface BackgroundInit {
   readonly counts: ReplicationCounts
   readonly replica: Replica
   readonly rpcs: Rpcs
+  readonly owned: OwnedRecords
   /** For copies that no request waits for. */
   readonly remote: RemoteCopies
   /** The deadline for a background RPC that is sent now. */

@@ -82,6 +82,18 @@ export const REPLICATION_COUNTS = {
   storageFull:
     'writes refused because the objects at this node would exceed its storage limit: clients get 507. Delete objects, or raise `--storage`',
 
+  // Owned keys (owned/).
+  ownedSignatures: 'signatures of entries of owned keys that were checked',
+  ownedValidations: 'entries of guests that the validator of an owned key was run for',
+  ownedForged:
+    'records and puts of owned keys that were refused as malformed or wrongly signed. The log names the node or client that lies',
+  ownedReplayed:
+    'records and puts of owned keys that had nothing but superseded entries. Honest nodes that are behind send a few',
+  ownedUnpermitted:
+    'records and puts of owned keys with an entry that the rules do not permit: its writer is revoked or unknown, or the validator refuses it',
+  ownedOversized:
+    'records and puts of owned keys with an entry that is too large, or that the key has no room for',
+
   // Background work (throttle.ts, repair/).
   busyBackground: 'background RPCs of other nodes that were refused with BUSY because too many waited',
   exchanges: 'exchanges begun with other homes',

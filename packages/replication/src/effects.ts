@@ -12,6 +12,7 @@ import type {
   ObjectRecord,
   ReadObject,
   Region,
+  SignedEntry,
   Timer,
   Wake
 } from '@halley/model'
@@ -35,7 +36,24 @@ export type ReplicationEffect =
   | { readonly type: 'storage.wakes'; readonly after?: Wake; readonly max: number }
   | { readonly type: 'storage.remember'; readonly uptime: UptimeRecord }
 
+  // ── for the sandbox ──
+  /** Runs the validator of an owned key for a guest's entry. Answered by `validated`. */
+  | {
+      readonly type: 'owned.validate'
+      readonly id: number
+      readonly key: Key
+      readonly source: string
+      readonly entry: SignedEntry
+    }
+
   // ── for this node's operators ──
+  /** `from` is a node, or the address of a client. Undefined for this node's own program. */
+  | {
+      readonly type: 'owned.refused'
+      readonly key: Key
+      readonly from: string | undefined
+      readonly failure: Failure
+    }
   | { readonly type: 'operator.repaired'; readonly id: number; readonly report: KeyRepair | AllRepair }
   | { readonly type: 'operator.counted'; readonly id: number; readonly count: CopyCount }
   | { readonly type: 'operator.collected'; readonly id: number; readonly page: Collected }

@@ -16,6 +16,7 @@ export type {
 export type { HintsState } from './hints/handoff.ts'
 export type { ExtraCopies, LeaseAnswer } from './leases/extra-copies.ts'
 export { REPLICATION_DEFAULTS, type ReplicationOptions } from './options.ts'
+export type { Verdict } from './owned/verifier.ts'
 export type { PreferenceList } from './preference-lists.ts'
 export type { CopyCount } from './repair/count-copies.ts'
 export type { Neighbour } from './repair/home-ranges.ts'

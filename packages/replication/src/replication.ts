@@ -11,6 +11,7 @@
 //   repair/       anti-entropy, scrubbing and garbage collection
 //   duties/       background events of objects: timers and merges
 //   leases/       extra copies besides those at the homes
+//   owned/        keys whose entries are signed
 //   watch/        notifications of changes
 //
 // Terms. A key's homes are the N nodes that should hold it (preference-lists.ts). A copy is one node's record of a key. A turn is the
@@ -38,6 +39,9 @@ import type { ReplicationEffect, UptimeRecord } from './effects.ts'
 import type { HintsState } from './hints/handoff.ts'
 import { ExtraCopies } from './leases/extra-copies.ts'
 import type { ReplicationOptions } from './options.ts'
+import { OwnedCopies } from './owned/copies.ts'
+import { OwnedRequests } from './owned/requests.ts'
+import { EntryVerifier, type EntryVerifierInit, type Verdict } from './owned/verifier.ts'
 import { type PreferenceList, PreferenceLists } from './preference-lists.ts'
 import type { Copy, Damage } from './replica/copy.ts'
 import { createIsPurgeable } from './replica/grace.ts'
@@ -68,6 +72,8 @@ export interface ReplicationInit {
   readonly reads?: (node: NodeId, form: number) => boolean
   /** Whether a node is known not to support a protocol level. Default: false. */
   readonly lacks?: (node: NodeId, form: number) => boolean
+  /** Default: no signature is valid. */
+  readonly isSigned?: EntryVerifierInit['isSigned'] | undefined
   readonly emit: (effect: ReplicationEffect) => void
 }
 
@@ -92,6 +98,8 @@ export class Replication {
   readonly #reads: Reads
   readonly #sharedReads: SharedReads
   readonly #writes: Writes
+  readonly #verifier: EntryVerifier
+  readonly #ownedRequests: OwnedRequests
   readonly #extraCopies: ExtraCopies
   readonly #background: Background
   readonly #subscribers: Subscribers
@@ -110,6 +118,7 @@ export class Replication {
     clockAhead = () => 0,
     reads = () => true,
     lacks = () => false,
+    isSigned = () => false,
     emit
   }: ReplicationInit) {
     this.#options = options
@@ -128,7 +137,7 @@ export class Replication {
     const isPurgeable = createIsPurgeable(options.graceMs, agreedTime)
     const trees = new Trees(new StoredBytes(options, counts))
 
-    const replica = new Replica({
+    const replica: Replica = new Replica({
       self,
       actor,
       database,
@@ -146,8 +155,11 @@ export class Replication {
       timersChanged: (key, wakesAt) => this.#background.timers.stored(key, wakesAt),
       localDropped: () => this.counts.add('localsDropped'),
       mayBeForgotten: (record) => this.#background.mayBeForgotten(record),
+      writeOwned: (key, change, writer) => owned.write(key, change, writer),
       emit
     })
+    const verifier = new EntryVerifier({ isSigned, counts, emit })
+    const owned = new OwnedCopies(verifier, replica)
     const preferences = new PreferenceLists(options, (key) => emit({ type: 'locate', key }))
     const rpcs = new Rpcs(boot, send)
     const rpcDeadline = (): Millis => now() + BACKGROUND_TIMEOUT_FACTOR * options.replicaTimeoutMs
@@ -172,7 +184,8 @@ export class Replication {
       trees,
       isPurgeable,
       rpcDeadline,
-      remote: new RemoteCopies(rpcs, rpcDeadline, true),
+      owned,
+      remote: new RemoteCopies(rpcs, owned, rpcDeadline, true),
       inFlight: () => this.#reads.size + this.#writes.size
     }
     const requestParts = {
@@ -181,7 +194,7 @@ export class Replication {
       strict: options.strict,
       hedgeLeastMs: options.hedgeLeastMs,
       graceMs: options.graceMs,
-      remote: new RemoteCopies(rpcs, (until) => Math.min(until, now() + options.replicaTimeoutMs))
+      remote: new RemoteCopies(rpcs, owned, (until) => Math.min(until, now() + options.replicaTimeoutMs))
     }
     this.#replica = replica
     this.#preferences = preferences
@@ -199,11 +212,18 @@ export class Replication {
     this.#reads = new Reads({
       ...requestParts,
       emit: (effect) => {
-        if (effect.type === 'reconciled' || effect.type === 'unread') this.#sharedReads.answered(effect)
-        else emit(effect)
+        if (effect.type !== 'reconciled' && effect.type !== 'unread') emit(effect)
+        else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)
       },
       behind: (key) => this.#writes.behind(key),
       holders: (key) => this.#extraCopies.holders(key)
+    })
+    this.#verifier = verifier
+    this.#ownedRequests = new OwnedRequests({
+      ...requestParts,
+      verifier,
+      handoff: this.#background.handoff,
+      read: (turn, key, scope) => this.read(turn, key, scope, now())
     })
     this.#writes = new Writes({
       ...requestParts,
@@ -254,6 +274,18 @@ export class Replication {
   write(turn: number, commit: Commit, now: Millis): void {
     this.#now = now
     this.#writes.write(turn, commit, now + this.#options.requestTimeoutMs)
+  }
+
+  /** Serves the gets and puts of owned keys. */
+  owned(now: Millis): OwnedRequests {
+    this.#now = now
+    return this.#ownedRequests
+  }
+
+  /** Answers `owned.validate`. */
+  validated(id: number, verdict: Verdict, now: Millis): void {
+    this.#now = now
+    this.#verifier.validated(id, verdict)
   }
 
   // ── from other nodes ──

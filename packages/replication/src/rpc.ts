@@ -4,6 +4,8 @@ import {
   type Cancel,
   type Deadline,
   Deadlines,
+  type Failure,
+  isOwned,
   type Key,
   type Message,
   type MessageId,
@@ -175,17 +177,27 @@ export interface SentCopy {
   readonly hint?: NodeId
 }
 
+/** Verifies the records of owned keys (owned/copies.ts). */
+export interface OwnedRecords {
+  /** Passes on another node's answer to a read. A node that sends an invalid record counts as one that did not answer. */
+  received(from: NodeId, key: Key, record: ObjectRecord, reader: RemoteReader): void
+  /** Joins the versions of a record that a read has merged as if they were concurrent. Other nodes accept only one. */
+  settle(key: Key, record: ObjectRecord, done: (settled: ObjectRecord | Failure) => void): void
+}
+
 /** Reads and writes copies at other nodes, with one RPC each. */
 export class RemoteCopies {
   readonly #rpcs: Rpcs
   readonly #rpcDeadline: (until: Millis) => Millis
+  readonly #owned: OwnedRecords
   readonly #flags: { readonly background?: true }
 
   /**
    * @param rpcDeadline the deadline for one replica, given the deadline of the whole request
    * @param background no request waits for these copies, so requests go first, here and at the other node
    */
-  constructor(rpcs: Rpcs, rpcDeadline: (until: Millis) => Millis, background = false) {
+  constructor(rpcs: Rpcs, owned: OwnedRecords, rpcDeadline: (until: Millis) => Millis, background = false) {
+    this.#owned = owned
     this.#rpcs = rpcs
     this.#rpcDeadline = rpcDeadline
     this.#flags = background ? { background } : {}
@@ -194,12 +206,20 @@ export class RemoteCopies {
   read(from: NodeId, key: Key, until: Millis, reader: RemoteReader): void {
     this.#rpcs.ask(from, this.#rpcDeadline(until), (id) => ({ type: 'read', id, key, ...this.#flags }), {
       ...this.#flags,
-      answered: (answer) => (answer.type === 'record' ? reader.onCopy(answer.record) : reader.failed()),
+      answered: (answer) => {
+        if (answer.type !== 'record') reader.failed()
+        else if (isOwned(key)) this.#owned.received(from, key, answer.record, reader)
+        else reader.onCopy(answer.record)
+      },
       unanswered: () => reader.failed()
     })
   }
 
   write(to: NodeId, copy: SentCopy, until: Millis, writer: RemoteWriter): void {
+    if (copy.record.siblings.length > 1 && isOwned(copy.key))
+      return this.#owned.settle(copy.key, copy.record, (record) =>
+        'code' in record ? writer.failed() : this.write(to, { ...copy, record }, until, writer)
+      )
     const rpcDeadline = this.#rpcDeadline(until) + extraTimeFor(copy.record)
     this.#rpcs.ask(to, rpcDeadline, (id) => ({ type: 'write', id, ...copy, ...this.#flags }), {
       ...this.#flags,

@@ -1,4 +1,5 @@
 // What the tests of replica.ts begin with.
+import assert from 'node:assert/strict'
 import { Counts, EMPTY_RECORD } from '@halley/model'
 import { actor } from '../../model/test/words.ts'
 import { REPLICATION_COUNTS } from '../src/counts.ts'
@@ -34,6 +35,7 @@ export function createReplica(
       n: 3,
       trees: createTrees(),
       isPurgeable: () => false,
+      writeOwned: () => assert.fail('no key is owned'),
       mayBeForgotten: () => false,
       emit
     },

@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import type { Message } from '@halley/model'
 import fc from 'fast-check'
 import { record, show } from '../../model/test/words.ts'
-import { RemoteCopies, type RpcCaller, Rpcs } from '../src/rpc.ts'
+import { type OwnedRecords, RemoteCopies, type RpcCaller, Rpcs } from '../src/rpc.ts'
 
 /** Questions, what was sent (`B 1`), and what the askers heard (`k: stored`, `k: nothing`). */
 function setUp(boot = 0) {
@@ -157,7 +157,7 @@ function setUpCopies() {
   const sent: Message[] = []
   const heard: string[] = []
   const rpcs = new Rpcs(0, (_, message) => sent.push(message))
-  const remote = new RemoteCopies(rpcs, (until) => until / 2)
+  const remote = new RemoteCopies(rpcs, {} as OwnedRecords, (until) => until / 2)
   const failed = (): void => void heard.push('failed')
   const read = (): void =>
     remote.read('B', 'k', 10, { onCopy: (copy) => void heard.push(show(copy)), failed })

@@ -208,6 +208,8 @@ function showEffect(effect: Exclude<ReplicationEffect, { type: 'missed' }>): str
     case 'locate':
     case 'merge':
     case 'news':
+    case 'owned.validate':
+    case 'owned.refused':
       return `${effect.type} ${effect.key}`
     case 'storage.list': {
       const { n, regions, after, goneBy } = effect.listing

@@ -38,6 +38,7 @@ class Bench {
         n: 3,
         trees: this.trees,
         isPurgeable: () => false,
+        writeOwned: () => assert.fail('no key is owned'),
         mayBeForgotten: () => false
       },
       ...{ vectors: REPLICATION_DEFAULTS, now: () => 0 },

@@ -119,7 +119,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   }
 
   const impure = (what) => {
-    throw new Failure(what + ' is not available ' + (loading ? 'while the module loads; use it in a handler' : 'in onMerge: every replica must compute the same state'), 'IMPURE')
+    throw new Failure(what + ' is not available ' + (loading ? 'while the module loads; use it in a handler' : 'in onMerge and onValidate: every replica must compute the same result'), 'IMPURE')
   }
 
   define(Math, 'random', function random () {

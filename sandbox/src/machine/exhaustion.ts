@@ -111,7 +111,7 @@ function exceeded(
 }
 
 function clockForbidden(doing: string): string {
-  return `${doing} read the clock, which is not available in onMerge or while a module loads: every replica must compute the same state`
+  return `${doing} read the clock, which is not available in onMerge, in onValidate or while a module loads: every replica must compute the same result`
 }
 
 /** 100000 → "100,000". Written out, because it must not depend on the process's locale. */

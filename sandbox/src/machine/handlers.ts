@@ -14,7 +14,8 @@ export const HANDLERS: Readonly<Record<Exclude<EventType, 'load'>, string>> = {
   select: 'selectReplicas',
   upgrade: 'onUpgrade',
   message: 'onMessage',
-  answer: 'onAnswer'
+  answer: 'onAnswer',
+  validate: 'onValidate'
 }
 
 /** How error messages name the code that runs for an event. */
@@ -24,6 +25,9 @@ export function handlerName(type: EventType): string {
 
 /** Events that create the state from the initial data in the code. */
 export const CREATING_EVENTS: ReadonlySet<string> = new Set<EventType>(['load', 'put', 'upgrade'])
+
+/** Events that every replica has to decide alike. They have neither clock nor randomness, and cannot call the host. */
+export const PURE_EVENTS: ReadonlySet<string> = new Set<EventType>(['merge', 'validate'])
 
 /** The default decision when the object has no handler for the event. */
 export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
@@ -37,7 +41,8 @@ export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
   select: 'keep',
   upgrade: 'accept',
   message: 'keep',
-  answer: 'keep'
+  answer: 'keep',
+  validate: 'refuse'
 }
 
 export interface HandlerResult {
@@ -66,6 +71,7 @@ export function interpretResult(
   switch (type) {
     case 'get':
     case 'message':
+    case 'validate':
       return { decision: 'keep', state: self, reply: answer }
     case 'select':
       // A value passed to `comet.answer` is only a reply, never a decision.

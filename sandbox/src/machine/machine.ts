@@ -13,7 +13,14 @@ import { type Chain, Chains, type Running } from './chains.ts'
 import { disarm } from './exhaustion.ts'
 import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
 import { joinMessages, splitMessages } from './frame.ts'
-import { CREATING_EVENTS, HANDLERS, handlerName, interpretResult, WITHOUT_HANDLER } from './handlers.ts'
+import {
+  CREATING_EVENTS,
+  HANDLERS,
+  handlerName,
+  interpretResult,
+  PURE_EVENTS,
+  WITHOUT_HANDLER
+} from './handlers.ts'
 import { hostFunctions } from './host-functions.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
@@ -303,7 +310,7 @@ export class Machine {
     const { type, time, coordinates } = request
     const { host } = this.#instance
     host.rows = (operands) => rows.call(this.#interpreter, meter, operands)
-    host.clock = type === 'merge' ? undefined : time
+    host.clock = PURE_EVENTS.has(type) ? undefined : time
     host.clockRead = false
     host.coordinates = coordinates ?? (() => sent)
     host.coordinatesRead = false

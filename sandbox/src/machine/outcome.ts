@@ -15,6 +15,7 @@ export type EventType =
   | 'upgrade'
   | 'message'
   | 'answer'
+  | 'validate'
 
 /** docs/errors.md is generated from this table. */
 export const SANDBOX_ERRORS = {

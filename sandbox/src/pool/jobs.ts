@@ -17,7 +17,8 @@ export const EVENT_TYPES: readonly EventType[] = [
   'select',
   'upgrade',
   'message',
-  'answer'
+  'answer',
+  'validate'
 ]
 
 const REQUEST_TYPES: readonly RequestType[] = [...EVENT_TYPES, 'resume', 'drop']

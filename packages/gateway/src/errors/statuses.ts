@@ -36,6 +36,8 @@ export const STATUSES = {
   CALLER_UNPROVEN: 403,
   PROOF_INVALID: 403,
   PROOF_EXPIRED: 403,
+  SIGNATURE_INVALID: 403,
+  NOT_A_WRITER: 403,
   JWT_INVALID: 403,
   JWT_EXPIRED: 403,
   HOST_FOREIGN: 403,
@@ -50,6 +52,7 @@ export const STATUSES = {
   REQUEST_SLOW: 408,
   // The request conflicts with the current state of the object, the ring or the disk. The client has to check that state first.
   CONFLICT: 409,
+  SUPERSEDED: 409,
   COMPACTION_REFUSED: 409,
   RING_ABSENT: 409,
   LAST_MEMBER: 409,

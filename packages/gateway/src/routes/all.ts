@@ -11,6 +11,7 @@ import { keySpaceRoutes } from './key-spaces.ts'
 import { keysRoutes } from './keys.ts'
 import { methodRoutes } from './methods.ts'
 import { type Monitoring, operatorRoutes } from './operators.ts'
+import { ownedRoutes } from './owned.ts'
 import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
 import { rowsRoute } from './rows.ts'
@@ -20,6 +21,7 @@ import { SOCKET_ROUTE } from './socket.ts'
 export function allRoutes(node: HalleyNode, monitoring: Monitoring, stopping: AbortSignal): Route[] {
   return [
     ...keySpaceRoutes(node, stopping),
+    ...ownedRoutes(node.owned, stopping),
     ...keysRoutes(node),
     rowsRoute(node.ordered),
     ...methodRoutes(node.classes, stopping),

@@ -7,7 +7,7 @@
 // All homes get their copies at once, while the coordinator stores its own. For a home that is down or does not answer, the next fallback
 // keeps a copy with a hint: it stands in for that home, and hands the copy over later. W durable copies acknowledge the write. The
 // coordinator's own has to be durable as well, because the object's next event reads it.
-import type { NodeId, Quorum } from '@halley/model'
+import type { Failure, NodeId, Quorum } from '@halley/model'
 import { Fallbacks, type PreferenceList } from '../preference-lists.ts'
 
 export type WritePhase = 'replicating' | 'acknowledged' | 'done' | 'unmet'
@@ -131,4 +131,9 @@ export class QuorumWrite {
     if (this.phase === 'replicating') this.phase = 'unmet'
     if (this.phase === 'acknowledged') this.phase = 'done'
   }
+}
+
+export function quorumUnmet({ need, got }: { need: number; got: number }): Failure {
+  const message = `the write needs ${need} durable copies; ${got} could be made. It may still become visible where it was stored`
+  return { code: 'WRITE_QUORUM_UNMET', message, details: { need, got } }
 }

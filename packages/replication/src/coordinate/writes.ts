@@ -34,7 +34,7 @@ import type { Change } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import { LateCopies } from './late-copies.ts'
-import { QuorumWrite, type Recipient } from './quorum-write.ts'
+import { QuorumWrite, quorumUnmet, type Recipient } from './quorum-write.ts'
 import { Hedging } from './response-times.ts'
 
 export interface WritesInit {
@@ -336,9 +336,4 @@ function tooLargeFor({ state, code }: Content, olderNodes: readonly NodeId[]): F
     message: `the code has ${used} bytes; ${CODE_BYTES} ${reason}`,
     details: { used, allowed: CODE_BYTES }
   }
-}
-
-function quorumUnmet({ need, got }: { need: number; got: number }): Failure {
-  const message = `the write needs ${need} durable copies; ${got} could be made. It may still become visible where it was stored`
-  return { code: 'WRITE_QUORUM_UNMET', message, details: { need, got } }
 }

@@ -9,6 +9,7 @@ import {
   EMPTY_RECORD,
   EVERYWHERE,
   isEmptyRecord,
+  isOwned,
   type Key,
   LISTED_KEYS,
   type Millis,
@@ -21,13 +22,14 @@ import {
 import type { Collected, Collection, Page } from '../effects.ts'
 import { type Listings, pageIn } from '../replica/listings.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { Rpcs } from '../rpc.ts'
+import { type OwnedRecords, RemoteCopies, type Rpcs } from '../rpc.ts'
 
 export interface CollectInit {
   readonly self: NodeId
   readonly replica: Replica
   readonly listings: Listings
   readonly rpcs: Rpcs
+  readonly owned: OwnedRecords
   readonly rpcDeadline: () => Millis
 }
 
@@ -172,8 +174,13 @@ function readMerged(
   let pending = holders.size
   for (const nodes of holders.values()) {
     readOne(init, key, nodes, (record) => {
-      merged = merged && record && mergeToFit(merged, record)
-      if (--pending === 0) done(merged)
+      // A node that lies about an owned key must not keep the valid copies out of an export.
+      if (record !== undefined || !isOwned(key)) merged = merged && record && mergeToFit(merged, record)
+      if (--pending > 0) return
+      if (merged === undefined || !isOwned(key)) return done(merged)
+      init.owned.settle(key, merged, (settled) =>
+        done('code' in settled || isEmptyRecord(settled) ? undefined : settled)
+      )
     })
   }
 }
@@ -192,10 +199,8 @@ function readOne(
     isEmptyRecord(record) && others.length > 0 ? failed() : done(record)
   if (node === init.self)
     return init.replica.read(key, { onCopy: ({ record }) => found(record), refused: failed })
-  init.rpcs.ask(node, init.rpcDeadline(), (id) => ({ type: 'read', id, key }), {
-    answered: (answer) => (answer.type === 'record' ? found(answer.record) : failed()),
-    unanswered: failed
-  })
+  const remote = new RemoteCopies(init.rpcs, init.owned, init.rpcDeadline)
+  remote.read(node, key, Number.POSITIVE_INFINITY, { onCopy: found, failed })
 }
 
 function byPosition(a: Key, b: Key): number {

@@ -8,6 +8,7 @@ import {
   endOfLife,
   type Failure,
   isEmptyRecord,
+  isOwned,
   type Key,
   LruMap,
   type Millis,
@@ -234,6 +235,8 @@ export class Quarantine {
   doubts(key: Key, { record }: Copy): boolean {
     const { doubt } = this.#init.absence
     if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === true) return false
+    // Only a signed deletion ends an owned key, and that is never forgotten.
+    if (isOwned(key)) return false
     if (doubt.wasAwake && (ownQuorum(record) ?? this.#init.quorum).w === 1) return false
     // Uptime records are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the
     // absence, too.

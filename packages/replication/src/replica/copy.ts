@@ -1,15 +1,16 @@
 // The types of replica.ts, which reads and writes this node's own data: a copy of an object, a change to it, and the disk write (a store)
 // that makes changes durable. A record holds an object's versions, and a dot is the id of one version.
-import type {
-  Dot,
-  Edit,
-  EncodedValue,
-  Failure,
-  IndexMark,
-  Key,
-  Millis,
-  NodeId,
-  ObjectRecord
+import {
+  type Dot,
+  type Edit,
+  type EncodedValue,
+  type Failure,
+  type IndexMark,
+  isOwned,
+  type Key,
+  type Millis,
+  type NodeId,
+  type ObjectRecord
 } from '@halley/model'
 
 /** What this node holds under a key. */
@@ -33,6 +34,10 @@ export interface CopyMark {
 export interface Change {
   /** A record to merge in. */
   readonly record?: ObjectRecord
+  /** The node that has sent `record` unasked. */
+  readonly from?: NodeId
+  /** For an owned key, instead of `record`: takes the place of the copy's record. Only owned/copies.ts, which has verified it, sets this. */
+  readonly replacement?: ObjectRecord
   /** New versions on top of `record`. They get this node's dots. */
   readonly edits?: readonly Edit[]
   /** The change is refused if its first new version would get another dot. */
@@ -44,6 +49,11 @@ export interface Change {
   readonly unhint?: NodeId
   /** Drop the copy, if its record is still this one and no other write is in flight. It is never combined with the other fields. */
   readonly forget?: ObjectRecord
+}
+
+/** Whether the change has to pass owned/copies.ts. One without content, such as dropping a hint, need not. */
+export function needsVerifying(key: Key, { record, edits, local }: Change): boolean {
+  return isOwned(key) && (record !== undefined || edits !== undefined || local !== undefined)
 }
 
 /** How a write changes the copy's entry in the index of timers (model/stored/wake-entry.ts). */

@@ -3,7 +3,7 @@
 // A deleted object leaves a tombstone behind, because a copy that missed the deletion would otherwise bring the object back. The tombstone
 // may only be purged when no such copy is expected any more, which is after `graceMs`. This file has the two tests that follow from that:
 // whether a record may be purged, and whether a record is so old that a tombstone for it may already have been purged.
-import { endOfLife, type Millis, type ObjectRecord } from '@halley/model'
+import { endOfLife, isOwnedRecord, type Millis, type ObjectRecord } from '@halley/model'
 
 /**
  * Returns the test for whether a record may be purged: its last version was deleted, or expired, longer ago than the grace time. Such a
@@ -20,6 +20,9 @@ export function createIsPurgeable(graceMs: number, now: () => Millis): (record: 
  * Whether all versions of the record were written longer ago than the grace time. They may have been deleted since, and the deletion
  * purged. So the homes are asked before such a record is sent to one that lacks the key (repair/vouching.ts).
  */
-export function isOld({ siblings }: ObjectRecord, graceMs: number, now: Millis): boolean {
+export function isOld(record: ObjectRecord, graceMs: number, now: Millis): boolean {
+  // The deletions of owned keys are never purged. Two homes that deny knowing such a record prove nothing, and may be lying.
+  if (isOwnedRecord(record)) return false
+  const { siblings } = record
   return siblings.length > 0 && siblings.every(({ writtenAt }) => writtenAt + graceMs <= now)
 }

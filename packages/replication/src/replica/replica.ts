@@ -43,7 +43,15 @@ import {
   wakesOf
 } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
-import type { Change, Copy, CopyMark, Reader, TimerChange, Writer } from './copy.ts'
+import {
+  type Change,
+  type Copy,
+  type CopyMark,
+  needsVerifying,
+  type Reader,
+  type TimerChange,
+  type Writer
+} from './copy.ts'
 import { type RevisionRules, revise, trustedLocal } from './revision.ts'
 import { type Growth, growthOf, NO_GROWTH } from './stored-bytes.ts'
 import { BEFORE_ANY_EXPIRY, type IndexRow, indexMark, indexRowOf, type Trees } from './trees.ts'
@@ -69,6 +77,8 @@ export interface ReplicaInit extends RevisionRules {
   readonly localDropped?: () => void
   /** Whether the record must be refused if there is no copy of its key, because it may have been deleted (see repair/long-absence.ts). */
   readonly mayBeForgotten: (record: ObjectRecord) => boolean
+  /** Verifies a write to an owned key, and then writes its `replacement` here. */
+  readonly writeOwned: (key: Key, change: Change, writer: Writer) => void
   readonly emit: (effect: ReplicaEffect) => void
 }
 
@@ -159,6 +169,7 @@ export class Replica {
 
   /** All of the change becomes durable, or none of it. */
   write(key: Key, change: Change, writer: Writer): void {
+    if (needsVerifying(key, change)) return this.#init.writeOwned(key, change, writer)
     const entry = this.#entryOf(key)
     entry.writes.push({ change, writer })
     if (entry.durable !== undefined) this.#proceed(entry)

@@ -16,6 +16,7 @@ import {
   type ObjectRecord,
   prune,
   sameDatabase,
+  sameRecord,
   withoutState
 } from '@halley/model'
 import type { Change, Copy } from './copy.ts'
@@ -59,6 +60,11 @@ export function revise(
   renew: () => number
 ): Revision {
   let { record, epoch } = before
+  const { replacement } = change
+  if (replacement !== undefined) {
+    if (!sameRecord(record, replacement)) record = replacement
+    return { record, merged: record, dots: [], epoch }
+  }
   const replaceRecord = (next: ObjectRecord): void => {
     const isPruned = (own: Actor): boolean =>
       record.context[own] !== undefined && next.context[own] === undefined

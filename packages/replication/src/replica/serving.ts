@@ -119,7 +119,7 @@ export class Serving {
     const refusal = keptFor === undefined ? undefined : handoff.refusal(keptFor, key)
     const failure = this.#isLeaving ? LEAVING : refusal
     if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
-    const change: Change = { record, ...(keptFor === undefined ? {} : { hint: keptFor }) }
+    const change: Change = { record, from, ...(keptFor === undefined ? {} : { hint: keptFor }) }
     replica.write(key, change, {
       stored: (merged) => {
         this.#answer(from, { type: 'stored', id })

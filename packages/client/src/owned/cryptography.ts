@@ -1,0 +1,94 @@
+// Signs, verifies, encrypts and decrypts the entries of owned keys, with Web Crypto.
+import { type SignedEntry, signedText } from '@halley/model/entries'
+import { HalleyError } from '../errors.ts'
+import { bytesOf, signText, subtleCrypto, type User } from '../user.ts'
+import { fromBase64Url, toBase64Url } from '../values.ts'
+
+export type UnsignedEntry = Omit<SignedEntry, 'signature'>
+
+const NONCE_BYTES = 12
+
+/** The characters that the cache of verified entries holds. It is emptied when it is full. */
+const CACHED_CHARACTERS = 4 * 1024 * 1024
+
+/** A random secret for private values: 256 bits in base64url, which fit into the fragment of a link. */
+export function createSecret(): string {
+  return toBase64Url(crypto.getRandomValues(new Uint8Array(32)))
+}
+
+export async function sign(user: User, key: string, entry: UnsignedEntry): Promise<SignedEntry> {
+  return { ...entry, signature: await signText(user, signedText(key, entry)) }
+}
+
+/** Checks signatures, each once: most entries of an answer were in the one before. */
+export class Signatures {
+  readonly #valid = new Set<string>()
+  #characters = 0
+
+  async isValid(key: string, entry: SignedEntry): Promise<boolean> {
+    const text = signedText(key, entry)
+    if (this.#valid.has(entry.signature + text)) return true
+    const subtle = subtleCrypto()
+    try {
+      const author = await subtle.importKey('raw', fromBase64Url(entry.author), 'Ed25519', false, ['verify'])
+      if (!(await subtle.verify('Ed25519', author, fromBase64Url(entry.signature), bytesOf(text))))
+        return false
+    } catch (error) {
+      if ((error as Error).name !== 'NotSupportedError') return false
+      throw new HalleyError('CRYPTO_MISSING', 'browsers have Ed25519 since 2025; update this one')
+    }
+    if (this.#characters > CACHED_CHARACTERS) {
+      this.#valid.clear()
+      this.#characters = 0
+    }
+    this.#valid.add(entry.signature + text)
+    this.#characters += text.length
+    return true
+  }
+}
+
+/** AES-256-GCM. The key, the author and the name are associated data, so nobody can copy a ciphertext and sign it as their own. */
+export class Cipher {
+  readonly #secret: Parameters<typeof crypto.subtle.encrypt>[1]
+
+  /** @throws HalleyError SECRET_INVALID */
+  static async of(secret: string): Promise<Cipher> {
+    if (typeof secret !== 'string' || !/^[\w-]{43}$/.test(secret))
+      throw new HalleyError(
+        'SECRET_INVALID',
+        'a secret has to come from `createSecret`; is the link cut off?'
+      )
+    const usages = ['encrypt', 'decrypt'] as const
+    return new Cipher(
+      await subtleCrypto().importKey('raw', fromBase64Url(secret), 'AES-GCM', false, [...usages])
+    )
+  }
+
+  private constructor(secret: Parameters<typeof crypto.subtle.encrypt>[1]) {
+    this.#secret = secret
+  }
+
+  /** The nonce and the ciphertext, in base64url. */
+  async encrypt(key: string, entry: Pick<SignedEntry, 'author' | 'name'>, text: string): Promise<string> {
+    const nonce = crypto.getRandomValues(new Uint8Array(NONCE_BYTES))
+    const encrypted = await crypto.subtle.encrypt(algorithm(key, entry, nonce), this.#secret, bytesOf(text))
+    return toBase64Url(nonce) + toBase64Url(new Uint8Array(encrypted))
+  }
+
+  /** @throws Error if the entry was encrypted with another secret */
+  async decrypt(key: string, entry: SignedEntry): Promise<string> {
+    const bytes = fromBase64Url(entry.body)
+    const terms = algorithm(key, entry, bytes.subarray(0, NONCE_BYTES))
+    return new TextDecoder().decode(
+      await crypto.subtle.decrypt(terms, this.#secret, bytes.subarray(NONCE_BYTES))
+    )
+  }
+}
+
+function algorithm(
+  key: string,
+  { author, name }: Pick<SignedEntry, 'author' | 'name'>,
+  iv: Uint8Array<ArrayBuffer>
+) {
+  return { name: 'AES-GCM', iv, additionalData: bytesOf(JSON.stringify([key, author, name])) }
+}

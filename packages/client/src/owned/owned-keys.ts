@@ -1,0 +1,355 @@
+// The client's methods for owned keys (docs/owned.md). It trusts no node: it signs what it writes, and verifies each answer.
+//
+//   an answer ──► form, signatures, rules ──► not behind what was seen? ──► decrypt ──► the result
+//                      └──► SIGNATURE_INVALID      └──► read every home, once ──► STEPPED_BACK
+import { wallMs } from '@halley/clock'
+import {
+  compareEntries,
+  ENTRY_BODY_BYTES,
+  ENTRY_NAME_BYTES,
+  isOversized,
+  latestEntries,
+  ownerOf,
+  parseEntries,
+  parseRules,
+  type Rules,
+  rulesOf,
+  type SignedEntry,
+  slotOf,
+  standingOf
+} from '@halley/model/entries'
+import { HalleyError } from '../errors.ts'
+import { checkKey } from '../limits.ts'
+import type { Sent } from '../types.ts'
+import { newId, type User } from '../user.ts'
+import { fromJson, toJson, type Value } from '../values.ts'
+import { Cipher, Signatures, sign, type UnsignedEntry } from './cryptography.ts'
+import { History, isBehind, type Memory, type Seen } from './memory.ts'
+import type { EntrySource } from './source.ts'
+
+export interface OwnedKeysOptions {
+  /** Signs what is written. Default: nobody, so keys can only be read. */
+  readonly user?: User | undefined
+  /** Keeps the sequence numbers that were seen, such as `localStorage`. Default: they are forgotten when the program ends. */
+  readonly memory?: Memory | undefined
+}
+
+export interface OwnedWatchOptions {
+  /** From `createSecret`: encrypts the value that is written, and decrypts those that are read. */
+  readonly secret?: string
+  /** Aborts the request. A write may already have been applied. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface OwnedGetOptions extends OwnedWatchOptions {
+  /** Wait for all homes that are up, so that one honest home is enough for the latest entries. Default: R homes. */
+  readonly everyHome?: boolean | undefined
+}
+
+export interface OwnedPutOptions extends OwnedWatchOptions {
+  /** Write the user's entry with this name, instead of the key's value. */
+  readonly name?: string | undefined
+}
+
+export interface OwnedEntry<T = Value> {
+  /** The id of the user who has signed it. */
+  readonly author: string
+  readonly name: string
+  /** Grows with each change. It is usually the time of the change in milliseconds, but the author chooses it. */
+  readonly seq: number
+  readonly value: T
+}
+
+/** `value`, `author` and `seq` are those of the key's value, if it has one. */
+export interface OwnedResult<T = Value, E = Value> extends Partial<Omit<OwnedEntry<T>, 'name'>> {
+  readonly found: boolean
+  /** The named entries, the earliest first. */
+  readonly entries: readonly OwnedEntry<E>[]
+  readonly rules: Rules
+  /** Entries of guests that were left out, because they could not be verified, decrypted or decoded. */
+  readonly skipped: number
+}
+
+export interface OwnedChange<T = Value, E = Value> extends OwnedResult<T, E> {
+  /** Why the current state is not known. The other fields show the last verified one, and the watch continues. */
+  readonly error?: HalleyError
+}
+
+export type OwnedWrite = Pick<OwnedEntry, 'name' | 'seq'>
+
+interface Verified {
+  readonly entries: readonly SignedEntry[]
+  readonly rules: Rules
+  readonly skipped: number
+}
+
+/** A writer's sequence number is not followed beyond this, so that no writer can use up the owner's. */
+const HIGHEST_FOLLOWED = 2 ** 52
+
+/** Owned keys through a node of the library. That node runs in the same program and has verified the signatures, so they are not checked again. */
+export function ownedKeys(node: { readonly owned: EntrySource }, options: OwnedKeysOptions = {}): OwnedKeys {
+  return new OwnedKeys(node.owned, options, { isValid: async () => true })
+}
+
+export class OwnedKeys {
+  readonly #source: EntrySource
+  readonly #user: User | undefined
+  readonly #history: History
+  readonly #signatures: Pick<Signatures, 'isValid'>
+  /** The last write of each key that has one in flight. Writes of a key take turns, so the last one that was called wins. */
+  readonly #writes = new Map<string, Promise<unknown>>()
+
+  constructor(
+    source: EntrySource,
+    { user, memory }: OwnedKeysOptions,
+    signatures: Pick<Signatures, 'isValid'> = new Signatures()
+  ) {
+    this.#source = source
+    this.#user = user
+    this.#history = new History(memory)
+    this.#signatures = signatures
+  }
+
+  /**
+   * Gets and verifies a key such as `${user.id}/profile`.
+   * @throws HalleyError SIGNATURE_INVALID, STEPPED_BACK, DECRYPTION_FAILED, …
+   */
+  async get<T = Value, E = Value>(key: string, options: OwnedGetOptions = {}): Promise<OwnedResult<T, E>> {
+    const cipher = await prepare(key, options, 'everyHome')
+    return resultOf(key, await this.#read(key, options), cipher)
+  }
+
+  /** Yields the current state, and then each later one. A state that fails verification is never shown: it becomes an `error`. */
+  async *watch<T = Value, E = Value>(
+    key: string,
+    options: OwnedWatchOptions = {}
+  ): AsyncGenerator<OwnedChange<T, E>, void, void> {
+    const cipher = await prepare(key, options)
+    const { signal } = options
+    let last: OwnedResult<T, E> = { found: false, entries: [], rules: {}, skipped: 0 }
+    for await (const { value = [], error } of this.#source.watch(key, { signal })) {
+      let failure = error
+      try {
+        // A state may be behind merely because a write of this client has overtaken it. The read then finds a later one.
+        if (error === undefined)
+          last = await resultOf(key, await this.#accept(key, value, this.#history.of(key), options), cipher)
+      } catch (thrown) {
+        if (signal?.aborted) return
+        if (!(thrown instanceof Error && 'code' in thrown)) throw thrown
+        failure = thrown
+      }
+      yield failure === undefined ? last : { ...last, error: failure as HalleyError }
+    }
+  }
+
+  /**
+   * Sets the value, or with `name` one of the user's entries. Of concurrent writes, one wins.
+   * @throws HalleyError NOT_A_WRITER, REFUSED, RECORD_FULL, …
+   */
+  put<T = Value>(key: string, value: Sent<T>, options: OwnedPutOptions = {}): Promise<OwnedWrite> {
+    return this.#write(key, options, async (place, cipher) => {
+      const json = JSON.stringify(toJson(value, 'the value'))
+      if (cipher === undefined) return { kind: 'value', body: json }
+      return { kind: 'encrypted', body: await cipher.encrypt(key, place, json) }
+    })
+  }
+
+  /** Writes an entry with a new, random name. */
+  add<T = Value>(key: string, value: Sent<T>, options: OwnedWatchOptions = {}): Promise<OwnedWrite> {
+    return this.put(key, value, { ...options, name: newId() })
+  }
+
+  /** Deletes the value, or with `name` one of the user's entries. The deletion is signed, and is kept. */
+  delete(key: string, options: OwnedPutOptions = {}): Promise<OwnedWrite> {
+    return this.#write(key, options, async () => ({ kind: 'deleted', body: '' }))
+  }
+
+  /** The owner replaces the rules. Entries that the new ones do not permit are removed. */
+  share(key: string, rules: Rules, { signal }: Pick<OwnedWatchOptions, 'signal'> = {}): Promise<OwnedWrite> {
+    return this.#write(key, { signal }, async ({ author }) => {
+      const body = JSON.stringify(rules)
+      if (author !== ownerOf(key)) throw new HalleyError('NOT_A_WRITER', 'only the owner can share a key')
+      if (parseRules(body) !== undefined) return { kind: 'rules', body }
+      const message =
+        'rules have `writers` and `banned`, which are lists of user ids, and `validator`, which is source code'
+      throw new HalleyError('REQUEST_INVALID', message)
+    })
+  }
+
+  #write(
+    key: string,
+    options: OwnedPutOptions,
+    contentOf: (
+      place: Pick<SignedEntry, 'author' | 'name'>,
+      cipher?: Cipher
+    ) => Promise<Pick<SignedEntry, 'kind' | 'body'>>
+  ): Promise<OwnedWrite> {
+    const write = async () => {
+      const cipher = await prepare(key, options, 'name')
+      const { name = '' } = options
+      if (this.#user === undefined)
+        throw new HalleyError('REQUEST_INVALID', 'only a client with a `user` can write an owned key')
+      if (typeof name !== 'string' || !name.isWellFormed())
+        throw new HalleyError('REQUEST_INVALID', 'the name of an entry is text')
+      const place = { author: this.#user.id, name }
+      const entry = { ...place, ...(await contentOf(place, cipher)) }
+      if (isOversized(entry)) {
+        const message = `an entry has at most ${ENTRY_BODY_BYTES} bytes as JSON, or encrypted in base64, and its name ${ENTRY_NAME_BYTES}`
+        throw new HalleyError('VALUE_TOO_LARGE', message, { allowed: ENTRY_BODY_BYTES })
+      }
+      return { name, seq: await this.#store(key, this.#user, entry, options) }
+    }
+    const written = (this.#writes.get(key) ?? Promise.resolve()).then(write, write)
+    const forget = () => this.#writes.get(key) === written && this.#writes.delete(key)
+    this.#writes.set(key, written)
+    written.then(forget, forget)
+    return written
+  }
+
+  // Another device or writer may have a clock that is ahead. The first attempt shows every write that was complete when this one began, so
+  // the second supersedes them all. Whatever supersedes the second is concurrent with it.
+  async #store(
+    key: string,
+    user: User,
+    entry: Omit<UnsignedEntry, 'seq'>,
+    { signal }: OwnedPutOptions
+  ): Promise<number> {
+    for (let isRetry = false; ; isRetry = true) {
+      const seen = this.#history.of(key)
+      const signed = await sign(user, key, { ...entry, seq: nextSeq(entry, seen) })
+      const { entries } = await this.#source.write(key, [signed], { signal }).then(
+        (answer) => this.#accept(key, answer, seen, { signal }),
+        (error) =>
+          error?.code === 'SUPERSEDED' ? this.#read(key, { signal, everyHome: true }) : Promise.reject(error)
+      )
+      const latest = entries.findLast((other) => competes(entry, slotOf(other)))
+      const order = latest === undefined ? -1 : compareEntries(latest, signed)
+      if (order < 0)
+        throw new HalleyError('STEPPED_BACK', 'the node has accepted the entry, but does not show it')
+      if (order === 0 || isRetry) return signed.seq
+    }
+  }
+
+  async #read(key: string, { everyHome, signal }: OwnedGetOptions): Promise<Verified> {
+    // What is seen while the request is in flight may well be later than its answer.
+    const seen = this.#history.of(key)
+    return this.#accept(key, await this.#source.read(key, { everyHome, signal }), seen, { everyHome, signal })
+  }
+
+  async #accept(key: string, answer: unknown, seen: Seen, options: OwnedGetOptions): Promise<Verified> {
+    const verified = await this.#verify(key, answer)
+    if (!isBehind(key, verified.entries, seen)) {
+      this.#history.add(key, verified.entries)
+      return verified
+    }
+    if (!options.everyHome) return this.#read(key, { signal: options.signal, everyHome: true })
+    throw new HalleyError(
+      'STEPPED_BACK',
+      'the nodes show an earlier state of the key than this client has seen'
+    )
+  }
+
+  // Implementations of Ed25519 differ about degenerate keys. A guest must not make a key unreadable with one, so its entry is skipped.
+  async #verify(key: string, answer: unknown): Promise<Verified> {
+    const sent = parseEntries(key, answer)
+    if (sent === undefined) throw forged('the node has not sent a list of signed entries')
+    const all = latestEntries(sent)
+    const rules = rulesOf(all)
+    const areValid = await Promise.all(all.map((entry) => this.#signatures.isValid(key, entry)))
+    const entries = all.filter((entry, at) => {
+      const standing = standingOf(key, rules, entry)
+      if (standing === 'stranger')
+        throw forged(`the node has sent an entry of ${entry.author}, who may not write it`)
+      if (!areValid[at] && standing === 'member')
+        throw forged(`the node has sent an entry that ${entry.author} has not signed`)
+      return areValid[at]
+    })
+    return { entries, rules, skipped: all.length - entries.length }
+  }
+}
+
+/** Checks the key and the options. An option of other keys, such as `ttl` or `ifMatch`, must not be ignored. */
+async function prepare(
+  key: string,
+  options: OwnedWatchOptions,
+  ...allowed: string[]
+): Promise<Cipher | undefined> {
+  checkKey(key)
+  if (ownerOf(String(key)) === undefined)
+    throw new HalleyError('KEY_INVALID', 'an owned key is the id of its owner, a slash, and a name')
+  const [unknown] = Object.keys(options).filter((name) => !['secret', 'signal', ...allowed].includes(name))
+  if (unknown !== undefined)
+    throw new HalleyError('REQUEST_INVALID', `this request for an owned key has no option "${unknown}"`)
+  // A secret that is missing by mistake must not publish the value.
+  return 'secret' in options ? Cipher.of(options.secret as string) : undefined
+}
+
+/** Whether an entry in the slot can hide this one. The values of all writers compete, because only the latest is shown. */
+function competes(entry: Omit<UnsignedEntry, 'seq'>, slot: string): boolean {
+  const isValue = entry.name === '' && entry.kind !== 'rules'
+  return isValue ? slot.slice(entry.author.length) === '/' : slot === slotOf(entry)
+}
+
+function nextSeq(entry: Omit<UnsignedEntry, 'seq'>, seen: Seen): number {
+  let next = Math.floor(wallMs())
+  for (const [slot, seq] of Object.entries(seen)) {
+    if (!competes(entry, slot)) continue
+    if (seq > HIGHEST_FOLLOWED && slot !== slotOf(entry))
+      throw new HalleyError(
+        'SUPERSEDED',
+        `${slot.slice(0, -1)} has used up the sequence numbers; the owner has to revoke that writer`
+      )
+    next = Math.max(next, seq + 1)
+  }
+  return next
+}
+
+async function resultOf<T, E>(
+  key: string,
+  { entries, rules, skipped }: Verified,
+  cipher?: Cipher
+): Promise<OwnedResult<T, E>> {
+  const open = async <V>(entry: SignedEntry): Promise<OwnedEntry<V>> => {
+    const { author, name, seq } = entry
+    return { author, name, seq, value: (await decode(key, entry, cipher)) as V }
+  }
+  // In a private key, a guest without the secret has nothing to say.
+  const openOrSkip = (entry: SignedEntry): Promise<OwnedEntry<E> | undefined> | undefined => {
+    if (standingOf(key, rules, entry) === 'member') return open<E>(entry)
+    return cipher !== undefined && entry.kind !== 'encrypted'
+      ? undefined
+      : open<E>(entry).catch(() => undefined)
+  }
+  const opened = await Promise.all(
+    entries.filter(({ name, kind }) => name !== '' && kind !== 'deleted').map(openOrSkip)
+  )
+  const named = opened.filter((entry) => entry !== undefined)
+  const rest = { entries: named, rules, skipped: skipped + opened.length - named.length }
+  const latest = entries.findLast(({ name, kind }) => name === '' && kind !== 'rules')
+  if (latest === undefined || latest.kind === 'deleted') return { found: false, ...rest }
+  const { name: _, ...value } = await open<T>(latest)
+  return { found: true, ...value, ...rest }
+}
+
+async function decode(key: string, entry: SignedEntry, cipher: Cipher | undefined): Promise<Value> {
+  let json = entry.body
+  if (entry.kind === 'encrypted') {
+    if (cipher === undefined)
+      throw new HalleyError('DECRYPTION_FAILED', 'the value is encrypted; pass its `secret`')
+    json = await cipher.decrypt(key, entry).catch(() => {
+      throw new HalleyError(
+        'DECRYPTION_FAILED',
+        `${entry.author} has encrypted the value with another secret`
+      )
+    })
+  }
+  try {
+    return fromJson(JSON.parse(json))
+  } catch {
+    throw new HalleyError('VALUE_INVALID', `${entry.author} has signed something that is not a value`)
+  }
+}
+
+function forged(message: string): HalleyError {
+  return new HalleyError('SIGNATURE_INVALID', message)
+}

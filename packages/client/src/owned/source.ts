@@ -1,0 +1,41 @@
+// Where the entries of owned keys come from: a gateway, or a node in the same program (`node.owned` of the library).
+import type { SignedEntry } from '@halley/model/entries'
+import { Caller } from '../caller.ts'
+import type { HttpRequest, Transport } from '../connection.ts'
+import { checked, errorOf, HalleyError } from '../errors.ts'
+
+interface Abortable {
+  readonly signal?: AbortSignal | undefined
+}
+
+/** All that it returns is untrusted. */
+export interface EntrySource {
+  read(key: string, options: Abortable & { readonly everyHome?: boolean | undefined }): Promise<unknown>
+  write(key: string, entries: readonly SignedEntry[], options: Abortable): Promise<unknown>
+  watch(key: string, options: Abortable): AsyncIterable<{ readonly value?: unknown; readonly error?: Error }>
+}
+
+export function gatewaySource(connection: Transport, timeoutMs: number): EntrySource {
+  // Entries carry their own signatures, so the requests have no user.
+  const caller = new Caller({ connection, user: undefined, cluster: undefined, timeoutMs })
+  const pathOf = (key: string): string => `/v1/owned/${encodeURIComponent(key)}`
+  const ask = async (http: HttpRequest, { signal }: Abortable): Promise<unknown> => {
+    const reply = await connection.ask(http, { isRepeatable: true, timeoutMs, signal })
+    if (reply.status === 404 && errorOf(reply).code === 'ROUTE_UNKNOWN')
+      throw new HalleyError('OWNED_ABSENT', 'the node runs a version without owned keys')
+    return checked(reply).body.entries
+  }
+  return {
+    read: (key, options) =>
+      ask({ method: 'GET', path: pathOf(key) + (options.everyHome ? '?everyHome=true' : '') }, options),
+    write: (key, entries, options) => ask({ method: 'PUT', path: pathOf(key), body: { entries } }, options),
+    watch: (key, { signal }) =>
+      caller.watch<{ readonly value?: unknown; readonly error?: HalleyError }>({
+        request: () => ({ path: `${pathOf(key)}/watch`, signed: { op: 'get', key } }),
+        initial: {},
+        // The next patch changes the list in place.
+        decode: ({ value }) => ({ value: structuredClone(value) }),
+        signal
+      })
+  }
+}

@@ -1,0 +1,85 @@
+// The routes for owned keys. They carry signed entries as they are, so that a client can verify them without trusting this node.
+import { ENTRY_BODY_BYTES, ENTRY_NAME_BYTES, type SignedEntry } from '@halley/model'
+import type { OwnedEntries } from 'halley'
+import type { Answer, Call, Route } from '../call.ts'
+import { readFlag, readKey, readProperties, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+import { PATCH, WATCH, WATCH_HEADERS, watchRoute } from './watching.ts'
+
+const PATH = '/v1/owned/:key'
+const EXAMPLE = 'http://127.0.0.1:7070/v1/owned/11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo%2Fprofile'
+const ENTRIES = 'the [signed entries](owned.md#format) that the key has, the earliest first'
+
+const GET: RouteDescription = {
+  does: 'Gets the entries of an [owned key](owned.md), which has the form `OWNER/NAME`.',
+  right: 'read',
+  query: { everyHome: '`true`: wait for all homes that are up, not only for R' },
+  statuses: { 200: 'also if there are no entries' },
+  answer: { entries: ENTRIES },
+  errors: ['a key', 'the nodes that hold the object'],
+  example: EXAMPLE
+}
+
+const PUT: RouteDescription = {
+  does: 'Adds signed entries to an owned key, all or none. It is idempotent.',
+  right: 'write',
+  body: {
+    entries: `of each: \`author\`, \`name\` (at most ${ENTRY_NAME_BYTES} bytes), \`seq\`, \`kind\`, \`body\` (at most ${ENTRY_BODY_BYTES} bytes) and \`signature\``
+  },
+  statuses: { 200: 'the entries are durable at W nodes' },
+  answer: { entries: ENTRIES },
+  errors: [
+    'a body',
+    'a key',
+    'the nodes that hold the object',
+    'SIGNATURE_INVALID',
+    'NOT_A_WRITER',
+    'REFUSED',
+    'SUPERSEDED',
+    'VALUE_TOO_LARGE',
+    'RECORD_FULL',
+    'STORAGE_EXCEEDED',
+    'WRITE_QUORUM_UNMET'
+  ],
+  example: `-X PUT ${EXAMPLE} -H 'content-type: application/json' -d @entries.json`
+}
+
+const { 'Halley-Proof': _, 'Halley-JWT': __, ...HEADERS } = WATCH_HEADERS
+
+const WATCH_OWNED: RouteDescription = {
+  ...WATCH,
+  does: 'Sends the entries of an owned key, now and after each change, as server-sent events.',
+  query: {},
+  headers: HEADERS,
+  answer: {
+    found: 'whether there are entries',
+    value: ENTRIES,
+    patch: PATCH,
+    version: 'a hash of the entries',
+    context: 'of no use for an owned key',
+    error: 'in an event `error`: why the key cannot be read right now. The events continue'
+  },
+  errors: ['a key', 'BUSY'],
+  example: `-N ${EXAMPLE}/watch`
+}
+
+/** @param stopping ends all watches */
+export function ownedRoutes(owned: OwnedEntries, stopping: AbortSignal): Route[] {
+  return [
+    { method: 'GET', path: PATH, about: GET, answer: (call) => get(owned, call) },
+    { method: 'PUT', path: PATH, about: PUT, isOnSockets: true, answer: (call) => put(owned, call) },
+    { ...watchRoute(`${PATH}/watch`, owned, stopping), about: WATCH_OWNED }
+  ]
+}
+
+async function get(owned: OwnedEntries, call: Call): Promise<Answer> {
+  const options = { address: call.address, everyHome: readFlag(readQuery(call), 'everyHome') }
+  return { status: 200, body: { entries: await owned.read(readKey(call), options) } }
+}
+
+async function put(owned: OwnedEntries, call: Call): Promise<Answer> {
+  const { entries = [] } = readProperties(call, 'the body is JSON such as {"entries": […]}')
+  // The node checks their form, and counts what it refuses.
+  const written = await owned.write(readKey(call), entries as SignedEntry[], { address: call.address })
+  return { status: 200, body: { entries: written } }
+}

@@ -1,0 +1,133 @@
+// The signed entries that an owned key consists of (docs/owned.md). Nodes and browsers both import this file, so that they agree on what is
+// signed, who may write, and which entry supersedes which. It therefore imports nothing.
+//
+//   key      OWNER/NAME, where OWNER is an Ed25519 public key
+//   rules    one entry of the owner: who else may write
+//   value    the entries without a name, one for each writer. The latest of them is the key's value
+//   others   named entries. Each author has names of its own, so nobody can replace another's entry
+//
+// Of two entries with the same author and name, the later one supersedes the other. "Later" depends on signed fields alone.
+
+export interface SignedEntry {
+  /** The public key that has signed it, in base64url. */
+  readonly author: string
+  /** Empty for the key's value, and for the rules. */
+  readonly name: string
+  /** The sequence number. Clients use the time in milliseconds, or one more than the entry that they replace. */
+  readonly seq: number
+  readonly kind: (typeof KINDS)[number]
+  /** JSON for `value` and `rules`, base64url for `encrypted`, and empty for `deleted`. */
+  readonly body: string
+  /** Of `signedText`, in base64url. */
+  readonly signature: string
+}
+
+/** Who may write besides the owner. */
+export interface Rules {
+  /** These users may write the value and named entries. */
+  readonly writers?: readonly string[]
+  /** A module with `onValidate`. Any other user is a guest, and may write the named entries that it accepts. */
+  readonly validator?: string
+  /** These users are no guests. */
+  readonly banned?: readonly string[]
+}
+
+/** A `member` is the owner or a writer. The entry of a `guest` counts if the validator accepts it. */
+export type Standing = 'member' | 'guest' | 'stranger'
+
+const KINDS = ['value', 'encrypted', 'deleted', 'rules'] as const
+
+/** The largest body and the longest name of an entry, in bytes of UTF-8. */
+export const ENTRY_BODY_BYTES = 64 * 1024
+export const ENTRY_NAME_BYTES = 128
+
+// Base64 has several spellings for the last character. Only one is allowed, or a third party could make variants of an entry.
+const PUBLIC_KEY = /^[\w-]{42}[AEIMQUYcgkosw048]$/
+const SIGNATURE = /^[\w-]{85}[AQgw]$/
+const PUBLIC_KEY_CHARACTERS = 43
+
+export function isPublicKey(text: unknown): text is string {
+  return typeof text === 'string' && PUBLIC_KEY.test(text)
+}
+
+/** The owner of a key such as `OWNER/NAME`. Undefined if the key has another form. */
+export function ownerOf(key: string): string | undefined {
+  const owner = key.slice(0, PUBLIC_KEY_CHARACTERS)
+  const hasName = key[PUBLIC_KEY_CHARACTERS] === '/' && key.length > PUBLIC_KEY_CHARACTERS + 1
+  return hasName && isPublicKey(owner) ? owner : undefined
+}
+
+/** What an author signs. It names the key, so an entry is worthless under any other. No JWT begins like it, so it is no user's proof. */
+export function signedText(key: string, entry: Omit<SignedEntry, 'signature'>): string {
+  return JSON.stringify(['halley-entry-1', key, entry.author, entry.name, entry.seq, entry.kind, entry.body])
+}
+
+/** The entries in untrusted data, without any other properties. Undefined if one is malformed. Signatures and sizes are not checked. */
+export function parseEntries(key: string, data: unknown): SignedEntry[] | undefined {
+  if (!Array.isArray(data)) return undefined
+  const entries: SignedEntry[] = []
+  for (const item of data) {
+    const { author, name, seq, kind, body, signature } = item ?? {}
+    const entry: SignedEntry = { author, name, seq, kind, body, signature }
+    if (!isWellFormed(key, entry)) return undefined
+    entries.push(entry)
+  }
+  return entries
+}
+
+function isWellFormed(key: string, { author, name, seq, kind, body, signature }: SignedEntry): boolean {
+  const hasTexts = [name, body, signature].every((text) => typeof text === 'string' && text.isWellFormed())
+  if (!hasTexts || !isPublicKey(author) || !SIGNATURE.test(signature)) return false
+  if (!Number.isSafeInteger(seq) || seq < 1 || !KINDS.includes(kind)) return false
+  if (kind === 'rules') return author === ownerOf(key) && name === '' && parseRules(body) !== undefined
+  return kind !== 'deleted' || body === ''
+}
+
+/** Undefined unless the JSON is valid rules. An unknown property might be a restriction, so it is not ignored. */
+export function parseRules(json: string): Rules | undefined {
+  try {
+    const rules = JSON.parse(json)
+    const { writers = [], banned = [], validator = '', ...unknown } = rules
+    const areUsers = [writers, banned].every((list) => Array.isArray(list) && list.every(isPublicKey))
+    const isKnown = json.startsWith('{') && Object.keys(unknown).length === 0
+    return areUsers && isKnown && typeof validator === 'string' ? rules : undefined
+  } catch {
+    // Not JSON, or `null`.
+    return undefined
+  }
+}
+
+export function bytesOfText(text: string): number {
+  return new TextEncoder().encode(text).length
+}
+
+export function isOversized({ name, body }: Pick<SignedEntry, 'name' | 'body'>): boolean {
+  return bytesOfText(name) > ENTRY_NAME_BYTES || bytesOfText(body) > ENTRY_BODY_BYTES
+}
+
+/** Entries with the same slot supersede each other. */
+export function slotOf({ kind, author, name }: Pick<SignedEntry, 'kind' | 'author' | 'name'>): string {
+  return kind === 'rules' ? 'rules' : `${author}/${name}`
+}
+
+/** Positive if `a` is the later one. Signatures break ties, so that all replicas choose the same of two concurrent entries. */
+export function compareEntries(a: SignedEntry, b: SignedEntry): number {
+  return a.seq - b.seq || (a.signature === b.signature ? 0 : a.signature < b.signature ? -1 : 1)
+}
+
+/** The entries that no other one supersedes, the earliest first. */
+export function latestEntries(entries: readonly SignedEntry[]): SignedEntry[] {
+  const bySlot = new Map(entries.toSorted(compareEntries).map((entry) => [slotOf(entry), entry]))
+  return [...bySlot.values()].sort(compareEntries)
+}
+
+/** The latest rules among the entries. Without any, only the owner may write. */
+export function rulesOf(entries: readonly SignedEntry[]): Rules {
+  const [latest] = latestEntries(entries.filter(({ kind }) => kind === 'rules'))
+  return (latest && parseRules(latest.body)) ?? {}
+}
+
+export function standingOf(key: string, rules: Rules, { author, name }: SignedEntry): Standing {
+  if (author === ownerOf(key) || rules.writers?.includes(author)) return 'member'
+  return rules.validator === undefined || name === '' || rules.banned?.includes(author) ? 'stranger' : 'guest'
+}

@@ -1,0 +1,194 @@
+// The gets and puts of owned keys. The client's node serves them itself: signed entries need no coordinator to number them, and a
+// coordinator would be one more node to trust.
+//
+//   get   read a quorum, verifying each answer ──► join ──► answer
+//   put   check the signatures ──► read a quorum, for the rules ──► join ──► write to the homes ──► answer with the joined entries
+//
+// A put is idempotent, so it needs neither permission nor a memory of answers.
+import {
+  type ClientRequest,
+  type ClientResponse,
+  type Failure,
+  type Key,
+  type Millis,
+  NO_USAGE,
+  type NodeId,
+  type ObjectRecord,
+  type PutRequest,
+  type Quorum,
+  type ReadObject,
+  type ReadScope,
+  type SignedEntry,
+  TransitMap
+} from '@halley/model'
+import { QuorumWrite, quorumUnmet, type Recipient } from '../coordinate/quorum-write.ts'
+import type { ReplicationCounts } from '../counts.ts'
+import type { ReplicationEffect } from '../effects.ts'
+import type { Handoff } from '../hints/handoff.ts'
+import type { PreferenceList } from '../preference-lists.ts'
+import type { Replica } from '../replica/replica.ts'
+import type { RemoteCopies } from '../rpc.ts'
+import { type EntryVerifier, type Joined, SUPERSEDED } from './verifier.ts'
+
+export interface OwnedRequestsInit {
+  readonly self: NodeId
+  readonly quorum: Quorum
+  readonly strict: boolean
+  readonly options: { readonly requestTimeoutMs: Millis }
+  readonly verifier: EntryVerifier
+  readonly replica: Replica
+  readonly remote: RemoteCopies
+  readonly handoff: Handoff
+  readonly counts: ReplicationCounts
+  readonly isDown: (node: NodeId) => boolean
+  /** Begins a quorum read. Answered by `onRead`. */
+  readonly read: (turn: number, key: Key, scope: ReadScope) => void
+  readonly now: () => Millis
+}
+
+type Answer = (response: ClientResponse) => void
+type ReadEffect = ReplicationEffect & { type: 'reconciled' | 'unread' }
+
+const UNSUPPORTED: Failure = {
+  code: 'REQUEST_INVALID',
+  message: 'this is an owned key, which takes only signed entries, without any options; see docs/owned.md'
+}
+
+export class OwnedRequests {
+  readonly #init: OwnedRequestsInit
+  readonly #reads = new TransitMap<number, (effect: ReadEffect) => void>()
+  /** The turns of the objects core count upwards from 1. */
+  #nextTurn = -1
+
+  constructor(init: OwnedRequestsInit) {
+    this.#init = init
+  }
+
+  /** @param from the address of the client, for the log */
+  start(request: ClientRequest, from: string | undefined, answer: Answer): void {
+    const { op: _, key, ...terms } = request
+    const hasOnly = (...names: string[]): boolean => Object.keys(terms).every((name) => names.includes(name))
+    // A liar can answer quickly with an old version. A watcher's get follows the report of a newer one, which it must not miss.
+    if (request.op === 'get' && hasOnly('everyHome', 'watching')) this.#get(key, !hasOnly(), answer)
+    else if (request.op === 'put' && (hasOnly('value') || request.restored !== undefined))
+      this.#put(request, from, answer)
+    else answer({ ok: false, failure: UNSUPPORTED })
+  }
+
+  /** The result of a quorum read. Returns false if it was not for an owned key. */
+  onRead(effect: ReadEffect): boolean {
+    const waiting = this.#reads.get(effect.turn)
+    this.#reads.delete(effect.turn)
+    waiting?.(effect)
+    return waiting !== undefined
+  }
+
+  #read(key: Key, scope: ReadScope, answer: Answer, found: (read: ReadObject) => void): void {
+    const turn = this.#nextTurn--
+    this.#reads.set(turn, (effect) =>
+      effect.type === 'unread' ? answer({ ok: false, failure: effect.failure }) : found(effect.reconciled)
+    )
+    this.#init.read(turn, key, scope)
+  }
+
+  #get(key: Key, everyone: boolean, answer: Answer): void {
+    const { verifier } = this.#init
+    this.#read(key, { everyone, maybeNew: false, narrow: true }, answer, (read) =>
+      verifier.run(verifier.settle(key, read.record), (record) => {
+        if ('code' in record) return answer({ ok: false, failure: record })
+        const replies = record.siblings.map(({ state, dot }) => ({ value: state, dot }))
+        answer({ ...this.#success(record), op: 'get', replies })
+      })
+    )
+  }
+
+  #put({ key, value, restored }: PutRequest, from: string | undefined, answer: Answer): void {
+    const { verifier, options, now } = this.#init
+    const until = now() + options.requestTimeoutMs
+    const refuse = (failure: Failure): void => {
+      verifier.report(key, from, failure)
+      answer({ ok: false, failure })
+    }
+    const entries = verifier.authenticate(key, value ?? restored?.siblings[0]?.state ?? new Uint8Array(0))
+    if ('code' in entries) return refuse(entries)
+    this.#read(key, { everyone: false, maybeNew: true, narrow: true }, answer, ({ record, list }) =>
+      verifier.run(verifier.join(key, record, entries), (joined) => {
+        if ('code' in joined) return refuse(joined)
+        const refusal = refusalOf(entries, joined, restored !== undefined)
+        if (refusal !== undefined) return refuse(refusal)
+        const [version] = joined.record.siblings
+        const written = version === undefined ? { dots: [] } : { dots: [version.dot], value: version.state }
+        this.#write(key, joined.record, list, until, (failure) =>
+          answer(
+            failure ? { ok: false, failure } : { ...this.#success(joined.record), op: 'put', ...written }
+          )
+        )
+      })
+    )
+  }
+
+  /** Unlike the coordinator of an ordinary write, this node keeps a copy only if it is a home, or stands in for one. */
+  #write(
+    key: Key,
+    record: ObjectRecord,
+    list: PreferenceList,
+    until: Millis,
+    done: (failure?: Failure) => void
+  ): void {
+    const { self, quorum, strict, isDown, handoff, replica, remote, counts, now } = this.#init
+    const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
+    const write = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom })
+    const hint = write.ownHint
+    const keepsCopy = hint !== undefined || list.slice(0, quorum.n).includes(self)
+    let isAnswered = false
+    const answerOnce = (failure?: Failure): void => {
+      if (!isAnswered) done(failure)
+      isAnswered = true
+    }
+    const advance = (): void => {
+      if (write.phase === 'replicating') return
+      if (write.phase === 'unmet') counts.add('writeQuorumsUnmet')
+      answerOnce(write.phase === 'unmet' ? quorumUnmet(write.count) : undefined)
+      if (write.phase !== 'acknowledged' && keepsCopy)
+        for (const home of write.unserved) handoff.keepForUnserved(home, key)
+    }
+    const send = (recipients: readonly Recipient[]): void => {
+      for (const { node, ...standsIn } of recipients)
+        remote.write(node, { key, record, ...standsIn }, until, {
+          stored: () => {
+            write.stored(node)
+            advance()
+          },
+          failed: () => {
+            if (now() >= until) write.stopAsking()
+            send(write.unstored(node))
+            advance()
+          }
+        })
+    }
+    const stored = (): void => {
+      if (hint !== undefined) handoff.keep(hint, key)
+      write.storedHere()
+      advance()
+    }
+    send(write.begin())
+    if (keepsCopy) replica.write(key, { record, ...(hint && { hint }) }, { stored, refused: answerOnce })
+    else stored()
+  }
+
+  #success({ context }: ObjectRecord) {
+    return { ok: true, coordinator: this.#init.self, context, usage: NO_USAGE } as const
+  }
+}
+
+/** A put stores all its entries or none. An import skips those that were superseded or revoked since the export. */
+function refusalOf(
+  entries: readonly SignedEntry[],
+  { kept, dropped }: Joined,
+  isImport: boolean
+): Failure | undefined {
+  return entries
+    .filter(({ signature }) => !kept.has(signature))
+    .map(({ signature }) => dropped.get(signature) ?? SUPERSEDED)
+    .find(({ code }) => !isImport || code === 'RECORD_FULL')
+}
