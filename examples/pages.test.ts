@@ -9,7 +9,21 @@ import { running } from '../packages/cli/test/captured.ts'
 import { NO_BROWSER, servePage, startBrowser } from '../packages/client/test/browser.ts'
 import { temporaryFolder } from '../test/support/folder.ts'
 
-/** Two windows with the page of an example, whose code is at a node of its own. The node has the tokens that the README names. */
+/** A node with the tokens that the example's README names. Returns its URL. */
+async function startNode(t: TestContext, example: string, origin: string): Promise<string> {
+  const folder = temporaryFolder(t)
+  const [data, tokens] = [join(folder, 'data'), join(folder, 'tokens')]
+  const words = ['--data', data, '--http', '127.0.0.1:0', '--n', '1', '--r', '1', '--w', '1', '--json']
+  const [visitor] =
+    /(?:call:[\w-]+|(?<=')owned) [\w-]+/.exec(
+      await readFile(new URL(`${example}/README.md`, import.meta.url), 'utf8')
+    ) ?? []
+  await writeFile(tokens, `operate operator\n${visitor}\n`)
+  if (visitor !== undefined) words.push('--tokens', tokens)
+  return JSON.parse(await running(t, ['start', ...words, '--allow-origin', origin]).says('"started"')).http
+}
+
+/** Two windows with the page of an example, whose code is at a node of its own. */
 async function openTwice(
   t: TestContext,
   example: string,
@@ -20,13 +34,7 @@ async function openTwice(
   const html = await readFile(file('index.html'), 'utf8')
   let node = ''
   const origin = await servePage(t, () => html.replaceAll('http://127.0.0.1:7070', node))
-  const folder = temporaryFolder(t)
-  const [data, tokens] = [join(folder, 'data'), join(folder, 'tokens')]
-  const words = ['--data', data, '--http', '127.0.0.1:0', '--n', '1', '--r', '1', '--w', '1', '--json']
-  const [visitor] = /call:[\w-]+ [\w-]+/.exec(await readFile(file('README.md'), 'utf8')) ?? []
-  await writeFile(tokens, `operate operator\n${visitor}\n`)
-  if (visitor !== undefined) words.push('--tokens', tokens)
-  node = JSON.parse(await running(t, ['start', ...words, '--allow-origin', origin]).says('"started"')).http
+  node = await startNode(t, example, origin)
   const put = {
     method: 'PUT',
     headers: { 'content-type': 'text/javascript', authorization: 'Bearer operator' }
@@ -135,4 +143,45 @@ test('job queue: one page adds jobs, and the other does them', { skip: NO_BROWSE
   await shows(client, 'li', 'resize a.png (with another worker)', 'resize b.png')
   await shows(client, 'li')
   await shows(worker, '[role=status]', 'waiting for a job')
+})
+
+test('private note: its link shows it and takes replies, and the node sees neither', {
+  skip: NO_BROWSER
+}, async (t) => {
+  const html = await readFile(new URL('private-note/index.html', import.meta.url), 'utf8')
+  let node = ''
+  const origin = await servePage(t, () => html.replaceAll('http://127.0.0.1:7070', node))
+  node = await startNode(t, 'private-note', origin)
+  const client = await (await fetch(`${node}/client.js`)).text()
+  const browser = await startBrowser(t)
+  const open = async (url: string, alter = (frame: string) => frame) => {
+    const page = await browser.newPage()
+    await page.route('**/client.js', (route) =>
+      route.fulfill({ body: client, contentType: 'text/javascript' })
+    )
+    await page.routeWebSocket(/socket/, (socket) =>
+      socket.connectToServer().onMessage((frame) => socket.send(alter(String(frame))))
+    )
+    await page.goto(url)
+    return page
+  }
+  const ann = await open(origin)
+  await ann.fill('textarea', 'Meet at noon')
+  const link = await ann.inputValue('[name=link]')
+  const bob = await open(link)
+  await bob.waitForFunction("document.querySelector('textarea').value === 'Meet at noon'")
+  assert.match(await bob.innerText('[role=status]'), /verified/)
+  await bob.fill('[name=reply]', '<b>Agreed</b>')
+  await bob.press('[name=reply]', 'Enter')
+  await shows(ann, 'li', '<b>Agreed</b>')
+
+  const [key = ''] = new URL(link).hash.slice(1).split('~')
+  const headers = { authorization: 'Bearer note-visitor' }
+  const stored = await (await fetch(`${node}/v1/owned/${encodeURIComponent(key)}`, { headers })).text()
+  assert.deepEqual([/"encrypted"/.test(stored), /Meet at|Agreed/.test(stored)], [true, false])
+  const deceived = await open(link, (frame) => frame.replaceAll('"seq":', '"seq":1'))
+  await deceived.waitForFunction(
+    "document.querySelector('[role=alert]').textContent.includes('has not signed')"
+  )
+  assert.equal(await deceived.inputValue('textarea'), '')
 })

@@ -70,3 +70,15 @@ test('a visitor reaches only the methods of its classes, over HTTP and WebSocket
     'CLASS_UNKNOWN'
   ])
 })
+
+test('the right `owned` reaches nothing but owned keys', async (t) => {
+  const { node, ask } = await served(t, {}, { tokens: await fileOf(t, 'owned page') })
+  const allowed: string[] = []
+  for (const { method, path, about } of allRoutes(node, {} as Monitoring, t.signal)) {
+    if (about.right === 'none' || about.isForOwnedKeys) continue
+    const { json } = await ask(method, path.replaceAll(':', ''), { headers: bearer('page') })
+    if (json?.error?.code !== 'RIGHT_MISSING') allowed.push(`${method} ${path}`)
+  }
+  assert.deepEqual(allowed, [])
+  assert.equal((await ask('GET', '/v1/owned/key', { headers: bearer('page') })).status, 200)
+})

@@ -40,7 +40,9 @@ ${table(
   ['route', 'right', 'what it does'],
   described.map((route) => [
     `[\`${titleOf(route)}\`](#${idOf(route)})`,
-    route.about.right + (route.about.isForVisitors ? ', or call' : ''),
+    route.about.right +
+      (route.about.isForVisitors ? ', or call' : '') +
+      (route.about.isForOwnedKeys ? ', or owned' : ''),
     route.about.does
   ])
 )}

@@ -5,9 +5,10 @@
 //   write    486ea46224d1bb4fb680f34f      # the shop
 //   operate  9f86d081884c7d659a2feaa0
 //   call:seats,chat  b5bb9d8014a0f9b1d61e21e7      # a web page
+//   owned    7d865e959b2466918c9863af      # another one
 //
 // Each of the first four rights includes those above it. `call` is separate: its holders, called visitors, can only call and watch the
-// methods of the named classes.
+// methods of the named classes. `owned` is separate too, and allows nothing but owned keys, which their signatures protect.
 //
 // A client sends its token as `Authorization: Bearer TOKEN`. Error messages do not quote the file.
 import { createHmac, randomBytes } from 'node:crypto'
@@ -19,7 +20,9 @@ import { GatewayError } from '../errors/errors.ts'
 export const RIGHTS = ['monitor', 'read', 'write', 'operate'] as const
 export type Right = (typeof RIGHTS)[number]
 
-type Grant = { readonly right: Right } | { readonly right: 'call'; readonly classes: readonly string[] }
+type Grant =
+  | { readonly right: Right | 'owned' }
+  | { readonly right: 'call'; readonly classes: readonly string[] }
 
 /** Looks up what a token grants. Undefined if the token is unknown. */
 export type Tokens = (token: string) => Grant | undefined
@@ -29,6 +32,8 @@ export interface Need {
   readonly right: Right | 'none'
   /** The right `call` is enough, too. */
   readonly isForVisitors?: true
+  /** The right `owned` is enough, too. */
+  readonly isForOwnedKeys?: true
   /** The class that this right must name. Absent if the request concerns no class. */
   readonly className?: string | undefined
 }
@@ -50,7 +55,7 @@ export function parseTokens(text: string, mayBeEmpty = false): Tokens {
     const token = typed.replace(/^["']|["']$/g, '')
     if (grant === undefined || !/^[!-~]+$/.test(token))
       throw new Error(
-        `line ${at + 1} is not a right (${RIGHTS.join(', ')}, call:CLASS,CLASS) and a token behind it`
+        `line ${at + 1} is not a right (${RIGHTS.join(', ')}, owned, call:CLASS,CLASS) and a token behind it`
       )
     const hash = hashOf(token)
     if (rights.has(hash)) throw new Error(`line ${at + 1} repeats a token`)
@@ -66,7 +71,7 @@ function parseGrant(text: string): Grant | undefined {
     ?.split(',')
     .map((name) => name.trim())
   if (classes !== undefined) return classes.every(isClassName) ? { right: 'call', classes } : undefined
-  const right = RIGHTS.find((one) => one === text.toLowerCase())
+  const right = ([...RIGHTS, 'owned'] as const).find((one) => one === text.toLowerCase())
   return right && { right }
 }
 
@@ -99,7 +104,10 @@ export class Credential {
   }
 
   /** TOKEN_INVALID or RIGHT_MISSING, or undefined if the token grants what is needed. */
-  refusal({ right: needed, isForVisitors, className }: Need, tokens: Tokens): GatewayError | undefined {
+  refusal(
+    { right: needed, isForVisitors, isForOwnedKeys, className }: Need,
+    tokens: Tokens
+  ): GatewayError | undefined {
     if (needed === 'none') return undefined
     const grant = this.grant(tokens)
     if (grant === undefined) return this.invalid()
@@ -109,7 +117,9 @@ export class Credential {
       const message = `the token may call ${grant.classes.join(', ')}, but not the class ${JSON.stringify(className.slice(0, 64))}`
       return new GatewayError('RIGHT_MISSING', message, { right, needed })
     }
-    if (right !== 'call' && RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed)) return undefined
+    if (right === 'owned' && isForOwnedKeys) return undefined
+    if (right !== 'call' && right !== 'owned' && RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed))
+      return undefined
     const message = `the token gives the right "${right}", but this request needs "${needed}"`
     return new GatewayError('RIGHT_MISSING', message, { right, needed })
   }

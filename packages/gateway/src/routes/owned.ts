@@ -4,7 +4,8 @@ import type { OwnedEntries } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { readFlag, readKey, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
-import { PATCH, WATCH, WATCH_HEADERS, watchRoute } from './watching.ts'
+import { withPatches } from './differences.ts'
+import { PATCH, statesOf, WATCH, WATCH_HEADERS } from './watching.ts'
 
 const PATH = '/v1/owned/:key'
 const EXAMPLE = 'http://127.0.0.1:7070/v1/owned/11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo%2Fprofile'
@@ -13,6 +14,7 @@ const ENTRIES = 'the [signed entries](owned.md#format) that the key has, the ear
 const GET: RouteDescription = {
   does: 'Gets the entries of an [owned key](owned.md), which has the form `OWNER/NAME`.',
   right: 'read',
+  isForOwnedKeys: true,
   query: { everyHome: '`true`: wait for all homes that are up, not only for R' },
   statuses: { 200: 'also if there are no entries' },
   answer: { entries: ENTRIES },
@@ -23,6 +25,7 @@ const GET: RouteDescription = {
 const PUT: RouteDescription = {
   does: 'Adds signed entries to an owned key, all or none. It is idempotent.',
   right: 'write',
+  isForOwnedKeys: true,
   body: {
     entries: `of each: \`author\`, \`name\` (at most ${ENTRY_NAME_BYTES} bytes), \`seq\`, \`kind\`, \`body\` (at most ${ENTRY_BODY_BYTES} bytes) and \`signature\``
   },
@@ -49,6 +52,7 @@ const { 'Halley-Proof': _, 'Halley-JWT': __, ...HEADERS } = WATCH_HEADERS
 const WATCH_OWNED: RouteDescription = {
   ...WATCH,
   does: 'Sends the entries of an owned key, now and after each change, as server-sent events.',
+  isForOwnedKeys: true,
   query: {},
   headers: HEADERS,
   answer: {
@@ -68,7 +72,12 @@ export function ownedRoutes(owned: OwnedEntries, stopping: AbortSignal): Route[]
   return [
     { method: 'GET', path: PATH, about: GET, answer: (call) => get(owned, call) },
     { method: 'PUT', path: PATH, about: PUT, isOnSockets: true, answer: (call) => put(owned, call) },
-    { ...watchRoute(`${PATH}/watch`, owned, stopping), about: WATCH_OWNED }
+    {
+      method: 'GET',
+      path: `${PATH}/watch`,
+      about: WATCH_OWNED,
+      answer: (call) => watch(owned, call, stopping)
+    }
   ]
 }
 
@@ -82,4 +91,13 @@ async function put(owned: OwnedEntries, call: Call): Promise<Answer> {
   // The node checks their form, and counts what it refuses.
   const written = await owned.write(readKey(call), entries as SignedEntry[], { address: call.address })
   return { status: 200, body: { entries: written } }
+}
+
+function watch(owned: OwnedEntries, call: Call, stopping: AbortSignal): Answer {
+  readQuery(call)
+  const changes = owned.watch(readKey(call), {
+    address: call.address,
+    signal: AbortSignal.any([stopping, call.signal()])
+  })
+  return { status: 200, changes: withPatches(call, 'version', statesOf(changes)) }
 }

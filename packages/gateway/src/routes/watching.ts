@@ -1,7 +1,7 @@
 // The route that watches an object: it yields the current state, and a new one after each change. The adapters stream these as server-sent
 // events over HTTP, or as messages on a WebSocket.
 import { PAYLOAD_BYTES } from '@halley/model'
-import { type Change, toJson, type WatchOptions } from 'halley'
+import { type Change, type HalleyNode, toJson } from 'halley'
 import type { Route, State } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { readKey, readWatch } from '../parsing/read-request.ts'
@@ -50,12 +50,8 @@ export const WATCH: RouteDescription = {
   example: '-N http://127.0.0.1:7070/v1/objects/colour/watch'
 }
 
-interface Watchable {
-  watch(key: string, options: WatchOptions): AsyncIterable<Change>
-}
-
 /** @param stopping ends all watches */
-export function watchRoute(path: string, store: Watchable, stopping: AbortSignal): Route {
+export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopping: AbortSignal): Route {
   return {
     method: 'GET',
     path,
@@ -76,7 +72,7 @@ export function watchRoute(path: string, store: Watchable, stopping: AbortSignal
   }
 }
 
-async function* statesOf(changes: AsyncIterable<Change>): AsyncGenerator<State, void, void> {
+export async function* statesOf(changes: AsyncIterable<Change>): AsyncGenerator<State, void, void> {
   for await (const change of changes)
     yield change.error === undefined
       ? { tag: stateTag(change), body: stateBody(change) }
