@@ -8,7 +8,17 @@ import { withPatches } from './differences.ts'
 import { PATCH, statesOf, WATCH, WATCH_HEADERS } from './watching.ts'
 
 const PATH = '/v1/owned/:key'
-const EXAMPLE = 'http://127.0.0.1:7070/v1/owned/11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo%2Fprofile'
+/** The public key of the examples in RFC 8037. */
+const OWNER = '11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo'
+const EXAMPLE = `http://127.0.0.1:7070/v1/owned/${OWNER}%2Fprofile`
+const EXAMPLE_ENTRY: SignedEntry = {
+  author: OWNER,
+  name: '',
+  seq: 1,
+  kind: 'value',
+  body: '42',
+  signature: 'c5-ARXHuhh77Gq-nExmZBPQ0ZEYdOTsbhNQJFcfT4_YAMtBUMrMwQno1BXaDr0FItjyXHwuM6bJeT884I9ZCAg'
+}
 const ENTRIES = 'the [signed entries](owned.md#format) that the key has, the earliest first'
 
 const GET: RouteDescription = {
@@ -44,7 +54,7 @@ const PUT: RouteDescription = {
     'STORAGE_EXCEEDED',
     'WRITE_QUORUM_UNMET'
   ],
-  example: `-X PUT ${EXAMPLE} -H 'content-type: application/json' -d @entries.json`
+  example: `-X PUT ${EXAMPLE} -H 'content-type: application/json' -d '${JSON.stringify({ entries: [EXAMPLE_ENTRY] })}'`
 }
 
 const { 'Halley-Proof': _, 'Halley-JWT': __, ...HEADERS } = WATCH_HEADERS
