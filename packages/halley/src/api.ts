@@ -9,7 +9,6 @@ import type { CallOptions, Classes } from './classes/api.ts'
 import type { ExportedRows, ExportedVersion, ExportPage } from './exports.ts'
 import type { Timing } from './health/timings.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
-import type { OwnedEntries } from './owned.ts'
 import type {
   Change,
   DeleteOptions,
@@ -19,6 +18,7 @@ import type {
   Inspection,
   Logged,
   ObjectSource,
+  OwnedEntries,
   PutOptions,
   SetOptions,
   WatchOptions,

@@ -48,7 +48,6 @@ export { Logs } from './logs.ts'
 export { createOperatorKey, type OperatorKey, Operators, signCode, signText } from './operators.ts'
 export type { CreateNodeOptions } from './options.ts'
 export { orderedObjects } from './ordered.ts'
-export type { OwnedEntries, OwnedOptions } from './owned.ts'
 export type {
   Change,
   DeleteOptions,
@@ -59,6 +58,8 @@ export type {
   Logged,
   LogLine,
   ObjectSource,
+  OwnedEntries,
+  OwnedOptions,
   PutOptions,
   SetOptions,
   WatchOptions,

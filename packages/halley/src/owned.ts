@@ -15,30 +15,7 @@ import {
 import type { Asked, Client } from './client.ts'
 import type { Counters } from './counters.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
-import type { Change } from './requests.ts'
-
-export interface OwnedOptions {
-  /** The IP address of the client, for limits and the log. */
-  readonly address?: string | undefined
-  /** Stops waiting. A write may already have been applied. */
-  readonly signal?: AbortSignal | undefined
-}
-
-/** Keys have the form `OWNER/NAME`. `ownedKeys` of the client adds signing and encryption. */
-export interface OwnedEntries {
-  /** The entries of a key, the earliest first. With `everyHome`, all homes that are up are read, not only R. */
-  read(
-    key: string,
-    options?: OwnedOptions & { readonly everyHome?: boolean | undefined }
-  ): Promise<SignedEntry[]>
-  /**
-   * Adds entries, and returns all that the key has now.
-   * @throws HalleyError SIGNATURE_INVALID, NOT_A_WRITER, REFUSED, SUPERSEDED, VALUE_TOO_LARGE, RECORD_FULL, …
-   */
-  write(key: string, entries: readonly SignedEntry[], options?: OwnedOptions): Promise<SignedEntry[]>
-  /** As for an object. The `value` of each state is the list of entries. */
-  watch(key: string, options?: OwnedOptions): AsyncGenerator<Change, void, void>
-}
+import type { OwnedEntries, OwnedOptions } from './requests.ts'
 
 export function ownedEntries(
   node: Asked,

@@ -1,5 +1,5 @@
 // The options and the results of requests for objects, as the library's users see them.
-import type { InspectResponse, ObjectLimits, Usage, Value } from '@halley/model'
+import type { InspectResponse, ObjectLimits, SignedEntry, Usage, Value } from '@halley/model'
 import type { HalleyError } from './errors.ts'
 
 /** Where a request comes from, if not from the node itself. */
@@ -188,4 +188,27 @@ export type Inspection = Omit<InspectResponse, 'ok' | 'op' | 'context' | 'usage'
   readonly revision?: number
   /** The limits of the node that was asked. */
   readonly limits?: ObjectLimits
+}
+
+export interface OwnedOptions {
+  /** The IP address of the client, for limits and the log. */
+  readonly address?: string | undefined
+  /** Stops waiting. A write may already have been applied. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Keys have the form `OWNER/NAME`. `ownedKeys` of the client adds signing and encryption. */
+export interface OwnedEntries {
+  /** The entries of a key, the earliest first. With `everyHome`, all homes that are up are read, not only R. */
+  read(
+    key: string,
+    options?: OwnedOptions & { readonly everyHome?: boolean | undefined }
+  ): Promise<SignedEntry[]>
+  /**
+   * Adds entries, and returns all that the key has now.
+   * @throws HalleyError SIGNATURE_INVALID, NOT_A_WRITER, REFUSED, SUPERSEDED, VALUE_TOO_LARGE, RECORD_FULL, …
+   */
+  write(key: string, entries: readonly SignedEntry[], options?: OwnedOptions): Promise<SignedEntry[]>
+  /** As for an object. The `value` of each state is the list of entries. */
+  watch(key: string, options?: OwnedOptions): AsyncGenerator<Change, void, void>
 }

@@ -38,7 +38,6 @@ import type { Health } from './health/health.ts'
 import type { Timing } from './health/timings.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
 import type { Logs } from './logs.ts'
-import type { OwnedEntries } from './owned.ts'
 import type {
   Change,
   DeleteOptions,
@@ -48,6 +47,7 @@ import type {
   Inspection,
   Logged,
   ObjectSource,
+  OwnedEntries,
   PutOptions,
   SetOptions,
   WatchOptions,
