@@ -10,6 +10,7 @@ import manifest from '../package.json' with { type: 'json' }
 import { isFromMethod } from './classes.ts'
 import { addBackup } from './commands/backup.ts'
 import { addCall } from './commands/call.ts'
+import { addCancel } from './commands/cancel.ts'
 import { addClass } from './commands/class.ts'
 import { addCompact } from './commands/compact.ts'
 import { addDelete } from './commands/delete.ts'
@@ -111,6 +112,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addSource(program, terminal)
   addKeys(program, terminal)
   addRows(program, terminal)
+  addCancel(program, terminal)
   addKeygen(program, terminal)
   addSign(program, terminal)
   addLookup(program, terminal)

@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander'
 import { keyArgument } from './arguments.ts'
 import { CliError } from './errors.ts'
+import { SendsImport, type SendToStore } from './exports/sends.ts'
 import { type ObjectOptions, withNode, withOrdered } from './options.ts'
 import { plural, quoted } from './print.ts'
 import { Retries, resumable } from './retries.ts'
@@ -56,11 +57,13 @@ interface StoreCounts {
 
 /** Stores the objects, and prints how many. @throws CliError */
 export async function storeObjects(
-  objects: AsyncIterable<ObjectToStore>,
-  options: StoreOptions,
+  lines: AsyncIterable<ObjectToStore | SendToStore>,
+  options: StoreOptions & Selection,
   terminal: Terminal
 ): Promise<void> {
   const upload = new Upload(options, terminal)
+  const sends = new SendsImport(new Retries(options, terminal), options.keys.length === 0)
+  const objects = sends.objectsOf(lines)
   const stop = stopRequest()
   const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))
   try {
@@ -68,7 +71,11 @@ export async function storeObjects(
       upload.all(options.after === undefined ? objects : skipThrough(options.after, objects)),
       interrupted
     ])
+    await Promise.race([sends.finish(upload.hasKeptOrdered), interrupted])
   } catch (error) {
+    sends.abandon()
+    if (sends.hasBegun)
+      throw resumable(error, 'some sends may be delivered; import everything again, into an empty cluster')
     const { done, doneUpTo: after } = upload
     if (after === options.after && done.imported === 0) throw error
     const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
@@ -80,7 +87,8 @@ export async function storeObjects(
     stop.dispose()
   }
   const { done } = upload
-  terminal.out(options.json ? JSON.stringify(done) : show(done))
+  terminal.out(options.json ? JSON.stringify({ ...done, ...sends.counts }) : show(done) + sends.summary)
+  if (!options.json) for (const warning of sends.warnings) terminal.err(`halley: ${warning}`)
   if (done.imported + done.kept + done.expired === 0) terminal.err('halley: there were no objects to import')
 }
 
@@ -98,6 +106,8 @@ async function* skipThrough(
 
 class Upload {
   readonly done: StoreCounts = { imported: 0, kept: 0, expired: 0 }
+  /** Whether --if-absent has kept an ordered object. */
+  hasKeptOrdered = false
   readonly #retries: Retries
   readonly #path: string
   readonly #inFlight = new Map<string, Promise<void>>()
@@ -139,6 +149,7 @@ class Upload {
     try {
       const outcome = await this.#send(object.object)
       if (!isRowsPart(object.object)) this.done[outcome]++
+      this.hasKeptOrdered ||= outcome === 'kept' && 'ordered' in object.object
       this.#unfinished.delete(object)
     } catch (error) {
       this.#failure ??= { error: withLocation(error, object) }

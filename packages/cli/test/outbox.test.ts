@@ -1,7 +1,7 @@
 // Messages and webhooks with real processes, and in the commands.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -158,7 +158,6 @@ test('the commands and the metrics show what waits and what failed, and no crede
   assert.match(shown, /failed +message deposit to account\/ben, .*UNLUCKY/)
   const waiting = /messages and webhooks that wait: 1; the oldest is from account\/ann/
   assert.match(await run('groups'), waiting)
-  assert.match((await captured('export', '--node', http)).err, waiting)
   const logged = await run('logs', 'account/ann', '--ordered')
   assert.match(logged, /UNLUCKY: the message deposit to account\/ben failed/)
   const metrics = await (await fetch(`${http}/metrics`)).text()
@@ -166,6 +165,40 @@ test('the commands and the metrics show what waits and what failed, and no crede
   assert.match(metrics, /^halley_sends_failed_total 1$/m)
   for (const text of [shown, logged, metrics, await run('status', '--json'), program.out, program.err])
     assert.doesNotMatch(text, /sk_0123/)
+})
+
+test('an export and a backup bring back a webhook with its id, and an operator cancels it', async (t) => {
+  const { seen, code, start } = await bank(t)
+  const alone = ['--n', '1', '--r', '1', '--w', '1']
+  const [old, fresh] = await Promise.all([start('old', ...alone), start('fresh', ...alone)])
+  const at = (node: { http: string }, ...words: string[]) => captured(...words, '--node', node.http)
+  await at(old, 'deploy', code)
+  await at(old, 'call', 'account', 'ann', 'transfer', 'ben', '5', '"503"')
+  const waitingAt = async (node: { http: string }) => {
+    const { outbox } = JSON.parse((await at(node, 'inspect', 'account/ann', '--ordered', '--json')).out)
+    return (outbox?.waiting ?? []).map(({ id }: { id: string }) => id) as string[]
+  }
+  await until(async () => seen.size === 1 && (await waitingAt(old)).length === 1)
+  const [file, folder] = ['export.jsonl', 'backup'].map((name) => join(code, '..', name)) as [string, string]
+  assert.deepEqual([(await at(old, 'export', file)).err, (await at(old, 'backup', folder)).err], ['', ''])
+  const [ids = []] = seen.values()
+  for (const words of [
+    ['import', file],
+    ['restore', folder]
+  ]) {
+    assert.match((await at(fresh, ...words, 'account/ann')).err, /^halley: left out 1 send .* only a part/)
+    assert.deepEqual(await waitingAt(fresh), [])
+    const { out, err } = await at(fresh, ...words)
+    assert.deepEqual([/; 1 send will continue/.test(out), err], [true, ''])
+    assert.deepEqual(await waitingAt(fresh), [...ids])
+    assert.match((await at(fresh, 'call', 'account', 'ben', 'books')).out, /"balance": ?1005/)
+    assert.match((await at(fresh, 'cancel', 'account/ann')).out, /^cancelled 1 send/)
+    await until(async () => (await waitingAt(fresh)).length === 0)
+  }
+  await rm(join(folder, 'CUT'))
+  assert.match((await at(fresh, 'restore', folder)).err, /not read as of one moment/)
+  await writeFile(file, (await readFile(file, 'utf8')).replace(/^{"send".*\n/m, ''))
+  assert.match((await at(fresh, 'import', file)).err, /it has 0 sends, and should have 1/)
 })
 
 test('a node does not start with a wrong file of destinations, and does not quote it', async (t) => {

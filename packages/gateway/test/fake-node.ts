@@ -121,6 +121,9 @@ export class FakeNode implements HalleyNode {
     this.#ordered ??= Object.assign(new FakeNode(), {
       groups: async () => [],
       rows: async () => ({ rows: [], count: 0, bytes: 0, revision: 2 }),
+      cancel: async () => 0,
+      cut: async () => ({ id: '0'.repeat(16), isIntact: true }),
+      importSends: async () => {},
       recover: async () => ({ founded: true, groups: [] })
     })
     return this.#ordered

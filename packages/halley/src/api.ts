@@ -1,4 +1,5 @@
 // The library's public API: the interface of a node, and what it reports about itself. requests.ts has the types of requests.
+
 import type { Storable } from '@halley/aso'
 import type { AnyClass, Remote } from '@halley/aso/remote'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
@@ -6,6 +7,7 @@ import type { ClusterView, ReachView } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/node'
 import type { RepairReport } from './adapters/operator-requests.ts'
 import type { CallOptions, Classes } from './classes/api.ts'
+import type { Cut, CutOptions } from './cuts.ts'
 import type { ExportedRows, ExportedVersion, ExportPage } from './exports.ts'
 import type { Timing } from './health/timings.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
@@ -25,6 +27,7 @@ import type {
   WriteResult
 } from './requests.ts'
 import type { ListedRows, RowsOptions } from './rows.ts'
+import type { ExportedSend } from './sends.ts'
 
 /** A running node, and through it the whole network. */
 export interface HalleyNode {
@@ -220,6 +223,15 @@ export interface OrderedObjects extends ObjectStore {
     versions: readonly ExportedVersion[],
     options?: { readonly ifAbsent?: boolean } & ExportedRows
   ): Promise<WriteResult>
+  /**
+   * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with `isImport` for the whole import: timers then
+   * wait, and a send that is imported twice is recognised.
+   */
+  importSends(sends: readonly ExportedSend[]): Promise<void>
+  /** Begins, renews or ends a cut: the ordered objects as of now stay in the databases, where `readCopies` finds them. `export` takes its own. */
+  cut(options: CutOptions): Promise<Cut>
+  /** Gives up the sends of an object that wait. Its onAnswer gets the error SEND_CANCELLED. @returns how many */
+  cancel(key: string, options?: CancelOptions): Promise<number>
   /** The state of the groups, as their members report it now. There are none until the cluster's first ordered request. */
   groups(): Promise<readonly GroupView[]>
   /**
@@ -227,6 +239,13 @@ export interface OrderedObjects extends ObjectStore {
    * If no node knows of any groups, this one creates them. With `dryRun` it only says what it would do.
    */
   recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
+}
+
+export interface CancelOptions {
+  /** Only the send with this id. */
+  readonly id?: string | undefined
+  /** Also messages without an answer. They may have taken effect, or may still. */
+  readonly force?: boolean | undefined
 }
 
 export interface ExportOneOptions {

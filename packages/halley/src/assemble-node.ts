@@ -147,6 +147,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     survey: (type) => requests.survey(type, feed),
     page: (group, listing) => requests.list(group, listing, feed),
     rows: (query) => requests.rows(query, feed),
+    outbox: (group, query) => requests.outbox(group, query, feed),
     logs,
     importCatalog: (value) => classes.catalog.import(value),
     groups: () => node.groups

@@ -11,14 +11,15 @@ import {
   type ObjectRecord,
   omittedSources
 } from '@halley/model'
-import { recordsOnDisks } from '@halley/node'
+import { outboxesOnDisks, recordsOnDisks } from '@halley/node'
 import type { Change, Entry, Storage } from '@halley/storage'
 import { readCopy, writeCopy } from './adapters/disk.ts'
 import { diskSources } from './adapters/disk-sources.ts'
 import { orderDisk } from './adapters/order-disk.ts'
 import { HalleyError, publicError } from './errors.ts'
-import { type ExportedObject, exported } from './exports.ts'
+import { type ExportedObject, type ExportPage, exported } from './exports.ts'
 import { entriesOf } from './rows.ts'
+import { exportSends, FIRST_SENDS, flawOf } from './sends.ts'
 
 /**
  * Saves a copy as a data folder. It has no identity yet: the node that starts on it may bring one, or gets a new one.
@@ -39,16 +40,15 @@ export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>)
  * Ordered objects follow, each from the longest log of its group.
  * Damaged copies are skipped. If an object has no intact copy, the error is thrown after everything readable has been yielded.
  * @param keys only these objects; none means all
+ * @param cut reads the ordered objects as of this cut, if all groups have it
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, CORRUPT_VALUE, …
  */
 export async function* readCopies(
   folders: readonly string[],
-  keys: readonly string[] = []
+  keys: readonly string[] = [],
+  cut?: string
 ): AsyncGenerator<ExportedObject> {
-  const { openLmdbStorage } = await import('@halley/storage')
-  const storages: Storage[] = []
-  try {
-    for (const folder of folders) storages.push(await openLmdbStorage({ folder }))
+  yield* withStorages(folders, function* (storages) {
     const damaged = new Set<Key>()
     const found = keys.length === 0 ? mergedRecords(storages, damaged) : recordsOf(storages, keys, damaged)
     for (const [key, record] of found) {
@@ -56,7 +56,7 @@ export async function* readCopies(
       const object = exported(key, record, wallMs())
       if (object !== undefined) yield object
     }
-    for (const [key, record, pages] of recordsOnDisks(storages.map(orderDisk))) {
+    for (const [key, record, pages] of recordsOnDisks(storages.map(orderDisk), cut)) {
       if (keys.length > 0 && !keys.includes(key)) continue
       if (record === undefined) damaged.add(key)
       const revision = record?.siblings[0]?.dot.counter ?? 0
@@ -69,6 +69,39 @@ export async function* readCopies(
     if (damaged.size === 0) return
     const message = `all copies of these objects are damaged: ${[...damaged].join(', ')}; the others were read`
     throw new HalleyError('CORRUPT_VALUE', message)
+  })
+}
+
+/**
+ * The messages and webhooks that wait in the same folders, a page at a time. The last page may have a `flaw`.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export function readSends(
+  folders: readonly string[],
+  cut?: string
+): AsyncGenerator<Pick<ExportPage, 'sends' | 'flaw'>> {
+  return withStorages(folders, async function* (storages) {
+    const outboxes = outboxesOnDisks(storages.map(orderDisk), cut)
+    let cursor = FIRST_SENDS
+    while (cursor.group < outboxes.groups) {
+      const { sends, next } = await exportSends(outboxes, cursor)
+      cursor = next
+      yield { sends }
+    }
+    const flaw = flawOf(cursor, outboxes.isAtCut)
+    if (flaw !== undefined) yield { flaw }
+  })
+}
+
+async function* withStorages<T>(
+  folders: readonly string[],
+  read: (storages: readonly Storage[]) => Iterable<T> | AsyncIterable<T>
+): AsyncGenerator<T> {
+  const { openLmdbStorage } = await import('@halley/storage')
+  const storages: Storage[] = []
+  try {
+    for (const folder of folders) storages.push(await openLmdbStorage({ folder }))
+    yield* read(storages)
   } catch (error) {
     throw publicError(error)
   } finally {

@@ -326,6 +326,7 @@ export class Driver {
       case 'operator.surveyed':
       case 'operator.listed':
       case 'operator.rows':
+      case 'operator.outbox':
         return this.#init.requests.note(effect)
       case 'invariant.broken':
         return this.#init.log?.({

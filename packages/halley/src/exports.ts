@@ -26,6 +26,7 @@ import {
 import type { Network } from '@halley/network'
 import type { Collected, Collection } from '@halley/node'
 import { HalleyError } from './errors.ts'
+import type { ExportedSend } from './sends.ts'
 
 /** One version of an object. */
 export interface ExportedVersion {
@@ -69,6 +70,10 @@ export interface ExportPage {
   readonly unread: readonly string[]
   /** Nodes that did not answer, so that objects may be missing. */
   readonly silent: readonly string[]
+  /** On the last pages of ordered objects: the messages and webhooks that wait. */
+  readonly sends?: readonly ExportedSend[]
+  /** On the very last one: why sends may be lost or repeated when the export is imported. */
+  readonly flaw?: string
   /** Present if there is another page: the cursor to pass for it. */
   readonly next?: string
 }

@@ -8,6 +8,7 @@ export { evaluate } from './adapters/evaluate.ts'
 export type { RepairReport } from './adapters/operator-requests.ts'
 export type {
   BudgetsView,
+  CancelOptions,
   Compacted,
   CopiesView,
   DiskView,
@@ -30,9 +31,10 @@ export type * from './classes/api.ts'
 export { NodeClasses, objectOf } from './classes/classes.ts'
 export type { ClassParts } from './classes/parts.ts'
 export { type Asked, Client } from './client.ts'
-export { downgradeFolder, findOversized, type Oversized, readCopies, saveCopy } from './copies.ts'
+export { downgradeFolder, findOversized, type Oversized, readCopies, readSends, saveCopy } from './copies.ts'
 export { COUNTERS, type CounterName, TROUBLE } from './counters.ts'
 export { createNode } from './create-node.ts'
+export type { Cut, CutOptions } from './cuts.ts'
 export { HalleyError } from './errors.ts'
 export {
   type ExportedObject,
@@ -66,4 +68,5 @@ export type {
   WriteResult
 } from './requests.ts'
 export type { ListedRows, RowsOptions } from './rows.ts'
+export type { ExportedSend } from './sends.ts'
 export type { Credential, DestinationOptions } from './webhooks/destinations.ts'

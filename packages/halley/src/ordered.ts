@@ -13,17 +13,20 @@ import {
   type Value
 } from '@halley/model'
 import { type GroupView, groupOf, type Listed, type Listing, type Page } from '@halley/node'
-import type { ExportOneOptions, OrderedObjects, Recovery } from './api.ts'
+import type { CancelOptions, ExportOneOptions, OrderedObjects, Recovery } from './api.ts'
 import { CATALOG_KEY } from './classes/catalog.ts'
 import type { ClassParts, Scan } from './classes/parts.ts'
 import type { Client } from './client.ts'
+import { type AskOutbox, askFor, takeCut } from './cuts.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedObject, type ExportPage, exported } from './exports.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
+import { BAD_CURSOR, exportOrdered } from './ordered-export.ts'
 import type { Logged, WriteResult } from './requests.ts'
 import { type AskRows, exportRows, isRowsCursor, listRows, type RowsCursor, stageRows } from './rows.ts'
+import { importSends, isSendId } from './sends.ts'
 
 export interface OrderedParts {
   /** Makes a client that maps its keys into the ordered key space with this function. */
@@ -32,6 +35,8 @@ export interface OrderedParts {
   readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
   readonly page: (group: number, listing: Listing) => Promise<Page | Failure>
   readonly rows: AskRows
+  /** Without it, sends can be neither exported nor cancelled. */
+  readonly outbox?: AskOutbox
   readonly logs: Logs
   readonly importCatalog: (value: Value) => Promise<WriteResult>
   /** The number of groups, if the node knows that they were created. */
@@ -51,6 +56,7 @@ export function orderedObjects({
   survey,
   page: ask,
   rows,
+  outbox = async () => ({ code: 'OUTBOX_UNSUPPORTED', message: 'this node cannot reach outboxes' }),
   logs,
   importCatalog,
   groups: knownGroupCount
@@ -100,7 +106,7 @@ export function orderedObjects({
   /** One page of all groups, one after another. Its `next` is a cursor. */
   async function scanGroups(
     cursor: string | undefined,
-    wanted: Pick<Listing, 'prefix' | 'withRecords'>
+    wanted: Pick<Listing, 'prefix' | 'withRecords' | 'cut'>
   ): Promise<Page> {
     const { group, after } = checked(() => readCursor(cursor))
     const groupTotal = await groupCount()
@@ -115,18 +121,20 @@ export function orderedObjects({
   }
 
   /** An object with rows may take several pages. The cursor then names it, and says how far its rows have got. */
-  async function exportPage(cursor?: string): Promise<ExportPage> {
+  async function exportPage(cursor: string | undefined, cut: string | undefined): Promise<ExportPage> {
     const { group, after, rows: from } = checked(() => readCursor(cursor))
     if (from !== undefined) {
-      const { next, page } = await rowsOf(after, from)
+      const { next, page } = await rowsOf(after, from, cut)
       return { ...page, next: cursorOf({ group, after, rows: next }) }
     }
-    const listed = await scanGroups(cursor, { prefix: '', withRecords: true })
+    const listed = await scanGroups(cursor, { prefix: '', withRecords: true, cut })
     const [objects, unread]: [ExportedObject[], string[]] = [[], []]
     let bytes = 0
     for (const object of listed.objects) {
       const { key } = object
-      const found = object.hasRows ? await rowsOf(key) : { page: pageWith(object), bytes: 0, next: undefined }
+      const found = object.hasRows
+        ? await rowsOf(key, undefined, cut)
+        : { page: pageWith(object), bytes: 0, next: undefined }
       objects.push(...found.page.objects)
       unread.push(...found.page.unread)
       bytes += found.bytes
@@ -142,8 +150,9 @@ export function orderedObjects({
     }
   }
 
-  async function rowsOf(key: string, from?: RowsCursor) {
-    const found = await exportRows(rows, orderedKey(key), key, wallMs(), from)
+  async function rowsOf(key: string, from?: RowsCursor, cut?: string) {
+    const ask: AskRows = (query) => rows(query.kind === 'rows' ? { ...query, cut } : query)
+    const found = await exportRows(ask, orderedKey(key), key, wallMs(), from)
     const page: ExportPage = {
       objects: found?.entries ?? [],
       unread: found === undefined ? [key] : [],
@@ -172,6 +181,16 @@ export function orderedObjects({
     }
     const { next, page } = await rowsOf(key, from)
     return { ...page, ...(next && { next: cursorOf({ group: 0, after: key, rows: next }) }) }
+  }
+
+  async function cancel(key: string, { id, force = false }: CancelOptions = {}): Promise<number> {
+    const fullKey = checkedOrderedKey(key)
+    if (typeof force !== 'boolean' || (id !== undefined && !isSendId(id)))
+      throw new HalleyError('REQUEST_INVALID', '"id" is the id of a send, and "force" true or false')
+    const groupTotal = await groupCount()
+    if (groupTotal === 0) return 0
+    const query = { kind: 'cancel', key: fullKey, id, withMessages: force } as const
+    return (await askFor('count', outbox(groupOf(fullKey, groupTotal), query))).count
   }
 
   async function recover({ dryRun = false } = {}): Promise<Recovery> {
@@ -209,7 +228,10 @@ export function orderedObjects({
       return [...new Set([coordinator, ...replicas.map(({ node }) => node)])]
     },
     keys,
-    export: exportPage,
+    export: (cursor) => exportOrdered({ outbox, groupCount, objects: exportPage }, cursor),
+    importSends: (sends) => importSends(outbox, groupCount, sends),
+    cut: (options) => takeCut(outbox, groupCount, options),
+    cancel,
     exportOne,
     groups,
     recover
@@ -232,8 +254,6 @@ function unreserved(key: string): Key {
 }
 
 const EMPTY_PAGE: ExportPage = { objects: [], unread: [], silent: [] }
-
-const BAD_CURSOR = 'the next page is asked for with the "next" of the page before'
 
 function pageWith({ key, record }: Listed): ExportPage {
   const object = record && exported(key, record, wallMs())

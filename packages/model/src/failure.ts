@@ -129,8 +129,9 @@ export const FAILURES = {
     retry: false
   },
   OUTBOX_UNSUPPORTED: {
-    means: 'an always-writable object sent a message or a webhook, or was sent a message',
-    advice: 'Make the object or its class ordered.',
+    means:
+      'an always-writable object sent a message or a webhook, or was sent a message; or a node is too old to export, import or cancel sends',
+    advice: 'Make the object or its class ordered, or update all nodes.',
     retry: false
   },
   OUTBOX_FULL: {

@@ -50,7 +50,9 @@ export const FORMS = {
   /** A copy that names its code by the hash, and the messages `fetch` and `source`. */
   codeByHash: 17,
   /** Reads and copies of owned keys, which the node verifies. */
-  owned: 18
+  owned: 18,
+  /** The queries of groups that take and read cuts, and that export, import and cancel sends. */
+  cuts: 19
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

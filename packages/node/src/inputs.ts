@@ -14,7 +14,7 @@ import type {
   Wake
 } from '@halley/model'
 import type { Debt, Outcome, Waiting } from '@halley/objects'
-import type { Beginnings, Listing, MailInput, RowQuery } from '@halley/order'
+import type { Beginnings, Listing, MailInput, OutboxQuery, RowQuery } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList, Verdict } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -96,6 +96,13 @@ export type Input =
   | { readonly type: 'order.recover'; readonly id: number }
   /** Answered by `operator.rows`. */
   | { readonly type: 'order.rows'; readonly id: number; readonly query: RowQuery }
+  /** Answered by `operator.outbox`. */
+  | {
+      readonly type: 'order.outbox'
+      readonly id: number
+      readonly group: number
+      readonly query: OutboxQuery
+    }
   /** A page of one group's objects. Answered by `operator.listed`. */
   | { readonly type: 'order.list'; readonly id: number; readonly group: number; readonly listing: Listing }
   /** Answers `order.post` and `order.findClass`. */

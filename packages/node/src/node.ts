@@ -45,7 +45,7 @@ import { Calls } from './calls.ts'
 import { countsOf, INVARIANT_COUNTS, type NodeCount } from './counts.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import { adapt, type PeerForms, undeliverable } from './older-peers.ts'
+import { adapt, GROUP_FORM, type PeerForms, undeliverable } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
 import { NO_DISK, Ordered } from './ordered.ts'
 import { Coordinator } from './request/coordinator.ts'
@@ -445,6 +445,7 @@ export class Node {
       case 'order.recover':
       case 'order.list':
       case 'order.rows':
+      case 'order.outbox':
       case 'order.posted':
       case 'order.class':
         return this.#ordered.take(input)
@@ -597,6 +598,6 @@ export class Node {
   /** The peer has connected, or has answered a ping. If its version is still unknown then, waiting longer would not help. */
   #sendHeldMessages(to: NodeId): void {
     for (const message of this.#unmet.take(to))
-      if (!this.#forms.lacks(to, FORMS.ordered)) this.#effects.push({ type: 'message.send', to, message })
+      if (!this.#forms.lacks(to, GROUP_FORM)) this.#effects.push({ type: 'message.send', to, message })
   }
 }

@@ -13,10 +13,11 @@
 //   attempt            a request's id                     the request without it; a retry fails, because the peer would not recognize it
 //                      a checked get with a proof         a forwarded get
 //                      a put that keeps the lifetime      none: CONDITIONS_UNSUPPORTED
-//   ordered            the message `ordered`              none: it gets no seats. While its version is unknown, see unmet-peers.ts
+//   GROUP_FORM         the message `ordered`              none: it gets no seats. While its version is unknown, see unmet-peers.ts
 //   login              a user who has signed in           none: SIGN_IN_UNSUPPORTED
 //   classes            the event of an instance           none: CLASS_UNAVAILABLE
 //   owned              reads and copies of owned keys     none: it would merge them unverified. Other nodes stand in for it
+//   cuts               cuts, and an operator's sends      none: OUTBOX_UNSUPPORTED
 //
 // Optional features are simply not used with such a peer: see request/plan.ts, and replication/src/watch.
 import {
@@ -37,6 +38,9 @@ import {
 } from '@halley/model'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
+
+/** Nodes with the forms from `ordered` up to this one have groups without rows and outboxes. They would misread notes, and lose sends. */
+export const GROUP_FORM = FORMS.codeByHash
 
 type RequestMessage = Message & { readonly type: 'request' }
 
@@ -94,7 +98,7 @@ function adaptRequest(
 }
 
 /** A request with a login is not sent to a peer that cannot read it. Without its user, it would run as an anonymous one. */
-export function loginRefusal(to: NodeId, { login }: Caller, lacks: PeerForms['lacks']): Failure | undefined {
+function loginRefusal(to: NodeId, { login }: Caller, lacks: PeerForms['lacks']): Failure | undefined {
   if (login === undefined || !lacks(to, FORMS.login)) return undefined
   const message = `${to} decides about the object, and runs an older version of Halley, which would not see the user; nothing was done. Update that node`
   return { code: 'SIGN_IN_UNSUPPORTED', message }

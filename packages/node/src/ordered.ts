@@ -16,7 +16,7 @@ import { Order, type OrderDisk, type OrderedEvent } from '@halley/order'
 import type { Replication } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import { loginRefusal, type PeerForms } from './older-peers.ts'
+import { GROUP_FORM, type PeerForms } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
 import type { Proofs } from './request/proofs.ts'
 
@@ -66,12 +66,12 @@ export class Ordered {
       ...init,
       placement: {
         list: (group, found) => replication.nodesOf(groupName(group), now(), found),
-        isOutdated: (node) => node !== self && lacks(node, FORMS.ordered),
+        isOutdated: (node) => node !== self && lacks(node, GROUP_FORM),
+        lacksCuts: (node) => node !== self && lacks(node, FORMS.cuts),
         hasLeft: (node) =>
           membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
       },
       prove: (request, caller) => proofs.prove(request, caller),
-      refusalFor: (node, caller) => loginRefusal(node, caller, lacks),
       run: (event) => {
         const turn = nextTurn()
         this.#events.set(turn, event)
@@ -123,6 +123,10 @@ export class Ordered {
         )
       case 'order.rows':
         return order.rows(input.query, (page) => emit({ type: 'operator.rows', id: input.id, page }))
+      case 'order.outbox':
+        return order.outbox(input.group, input.query, (result) =>
+          emit({ type: 'operator.outbox', id: input.id, result })
+        )
       case 'order.list':
         return order.list(input.group, input.listing, (page) =>
           emit({ type: 'operator.listed', id: input.id, page })

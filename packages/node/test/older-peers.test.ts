@@ -6,6 +6,7 @@ import { encodePackets } from '@halley/order'
 import { actor } from '../../model/test/words.ts'
 import type { Input } from '../src/inputs.ts'
 import { Node } from '../src/node.ts'
+import { GROUP_FORM } from '../src/older-peers.ts'
 import { NODE_DEFAULTS } from '../src/options.ts'
 
 /** A new node, as a function from an input to the messages that it sends. */
@@ -42,8 +43,8 @@ it('a message about ordered objects waits until its receiver is known to read it
     assert.deepEqual(feed(from({ type: 'ordered', id: 0, body: body! })), [{ type: 'ping', id: 0 }])
     return inputs.flatMap(feed).filter(({ type }) => type === 'ordered').length
   }
-  assert.equal(sentAfter(connected(FORMS.ordered), connected(FORMS.ordered)), 1)
-  assert.equal(sentAfter(connected(FORMS.ordered - 1)), 0)
-  assert.equal(sentAfter({ type: 'peer.lost', peer: 'B' }, connected(FORMS.ordered)), 0)
+  assert.equal(sentAfter(connected(GROUP_FORM), connected(GROUP_FORM)), 1)
+  assert.equal(sentAfter(connected(GROUP_FORM - 1)), 0)
+  assert.equal(sentAfter({ type: 'peer.lost', peer: 'B' }, connected(GROUP_FORM)), 0)
   assert.equal(sentAfter(from({ type: 'pong', id: 0 })), 1)
 })

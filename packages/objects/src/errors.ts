@@ -78,6 +78,11 @@ export const CALL_ERRORS = {
     advice: 'Name the method and the sender’s class in `static senders`, or give the object an `onMessage`.',
     retry: false
   },
+  SEND_CANCELLED: {
+    means: 'for `onAnswer`: an operator has cancelled the message or webhook',
+    advice: 'It may have arrived before. Ask the receiver, if that matters.',
+    retry: false
+  },
   WEBHOOK_FAILED: {
     means: 'for `onAnswer`: the last attempt at a webhook got no response, or one whose status is not 2xx',
     advice: 'Look at `status` and `body`. Without a status, the destination may have acted nevertheless.',

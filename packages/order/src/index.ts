@@ -8,18 +8,23 @@ export {
   type Listing,
   type MemberState,
   type Note,
+  type OutboxQuery,
+  type OutboxResult,
   PAGE_ROWS,
   type Page,
   type RowQuery,
   type RowsPage
 } from './notes.ts'
 export { stagingToken } from './objects/imports.ts'
-export { recordOnDisk, recordsOnDisks } from './objects/on-disk.ts'
+export { outboxesOnDisks, recordOnDisk, recordsOnDisks } from './objects/on-disk.ts'
 export type { OrderedEvent } from './objects/service.ts'
 export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from './options.ts'
 export { type Beginnings, Order, type OrderEffect } from './order.ts'
 export type { GroupMember, GroupView } from './origin/survey.ts'
 export type { MailInput } from './outbox/couriers.ts'
+export { PAGE_SENDS, type Recorded, type SavedSend, type SendsPage, sendError } from './outbox/format.ts'
+export { answerTo } from './outbox/inbox.ts'
 export type { ClassResult, Webhook, WebhookResult } from './outbox/parts.ts'
+export { answered } from './outbox/saved.ts'
 export { nodeOf } from './raft/members.ts'
 export { decodePacket, encodePackets } from './wire/notes.ts'

@@ -13,7 +13,7 @@ import type {
   Span,
   Totals
 } from '@halley/model'
-import type { Backlog, Delivered, Delivery } from './outbox/format.ts'
+import type { Backlog, Delivered, Delivery, Recorded, SavedSend, SendsPage, Serial } from './outbox/format.ts'
 import type { Members, Seat } from './raft/members.ts'
 import type { Position, RaftMessage } from './raft/messages.ts'
 
@@ -26,6 +26,56 @@ export type Query =
   /** From the leader of another group, not from a client. */
   | ({ readonly kind: 'deliver' } & Delivery)
   | RowQuery
+  | OutboxQuery
+
+export const CUT_STEPS = ['importing', 'paused', 'marked', 'kept'] as const
+
+/** Takes a cut to a step, and renews its lease. Only the first two steps begin a cut. */
+export interface CutStep {
+  readonly cut: string
+  readonly step: (typeof CUT_STEPS)[number]
+  readonly leaseMs: Millis
+}
+
+/** The id of a cut has this many hex digits. */
+export const CUT_DIGITS = 16
+
+/** Makes a query read the state as of this cut (objects/cuts.ts). If the group does not have it, the current state is read. */
+export interface AtCut {
+  readonly cut?: string | undefined
+}
+
+/** An operator takes a cut, or exports, imports or cancels sends (outbox/saved.ts). */
+export type OutboxQuery =
+  /** The count is 1 if the group had the cut before. */
+  | ({ readonly kind: 'step' } & CutStep)
+  | ({ readonly kind: 'sends'; readonly afterSerial?: Serial | undefined } & AtCut)
+  /** `senders` is a group. */
+  | ({ readonly kind: 'received'; readonly key: Key; readonly senders: number } & AtCut)
+  | { readonly kind: 'resend'; readonly sends: readonly SavedSend[] }
+  /** Without an id: all sends of the object. `withMessages`: also messages that have no answer, and so may have taken effect. */
+  | {
+      readonly kind: 'cancel'
+      readonly key: Key
+      readonly id?: string | undefined
+      readonly withMessages: boolean
+    }
+
+export type OutboxResult =
+  | { readonly kind: 'count'; readonly count: number }
+  | ({ readonly kind: 'sends' } & SendsPage)
+  | ({ readonly kind: 'received' } & Recorded)
+
+/** Whether only nodes that know cuts can read the query. */
+export function needsCuts(query: Query): boolean {
+  return isOutboxQuery(query) || ('cut' in query && query.cut !== undefined)
+}
+
+export const OUTBOX_QUERIES = ['step', 'sends', 'received', 'resend', 'cancel'] as const
+
+export function isOutboxQuery(query: Query): query is OutboxQuery {
+  return (OUTBOX_QUERIES as readonly string[]).includes(query.kind)
+}
 
 /** An operator reads the rows of an object (objects/row-pages.ts), or imports some (objects/imports.ts). Both get a RowsPage. */
 export type RowQuery = { readonly key: Key } & (
@@ -36,7 +86,7 @@ export type RowQuery = { readonly key: Key } & (
 /** The most rows on a page, and in a part. */
 export const PAGE_ROWS = 1_000
 
-export interface RowListing {
+export interface RowListing extends AtCut {
   readonly span: Span
   readonly limit: number
   /** The revision of the snapshot to read; 0 begins one. Absent: the page shows the current rows. */
@@ -61,7 +111,7 @@ export interface RowsPage {
 }
 
 /** The group's objects whose keys have a prefix and come after a key. The keys here are as clients see them. */
-export interface Listing {
+export interface Listing extends AtCut {
   readonly prefix: string
   readonly after: string
   readonly limit: number
@@ -102,6 +152,7 @@ export type Result =
   | ({ readonly kind: 'page' } & Page)
   | ({ readonly kind: 'rows' } & RowsPage)
   | ({ readonly kind: 'delivered' } & Delivered)
+  | OutboxResult
 
 /** `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer has the seat. */
 export const MEMBER_STATES = ['current', 'behind', 'silent', 'lost'] as const

@@ -37,7 +37,20 @@ import { FOUNDING_KEY, type Founding } from './disk/layout.ts'
 import { groupOf } from './groups/group-of.ts'
 import { Seats, seatsOn } from './groups/seats.ts'
 import type { Placement } from './groups/steward.ts'
-import type { Listing, Note, NoteOf, Page, Query, Result, RowQuery, RowsPage } from './notes.ts'
+import {
+  type Listing,
+  type Note,
+  type NoteOf,
+  needsCuts,
+  type OutboxQuery,
+  type OutboxResult,
+  type Page,
+  type Query,
+  type Result,
+  type RowQuery,
+  type RowsPage
+} from './notes.ts'
+import { NO_CUTS } from './objects/cuts.ts'
 import type { OrderedEvent } from './objects/service.ts'
 import { ORDER_COUNTS, type OrderOptions } from './options.ts'
 import { type Outcome, Router } from './origin/router.ts'
@@ -70,8 +83,6 @@ export interface OrderInit {
   readonly wall: () => Millis
   /** Checks the proof of a request from another node. */
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
-  /** A failure if this caller's request must not be sent to that node. */
-  readonly refusalFor?: (node: NodeId, caller: Caller) => Failure | undefined
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** A watched key may have changed. */
@@ -193,6 +204,13 @@ export class Order {
     this.#ask(query.key, query, (outcome) => done('rows' in outcome ? outcome : failureOf(outcome)))
   }
 
+  outbox(group: number, query: OutboxQuery, done: (result: OutboxResult | Failure) => void): void {
+    const isResult = (outcome: Outcome): outcome is OutboxResult =>
+      'count' in outcome || 'sends' in outcome || 'received' in outcome
+    const groupOf = (groups: number): number => group % groups
+    this.#router.ask(query, groupOf, (outcome) => done(isResult(outcome) ? outcome : failureOf(outcome)))
+  }
+
   /** Reports the state of the groups. There are none if they were never founded. */
   survey(done: (groups: readonly GroupView[]) => void): void {
     this.#survey.begin(done)
@@ -301,11 +319,10 @@ export class Order {
     if (!mayWait || (notes?.length ?? 0) >= WAITING_NOTES) this.#urgent.add(to)
   }
 
-  /** Answers a request in place of a node that could not read it. */
+  /** Answers a query in place of a node that could not read it. */
   #refuses(to: NodeId, { group, era, origin, id, query }: NoteOf<'ask'>): boolean {
-    const failure = query.kind === 'request' ? this.#init.refusalFor?.(to, query.caller) : undefined
-    if (failure === undefined) return false
-    const result = { kind: 'response', response: { ok: false, failure }, isRecorded: false } as const
+    if (!needsCuts(query) || !this.#init.placement.lacksCuts?.(to)) return false
+    const result = { kind: 'response', response: { ok: false, failure: NO_CUTS }, isRecorded: false } as const
     this.#send(origin, { type: 'answer', group, era, origin, id, result })
     return true
   }

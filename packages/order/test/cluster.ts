@@ -68,8 +68,10 @@ export class Cluster {
   /** Added to the wall clocks of all nodes. */
   aheadMs = 1_900_000_000_000
   founding: Founding | undefined
-  /** Set if no node can read the requests of another. */
-  refusal: Failure | undefined
+  /** Set if each node takes the others for versions without cuts. */
+  lackCuts = false
+  /** Why the event of a message or an answer fails, if it does. */
+  mailFailure: (argument: Uint8Array) => Failure | undefined = () => undefined
   /** All notes that the nodes have sent. */
   readonly sent: { readonly from: NodeId; readonly to: NodeId; readonly note: Note }[] = []
   readonly disks = new Map(NODES.map((node) => [node, new MapDisk()]))
@@ -93,11 +95,15 @@ export class Cluster {
       secret: `${this.#starts}`,
       options: this.#options,
       disk,
-      placement: { list: (_, found) => found(NODES), isOutdated: () => false, hasLeft: () => false },
+      placement: {
+        list: (_, found) => found(NODES),
+        isOutdated: () => false,
+        lacksCuts: (node) => this.lackCuts && node !== self,
+        hasLeft: () => false
+      },
       now: () => this.now,
       wall: () => this.now + this.aheadMs,
       prove: (_, caller) => caller,
-      refusalFor: () => this.refusal,
       run: (event) => this.#later(self, () => this.#run(event)),
       onChange: () => {},
       emit: (effect) => {
@@ -155,6 +161,8 @@ export class Cluster {
 
   #run(event: OrderedEvent): void {
     if (!('mail' in event.request)) return run(event)
+    const failure = event.request.mail && this.mailFailure(event.request.mail.argument)
+    if (failure !== undefined) return event.end({ ok: false, failure })
     const replies = [{ value: encodeValue(++this.#messages), dot: { actor: BORN, counter: 1 } }]
     event.end({ ok: true, op: 'get', coordinator: 'a', usage: NO_USAGE, context: {}, replies })
   }

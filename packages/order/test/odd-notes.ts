@@ -1,12 +1,20 @@
 // Notes for tests: real ones from a cluster at work, and the same with odd values in their fields.
 import { encodeValue, type NodeId, orderedKey, type Prng } from '@halley/model'
 import { type Change, numberKey } from '../src/disk/journal.ts'
-import type { Note } from '../src/notes.ts'
+import type { Note, OutboxQuery } from '../src/notes.ts'
 import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
-import { serialOf } from '../src/outbox/format.ts'
+import { type SavedSend, serialOf } from '../src/outbox/format.ts'
 import { BORN, Cluster, NODES } from './cluster.ts'
 
 export const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue('v') } as const
+
+/** A webhook of the object `k`, as an export has it. */
+export function savedWebhook(id: string): SavedSend {
+  const sender = { from: 'k', born: '', isInstance: false, wantsAnswer: true, allowance: 1, sentAt: 1 }
+  const state = { bytes: 1, maxAttempts: 9, attempts: 0, isAnswered: false, error: undefined }
+  const envelope = { kind: 'webhook', to: 'shop', method: 'GET', ...sender, ...state } as const
+  return { id, envelope, content: encodeValue({ path: '' }) }
+}
 
 /** A cluster whose nodes have sent each other every type of note. */
 export function busyCluster(): Cluster {
@@ -26,6 +34,17 @@ export function busyCluster(): Cluster {
   }
   const delivery = { key: PUT.key, group: 0, floor: letter.serial, letters: [letter] }
   cluster.answer('b', (core, done) => core.couriers.deliver(delivery, done))
+  const cut = 'c'.repeat(16)
+  const queries: OutboxQuery[] = [
+    { kind: 'resend', sends: [savedWebhook('msg_1')] },
+    ...(['paused', 'marked', 'kept'] as const).map(
+      (step) => ({ kind: 'step', cut, step, leaseMs: 4_000 }) as const
+    ),
+    { kind: 'cancel', key: PUT.key, id: 'msg_1', withMessages: true },
+    { kind: 'sends', cut },
+    { kind: 'received', key: PUT.key, senders: 0, cut }
+  ]
+  for (const query of queries) cluster.answer('b', (core, done) => core.outbox(0, query, done))
   cluster.disks.get('a')?.values.clear()
   cluster.start('a')
   cluster.pass(3_000)
@@ -70,7 +89,7 @@ export function oddChange(prng: Prng): Change {
     ['u', BYTES.encode(number())],
     [prng.pick(['ok', 'o', 'o\xff', 'o\0', `o${'k'.repeat(1_080)}`]), object],
     [prng.pick(['w', 'r']) + prng.pick(['', 'x', time, `${time}k`, `${time}\xff`]), MARK],
-    [prng.pick(['c', 'u', 'ok', 'pk']), prng.pick([MARK, null])]
+    [prng.pick(['c', 'u', 'ok', 'pk', 'vk']), prng.pick([MARK, null])]
   ])
 }
 
@@ -79,7 +98,7 @@ export function oddly(note: Note, prng: Prng, seats: readonly string[]): Note {
   const share = prng.pick([0.05, 0.2, 0.5])
   const vary = (value: unknown, name: string): unknown => {
     const isOdd = prng.chance(name === 'era' || name === 'group' ? share / 10 : share)
-    if (value instanceof Uint8Array || name === 'request' || name === 'response' || name === 'record')
+    if (value instanceof Uint8Array || ['request', 'response', 'record', 'received'].includes(name))
       return value
     if (name === 'changes' || name === 'pairs')
       return isOdd ? [oddChange(prng), oddChange(prng)].filter(([, bytes]) => bytes !== null) : value

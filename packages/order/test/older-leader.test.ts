@@ -1,19 +1,25 @@
-// A request that the leader's version could not read is refused before it is sent.
+// A query that the leader's version could not read is refused before it is sent.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { orderedKey } from '@halley/model'
+import { type Failure, orderedKey } from '@halley/model'
+import type { OutboxQuery, OutboxResult } from '../src/notes.ts'
 import { Cluster, NODES } from './cluster.ts'
 
-test('only the leader itself serves a request that it could not read from others', () => {
+test('only the leader itself serves a query that it could not read from others, and it takes no cut with older members', () => {
   const cluster = new Cluster()
-  const get = { op: 'get', key: orderedKey('k') } as const
-  cluster.request('a', get)
+  cluster.request('a', { op: 'get', key: orderedKey('k') })
   cluster.pass(5_000)
-  cluster.refusal = { code: 'SIGN_IN_UNSUPPORTED', message: '' }
+  cluster.lackCuts = true
   cluster.sent.length = 0
-  const outcomes = NODES.map((node) => cluster.request(node, get)).map((one) =>
-    one.ok ? 'ok' : one.failure.code
-  )
-  assert.deepEqual(outcomes.sort(), ['SIGN_IN_UNSUPPORTED', 'SIGN_IN_UNSUPPORTED', 'ok'])
+  const outcomes = (query: OutboxQuery) =>
+    NODES.map((node) =>
+      cluster.answer<OutboxResult | Failure>(node, (core, done) => core.outbox(0, query, done))
+    )
+      .map((one) => ('code' in one ? one.code : 'ok'))
+      .sort()
+  const refused = 'OUTBOX_UNSUPPORTED'
+  assert.deepEqual(outcomes({ kind: 'sends' }), [refused, refused, 'ok'])
+  const step = { kind: 'step', cut: '0'.repeat(16), step: 'paused', leaseMs: 1_000 } as const
+  assert.deepEqual(outcomes(step), [refused, refused, refused])
   assert.ok(cluster.sent.every(({ note }) => note.type !== 'ask'))
 })

@@ -127,6 +127,8 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
         ((await report(wait, { type: 'order.list', group, listing })) as Report<'operator.listed'>).page,
       rows: async (query) =>
         ((await report(wait, { type: 'order.rows', query })) as Report<'operator.rows'>).page,
+      outbox: async (group, query) =>
+        ((await report(wait, { type: 'order.outbox', group, query })) as Report<'operator.outbox'>).result,
       logs,
       importCatalog: (value) => time.during(classes.catalog.import(value)),
       groups: () => simulation.groups(id)

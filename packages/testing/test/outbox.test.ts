@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Answer } from '@halley/aso'
-import type { Value } from '@halley/model'
+import { orderedKey, type Value } from '@halley/model'
+import { groupOf } from '@halley/node'
 import { classCode, counterCode, MERGING } from '../../../test/support/class-code.ts'
 import {
   createTestNetwork,
@@ -442,8 +443,10 @@ test('hanging webhooks leave room for those of other objects', async () => {
   await using world = await start({ webhooks, nodes: 1, n: 1 }, await peerCode())
   const countOf = (path: string) => requests.filter((request) => request.path === path).length
   await world.call('slow', 'hook', 'shop', { path: 'hangs' }, 64)
-  await world.network.advance('1s')
+  await world.network.advance('900ms')
   assert.equal(countOf('hangs'), 16)
+  await world.network.advance('5s')
+  assert.equal(countOf('hangs'), 32)
   for (const at of numbers(16)) await world.call(`slow${at}`, 'hook', 'shop', { path: 'hangs' }, 64)
   for (const at of numbers(24)) await world.call(`quick${at}`, 'hook', 'shop', { path: 'works' })
   await world.network.advance('1s')
@@ -490,4 +493,74 @@ test('removing a class ends the watches of its methods, but not its sends', asyn
   await assert.rejects(states.next(), { code: 'CLASS_UNKNOWN' })
   await world.network.advance('1m')
   assert.equal(requests.length, 5)
+})
+
+test('any number of senders whose webhooks hang leaves room for the others', async () => {
+  const { requests, webhooks } = shop((attempt) =>
+    requests[attempt - 1]?.path === 'hangs' ? new Promise(() => {}) : {}
+  )
+  await using world = await start({ webhooks, nodes: 1, n: 1 }, await peerCode())
+  const ids = numbers(3_000)
+    .map(String)
+    .filter((id) => groupOf(orderedKey(`peer/${id}`), 16) === 0)
+  for (const id of ids.splice(0, 100)) await world.call(id, 'hook', 'shop', { path: 'hangs' }, 8)
+  // First while the hanging senders are new, then while their requests are repeated.
+  for (const [round, waitMs] of [4_000, 500, 500, 500].entries()) {
+    await world.call(ids[round] as string, 'hook', 'shop', { path: 'works' }, 10)
+    await world.network.advance(waitMs)
+    assert.equal(requests.filter(({ path }) => path === 'works').length, 10 * (round + 1))
+    await world.network.advance('23s')
+  }
+})
+
+test('an operator cancels a webhook that is in flight, and its sender is told once', async () => {
+  const responses: ((response: object) => void)[] = []
+  const { requests, webhooks } = shop(() => new Promise((resolve) => responses.push(resolve)))
+  await using world = await start({ webhooks })
+  const { network, node } = world
+  await world.call('a', 'hook', 'shop', {}, 3)
+  await network.until(() => requests.length === 3)
+  assert.equal(await node.ordered.cancel('peer/a', { id: 'msg_unknown' }), 0)
+  assert.equal(await node.ordered.cancel('peer/a', { id: requests[1]?.id }), 1)
+  for (const [at, respond] of responses.entries()) respond({ status: at === 0 ? 503 : 200 })
+  await network.advance('500ms')
+  assert.equal(await node.ordered.cancel('peer/a'), 1)
+  await network.advance('5m')
+  assert.deepEqual(codesOf(await world.settled('a')).sort(), ['SEND_CANCELLED', 'SEND_CANCELLED', undefined])
+  assert.equal(requests.length, 3)
+})
+
+test('a message without an answer is cancelled only by force, and the others keep their order', async () => {
+  await using world = await start()
+  const { node } = world
+  const { id: cut } = await node.ordered.cut({ isImport: true, leaseMs: 60_000 })
+  await world.call('a', 'tell', 'peer/b', 'note', [[1], [2], [3], [4]])
+  const ids = (await world.outboxOf('a'))?.waiting.map(({ id }) => id) ?? []
+  assert.equal(await node.ordered.cancel('peer/a'), 0)
+  for (const id of [ids[0], ids[2]]) assert.equal(await node.ordered.cancel('peer/a', { id, force: true }), 1)
+  await node.ordered.cut({ id: cut, isImport: true, leaseMs: 0 })
+  assert.deepEqual(codesOf(await world.settled('a')), [
+    'SEND_CANCELLED',
+    'SEND_CANCELLED',
+    undefined,
+    undefined
+  ])
+  assert.deepEqual((await world.stateOf('b')).notes, [
+    ['peer/a', 2],
+    ['peer/a', 4]
+  ])
+})
+
+test('an operator cancels an answer that onAnswer does not take', async () => {
+  const code = await peerCode(`onAnswer(answer) {
+    if (answer.args[0] === 1) throw new Error('never')
+    this.answers.push(answer)
+  }`)
+  await using world = await start({ nodes: 1, n: 1 }, code)
+  await world.call('a', 'tell', 'peer/b', 'note', [[1], [2]])
+  await world.network.advance('1m')
+  assert.equal((await world.outboxOf('a'))?.size, 1)
+  assert.equal(await world.node.ordered.cancel('peer/a'), 1)
+  await world.network.advance('5m')
+  assert.deepEqual([(await world.outboxOf('a'))?.size, codesOf(await world.stateOf('a'))], [0, [undefined]])
 })

@@ -242,11 +242,11 @@ test('rows commit with the messages that an event sends, and with the one that i
 })
 
 /** All entries of an export. `between` runs after each page that has some. */
-async function exported(node: TestNode, between = async (): Promise<unknown> => 0) {
+async function exported(node: TestNode, between = async (): Promise<unknown> => 0, key?: string) {
   const [entries, unread]: [ExportedObject[], string[]] = [[], []]
   let next: string | undefined
   do {
-    const page = await node.ordered.export(next)
+    const page = await (key === undefined ? node.ordered.export(next) : node.ordered.exportOne(key, { next }))
     entries.push(...page.objects)
     unread.push(...page.unread)
     if (page.objects.length > 0) await between()
@@ -289,17 +289,18 @@ test('an export has the rows and the state of one moment, while the object is wr
   )
 })
 
-test('an export begins an object again if its leader fails', async () => {
+test('the export of one object begins again if its leader fails', async () => {
   await using world = await start()
   const { network, a, run } = world
   for (const from of [0, 1_000]) await run(['fill', from, from + 1_000, 1])
   let pages = 0
-  const { entries, unread } = await exported(a, async () => {
+  const crashOnce = async () => {
     if (pages++ > 0) return
     for (const node of network.nodes) node.crash()
     for (const node of network.nodes) node.restart()
     await run(['fill', 2_000, 2_001, 2])
-  })
+  }
+  const { entries, unread } = await exported(a, crashOnce, 'shelf')
   assert.deepEqual([entries.map(({ part }) => part), unread], [[0, 0, 1, 2, 3], []])
   assert.deepEqual(await imported(a, entries), {
     count: 2_001,

@@ -1,13 +1,17 @@
 // halley backup FOLDER: copies the databases of running nodes, one at a time. FOLDER gets a data folder for each, named after the node's
 // id. Until every named node is copied, FOLDER also holds a marker file, which makes `halley restore` refuse it.
+//
+// The copies are from different moments. So the groups of ordered objects keep a cut in their databases meanwhile, whose id is in the file CUT.
 import { existsSync } from 'node:fs'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import type { PeerView } from 'halley'
-import { download, type Target } from '../ask.ts'
+import type { GroupView, PeerView } from 'halley'
+import { type ApiRequest, ask, download, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
+import { HeldCut } from '../exports/cut.ts'
 import { example, nodesOf, withNodes } from '../options.ts'
+import { printableLine } from '../print.ts'
 import { Retries, resumable } from '../retries.ts'
 import { isStream, unwritable } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
@@ -42,6 +46,8 @@ class Backup {
   readonly #terminal: Terminal
   readonly #copied = new Set<string>()
   readonly #connected = new Set<string>()
+  /** Undefined until the first copy begins; null if there is no cut. */
+  #cut: HeldCut | null | undefined
 
   constructor(folder: string, options: BackupCommand, terminal: Terminal) {
     this.#folder = folder
@@ -64,6 +70,8 @@ class Backup {
         if ((error as CliError).code === 'NAME_TAKEN') break
       }
     }
+    if (failures.size > 0) this.#cut?.leave()
+    else if ((await this.#cut?.end()) === false) this.#warn('its cut has ended too early')
     const isUntouched = this.#copied.size === 0 && !wasMarked
     if ((failures.size === 0 || isUntouched) && existsSync(marker)) await rm(marker)
     const [failure] = failures.values()
@@ -75,6 +83,31 @@ class Backup {
     const others = this.#connected.difference(this.#copied).size
     if (others > 0 && !options.json)
       this.#terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
+  }
+
+  /** A backup is most needed when something is wrong, so it continues without a cut. */
+  async #takeCut(target: Target): Promise<HeldCut | null> {
+    const once = { ask: (request: ApiRequest) => ask(target, request) }
+    try {
+      const { groups } = (await once.ask({ method: 'GET', path: '/v1/groups' })).body
+      if ((groups as GroupView[]).length === 0) return null
+      const earlier = this.#options.resume ? await readCut(this.#folder) : undefined
+      const cut = await HeldCut.take(once, 'backup', earlier)
+      if (cut === undefined) this.#warn('some nodes run an older version')
+      else await writeFile(join(this.#folder, CUT_FILE), `${cut.id}\n`, { mode: 0o600, flush: true })
+      return cut ?? null
+    } catch (error) {
+      // A node without the route has no ordered objects.
+      if ((error as CliError).code !== 'ROUTE_UNKNOWN') this.#warn((error as Error).message)
+      return null
+    }
+  }
+
+  #warn(reason: string): void {
+    const text = `this backup may not have the ordered objects as of one moment, so a restore may lose or repeat messages: ${reason}`
+    this.#terminal.err(
+      this.#options.json ? JSON.stringify({ warning: text }) : `halley: ${printableLine(text)}`
+    )
   }
 
   async #copy(target: Target): Promise<void> {
@@ -91,6 +124,7 @@ class Backup {
     if (!isKept) {
       if (existsSync(path)) throw new CliError('NAME_TAKEN', `${path} exists already`, { path })
       await mark(this.#folder)
+      if (this.#cut === undefined) this.#cut = await this.#takeCut(target)
       // A copy is a point-in-time snapshot, so a broken transfer restarts from the beginning.
       await retries.run(() =>
         copyTo(path, download(target, 'application/octet-stream', { path: '/v1/copy' }))
@@ -101,6 +135,14 @@ class Backup {
       json ? JSON.stringify({ node: id, path }) : `${isKept ? 'had copied' : 'copied'} ${id} to ${path}`
     )
   }
+}
+
+const CUT_FILE = 'CUT'
+
+/** The id of the cut that the backup in this folder has. */
+export async function readCut(folder: string): Promise<string | undefined> {
+  const file = join(folder, CUT_FILE)
+  return existsSync(file) ? (await readFile(file, 'utf8')).trim() : undefined
 }
 
 /** This file exists while a backup lacks one of the nodes that it was to copy. */

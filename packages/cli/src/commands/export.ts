@@ -57,8 +57,6 @@ async function exportTo(
     const resumed = options.resume ? await resumeOutput(file, (object) => collector.note(object)) : undefined
     output = resumed?.output ?? (await openOutput(file, terminal))
     const found = await collector.collect(output, resumed?.checkpoint as Checkpoint | undefined)
-    const waiting = await collector.waiting()
-    if (waiting !== undefined && !options.json) terminal.err(`halley: the export lacks the ${waiting}`)
     return { ...found, aside: await output.finish(found.doubts.length === 0) }
   } catch (error) {
     const canResume = await output?.abandon()

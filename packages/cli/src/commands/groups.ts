@@ -42,7 +42,7 @@ function show(groups: readonly GroupView[]): string {
 }
 
 /** Undefined if no message or webhook waits. */
-export function showWaiting(groups: readonly GroupView[]): string | undefined {
+function showWaiting(groups: readonly GroupView[]): string | undefined {
   const backlogs = groups.flatMap(({ outbox }) => outbox ?? []).sort((a, b) => b.oldestMs - a.oldestMs)
   const [first] = backlogs
   if (first === undefined) return undefined

@@ -19,7 +19,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       const selection = { keys, ordered: options.ordered }
       if (!(await isStream(file))) await checkFile(file, selection)
       const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
-      await storeObjects(readExport(file, selection, warn), options, terminal)
+      await storeObjects(readExport(file, selection, warn), { ...options, keys }, terminal)
     })
   example(
     withStoreOptions(command),

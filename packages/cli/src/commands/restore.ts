@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { keysArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
+import type { SendToStore } from '../exports/sends.ts'
 import { example } from '../options.ts'
 import {
   type ObjectToStore,
@@ -14,7 +15,7 @@ import {
   withStoreOptions
 } from '../store-objects.ts'
 import type { Terminal } from '../terminal.ts'
-import { hasDatabase, isUnfinished, markerOf } from './backup.ts'
+import { hasDatabase, isUnfinished, markerOf, readCut } from './backup.ts'
 
 export function addRestore(program: Command, terminal: Terminal): void {
   const command = program
@@ -24,7 +25,10 @@ export function addRestore(program: Command, terminal: Terminal): void {
     .argument('[keys...]', 'only these objects', keysArgument)
     .action(async (folder: string, keys: readonly string[] = [], options: StoreOptions) => {
       const folders = await copiesIn(folder)
-      await storeObjects(readObjects(folders, { keys, ordered: options.ordered }), options, terminal)
+      const selection = { keys, ordered: options.ordered }
+      const warn = (text: string) => terminal.err(`halley: ${text}`)
+      const objects = readObjects(folders, await readCut(folder), selection, warn)
+      await storeObjects(objects, { ...options, keys }, terminal)
     })
   example(withStoreOptions(command), 'halley restore monday', 'halley restore monday greeting colour')
 }
@@ -53,17 +57,23 @@ async function copiesIn(folder: string): Promise<readonly string[]> {
 
 async function* readObjects(
   folders: readonly string[],
-  { keys, ordered }: Selection
-): AsyncGenerator<ObjectToStore> {
+  cut: string | undefined,
+  { keys, ordered }: Selection,
+  warn: (text: string) => void
+): AsyncGenerator<ObjectToStore | SendToStore> {
   // Loaded only here, because other commands need no database.
-  const { exportLine, readCopies } = await import('halley')
+  const { exportLine, readCopies, readSends } = await import('halley')
   const missing = new Set(keys)
   async function* selected() {
-    for await (const object of readCopies(folders, keys)) if (!ordered || object.ordered) yield object
+    for await (const object of readCopies(folders, keys, cut)) if (!ordered || object.ordered) yield object
   }
   if (keys.length > 0) for await (const { key } of selected()) missing.delete(key)
   const [absent] = missing
   if (absent !== undefined)
     throw new CliError('KEY_ABSENT', `the backup has no object ${absent}`, { key: absent })
   for await (const object of selected()) yield { key: object.key, object: exportLine(object) }
+  for await (const { sends = [], flaw } of readSends(folders, cut)) {
+    for (const send of sends) if (keys.length === 0 || keys.includes(send.from)) yield { send }
+    if (flaw !== undefined && keys.length === 0) warn(flaw)
+  }
 }

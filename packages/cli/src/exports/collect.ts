@@ -7,8 +7,7 @@
 // Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file marks the ordered keys.
 import { wallMs } from '@halley/clock'
 import { bareKey, FORMS, hashBits, isOrdered, orderedKey } from '@halley/model'
-import type { GroupView, Status } from 'halley'
-import { showWaiting } from '../commands/groups.ts'
+import type { Status } from 'halley'
 import { keyPages } from '../commands/keys.ts'
 import type { Retries } from '../retries.ts'
 import { isRowsPart } from '../store-objects.ts'
@@ -28,6 +27,8 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   readonly at: number
   /** The next page. If absent, only the check is left. */
   readonly next?: string | undefined
+  /** Why sends may be lost or repeated by an import. */
+  readonly flaw?: string | undefined
   /** The only kind of object that is exported. Default: both. */
   readonly ordered?: boolean | undefined
 }
@@ -42,6 +43,8 @@ interface Line {
 interface Page extends Omit<ExportTotals, 'objects'> {
   readonly objects: readonly Line[]
   readonly ordered?: true
+  readonly sends?: readonly object[]
+  readonly flaw?: string
   readonly next?: string
 }
 
@@ -59,7 +62,7 @@ export class Collector {
   readonly #ordered: boolean | undefined
   readonly #keys = new KeySet()
   #objects = 0
-  #hasOrdered = false
+  #sends = 0
   /** The smallest write quorum (W) that any object has chosen for itself. */
   #minW = Number.POSITIVE_INFINITY
 
@@ -69,13 +72,13 @@ export class Collector {
     this.#retries = retries
   }
 
-  /** Counts an object that is in the output. */
+  /** Counts a line that is in the output. */
   note(object: object): void {
-    if (isRowsPart(object)) return
+    if ('send' in object) this.#sends++
+    if (isRowsPart(object) || !('key' in object)) return
     const { key, ordered, w, versions = [{ w }] } = object as Line
     this.#keys.add(ordered ? orderedKey(key) : key)
     this.#objects++
-    this.#hasOrdered ||= ordered === true
     for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
   }
 
@@ -95,7 +98,7 @@ export class Collector {
       silent: [],
       unread: []
     }
-    const write = (objects: readonly Line[]): Promise<void> => {
+    const write = (objects: readonly object[]): Promise<void> => {
       for (const object of objects) this.note(object)
       return output.write(objects, checkpoint)
     }
@@ -103,12 +106,12 @@ export class Collector {
       // An older node has only always-writable objects, and refuses the parameter.
       const ordered = isOlder && !checkpoint.ordered ? undefined : checkpoint.ordered
       const page = await this.#page({ next: checkpoint.next || undefined, ordered })
-      const { objects, silent, next } = page
+      const { objects, sends = [], silent, flaw, next } = page
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
       if (checkpoint.next === '')
         await output.write([{ halley: 'export', at: new Date(wallMs()).toISOString() }])
-      checkpoint = { ...checkpoint, next, silent, unread: [...checkpoint.unread, ...unread] }
-      await write(objects)
+      checkpoint = { ...checkpoint, next, silent, flaw, unread: [...checkpoint.unread, ...unread] }
+      await write([...objects, ...sends])
     }
 
     const { at, silent } = checkpoint
@@ -137,6 +140,7 @@ export class Collector {
     const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
     const doubts = [
       ...(isOlder && hasNewer && checkpoint.ordered !== false ? [BLIND] : []),
+      ...(checkpoint.flaw === undefined ? [] : [checkpoint.flaw]),
       ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')}`]),
       ...(unread.length === 0 ? [] : [`no readable copy of ${unread.join(', ')}`]),
       ...(skipped === 0
@@ -146,15 +150,15 @@ export class Collector {
           ])
     ]
     const objects = this.#objects
-    await output.write([{ end: true, objects, ...(doubts.length > 0 && { incomplete: true }) }])
+    await output.write([
+      {
+        end: true,
+        objects,
+        ...(this.#sends > 0 && { sends: this.#sends }),
+        ...(doubts.length > 0 && { incomplete: true })
+      }
+    ])
     return { objects, silent, unread, doubts }
-  }
-
-  /** The messages and webhooks that wait, in words. An export does not include them. */
-  async waiting(): Promise<string | undefined> {
-    if (!this.#hasOrdered) return undefined
-    const { body } = await this.#retries.ask({ method: 'GET', path: '/v1/groups' })
-    return showWaiting(body.groups as GroupView[])
   }
 
   async #page(parameters: Readonly<Record<string, string | boolean | undefined>>): Promise<Page> {

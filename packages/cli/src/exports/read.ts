@@ -4,7 +4,8 @@
 //   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}
 //   {"key":"colour","value":"blue"}
 //   {"key":"seat","ordered":true,"value":"Ann"}
-//   {"end":true,"objects":2}                              with "incomplete":true if the export ended with EXPORT_INCOMPLETE
+//   {"send":"msg_…","kind":"webhook","from":"seat",…}     a message or a webhook that waits (halley/src/sends.ts)
+//   {"end":true,"objects":2,"sends":1}                    with "incomplete":true if the export ended with EXPORT_INCOMPLETE
 //
 // People and other programs may leave both out. An object with many rows has further lines before its own (halley/src/rows.ts).
 import { isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
@@ -13,6 +14,7 @@ import { isNotText, linesOf } from '../lines.ts'
 import { plural } from '../print.ts'
 import { isRowsPart, type ObjectToStore, type Selection } from '../store-objects.ts'
 import { bytesOf, inputName } from '../streams.ts'
+import type { SendToStore } from './sends.ts'
 
 /**
  * @param warn receives the reasons why objects may be missing from a file that is valid
@@ -22,13 +24,14 @@ export async function* readExport(
   file: string,
   { keys, ordered }: Selection,
   warn: (text: string) => void
-): AsyncGenerator<ObjectToStore> {
+): AsyncGenerator<ObjectToStore | SendToStore> {
   const name = inputName(file)
   const wanted = new Set(keys)
   const missing = new Set(keys)
   let last = 0
   /** Objects since the last line that began or ended an export. */
   let objects = 0
+  let sends = 0
   let skipped = 0
   let isInside = false
   const cutOff = (number: number, sign = '') =>
@@ -51,19 +54,29 @@ export async function* readExport(
       }
       if (!isRowsPart(line)) missing.delete(key)
       if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
+    } else if ('send' in line) {
+      sends++
+      if (wanted.size === 0 || wanted.has(String(line.from))) yield { send: line }
     } else if (line.halley === 'export') {
       if (isInside) throw cutOff(number)
       isInside = true
       objects = 0
+      sends = 0
     } else {
       if (isInside && objects !== line.objects)
         throw cutOff(
           number,
           `: it has ${plural(objects, 'object')}, and should have ${JSON.stringify(line.objects)}`
         )
+      if (isInside && sends !== (line.sends ?? 0))
+        throw cutOff(
+          number,
+          `: it has ${plural(sends, 'send')}, and should have ${JSON.stringify(line.sends ?? 0)}`
+        )
       if (objects !== line.objects)
         warn(`${name} has ${plural(objects, 'object')}, and its export had ${line.objects}`)
-      if (line.incomplete === true) warn(`${name} may lack objects: its export ended with EXPORT_INCOMPLETE`)
+      if (line.incomplete === true)
+        warn(`${name} may lack objects or sends: its export ended with EXPORT_INCOMPLETE`)
       isInside = false
       objects = 0
     }
@@ -88,7 +101,7 @@ function parseLine(text: string): Record<string, unknown> {
   const line = parseJsonText(text, 'it')
   if (!isPlainObject(line)) throw new ModelError('VALUE_INVALID', 'it is not a JSON object')
   if ('key' in line) parseKey(line.key)
-  else if (line.halley !== 'export' && line.end !== true)
+  else if (!('send' in line) && line.halley !== 'export' && line.end !== true)
     throw new ModelError('VALUE_INVALID', 'it has no "key", and is not the first or last line of an export')
   return line
 }

@@ -35,7 +35,7 @@ export async function openOutput(file: string, terminal: Terminal): Promise<Outp
 
 /**
  * Continues the file of an export that failed.
- * @param found is called with each object that the file has
+ * @param found is called with each line that the file has
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function resumeOutput(
@@ -53,7 +53,7 @@ export async function resumeOutput(
           output: await draftOutput(await open(part, 'a'), target, length),
           checkpoint: line.checkpoint
         }
-      if ('key' in line) found(line)
+      found(line)
       length += Buffer.byteLength(text) + 1
     }
   } catch (error) {

@@ -11,6 +11,7 @@ import { keySpaceRoutes } from './key-spaces.ts'
 import { keysRoutes } from './keys.ts'
 import { methodRoutes } from './methods.ts'
 import { type Monitoring, operatorRoutes } from './operators.ts'
+import { outboxRoutes } from './outbox.ts'
 import { ownedRoutes } from './owned.ts'
 import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
@@ -24,6 +25,7 @@ export function allRoutes(node: HalleyNode, monitoring: Monitoring, stopping: Ab
     ...ownedRoutes(node.owned, stopping),
     ...keysRoutes(node),
     rowsRoute(node.ordered),
+    ...outboxRoutes(node.ordered),
     ...methodRoutes(node.classes, stopping),
     ...classRoutes(node.classes),
     SOCKET_ROUTE,

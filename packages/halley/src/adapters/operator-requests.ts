@@ -9,6 +9,8 @@ import type {
   GroupView,
   Input,
   Listing,
+  OutboxQuery,
+  OutboxResult,
   Page,
   RowQuery,
   RowsPage
@@ -67,6 +69,7 @@ export class OperatorRequests {
   readonly #surveys = new Pending<readonly GroupView[]>()
   readonly #listings = new Pending<Page | Failure>()
   readonly #rows = new Pending<RowsPage | Failure>()
+  readonly #outboxes = new Pending<OutboxResult | Failure>()
 
   /** Resolves when this node has left the ring and holds no copies any more. */
   get gone(): Promise<void> {
@@ -108,6 +111,10 @@ export class OperatorRequests {
     return this.#rows.ask((id) => feed({ type: 'order.rows', id, query }))
   }
 
+  outbox(group: number, query: OutboxQuery, feed: (input: Input) => void): Promise<OutboxResult | Failure> {
+    return this.#outboxes.ask((id) => feed({ type: 'order.outbox', id, group, query }))
+  }
+
   note(answer: Answer): void {
     switch (answer.type) {
       case 'membership.gone':
@@ -126,6 +133,8 @@ export class OperatorRequests {
         return this.#surveys.take(answer.id)?.resolve(answer.groups)
       case 'operator.rows':
         return this.#rows.take(answer.id)?.resolve(answer.page)
+      case 'operator.outbox':
+        return this.#outboxes.take(answer.id)?.resolve(answer.result)
       case 'operator.listed':
         return this.#listings.take(answer.id)?.resolve(answer.page)
     }
@@ -139,7 +148,8 @@ export class OperatorRequests {
       this.#exports,
       this.#surveys,
       this.#listings,
-      this.#rows
+      this.#rows,
+      this.#outboxes
     ])
       pending.stop()
   }

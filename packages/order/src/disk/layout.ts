@@ -71,8 +71,14 @@ export interface Format<T> {
 
 const writer = new Writer()
 
-export function format<T>(write: (to: Writer, value: T) => void, read: (from: Reader) => T): Format<T> {
+/** `write` and `read` are for a value that is a part of a message. */
+export function format<T>(
+  write: (to: Writer, value: T) => void,
+  read: (from: Reader) => T
+): Format<T> & { readonly write: typeof write; readonly read: typeof read } {
   return {
+    write,
+    read,
     encode(value) {
       write(writer.begin(), value)
       return writer.copied()

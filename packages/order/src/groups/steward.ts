@@ -18,6 +18,8 @@ export interface Placement {
   list(group: number, found: (list: readonly NodeId[]) => void): void
   /** Whether the node is known to run a version without ordered objects. */
   isOutdated(node: NodeId): boolean
+  /** Whether the node is known to run a version without cuts (objects/cuts.ts). */
+  lacksCuts?(node: NodeId): boolean
   /** Whether the node has left the ring, or is leaving it. */
   hasLeft(node: NodeId): boolean
 }

@@ -11,7 +11,7 @@ import {
 import { type Change, changeBytes } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import { ATTACHMENT, KEYS, MARK, TOTALS } from './format.ts'
-import type { View } from './view.ts'
+import type { Readable, View } from './view.ts'
 
 /** In front of a table's letter, this names its totals. They sort before all tables. */
 const TOTALS_OF = '\0'
@@ -27,7 +27,7 @@ function lifeKey(born: string): string {
 }
 
 /** Its methods throw Damaged. */
-export function attachmentsIn(view: View, born: string): Attachments {
+export function attachmentsIn(view: Readable, born: string): Attachments {
   const start = KEYS.attached + lifeKey(born)
   return {
     get(name) {

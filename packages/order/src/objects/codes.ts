@@ -1,14 +1,20 @@
 // Deduplicates the source code of a Raft group's objects. Each distinct source is stored once, with a reference count, and objects name it
 // by an id (format.ts has the keys). These keys sort before the objects, so even a partial snapshot, from which a recovery may continue,
 // has the code of all its objects.
-import { type Code, LruMap, sha256 } from '@halley/model'
+import { type Code, LruMap, type Sibling, sha256 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
-import { BYTES, CODE, HIGHEST_SUM, KEYS } from './format.ts'
+import { BYTES, CODE, HIGHEST_SUM, KEYS, readVersion } from './format.ts'
 import type { View } from './view.ts'
 
 /** Decoded codes that are kept. */
 const CACHED_CODES = 8
+
+/** Reads one object without a cache. @throws Damaged */
+export function versionIn(view: Pick<View, 'read'>, name: string): Sibling | undefined {
+  const bytes = view.read(KEYS.object + name)
+  return bytes && readVersion(new Codes(view), bytes)
+}
 
 export class Codes {
   readonly #view: Pick<View, 'read'>

@@ -10,6 +10,8 @@
 //   u owner               bytes that the objects of an owner take;  `u` alone: those of all
 //   x life name           an attachment of an object, such as a row (attached.ts);  `x life \0 table`: the totals of a table
 //   g life                the attachments of this life are garbage
+//   p cut                 the step and the lease of a cut (cuts.ts)
+//   v cut key             the value that the key had at that cut
 import {
   CAPABILITY_CHARACTERS,
   type ClientResponse,
@@ -38,7 +40,9 @@ export const KEYS = {
   receipt: 'r',
   usage: 'u',
   attached: 'x',
-  garbage: 'g'
+  garbage: 'g',
+  cut: 'p',
+  saved: 'v'
 } as const
 
 /** Begins the key of an object that no client can name or list (imports.ts). */

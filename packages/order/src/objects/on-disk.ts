@@ -16,13 +16,17 @@ import { FOUNDING, FOUNDING_KEY, groupKeys, MAX_GROUPS, SEAT, unlessDamaged } fr
 import { groupOf } from '../groups/group-of.ts'
 import { PAGE_ROWS } from '../notes.ts'
 import { ORDER_DEFAULTS } from '../options.ts'
+import type { Recorded, Serial } from '../outbox/format.ts'
+import { recordedIn } from '../outbox/inbox.ts'
+import { pageOfSends } from '../outbox/saved.ts'
 import { Log } from '../raft/log.ts'
 import { isBehind } from '../raft/raft.ts'
 import { attachmentsIn } from './attached.ts'
-import { Codes } from './codes.ts'
-import { HIDDEN, KEYS, readVersion } from './format.ts'
+import { versionIn } from './codes.ts'
+import { viewAt } from './cuts.ts'
+import { HIDDEN, KEYS } from './format.ts'
 import { pageOfRows } from './row-pages.ts'
-import { View } from './view.ts'
+import { type Readable, View } from './view.ts'
 
 /** One member's copy. Empty if the node has no data of the key's group. @throws Damaged */
 export function recordOnDisk(disk: Disk, key: Key): ObjectRecord {
@@ -32,14 +36,14 @@ export function recordOnDisk(disk: Disk, key: Key): ObjectRecord {
 }
 
 /**
- * All objects by their keys as clients see them, each from the longest log of its group, with the pages of its rows. A damaged object has
+ * All objects by their keys as clients see them, each from the longest log of its group or from a cut, with the pages of its rows. A damaged object has
  * no record. The pages end with undefined if a row is damaged.
  */
 export function* recordsOnDisks(
-  disks: readonly Disk[]
+  disks: readonly Disk[],
+  cut?: string
 ): Iterable<[string, ObjectRecord | undefined, RowPages]> {
-  for (let group = 0; group < MAX_GROUPS; group++) {
-    const view = latestView(disks, group)
+  for (const view of groupsOn(disks, cut).views) {
     if (view === undefined) continue
     for (const [key] of view.scan(under(KEYS.object))) {
       const name = key.slice(KEYS.object.length)
@@ -50,9 +54,39 @@ export function* recordsOnDisks(
   }
 }
 
+/** The outboxes and inboxes on the disks, with the same calls as those of a running cluster. */
+export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
+  const { views, isAtCut, actor } = groupsOn(disks, cut)
+  return {
+    groups: views.length,
+    isAtCut,
+    sends: (group: number, after?: Serial) => pageOfSends(views[group] ?? EMPTY, { actor, group }, after),
+    received: (key: Key, senders: number) =>
+      unlessDamaged(() => recordedIn(views[groupOf(key, views.length)] ?? EMPTY, key, senders)) ?? UNKNOWN
+  }
+}
+
+/** Stands in for a damaged record: any message may have run. */
+const UNKNOWN: Recorded = { received: [], floor: 'f'.repeat(14) }
+
+const EMPTY: Readable = { read: () => undefined, scan: () => [] }
+
+/** The state of each group that the disks have: as of the cut if all groups have that, and otherwise the latest. */
+function groupsOn(disks: readonly Disk[], cut: string | undefined) {
+  const [founding] = disks.flatMap(
+    (disk) => unlessDamaged(() => FOUNDING.decode(disk.read(FOUNDING_KEY))) ?? []
+  )
+  const latest = Array.from({ length: founding?.groups ?? MAX_GROUPS }, (_, group) =>
+    latestView(disks, group)
+  )
+  const earlier = latest.map((view) => view && viewAt(view, cut))
+  const isAtCut = !earlier.includes(undefined)
+  return { views: isAtCut ? earlier : latest, isAtCut, actor: founding?.id ?? '' }
+}
+
 type RowPages = Iterable<ReturnType<typeof pageOfRows> | undefined>
 
-function* rowPages(view: View, version: Sibling | undefined): RowPages {
+function* rowPages(view: Readable, version: Sibling | undefined): RowPages {
   if (version === undefined) return
   for (let after: string | undefined; ; ) {
     const page = unlessDamaged(() =>
@@ -83,9 +117,8 @@ function latestView(disks: readonly Disk[], group: number): View | undefined {
   return best && new View(best.log)
 }
 
-function recordIn(view: View, name: string): ObjectRecord {
-  const bytes = view.read(KEYS.object + name)
-  if (bytes === undefined) return EMPTY_RECORD
-  const version = readVersion(new Codes(view), bytes)
+function recordIn(view: Readable, name: string): ObjectRecord {
+  const version = versionIn(view, name)
+  if (version === undefined) return EMPTY_RECORD
   return { context: { [version.dot.actor]: version.dot.counter }, siblings: [version] }
 }

@@ -1,22 +1,29 @@
 // Reads an object's rows for an operator, without a handler: for listings and exports.
 //
-// An export takes many pages, and has to show rows and state as of one revision while events continue. So the leader keeps a snapshot for
-// it: the former values of the rows that have changed since. A snapshot exists only in this leader's memory. If it is lost, the page names
-// another revision, and the export of that object begins again.
+// An export takes many pages, and has to show rows and state as of one revision while events continue. An export of all objects reads a
+// cut (cuts.ts). Without one, the leader keeps a snapshot of the object: the former values of the rows that have changed since. A snapshot
+// exists only in this leader's memory. If it is lost, the page names another revision, and the export of that object begins again.
 import {
   type AttachmentChange,
   type Attachments,
+  bareKey,
   ChangedAttachments,
   encodedRow,
   type Key,
   type Millis,
+  NO_ATTACHMENTS,
   ROWS_TABLE,
   type Sibling,
-  type Span
+  type Span,
+  textKey
 } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { RowListing, RowsPage } from '../notes.ts'
+import { attachmentsIn } from './attached.ts'
+import { versionIn } from './codes.ts'
+import { viewAt } from './cuts.ts'
 import type { Store } from './store.ts'
+import type { Readable } from './view.ts'
 
 /** A page ends when it has this many bytes. */
 const PAGE_BYTES = 512 * 1024
@@ -60,8 +67,11 @@ export class RowPages {
   }
 
   /** @throws Damaged */
-  read(key: Key, { span, limit, snapshot: wanted }: RowListing): RowsPage {
+  read(key: Key, listing: RowListing): RowsPage {
+    const { span, limit, snapshot: wanted } = listing
     const store = this.#store
+    const earlier = viewAt(store.view, listing.cut)
+    if (earlier !== undefined) return this.#readAt(earlier, key, listing)
     const current = store.load(key)
     const kept = [...this.#snapshots].find(
       ({ version }) => version.dot.counter === wanted && version.born === current?.born
@@ -76,6 +86,14 @@ export class RowPages {
     if (kept === undefined) this.#begin(version)
     else kept.readAt = store.age
     return found
+  }
+
+  #readAt(view: Readable, key: Key, { span, limit }: RowListing): RowsPage {
+    const version = versionIn(view, textKey(bareKey(key)))
+    const rows = version === undefined ? NO_ATTACHMENTS : attachmentsIn(view, version.born)
+    const page = pageOfRows(rows, span, limit)
+    const record = page.isLast ? this.#store.recordOf(version) : undefined
+    return { revision: version?.dot.counter ?? 0, totals: rows.totals(ROWS_TABLE), ...page, record }
   }
 
   /** To be called before the attachments of an object change. */

@@ -30,13 +30,25 @@ import {
 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
-import type { Query, Result, RowQuery, RowsPage } from '../notes.ts'
+import type { Placement } from '../groups/steward.ts'
+import {
+  isOutboxQuery,
+  type OutboxQuery,
+  type OutboxResult,
+  type Query,
+  type Result,
+  type RowQuery,
+  type RowsPage
+} from '../notes.ts'
 import type { OrderCounts } from '../options.ts'
 import type { Backlog } from '../outbox/format.ts'
-import { Inbox } from '../outbox/inbox.ts'
+import { Inbox, recordedIn } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import type { MailEvent, MailParts } from '../outbox/parts.ts'
+import type { Entry } from '../outbox/pending.ts'
+import { pageOfSends } from '../outbox/saved.ts'
 import { allVoters, nodeOf } from '../raft/members.ts'
+import { Cuts, NO_CUTS, viewAt } from './cuts.ts'
 import { stage, stagedFor } from './imports.ts'
 import { type IdentifiedRequest, identify, Receipts } from './receipts.ts'
 import { RowPages } from './row-pages.ts'
@@ -60,10 +72,11 @@ export interface OrderedEvent {
 }
 
 export interface ServiceInit
-  extends Omit<StoreInit, 'changing' | 'changed'>,
+  extends Omit<StoreInit, 'changing' | 'changed' | 'preserve'>,
     Pick<MailParts, 'group' | 'couriers'> {
   readonly self: NodeId
   readonly counts: OrderCounts
+  readonly placement: Pick<Placement, 'lacksCuts'>
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** The state is damaged. Returns whether another member will take over. */
@@ -110,6 +123,7 @@ export class Service {
   readonly #store: Store
   readonly #receipts: Receipts
   readonly #rowPages: RowPages
+  readonly #cuts: Cuts
   readonly #wakes: Wakes
   readonly #outbox: Outbox
   readonly #inbox: Inbox
@@ -123,8 +137,15 @@ export class Service {
     this.#store = new Store({
       ...init,
       changing: (version, changes) => this.#rowPages.changing(version, changes),
+      preserve: (changes) => this.#cuts.preserve(changes),
       changed: (key, wakeAt) => this.#changed(key, wakeAt)
     })
+    this.#cuts = new Cuts(this.#store, (task) =>
+      init.leader.afterCommit(() => {
+        task()
+        init.touched()
+      })
+    )
     this.#rowPages = new RowPages(this.#store)
     this.#receipts = new Receipts(this.#store, init.options.receiptMs)
     this.#wakes = new Wakes(this.#store, (key) => {
@@ -135,6 +156,7 @@ export class Service {
       ...init,
       store: this.#store,
       isOver: () => this.#isOver,
+      isPaused: () => this.#cuts.isPaused,
       begin: (mail) => {
         const run = { requester: undefined, identified: undefined, actions: [], waiting: [mail.ended], mail }
         this.#begin(run, mail.request, mail.caller)
@@ -151,7 +173,7 @@ export class Service {
 
   /** When `tick` is due. */
   get deadline(): Millis {
-    if (!this.#hasRoom) return Number.POSITIVE_INFINITY
+    if (!this.#hasRoom || this.#cuts.isPaused) return Number.POSITIVE_INFINITY
     return Math.min(this.#init.now() + Math.max(0, this.#wakes.dueIn), this.#outbox.deadline)
   }
 
@@ -159,10 +181,10 @@ export class Service {
     return this.#outbox.pending.backlog
   }
 
-  /** Watches need heartbeats to end in time. A timer or a send needs them so that a dead leader is replaced before it is due. */
+  /** Watches and cuts need heartbeats to end in time. A timer or a send needs them so that a dead leader is replaced before it is due. */
   get mayRest(): boolean {
     return (
-      this.#askers.size + this.#outbox.pending.entries.size === 0 &&
+      this.#askers.size + this.#outbox.pending.entries.size + this.#cuts.size === 0 &&
       this.#wakes.dueIn > 2 * this.#init.options.restMs
     )
   }
@@ -182,10 +204,13 @@ export class Service {
     else if (query.kind === 'deliver')
       this.#inbox.receive(query, (delivered) => this.#confirm(requester, { kind: 'delivered', ...delivered }))
     else if (query.kind === 'list') this.#confirm(requester, { kind: 'page', ...this.#store.list(query) })
+    else if (isOutboxQuery(query)) this.#serveOutbox(requester, query)
     else this.#serveRows(requester, query)
   }
 
   tick(): void {
+    // Timers wait too. What they send would overtake the imported messages of their objects.
+    if (this.#cuts.isPaused) return
     if (this.#hasRoom) this.#wakes.run()
     if (this.#hasRoom) this.#outbox.tick()
   }
@@ -196,7 +221,10 @@ export class Service {
       this.#notify(key)
     }
     for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#receipts.sweep(); ) left--
-    for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#store.sweep(); ) left--
+    for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#cuts.sweep(); ) left--
+    // A cut would have to save all the garbage.
+    for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#cuts.size === 0 && this.#store.sweep(); )
+      left--
     this.#rowPages.sweep()
   }
 
@@ -374,7 +402,7 @@ export class Service {
         ? this.#misread(run, request.key)
         : undefined
     if (failure !== undefined) this.#fail(requester, failure)
-    else this.#conclude(run, response)
+    else this.#conclude(run, request, response)
     if (request.op === 'tick') this.#wakes.ended(request.key, draft !== undefined)
     this.#init.touched()
     for (const admit of waiting) admit()
@@ -382,6 +410,7 @@ export class Service {
 
   #conclude(
     { requester, identified, draft, actions, mail, sent }: Run,
+    request: EventRequest,
     response: ClientResponse | undefined
   ): void {
     const { leader, counts, log } = this.#init
@@ -401,7 +430,46 @@ export class Service {
     if (draft === undefined && changes.length === 0) return leader.afterConfirmation(release)
     if (requester !== undefined) requester.isLogged = true
     this.#store.append(changes, draft)
+    // The import turns back time for the object, and brings the sends that waited then.
+    if (draft !== undefined && 'restored' in request && this.#cuts.isImporting)
+      this.#outbox.cancel(this.#outbox.pending.of(request.key), 'an import has replaced its sender')
     leader.afterCommit(release)
+  }
+
+  #serveOutbox(requester: Requester, query: OutboxQuery): void {
+    const result = this.#readOrRetire(() => this.#outboxResult(query))
+    if ('code' in result) this.#fail(requester, result)
+    else this.#confirm(requester, result)
+  }
+
+  /** @throws Damaged */
+  #outboxResult(query: OutboxQuery): OutboxResult | Failure {
+    const { leader, log, placement } = this.#init
+    const { view } = this.#store
+    switch (query.kind) {
+      case 'step':
+        if (allVoters(leader.members).some((seat) => placement.lacksCuts?.(nodeOf(seat)))) return NO_CUTS
+        return { kind: 'count', count: Number(this.#cuts.advance(query)) }
+      case 'sends':
+        return {
+          kind: 'sends',
+          ...pageOfSends(viewAt(view, query.cut) ?? view, this.#init, query.afterSerial)
+        }
+      case 'received':
+        return { kind: 'received', ...recordedIn(viewAt(view, query.cut) ?? view, query.key, query.senders) }
+      case 'resend':
+        return this.#outbox.restore(query.sends, () => log.last.index + 1) ?? { kind: 'count', count: 0 }
+      case 'cancel': {
+        const { pending } = this.#outbox
+        const isSafe = ({ envelope }: Entry): boolean => envelope.kind === 'webhook' || envelope.isAnswered
+        const entries = pending
+          .of(query.key)
+          .filter((entry) => query.withMessages || isSafe(entry))
+          .filter((entry) => query.id === undefined || pending.idOf(entry) === query.id)
+        this.#outbox.cancel(entries, 'an operator has cancelled it; it may have arrived before')
+        return { kind: 'count', count: entries.length }
+      }
+    }
   }
 
   #serveRows(requester: Requester, query: RowQuery): void {

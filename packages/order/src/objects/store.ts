@@ -38,8 +38,9 @@ import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
 import { Codes } from './codes.ts'
+import { viewAt } from './cuts.ts'
 import { BYTES, CLOCKS, HIDDEN, HIGHEST_SUM, KEYS, MARK, OBJECT, readVersion } from './format.ts'
-import { View } from './view.ts'
+import { type Readable, View } from './view.ts'
 
 export interface StoreInit {
   readonly leader: Leader
@@ -54,6 +55,8 @@ export interface StoreInit {
   readonly elsewhere: (key: string) => readonly Uint8Array[]
   /** An entry is about to change these attachments. */
   readonly changing: (version: Sibling, changes: readonly AttachmentChange[]) => void
+  /** What an entry with these changes has to save for cuts. */
+  readonly preserve: (changes: readonly Change[]) => readonly Change[]
   /** An entry has changed the object. `wakeAt`: when it has to be woken next. */
   readonly changed: (key: Key, wakeAt: Millis | undefined) => void
 }
@@ -174,6 +177,7 @@ export class Store {
       ...changes,
       ...(draft === undefined ? [] : this.#changes(draft))
     ]
+    for (const saved of this.#init.preserve(all)) all.push(saved)
     if (draft?.after && draft.attached) this.#init.changing(draft.after, draft.attached)
     if (draft?.staged) this.#cache.delete(draft.staged.key)
     this.view.add(this.#init.leader.append(all), all)
@@ -202,23 +206,30 @@ export class Store {
 
   list(listing: Listing): Page {
     const expired: Draft[] = []
-    const page = this.#page(listing, expired)
+    const earlier = viewAt(this.view, listing.cut)
+    if (earlier !== undefined) return this.#page(earlier, new Codes(earlier), listing, [])
+    const page = this.#page(this.view, this.#codes, listing, expired)
     // As in `load`: what a reader has seen expire must stay expired.
     for (const draft of expired) this.append([], draft)
     return page
   }
 
-  #page({ prefix, after, limit, withRecords }: Listing, expired: Draft[]): Page {
+  #page(
+    view: Readable,
+    codes: Codes,
+    { prefix, after, limit, withRecords }: Listing,
+    expired: Draft[]
+  ): Page {
     const start = KEYS.object + textKey(prefix)
     const first = prefix === '' ? `${KEYS.object + HIDDEN}\xff` : justBefore(start)
     const from = KEYS.object + textKey(after)
     const span = { after: after === '' || from < first ? first : from, before: under(start).before }
     const [objects, unread]: [Listed[], string[]] = [[], []]
     let [seen, bytes, last] = [0, 0, after]
-    for (const [name, value] of this.view.scan(span)) {
+    for (const [name, value] of view.scan(span)) {
       if (seen++ === limit || bytes >= PAGE_BYTES) return { objects, unread, next: last }
       last = keyText(name.slice(1))
-      const version = unlessDamaged(() => readVersion(this.#codes, value))
+      const version = unlessDamaged(() => readVersion(codes, value))
       if (version === undefined) unread.push(last)
       else if ((version.expiresAt ?? Number.POSITIVE_INFINITY) <= this.time) {
         expired.push({ key: orderedKey(last), before: version, after: undefined })
@@ -227,7 +238,7 @@ export class Store {
         const { dot, state, writtenAt, code } = version
         const record = withRecords ? this.recordOf(version) : undefined
         const hasRows =
-          withRecords && unlessDamaged(() => this.attachmentsOf(version).totals(ROWS_TABLE).count) !== 0
+          withRecords && unlessDamaged(() => attachmentsIn(view, version.born).totals(ROWS_TABLE).count) !== 0
         objects.push({
           key: last,
           revision: dot.counter,

@@ -6,6 +6,8 @@ import { SortedChanges, type Span } from '@halley/model'
 import type { Change, Pair } from '../disk/journal.ts'
 import type { Log } from '../raft/log.ts'
 
+export type Readable = Pick<View, 'read' | 'scan'>
+
 export class View {
   readonly #log: Log
   readonly #unapplied = new SortedChanges<{ readonly index: number; readonly value: Uint8Array | null }>()

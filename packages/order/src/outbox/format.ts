@@ -3,6 +3,7 @@
 //   q serial          a send that waits: its envelope
 //   b serial          its content and context;  `b serial a`: its answer, until onAnswer has run
 //   f serial          the envelope of a send that has failed for good
+//   n serial          the id of a send that was imported
 //   m group key       the answers to the latest messages from that group to this object
 //   j group           the floor of that group: it has recorded the answers to all its messages below this serial number
 import {
@@ -22,7 +23,14 @@ import {
 import { format } from '../disk/layout.ts'
 import { readBoolean, readOptional, writeList, writeOptional } from '../wire/raft.ts'
 
-export const MAIL_KEYS = { envelope: 'q', content: 'b', failed: 'f', inbox: 'm', floor: 'j' } as const
+export const MAIL_KEYS = {
+  envelope: 'q',
+  content: 'b',
+  failed: 'f',
+  id: 'n',
+  inbox: 'm',
+  floor: 'j'
+} as const
 
 /** Numbers the sends of a group: the index of their log entry and their position in it, in hex. Serial numbers compare as text. */
 export type Serial = string
@@ -48,6 +56,15 @@ export interface Envelope extends Pick<Send, 'kind' | 'to' | 'method'> {
   readonly attempts: number
   readonly isAnswered: boolean
   readonly error: SendError | undefined
+}
+
+/** The part of a message's allowance that its receiver gets. The sender's onAnswer gets the rest, or all if the receiver sends nothing. */
+export function lent({ allowance, wantsAnswer }: Envelope): number {
+  return wantsAnswer ? Math.floor(allowance / 2) : allowance
+}
+
+export function answerKey(serial: Serial): string {
+  return `${MAIL_KEYS.content}${serial}a`
 }
 
 /** A message on its way to the receiver's group. */
@@ -80,6 +97,37 @@ export interface Delivered {
   readonly answers: readonly Answer[]
   /** Why the next letter has to wait. */
   readonly obstacle?: SendError | undefined
+}
+
+/** A send with all that it needs to continue in another cluster. */
+export interface SavedSend {
+  readonly id: string
+  /** Its `born` has no meaning in another cluster. If the sender is gone, `wantsAnswer` is false. */
+  readonly envelope: Envelope
+  readonly content: EncodedValue
+  readonly context?: EncodedValue | undefined
+  readonly answer?: Answer | undefined
+}
+
+export interface SendsPage {
+  /** In the order in which they were sent. */
+  readonly sends: readonly (SavedSend & { readonly serial: Serial })[]
+  /** How many were left out, because they are damaged. */
+  readonly damaged: number
+  /** Whether objects of the group have received messages. */
+  readonly hasReceived: boolean
+  /** Present if more follow: the serial number of the last one. */
+  readonly next?: Serial | undefined
+}
+
+/** The most sends on a page, and in an import. Their position in an entry is one byte of their serial number. */
+export const PAGE_SENDS = 256
+
+/** What a group remembers of the messages from one group to one of its objects. */
+export interface Recorded {
+  readonly received: Received
+  /** The senders' floor. */
+  readonly floor: Serial
 }
 
 /** The sends that wait in a group. */
@@ -217,6 +265,11 @@ export const CONTENT = format<Pick<Send, 'content' | 'context'>>(
 )
 
 export const ANSWER = format(writeAnswer, readAnswer)
+
+export const ID = format<string>(
+  (to, id) => to.text(id),
+  (from) => from.text('the id', 64)
+)
 
 export const FLOOR = format(writeSerial, readSerial)
 

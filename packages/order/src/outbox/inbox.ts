@@ -16,6 +16,7 @@ import {
   type Failure,
   type InstanceTerms,
   isClassName,
+  type Key,
   ModelError,
   OUTCOME_UNKNOWN,
   PLAIN_VALUE_BYTES,
@@ -25,6 +26,7 @@ import {
 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
+import type { Readable } from '../objects/view.ts'
 import {
   type Answer,
   type Delivered,
@@ -34,10 +36,23 @@ import {
   MAIL_KEYS,
   RECEIVED,
   type Received,
+  type Recorded,
   type Serial,
   sendError
 } from './format.ts'
 import { type ClassResult, errorOf, isPassing, type MailParts } from './parts.ts'
+
+/** @throws Damaged */
+export function recordedIn(view: Readable, key: Key, senders: number): Recorded {
+  const bytes = view.read(recordKey(key, senders))
+  return { received: bytes === undefined ? [] : RECEIVED.decode(bytes), floor: floorIn(view, senders) }
+}
+
+/** Undefined if the message has not run. */
+export function answerTo(serial: Serial, { received, floor }: Recorded): Answer | undefined {
+  const isOld = serial < floor || received.some(([other]) => other > serial)
+  return received.find(([other]) => other === serial)?.[1] ?? (isOld ? FORGOTTEN : undefined)
+}
 
 /** A delivery in progress. */
 interface Batch extends Delivery {
@@ -64,7 +79,7 @@ export class Inbox {
 
   /** @param reply must be held back until the log as it is then is committed */
   receive(delivery: Delivery, reply: (delivered: Delivered) => void): void {
-    const name = recordsOf(delivery.group) + textKey(bareKey(delivery.key))
+    const name = recordKey(delivery.key, delivery.group)
     const waiting = this.#running.get(name)
     if (waiting !== undefined) {
       if (waiting.length >= WAITING) reply({ answers: [], obstacle: REPEATED })
@@ -85,9 +100,9 @@ export class Inbox {
 
   #continue(batch: Batch): void {
     const { letters, answers, done } = batch
-    let known: { readonly received: Received; readonly floor: Serial }
+    let known: Recorded
     try {
-      known = { received: this.#received(batch.name), floor: this.#floor(batch.group) }
+      known = recordedIn(this.#parts.store.view, batch.key, batch.group)
     } catch (error) {
       if (!(error instanceof Damaged)) throw error
       if (error.isLocal && this.#parts.damaged()) return done(RETIRING)
@@ -98,14 +113,11 @@ export class Inbox {
         [floorKey(batch.group), FLOOR.encode(known.floor)]
       ])
     }
-    const { received, floor } = known
     for (const letter of letters.slice(answers.length)) {
       if (answers.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) >= SEND_BYTES) break
-      const { serial } = letter
-      const recorded = received.find(([other]) => other === serial)?.[1]
-      const isOld = serial < floor || received.some(([other]) => other > serial)
-      if (recorded === undefined && !isOld) return this.#run(batch, letter, received)
-      answers.push(recorded ?? FORGOTTEN)
+      const answer = answerTo(letter.serial, known)
+      if (answer === undefined) return this.#run(batch, letter, known.received)
+      answers.push(answer)
     }
     done()
   }
@@ -172,21 +184,9 @@ export class Inbox {
       break
     }
     if (changes.length === 0) return
-    if (floor > (unlessDamaged(() => this.#floor(group)) ?? ''))
+    if (floor > (unlessDamaged(() => floorIn(store.view, group)) ?? ''))
       changes.push([floorKey(group), FLOOR.encode(floor)])
     store.append(changes)
-  }
-
-  /** @throws Damaged */
-  #received(name: string): Received {
-    const bytes = this.#parts.store.view.read(name)
-    return bytes === undefined ? [] : RECEIVED.decode(bytes)
-  }
-
-  /** @throws Damaged */
-  #floor(group: number): Serial {
-    const bytes = this.#parts.store.view.read(floorKey(group))
-    return bytes === undefined ? '' : FLOOR.decode(bytes)
   }
 }
 
@@ -207,6 +207,16 @@ const FORGOTTEN: Answer = {
 
 function recordsOf(group: number): string {
   return MAIL_KEYS.inbox + String.fromCharCode(group)
+}
+
+function recordKey(key: Key, senders: number): string {
+  return recordsOf(senders) + textKey(bareKey(key))
+}
+
+/** @throws Damaged */
+function floorIn(view: Readable, group: number): Serial {
+  const bytes = view.read(floorKey(group))
+  return bytes === undefined ? '' : FLOOR.decode(bytes)
 }
 
 function floorKey(group: number): string {

@@ -15,6 +15,7 @@ import {
   encodeValue,
   type Failure,
   type Key,
+  LruMap,
   type Millis,
   ModelError,
   mayUse,
@@ -28,7 +29,16 @@ import {
 import type { Change } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
 import { groupOf } from '../groups/group-of.ts'
-import { type Answer, type Delivered, type Envelope, LETTERS, type Letter, sendError } from './format.ts'
+import {
+  type Answer,
+  type Delivered,
+  LETTERS,
+  type Letter,
+  lent,
+  type SavedSend,
+  sendError,
+  serialOf
+} from './format.ts'
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isPassing, type MailParts, type WebhookResult } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
@@ -39,8 +49,18 @@ type Done = Parameters<Serve<Entry>>[1]
 /** Of one group: deliveries in flight to each other group, and runs of onAnswer. */
 const SLOTS = 16
 
-/** Of one group: webhooks in flight to each destination. One sender gets at most half of them. */
+/** Of one group and one destination: webhooks in flight for prompt senders, and as many for slow ones. One sender gets at most half. */
 const WEBHOOK_SLOTS = 32
+
+/**
+ * A request that takes longer makes its sender a slow one for that destination, until another takes less. So senders whose requests hang
+ * compete only with each other. The request itself gives up its slot, as long as fewer than LINGERING have done so.
+ */
+const PROMPT_MS = 1_000
+const LINGERING = 128
+
+/** Sends that one entry cancels. */
+const CANCELLED = 200
 
 export class Outbox {
   readonly pending: Pending
@@ -50,6 +70,9 @@ export class Outbox {
   readonly #timers = new Deadlines<() => void>()
   /** Committed messages without a committed answer, the oldest first. */
   readonly #unanswered = new Set<Entry>()
+  /** By `paceOf`. */
+  readonly #slow = new LruMap<string, true>(40_000)
+  #lingering = 0
   /** Another member takes over, because this one's copy is damaged. */
   #isRetiring = false
 
@@ -90,20 +113,70 @@ export class Outbox {
     return { changes, committed }
   }
 
+  /** Takes over sends from an export, except those that wait here already. @throws Damaged */
+  restore(sends: readonly SavedSend[], index: () => number): Failure | undefined {
+    const { store } = this.#parts
+    if (this.pending.isOverfull) return OVERFULL
+    // Loading may append an entry.
+    const borns = sends.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
+    const senders = new Set(sends.map(({ envelope }) => envelope.from))
+    const waiting = [...this.pending.entries].filter(({ envelope }) => senders.has(envelope.from))
+    const known = new Set(waiting.map((entry) => this.pending.idOf(entry)))
+    const added = sends.flatMap((send, at) =>
+      known.has(send.id) ? [] : this.pending.restore(send, borns[at] as string, serialOf(index(), at))
+    )
+    store.append(added.flatMap(({ changes }) => changes))
+    this.#afterCommit(() => {
+      for (const { entry } of added) this.#enqueue(entry)
+    })
+    return undefined
+  }
+
+  /** Gives up these sends. The sender's onAnswer learns of each, unless it is the one that waits. */
+  cancel(entries: readonly Entry[], why: string): void {
+    const answer = { error: sendError('SEND_CANCELLED', why) }
+    for (let at = 0; at < entries.length; at += CANCELLED) {
+      const answered: Entry[] = []
+      const changes = entries.slice(at, at + CANCELLED).flatMap((entry) => {
+        const { wantsAnswer, isAnswered, allowance } = entry.envelope
+        const failure = this.#giveUp(entry, answer.error)
+        this.#unanswered.delete(entry)
+        if (isAnswered || !wantsAnswer) return [...failure, ...this.pending.remove(entry)]
+        const detached = this.pending.detach(entry)
+        answered.push(detached)
+        return [...failure, ...this.pending.answer(detached, answer, allowance - lent(entry.envelope))]
+      })
+      this.#parts.store.append(changes)
+      this.#afterCommit(() => {
+        for (const entry of answered) this.#enqueue(entry)
+      })
+    }
+  }
+
   #enqueue(entry: Entry): void {
     const { kind, to, from, isAnswered } = entry.envelope
+    if (entry.isRemoved) return
     if (isAnswered) this.#pool('answers', this.#runAnswer).add(from, entry)
     // Each webhook has a lane of its own, so one that keeps failing holds up no other.
-    else if (kind === 'webhook')
-      this.#pool(`to ${to}`, this.#post, WEBHOOK_SLOTS).add(entry.serial, entry, senderOf(entry.envelope))
-    else {
+    else if (kind === 'webhook') {
+      const isSlow = this.#slow.get(paceOf(entry)) === true
+      const post: Serve<Entry> = (lane, done) => this.#post(lane, done, isSlow)
+      const pool = this.#pool(`${isSlow ? 'slow' : 'prompt'} ${to}`, post, WEBHOOK_SLOTS)
+      pool.add(entry.serial, entry, senderOf(entry.envelope))
+    } else {
       this.#unanswered.add(entry)
       this.#pool(`group ${groupOf(orderedKey(to), this.#parts.groups)}`, this.#deliver).add(to, entry)
     }
   }
 
   #pool(name: string, serve: Serve<Entry>, slots = SLOTS): Lanes<Entry> {
-    const pool = this.#pools.get(name) ?? new Lanes(slots, this.#later, serve)
+    const pool =
+      this.#pools.get(name) ??
+      new Lanes<Entry>(slots, this.#later, (lane, done) => {
+        while (first(lane)?.isRemoved) lane.delete(first(lane))
+        if (lane.size === 0) done(0)
+        else serve(lane, done)
+      })
     this.#pools.set(name, pool)
     return pool
   }
@@ -115,6 +188,7 @@ export class Outbox {
     const [entries, letters]: [Entry[], Letter[]] = [[], []]
     let bytes = 0
     for (const entry of lane) {
+      if (entry.isRemoved) continue
       const args = this.#read(() => this.pending.contentOf(entry))?.content
       if (args === undefined && letters.length === 0) return this.#settle(lane, [[entry, LOST]], done)
       if (args === undefined) break
@@ -128,6 +202,8 @@ export class Outbox {
     couriers.deliver(
       { key, group, floor: first(this.#unanswered).serial, letters },
       this.#whileLeading((result: Delivered | Failure) => {
+        // The receiver's group may have marked a cut before it ran the messages. Its answers are fetched again after the pause.
+        if (this.#parts.isPaused() || first(lane).isRemoved) return done(0)
         const { answers, obstacle } = 'code' in result ? { answers: [], obstacle: errorOf(result) } : result
         const settled = answers
           .slice(0, entries.length)
@@ -140,19 +216,29 @@ export class Outbox {
 
   // ── webhooks ──
 
-  readonly #post: Serve<Entry> = (lane, done) => {
+  #post(lane: Set<Entry>, free: Done, isSlow: boolean): void {
     const { couriers, options, counts } = this.#parts
     const entry = first(lane)
+    // Its next attempt may belong to the other pool.
+    lane.delete(entry)
+    if (!isSlow && this.#slow.get(paceOf(entry))) {
+      this.#enqueue(entry)
+      return free(0)
+    }
+    let isLingering = false
+    const done = (): void => (isLingering ? void this.#lingering-- : free(0))
     const { from, isInstance, to: destination, method, attempts, maxAttempts } = entry.envelope
     const request = this.#read(() => decoded(this.pending.contentOf(entry).content) as WebhookContent)
     if (request === undefined) return this.#settle(lane, [[entry, LOST]], done)
     const ended = (result: WebhookResult): void => {
+      if (entry.isRemoved) return done()
       const { answer, retryInMs } = judge(result)
       if (retryInMs === undefined || attempts + 1 >= maxAttempts)
         return this.#settle(lane, [[entry, answer]], done)
       const pauseMs = Math.max(retryInMs, this.#failed(entry, answer.error as SendError, 'long'))
       // The slot stays taken for a moment. A destination that is down then gets few attempts, however many webhooks wait for it.
-      this.#later(BACKOFF.long.firstMs, () => done(pauseMs - BACKOFF.long.firstMs))
+      this.#later(BACKOFF.long.firstMs, done)
+      this.#later(pauseMs, () => this.#enqueue(entry))
     }
     // The leader that accepted the webhook may have had other destinations.
     if (!mayUse(options.destinations, destination, classOfSender(from, isInstance)))
@@ -165,9 +251,19 @@ export class Outbox {
       { ...request, id: this.pending.idOf(entry), from, destination, method, timeoutMs },
       this.#whileLeading((result) => {
         cancel()
+        stopWatching()
+        if (this.#parts.now() < promptUntil) this.#slow.delete(paceOf(entry))
         ended(result)
       })
     )
+    const promptUntil = this.#parts.now() + Math.min(PROMPT_MS, timeoutMs / 2)
+    const stopWatching = this.#later(promptUntil - this.#parts.now(), () => {
+      this.#slow.set(paceOf(entry), true)
+      if (isSlow || this.#lingering >= LINGERING) return
+      isLingering = true
+      this.#lingering++
+      free(0)
+    })
     const cancel = this.#later(timeoutMs, () => {
       abandon()
       ended({ problem: `the destination gave no complete answer within ${timeoutMs} ms` })
@@ -181,6 +277,7 @@ export class Outbox {
     if (this.#isRetiring) return
     const { store, counts } = this.#parts
     const changes = settled.flatMap(([entry, answer]) => {
+      if (entry.isRemoved) return []
       const { wantsAnswer, allowance } = entry.envelope
       const failure = answer.error === undefined ? [] : this.#giveUp(entry, answer.error)
       const left = answer.hasSent ? allowance - lent(entry.envelope) : allowance
@@ -209,6 +306,7 @@ export class Outbox {
     const key = orderedKey(from)
     const remove = (error?: SendError): Change[] => {
       lane.delete(entry)
+      if (entry.isRemoved) return []
       return [...(error === undefined ? [] : this.#giveUp(entry, error)), ...this.pending.remove(entry)]
     }
     const found = this.#read(() => ({ sender: store.load(key), argument: this.#argumentOf(entry) }))
@@ -219,6 +317,10 @@ export class Outbox {
     }
     let failure: Failure | undefined
     let isOver = false
+    const { now } = this.#parts
+    entry.triedSince ??= now()
+    // A failure that does not pass, such as a handler that always runs out of time, counts like any other.
+    const mayPass = attempts === 0 && now() - entry.triedSince < PASSING_MS
     begin({
       request: { op: 'get', key, mail: { event: 'answer', argument: found.argument, allowance, born } },
       caller: { id: self },
@@ -226,12 +328,12 @@ export class Outbox {
         failure = response.ok ? undefined : response.failure
         // A retry would have the same allowance.
         const isLast = failure?.code === 'SENDS_EXCEEDED' || attempts + 1 >= ANSWER_ATTEMPTS
-        isOver = failure === undefined || (isLast && !isPassing(failure))
+        isOver = failure === undefined || isLast
         return isOver ? remove(failure && answerError(failure)) : []
       },
       ended: () => {
-        if (isOver) return done(0)
-        if (failure === undefined || isPassing(failure)) return done(ANSWER_PAUSE_MS)
+        if (isOver || entry.isRemoved) return done(0)
+        if (failure === undefined || (mayPass && isPassing(failure))) return done(ANSWER_PAUSE_MS)
         // A deploy may fix the handler. The sender's later answers do not wait for that.
         lane.delete(entry)
         this.#later(this.#failed(entry, answerError(failure), 'long'), () => this.#enqueue(entry))
@@ -317,15 +419,23 @@ const ANSWER_ATTEMPTS = 440
 /** An answer waits this long for the sender's budget, or for a busy node. */
 const ANSWER_PAUSE_MS = 250
 
+/** And this long in all, before it lets the sender's later answers pass. A budget is renewed every minute. */
+const PASSING_MS = 120_000
+
+const OVERFULL: Failure = {
+  code: 'OUTBOX_FULL',
+  message: 'too many messages and webhooks wait in this group'
+}
+
 const LOST = {
   error: sendError('STORAGE_FAILED', 'it is damaged on the disk, and no other member of its group has a copy')
 }
 
 const NO_ANSWER = sendError('TIMEOUT', "the receiver's leader gave no answer")
 
-/** The part of a message's allowance that its receiver gets. The sender's onAnswer gets the rest, or all if the receiver sends nothing. */
-function lent({ allowance, wantsAnswer }: Envelope): number {
-  return wantsAnswer ? Math.floor(allowance / 2) : allowance
+/** Names the requests of one sender to one destination. */
+function paceOf({ envelope }: Entry): string {
+  return `${envelope.to} ${senderOf(envelope)}`
 }
 
 /** Unlike `errorOf`, this keeps the name of the handler in the message. */

@@ -79,6 +79,8 @@ export interface MailParts {
   readonly couriers: Couriers
   readonly now: () => Millis
   readonly begin: (event: MailEvent) => void
+  /** Whether the group must deliver nothing now (objects/cuts.ts). */
+  readonly isPaused: () => boolean
   /** Whether the leader's term is over. */
   readonly isOver: () => boolean
   /** The state is damaged. Returns whether another member will take over. */

@@ -4,11 +4,11 @@ import {
   bareKey,
   type Failure,
   type Key,
+  type Millis,
   type OutboxSummary,
   type SendError,
   type Sending,
   type SendSummary,
-  sha256,
   under,
   WEBHOOK_ATTEMPTS
 } from '@halley/model'
@@ -17,20 +17,28 @@ import { Damaged } from '../disk/layout.ts'
 import {
   ANSWER,
   type Answer,
+  answerKey,
   type Backlog,
   CONTENT,
   ENVELOPE,
   type Envelope,
+  ID,
   MAIL_KEYS,
+  type SavedSend,
   type Serial,
   SHOWN,
   serialOf
 } from './format.ts'
 import type { MailParts } from './parts.ts'
+import { sendId } from './saved.ts'
 
 export interface Entry {
   readonly serial: Serial
   envelope: Envelope
+  /** It no longer waits. Lanes drop it, and an attempt that is in flight has no effect on it. */
+  isRemoved?: true
+  /** When this leader first ran its onAnswer. */
+  triedSince?: Millis
 }
 
 interface Box {
@@ -78,10 +86,20 @@ export class Pending {
     return { sends: this.entries.size, oldest: from, oldestMs: Math.max(0, this.#parts.store.time - sentAt) }
   }
 
-  /** Unique to the cluster, and the same under every leader. */
   idOf({ serial }: Entry): string {
-    const { actor, group } = this.#parts
-    return `msg_${sha256(`${actor} ${group} ${serial}`).slice(0, 32)}`
+    return sendId(this.#parts.store.view, this.#parts, serial)
+  }
+
+  /** Includes the sends of deleted objects with this key. */
+  of(key: Key): Entry[] {
+    const from = bareKey(key)
+    return [...this.entries].filter(({ envelope }) => envelope.from === from)
+  }
+
+  /** Whether the group has more than an export can have had. */
+  get isOverfull(): boolean {
+    const { sends, bytes } = LIMITS.group
+    return this.entries.size > HEADROOM * sends || this.#all.bytes > HEADROOM * bytes
   }
 
   /** Why there is no room for the sends, if so. `born` is empty for an object that the event creates. */
@@ -126,6 +144,31 @@ export class Pending {
     return { entries, changes }
   }
 
+  /** Takes over a send from an export. @param born of the object that has its sender's key now */
+  restore(send: SavedSend, born: string, serial: Serial): { entry: Entry; changes: Change[] } {
+    const { id, envelope, answer } = send
+    const entry = {
+      serial,
+      envelope: { ...envelope, born, bytes: bytesOf(send), isAnswered: answer !== undefined }
+    }
+    this.#enter(entry)
+    const changes: Change[] = [
+      ...this.update(entry, {}),
+      [MAIL_KEYS.content + serial, CONTENT.encode(send)],
+      [MAIL_KEYS.id + serial, ID.encode(id)]
+    ]
+    if (answer !== undefined) changes.push([answerKey(serial), ANSWER.encode(answer)])
+    return { entry, changes }
+  }
+
+  /** The same send as a new entry, which is in no lane and has no attempt in flight. */
+  detach(entry: Entry): Entry {
+    const detached = { serial: entry.serial, envelope: entry.envelope }
+    this.remove(entry)
+    this.#enter(detached)
+    return detached
+  }
+
   update(entry: Entry, news: Partial<Envelope>): Change[] {
     entry.envelope = { ...entry.envelope, ...news }
     return [[MAIL_KEYS.envelope + entry.serial, ENVELOPE.encode(entry.envelope)]]
@@ -147,7 +190,10 @@ export class Pending {
       box.bytes -= bytes
     }
     if (own.entries.size === 0) this.#bySender.delete(sender)
-    return removal(entry.serial)
+    entry.isRemoved = true
+    const id = MAIL_KEYS.id + entry.serial
+    const isImported = this.#parts.store.view.read(id) !== undefined
+    return isImported ? [...removal(entry.serial), [id, null]] : removal(entry.serial)
   }
 
   /** Remembers that the send, or its onAnswer, has failed for good. */
@@ -176,7 +222,7 @@ export class Pending {
   /** Includes the sends of deleted objects with this key. Undefined if there is nothing to show. */
   summaryOf(key: Key): OutboxSummary | undefined {
     const from = bareKey(key)
-    const waiting = [...this.entries].filter(({ envelope }) => envelope.from === from)
+    const waiting = this.of(key)
     const failed = this.#failed.filter(({ envelope }) => envelope.from === from).slice(-SHOWN)
     if (waiting.length + failed.length === 0) return undefined
     const summary = (entry: Entry): SendSummary => {
@@ -223,16 +269,10 @@ export function senderOf({ from, born }: Pick<Envelope, 'from' | 'born'>): strin
 }
 
 export function removal(serial: Serial): Change[] {
-  return [MAIL_KEYS.envelope + serial, MAIL_KEYS.content + serial, answerKey(serial)].map((key) => [
-    key,
-    null
-  ])
+  const keys = [MAIL_KEYS.envelope + serial, MAIL_KEYS.content + serial, answerKey(serial)]
+  return keys.map((key) => [key, null])
 }
 
-function answerKey(serial: Serial): string {
-  return `${MAIL_KEYS.content}${serial}a`
-}
-
-function bytesOf({ content, context }: Sending['sends'][number]): number {
+function bytesOf({ content, context }: Pick<SavedSend, 'content' | 'context'>): number {
   return content.length + (context?.length ?? 0)
 }

@@ -32,6 +32,7 @@ import {
   MEMBER_STATES,
   type Note,
   type NoteBody,
+  OUTBOX_QUERIES,
   type Query,
   type Result
 } from '../notes.ts'
@@ -45,6 +46,14 @@ import {
   writeDelivery,
   writeOutbox
 } from '../outbox/wire.ts'
+import {
+  readCut,
+  readOutboxQuery,
+  readOutboxResult,
+  writeCut,
+  writeOutboxQuery,
+  writeOutboxResult
+} from './operators.ts'
 import {
   readBoolean,
   readCounter,
@@ -222,10 +231,14 @@ function readGroupStatus(from: Reader): GroupStatus {
   }
 }
 
-const QUERIES = ['request', 'watch', 'list', 'rows', 'stage', 'deliver'] as const
+const QUERIES = ['request', 'watch', 'list', 'rows', 'stage', 'deliver', ...OUTBOX_QUERIES, 'at'] as const
 
-/** Keys are written without the mark of ordered ones. */
+/** Keys are written without the mark of ordered ones. A query that reads a cut follows `at` and the cut. */
 function writeQuery(to: Writer, query: Query): void {
+  if (query.kind !== 'step' && 'cut' in query && query.cut !== undefined) {
+    to.byte(QUERIES.indexOf('at'))
+    writeCut(to, query.cut)
+  }
   to.byte(QUERIES.indexOf(query.kind))
   switch (query.kind) {
     case 'request':
@@ -244,12 +257,20 @@ function writeQuery(to: Writer, query: Query): void {
       return writeRowQuery(to, query)
     case 'deliver':
       return writeDelivery(to, query)
+    default:
+      return writeOutboxQuery(to, query)
   }
 }
 
-function readQuery(from: Reader): Query {
-  const kind = from.oneOf('the query', QUERIES)
+const AT_CUT: readonly string[] = ['list', 'rows', 'sends', 'received']
+
+function readQuery(from: Reader, kind = from.oneOf('the query', QUERIES)): Query {
   switch (kind) {
+    case 'at': {
+      const [cut, inner] = [readCut(from), from.oneOf('the query', QUERIES)]
+      if (!AT_CUT.includes(inner)) throw new WireError('this query cannot read a cut')
+      return Object.assign(readQuery(from, inner), { cut })
+    }
     case 'request': {
       const { request } = readRequest(from)
       return { kind, request: { ...request, key: orderedKey(request.key) }, caller: readCaller(from).caller }
@@ -271,10 +292,22 @@ function readQuery(from: Reader): Query {
         withRecords: readBoolean(from, 'records')
       }
     }
+    default:
+      return readOutboxQuery(from, kind)
   }
 }
 
-const RESULTS = ['elsewhere', 'response', 'presence', 'page', 'rows', 'delivered'] as const
+const RESULTS = [
+  'elsewhere',
+  'response',
+  'presence',
+  'page',
+  'rows',
+  'delivered',
+  'count',
+  'sends',
+  'received'
+] as const
 
 function writeResult(to: Writer, result: Result): void {
   to.byte(RESULTS.indexOf(result.kind))
@@ -295,6 +328,8 @@ function writeResult(to: Writer, result: Result): void {
       return writeOptional(to, result.next, writeText)
     case 'rows':
       return writeRowsPage(to, result)
+    default:
+      return writeOutboxResult(to, result)
   }
 }
 
@@ -320,6 +355,8 @@ function readResult(from: Reader): Result {
         next: readOptional(from, readKey)
       }
     }
+    default:
+      return readOutboxResult(from, kind)
   }
 }
 

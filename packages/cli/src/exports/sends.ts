@@ -1,0 +1,87 @@
+// Imports the messages and webhooks of an export or a backup. They are stored after all objects, and the groups are paused from the first
+// ordered object with code until then. Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
+import { plural } from '../print.ts'
+import type { Retries } from '../retries.ts'
+import { HeldCut } from './cut.ts'
+
+/** A message or a webhook that waits, as `POST /v1/sends` takes it. */
+export interface SendToStore {
+  readonly send: object
+}
+
+/** Characters of the sends in one request. */
+const BATCH = 1_000_000
+
+export class SendsImport {
+  /** Empty if the import has no sends. */
+  readonly counts: { sends?: number; sendsLeftOut?: number } = {}
+  readonly warnings: string[] = []
+  /** Whether any send may have been stored. */
+  hasBegun = false
+  readonly #retries: Retries
+  readonly #isWhole: boolean
+  /** The limits of outboxes bound these. */
+  readonly #sends: object[] = []
+  /** Undefined until it is needed; null if the nodes are too old. */
+  #pause: HeldCut | null | undefined
+
+  /** @param isWhole all objects are imported, not only some keys */
+  constructor(retries: Retries, isWhole: boolean) {
+    this.#retries = retries
+    this.#isWhole = isWhole
+  }
+
+  get summary(): string {
+    return this.counts.sends === undefined ? '' : `; ${plural(this.counts.sends, 'send')} will continue`
+  }
+
+  /** Passes the objects on, and keeps the sends for `finish`. */
+  async *objectsOf<T extends { readonly object: object }>(
+    lines: AsyncIterable<T | SendToStore>
+  ): AsyncGenerator<T> {
+    for await (const line of lines) {
+      const mayAct = 'send' in line || ('ordered' in line.object && 'code' in line.object)
+      if (mayAct && this.#isWhole && this.#pause === undefined)
+        this.#pause = (await HeldCut.take(this.#retries, 'import')) ?? null
+      if ('send' in line) this.#sends.push(line.send)
+      else yield line
+    }
+  }
+
+  /** @param hasKept some ordered objects were not replaced. Nobody knows which of the sends they have received since */
+  async finish(hasKept: boolean): Promise<void> {
+    const { length } = this.#sends
+    const isLeftOut = hasKept || !this.#pause
+    if (length > 0 && isLeftOut) {
+      const why =
+        this.#pause === null ? 'some nodes run an older version' : 'only a part of the objects was imported'
+      this.counts.sendsLeftOut = length
+      this.warnings.push(
+        `left out ${plural(length, 'send')} (messages and webhooks that waited), because ${why}`
+      )
+    } else if (length > 0) await this.#store()
+    if ((await this.#pause?.end()) === false)
+      this.warnings.push(
+        'the pause of timers and sends may have ended early, so messages may be lost or repeated'
+      )
+  }
+
+  /** The pause lasts a little longer, so that the import can be resumed within it. */
+  abandon(): void {
+    this.#pause?.leave()
+  }
+
+  async #store(): Promise<void> {
+    this.hasBegun = true
+    const batch: object[] = []
+    let characters = 0
+    for (const send of this.#sends) {
+      batch.push(send)
+      characters += JSON.stringify(send).length
+      if (characters < BATCH && send !== this.#sends.at(-1)) continue
+      await this.#retries.ask({ method: 'POST', path: '/v1/sends', body: { sends: batch.splice(0) } })
+      characters = 0
+    }
+    this.counts.sends = this.#sends.length
+  }
+}

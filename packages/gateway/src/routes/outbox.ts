@@ -1,0 +1,78 @@
+// The operator's routes for messages and webhooks: cancelling them, and what backups and imports need to keep them consistent.
+import type { CancelOptions, CutOptions, ExportedSend, OrderedObjects } from 'halley'
+import type { Route } from '../call.ts'
+import { readKey, readProperties } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+import { ORDERED_PATH } from './key-spaces.ts'
+
+const JSON_POST = "-X POST -H 'content-type: application/json'"
+
+const CANCEL: RouteDescription = {
+  does: 'Gives up the [messages and webhooks](outbox.md#operating) of an ordered object that wait.',
+  right: 'operate',
+  body: {
+    id: 'only the one with this id',
+    force: '`true`: also messages without an answer, which may have taken effect'
+  },
+  statuses: { 200: 'always' },
+  answer: { cancelled: 'how many' },
+  errors: ['a body', 'KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  example: `${JSON_POST} http://127.0.0.1:7070/v1/ordered/order%2F7/cancel -d '{}'`
+}
+
+const CUTS: RouteDescription = {
+  does: 'Begins or renews a [cut](backup.md#messages-and-webhooks): the ordered objects as of now are kept in the databases, for a backup.',
+  right: 'operate',
+  body: {
+    leaseMs: 'it ends after this time, unless it is renewed. At most an hour; 0 ends it',
+    id: 'renews this one',
+    isImport: '`true`: it keeps nothing, and the timers and sends of ordered objects wait while it lasts'
+  },
+  statuses: { 200: 'always' },
+  answer: { id: 'of the cut', isIntact: 'whether all groups have had it since it began' },
+  errors: ['a body', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  example: `${JSON_POST} http://127.0.0.1:7070/v1/cuts -d '{"leaseMs": 60000}'`
+}
+
+const SENDS: RouteDescription = {
+  does: 'Puts the `sends` of an export back into the outboxes, after its objects. One that waits already is skipped.',
+  right: 'operate',
+  body: { sends: 'as `GET /v1/export` has them, in that order' },
+  statuses: { 200: 'they are durable' },
+  errors: ['a body', 'SEND_INVALID', 'OUTBOX_FULL', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  example: `${JSON_POST} http://127.0.0.1:7070/v1/sends -d '{"sends": []}'`
+}
+
+// The node checks the types of the properties.
+export function outboxRoutes(ordered: OrderedObjects): Route[] {
+  return [
+    {
+      method: 'POST',
+      path: `${ORDERED_PATH}/cancel`,
+      about: CANCEL,
+      answer: async (call) => {
+        const options = readProperties(call, 'cancelling needs a body: {}, or {"id": …}') as CancelOptions
+        return { status: 200, body: { cancelled: await ordered.cancel(readKey(call), options) } }
+      }
+    },
+    {
+      method: 'POST',
+      path: '/v1/cuts',
+      about: CUTS,
+      answer: async (call) => {
+        const options = readProperties(call, 'a cut needs a body: {"leaseMs": …}')
+        return { status: 200, body: await ordered.cut(options as unknown as CutOptions) }
+      }
+    },
+    {
+      method: 'POST',
+      path: '/v1/sends',
+      about: SENDS,
+      answer: async (call) => {
+        const { sends } = readProperties(call, 'an import needs a body: {"sends": […]}')
+        await ordered.importSends(sends as ExportedSend[])
+        return { status: 200, body: {} }
+      }
+    }
+  ]
+}

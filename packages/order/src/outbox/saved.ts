@@ -1,0 +1,77 @@
+// Reads the outbox and the inbox of a group for an export or a restore, from a leader's state or from a disk.
+//
+// A message may wait in its sender's outbox although it has taken effect: its answer is on the way. The receiver's group then has that
+// answer (inbox.ts), and the export takes it along, so that the message is not delivered again.
+import { sha256, textKey, under } from '@halley/model'
+import { unlessDamaged } from '../disk/layout.ts'
+import { KEYS, OBJECT } from '../objects/format.ts'
+import type { Readable } from '../objects/view.ts'
+import {
+  ANSWER,
+  type Answer,
+  answerKey,
+  CONTENT,
+  ENVELOPE,
+  type Envelope,
+  ID,
+  lent,
+  MAIL_KEYS,
+  PAGE_SENDS,
+  type SavedSend,
+  type SendsPage,
+  type Serial
+} from './format.ts'
+
+const PAGE_BYTES = 512 * 1024
+
+/** Names a group among those of all clusters. `actor` is the id of the founding. */
+export interface GroupName {
+  readonly actor: string
+  readonly group: number
+}
+
+/** The same under every leader. An imported send keeps the id that it had. */
+export function sendId(view: Readable, { actor, group }: GroupName, serial: Serial): string {
+  const imported = view.read(MAIL_KEYS.id + serial)
+  return (
+    (imported && unlessDamaged(() => ID.decode(imported))) ??
+    `msg_${sha256(`${actor} ${group} ${serial}`).slice(0, 32)}`
+  )
+}
+
+export function pageOfSends(view: Readable, name: GroupName, after: Serial = ''): SendsPage {
+  const hasAny = (prefix: string): boolean => {
+    const [first] = view.scan(under(prefix))
+    return first !== undefined
+  }
+  const hasReceived = hasAny(MAIL_KEYS.inbox) || hasAny(MAIL_KEYS.floor)
+  const sends: SendsPage['sends'][number][] = []
+  let [seen, damaged, bytes, last] = [0, 0, 0, after]
+  for (const [key, value] of view.scan({ ...under(MAIL_KEYS.envelope), after: MAIL_KEYS.envelope + after })) {
+    if (seen++ === PAGE_SENDS || bytes >= PAGE_BYTES) return { sends, damaged, hasReceived, next: last }
+    last = key.slice(MAIL_KEYS.envelope.length)
+    const send = unlessDamaged(() => savedSend(view, last, ENVELOPE.decode(value)))
+    if (send === undefined) damaged++
+    else sends.push({ ...send, id: sendId(view, name, last), serial: last })
+    bytes += (send?.envelope.bytes ?? 0) + (send?.answer?.value?.length ?? 0)
+  }
+  return { sends, damaged, hasReceived }
+}
+
+/** @throws Damaged */
+function savedSend(view: Readable, serial: Serial, envelope: Envelope): Omit<SavedSend, 'id'> {
+  const sender = view.read(KEYS.object + textKey(envelope.from))
+  const isAlive = sender && unlessDamaged(() => OBJECT.decode(sender))?.version.born === envelope.born
+  return {
+    envelope: { ...envelope, wantsAnswer: envelope.wantsAnswer && isAlive === true },
+    ...CONTENT.decode(view.read(MAIL_KEYS.content + serial)),
+    answer: envelope.isAnswered ? ANSWER.decode(view.read(answerKey(serial))) : undefined
+  }
+}
+
+/** The send after its receiver has given this answer. */
+export function answered(send: SavedSend, answer: Answer): SavedSend {
+  const { envelope } = send
+  const allowance = envelope.allowance - (answer.hasSent ? lent(envelope) : 0)
+  return { ...send, answer, envelope: { ...envelope, allowance, attempts: 0, isAnswered: true } }
+}
