@@ -90,6 +90,15 @@ describe('admission', () => {
   ]
   for (const [what, each, perSecond, check] of table) it(what, () => check(serve(each, perSecond, 60)))
 
+  it('takes the burst that follows a pause, if the node has shown that it can', () => {
+    const admission = new Admission(ADMISSION_DEFAULTS, 1)
+    for (let at = 0; at < 2_000; at++) {
+      admission.begin(at, 'client', at / 2)
+      admission.ended(at, at / 2 + 0.4, false)
+    }
+    for (let at = 0; at < 800; at++) assert.equal(admission.begin(at, 'client', 1_400), undefined)
+  })
+
   it('lets all requests in if they are slow only because nodes are far apart', () => {
     const admission = new Admission(OPTIONS, 1)
     const open: { readonly name: number; readonly endsAt: number }[] = []

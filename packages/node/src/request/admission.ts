@@ -6,10 +6,13 @@
 //
 //   the median time is above the target                             ──► the limit × 3/4
 //   the median time is below half the target, and the limit is used ──► the limit × 5/4
+//   the median time is below half the target                        ──► at least as many as the node answers within the target
 //
 // The limit is not a constant, because a request may take 0.3 ms, or 10 ms with a handler, and a disk may sync in 0.1 or in 50 ms. By
 // Little's law, latency settles near the target (`requestPatienceMs`), however fast the node is. The median decides, not a tail: if one
 // replica is dead, some requests wait for its timeout, and refusing others would not help them.
+//
+// The last rule is for bursts. A fast node has few requests in flight, but after a pause of 200 ms hundreds arrive at once.
 //
 // Between nodes that are far apart every request is slow, and fewer at a time would not be faster. So the target is at least three times
 // the latency of an uncontended request.
@@ -69,6 +72,7 @@ export class Admission {
   #allowed: number
   /** How long requests took since the last adjustment. */
   #latencies: Millis[] = []
+  #answered = 0
   readonly #uncontendedLatencies: Millis[] = []
   #uncontendedRequests = 0
   /** Most requests in flight at a time since the last adjustment. */
@@ -121,6 +125,7 @@ export class Admission {
   }
 
   #recordLatency(ms: Millis, isUncontended: boolean): void {
+    this.#answered++
     if (this.#latencies.length < MAX_LATENCIES) this.#latencies.push(ms)
     if (isUncontended) this.#uncontendedLatencies[this.#uncontendedRequests++ % UNCONTENDED_SAMPLES] = ms
   }
@@ -135,9 +140,13 @@ export class Admission {
     const median = medianOf(this.#latencies)
     const isUsed = this.#peak >= 0.75 * this.#allowed
     if (median > targetMs) this.#allowed = Math.max(requestsAtLeast, Math.floor(this.#allowed * 0.75))
-    else if (isUsed && median < targetMs / 2)
-      this.#allowed = Math.min(requestsAtMost, Math.ceil(this.#allowed * 1.25))
+    else if (median < targetMs / 2) {
+      const proven = Math.floor((this.#answered * targetMs) / (now - this.#adjustedAt))
+      const raised = isUsed ? Math.ceil(this.#allowed * 1.25) : this.#allowed
+      this.#allowed = Math.min(requestsAtMost, Math.max(raised, proven))
+    }
     this.#latencies = []
+    this.#answered = 0
     this.#peak = this.#inFlight.size
     this.#adjustedAt = now
   }
