@@ -114,24 +114,26 @@ it('learns all nodes around one key without lookups of other keys', async () => 
   assert.ok(lookups.length <= 8, `${lookups.length} lookups`)
 })
 
-it('renews stale regions with a few RPCs, without lookups', async () => {
-  const { overlay, lookups, later, questions, all } = amongOthers(50)
-  for (let at = 0; at < 100; at++) await overlay.closest(`key ${at}`, BUCKET_SIZE)
-  const [made, asked] = [lookups.length, questions()]
-  await later()
-  assert.equal(lookups.length, made)
-  assert.ok(questions() > asked && questions() <= asked + 60, `${questions() - asked} questions`)
-  assert.deepEqual((await overlay.closest('a key', 10)).slice(0, 10), nearest(all(), 'a key', 10))
-})
+for (const size of [BUCKET_SIZE - 1, 50])
+  it(`renews stale regions among ${size} nodes with a few RPCs, without lookups`, async () => {
+    const { overlay, lookups, later, questions, all } = amongOthers(size)
+    for (let at = 0; at < 100; at++) await overlay.closest(`key ${at}`, BUCKET_SIZE)
+    const [made, asked] = [lookups.length, questions()]
+    await later()
+    assert.equal(lookups.length, made)
+    assert.ok(questions() > asked && questions() <= asked + 60, `${questions() - asked} questions`)
+    assert.deepEqual((await overlay.closest('a key', 10)).slice(0, 10), nearest(all(), 'a key', 10))
+  })
 
-it('finds a new node when it renews a region', async () => {
-  const { overlay, meet, later, all } = amongOthers(50)
-  for (let at = 0; at < 100; at++) await overlay.closest(`key ${at}`, BUCKET_SIZE)
-  for (let at = 0; at < 5; at++) meet(`newcomer ${at}`)
-  await later()
-  for (let at = 0; at < 100; at++)
-    assert.deepEqual(await overlay.closest(`key ${at}`, 10), nearest(all(), `key ${at}`, 10))
-})
+for (const size of [12, BUCKET_SIZE - 1, 50])
+  it(`finds a new node among ${size} when it renews a region`, async () => {
+    const { overlay, meet, later, all } = amongOthers(size)
+    for (let at = 0; at < 100; at++) await overlay.closest(`key ${at}`, BUCKET_SIZE)
+    for (let at = 0; at < 5; at++) meet(`newcomer ${at}`)
+    await later()
+    for (let at = 0; at < 100; at++)
+      assert.deepEqual(await overlay.closest(`key ${at}`, 10), nearest(all(), `key ${at}`, 10))
+  })
 
 it('keeps nothing of a lookup whose time is over', async (t) => {
   const { overlay, signals } = amongOthers(5, 'nobody')

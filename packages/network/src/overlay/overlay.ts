@@ -223,15 +223,18 @@ export class Overlay {
     near.splice(BUCKET_SIZE)
     const witnesses = near.filter((id) => this.#isConnected(id)).slice(0, CONFIRMATIONS)
     const bits = knownBits(position, near)
-    if (bits === 0 || witnesses.length < CONFIRMATIONS) return false
+    if (witnesses.length < CONFIRMATIONS) return false
+    // In a small network a lookup asks every node. It is worth that if they are few, or if it has to dial some.
+    const isSmall = bits === 0
+    if (isSmall && (near.length <= 2 * CONFIRMATIONS || !near.every((id) => this.#isConnected(id))))
+      return false
     if (sharedPrefixBits(position, nodePosition(witnesses[0]!)) < bits) return false
     const answers = await Promise.all(witnesses.map((peer) => this.#ask(peer, key, signal)))
-    const farthest = nodePosition(near[BUCKET_SIZE / 2 - 1]!)
     const isNew = (id: NodeId): boolean =>
       id !== self &&
       !this.#roster.has(id) &&
       !this.#isUnreachable(id) &&
-      compareDistance(position, nodePosition(id), farthest) < 0
+      (isSmall || compareDistance(position, nodePosition(id), nodePosition(near[BUCKET_SIZE / 2 - 1]!)) < 0)
     if (signal.aborted || answers.some((ids) => ids === undefined || ids.some(isNew))) return false
     this.#regions.add(position, bits, this.#nowMs())
     return true
