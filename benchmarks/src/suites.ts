@@ -53,6 +53,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Under load',
     load: () => import('./suites/load.ts')
   },
+  bulk: {
+    what: 'the CPU time of an import for each object; needs Linux',
+    takes: '1 min',
+    heading: 'Importing',
+    load: () => import('./suites/bulk.ts')
+  },
   handlers: {
     what: 'what a handler costs in the sandbox, beside plain QuickJS',
     takes: '1 min',

@@ -51,6 +51,11 @@ export class Retries {
     this.#retryPeriodMs = retryPeriodMs
   }
 
+  /** The node has answered a request that was sent otherwise, so its address is right. */
+  answered(): void {
+    this.#hasAnswered = true
+  }
+
   /** Sends an idempotent request. @throws CliError as `ask` */
   ask(apiRequest: ApiRequest): Promise<Reply> {
     return this.run(() => ask(this.#target, { ...apiRequest, isOneOfMany: true }))

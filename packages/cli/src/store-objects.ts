@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander'
 import { keyArgument } from './arguments.ts'
 import { CliError } from './errors.ts'
+import { Batches } from './exports/batches.ts'
 import { SendsImport, type SendToStore } from './exports/sends.ts'
 import { type ObjectOptions, withNode, withOrdered } from './options.ts'
 import { plural, quoted } from './print.ts'
@@ -11,7 +12,7 @@ import { stopRequest } from './stop-request.ts'
 import type { Terminal } from './terminal.ts'
 
 /** Objects that are stored at the same time. Their writes share disk syncs. */
-const CONCURRENCY = 64
+const CONCURRENCY = 128
 
 export interface ObjectToStore {
   readonly key: string
@@ -110,15 +111,18 @@ class Upload {
   hasKeptOrdered = false
   readonly #retries: Retries
   readonly #path: string
+  readonly #batches: Batches
   readonly #inFlight = new Map<string, Promise<void>>()
   /** For each object that is in flight or has failed, in the order of the input: the key before it. */
   readonly #unfinished = new Map<ObjectToStore, string | undefined>()
+  #onRoom = (): void => {}
   #last: string | undefined
   #failure: { readonly error: unknown } | undefined
 
   constructor(options: StoreOptions, terminal: Terminal) {
     this.#retries = new Retries(options, terminal)
     this.#path = `/v1/import${options.ifAbsent ? '?ifNoneMatch=*' : ''}`
+    this.#batches = new Batches(options, this.#path)
     this.#last = options.after
   }
 
@@ -132,8 +136,8 @@ class Upload {
     try {
       for await (const object of objects) {
         // Of two lines with one key the later one wins, and the parts of an object's rows keep their order.
-        while (inFlight.size === CONCURRENCY || inFlight.has(object.key))
-          await Promise.race(inFlight.values())
+        await inFlight.get(object.key)
+        if (inFlight.size === CONCURRENCY) await new Promise<void>((resolve) => (this.#onRoom = resolve))
         if (this.#failure !== undefined) break
         this.#unfinished.set(object, this.#last)
         if (!isRowsPart(object.object)) this.#last = object.key
@@ -155,13 +159,18 @@ class Upload {
       this.#failure ??= { error: withLocation(error, object) }
     }
     this.#inFlight.delete(object.key)
+    this.#onRoom()
   }
 
   // An import runs no handler and replaces what is there, so it is idempotent.
   async #send(object: object): Promise<keyof StoreCounts> {
+    const batched = await this.#batches.send(object)
+    if (batched !== undefined) this.#retries.answered()
+    if (batched?.error?.code === 'PRECONDITION_FAILED') return 'kept'
     try {
-      const { body } = await this.#retries.ask({ method: 'POST', path: this.#path, body: object })
-      return (body.versions as string[]).length === 0 ? 'expired' : 'imported'
+      const alone = { method: 'POST', path: this.#path, body: object } as const
+      const versions = batched?.versions ?? ((await this.#retries.ask(alone)).body.versions as string[])
+      return versions.length === 0 ? 'expired' : 'imported'
     } catch (error) {
       if ((error as CliError).code === 'PRECONDITION_FAILED') return 'kept'
       throw error

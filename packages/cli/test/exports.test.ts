@@ -10,6 +10,7 @@ import type { ExportPage } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
 import { captured } from './captured.ts'
+import { startProxy } from './proxy.ts'
 
 const PAGES: Readonly<Record<string, ExportPage>> = {
   first: {
@@ -33,7 +34,7 @@ async function served(t: TestContext) {
   const folder = temporaryFolder(t)
   const run = (...words: string[]) => captured(...words, '--node', gateway.url)
   const imported = () => node.asked.flatMap((one) => (one.op === 'import' ? one : []))
-  return { node, run, imported, file: join(folder, 'all.jsonl') }
+  return { node, run, imported, url: gateway.url, file: join(folder, 'all.jsonl') }
 }
 
 test('an older node among newer ones cannot vouch for an export of both key spaces', async (t) => {
@@ -118,4 +119,57 @@ test('an export says which nodes may have had more', async (t) => {
   const { code, err } = await run('export', file)
   assert.equal(code, 1)
   assert.match(err, /no answer from nodeB, nodeC; .* is unchanged.* \(EXPORT_INCOMPLETE\)/)
+})
+
+test('small objects are imported in batches, and alone where a batch fails', async (t) => {
+  const { node, imported, file, url } = await served(t)
+  const proxy = await startProxy(t, url)
+  const keys = Array.from({ length: 300 }, (_, at) => `key ${at}`)
+  await writeFile(file, keys.map((key) => JSON.stringify({ key, value: 1 })).join('\n'))
+  const importAll = async (): Promise<number> => {
+    proxy.seen.length = node.asked.length = 0
+    assert.equal((await captured('import', file, '--node', proxy.url)).out, 'imported 300 objects')
+    assert.deepEqual(
+      imported()
+        .map(({ key }) => key)
+        .sort(),
+      keys.toSorted()
+    )
+    return proxy.seen.length
+  }
+  assert.ok((await importAll()) < 30)
+  // As an older node answers a batch.
+  proxy.handle = (_, response, pass) => {
+    if (Number(response.req.headers['content-length']) < 40) return pass()
+    const error = { code: 'REQUEST_INVALID', message: 'the body has an unknown property "objects"' }
+    response.writeHead(400, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
+  }
+  assert.ok((await importAll()) < 310)
+})
+
+test('one bad object does not spoil its batch', async (t) => {
+  const { imported, url } = await served(t)
+  const post = (body: object) =>
+    fetch(`${url}/v1/import`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body)
+    })
+  const objects = [
+    { key: 'a', value: 1 },
+    { key: 'b' },
+    { key: '', value: 1 },
+    { key: 'c', value: 1, more: 1 }
+  ]
+  const { results } = (await (await post({ objects })).json()) as { results: { error?: { code: string } }[] }
+  assert.deepEqual(
+    results.map(({ error }) => error?.code),
+    [undefined, 'REQUEST_INVALID', 'KEY_INVALID', 'REQUEST_INVALID']
+  )
+  for (const body of [{ objects: [1] }, { objects, key: 'a' }, { objects: Array(129).fill(objects[0]) }])
+    assert.equal((await post(body)).status, 400)
+  assert.deepEqual(
+    imported().map(({ key }) => key),
+    ['a']
+  )
 })

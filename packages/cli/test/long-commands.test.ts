@@ -161,8 +161,9 @@ test('an export to a folder is refused before it begins', async (t) => {
 test('a failed import says where to resume', async (t) => {
   const { proxy, run, file, stored } = await served(t, false)
   await writeFile(file, LINES.join('\n'))
-  refuse(proxy, () => proxy.seen.length === 200)
+  refuse(proxy, () => proxy.seen.length > 2)
   const { after } = JSON.parse((await run('import', file, '--json')).err).error
+  refuse(proxy, () => false)
   const resumed = JSON.parse((await run('import', file, `--after=${after}`, '--json')).out)
   assert.equal(resumed.imported, KEYS.length - KEYS.indexOf(after) - 1)
   assert.deepEqual(await stored(), KEYS)

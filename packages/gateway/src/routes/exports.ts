@@ -1,7 +1,7 @@
 // The routes that export and import all objects of a network, and that copy one node's database. They bypass handlers, which may hide or
 // protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
-import { fromJson, isPlainObject, ModelError, parseKey } from '@halley/model'
+import { CodedError, fromJson, isPlainObject, ModelError, parseKey } from '@halley/model'
 import {
   type ExportedObject,
   type ExportedRows,
@@ -10,7 +10,7 @@ import {
   exportLine,
   type HalleyNode
 } from 'halley'
-import type { Call, Route } from '../call.ts'
+import type { Route } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { readFlag, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
@@ -18,7 +18,7 @@ import type { RouteDescription } from './description.ts'
 const VERSION = {
   value: 'the state',
   code: 'with `handlers`, the names of its handlers',
-  handlers: 'see `code`',
+  handlers: 'see `code`. `(deployed)` marks an operator’s code, which has [no budgets](operating.md#budgets)',
   signature: 'of the code, by an operator',
   timers: 'of each: `name`, `due`, `every`, `on`',
   n: 'with `r` and `w`, if the object has its own',
@@ -51,6 +51,9 @@ const EXPORT: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/export'
 }
 
+/** Fewer than a node admits at a time when it starts. */
+const BATCH_OBJECTS = 128
+
 const IMPORT: RouteDescription = {
   does: 'Stores an object from an export in place of the current one. No handler runs.',
   right: 'operate',
@@ -62,12 +65,14 @@ const IMPORT: RouteDescription = {
     versions: 'instead of these, if there are concurrent versions: a list of them',
     rows: 'the [rows](rows.md) of an ordered object, each with `key` and `value`: at most 1,000, with 1 MiB',
     series: 'for more rows, which come first and in parts: any text, the same in all requests',
-    part: 'with `series`: 0, 1 and so on. The last part has the state, and replaces the object'
+    part: 'with `series`: 0, 1 and so on. The last part has the state, and replaces the object',
+    objects: `instead of all these: a list of up to ${BATCH_OBJECTS} such bodies, which are stored concurrently`
   },
   statuses: { 200: 'the object is durable, or it had expired' },
   answer: {
     versions: 'names of the new versions; empty if the object had expired, and for a part of its rows',
-    revision: 'of an ordered object'
+    revision: 'of an ordered object',
+    results: 'for `objects`: the answer to each, or its `error`'
   },
   errors: [
     'a body',
@@ -126,10 +131,10 @@ export function exportRoutes(node: HalleyNode): Route[] {
         const { ifNoneMatch } = readQuery(call)
         if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
           throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
-        const { key, ordered, versions, ...rows } = readObject(call)
-        const store = ordered ? node.ordered : node
-        const result = await store.import(key, versions, { ...rows, ifAbsent: ifNoneMatch === '*' })
-        return { status: 200, body: { versions: result.versions, revision: result.revision } }
+        const ifAbsent = ifNoneMatch === '*'
+        const { objects, ...one } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
+        if (objects === undefined) return { status: 200, body: await importOne(node, one, ifAbsent) }
+        return { status: 200, body: { results: await importAll(node, objects, one, ifAbsent) } }
       }
     }
   ]
@@ -176,16 +181,28 @@ async function exportPage(
   }
 }
 
-function readObject(call: Call): ExportedObject {
-  const {
-    key,
-    ordered = false,
-    versions,
-    rows,
-    series,
-    part,
-    ...only
-  } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
+async function importOne(node: HalleyNode, properties: Record<string, unknown>, ifAbsent: boolean) {
+  const { key, ordered, versions, ...rows } = readObject(properties)
+  const result = await (ordered ? node.ordered : node).import(key, versions, { ...rows, ifAbsent })
+  return { versions: result.versions, revision: result.revision }
+}
+
+function importAll(node: HalleyNode, objects: unknown, others: object, ifAbsent: boolean): Promise<object[]> {
+  const isList = Array.isArray(objects) && objects.length <= BATCH_OBJECTS && objects.every(isPlainObject)
+  if (!isList || Object.keys(others).length > 0)
+    throw new ModelError(
+      'REQUEST_INVALID',
+      `"objects" has to be a list of at most ${BATCH_OBJECTS} objects, and replaces the other properties`
+    )
+  const failed = (error: unknown): object => {
+    if (!(error instanceof CodedError)) throw error
+    return { error: { code: error.code, message: error.message } }
+  }
+  return Promise.all(objects.map((object) => importOne(node, object, ifAbsent).catch(failed)))
+}
+
+function readObject(properties: Record<string, unknown>): ExportedObject {
+  const { key, ordered = false, versions, rows, series, part, ...only } = properties
   if (typeof ordered !== 'boolean')
     throw new ModelError('REQUEST_INVALID', '"ordered" has to be true or false')
   if (!ordered && (rows ?? series ?? part) !== undefined)
