@@ -72,7 +72,8 @@ export const CLI_ERRORS = {
   EXPORT_INCOMPLETE: {
     means:
       '`halley export` has written what it found, but objects may be missing, because nodes did not answer, copies could not be read, or its own check failed; details: objects, silent, unread',
-    advice: 'Start the nodes that are down, and export again.',
+    advice:
+      'Start the nodes that are down, and export again. Nodes without a secret answer only if they were started with `--allow-export`.',
     retry: true
   },
   CLASSES_ABSENT: {

@@ -118,7 +118,7 @@ test('an export says which nodes may have had more', async (t) => {
   answer('nodeB', 'nodeC')
   const { code, err } = await run('export', file)
   assert.equal(code, 1)
-  assert.match(err, /no answer from nodeB, nodeC; .* is unchanged.* \(EXPORT_INCOMPLETE\)/)
+  assert.match(err, /no answer from nodeB, nodeC .*; .* is unchanged.* \(EXPORT_INCOMPLETE\)/)
 })
 
 test('small objects are imported in batches, and alone where a batch fails', async (t) => {

@@ -50,7 +50,7 @@ import { DiskHealth } from './health/disk-health.ts'
 import { Health } from './health/health.ts'
 import { Logs } from './logs.ts'
 import { Operators } from './operators.ts'
-import { type CreateNodeOptions, isPrivate, nodeOptions, withAddressLists } from './options.ts'
+import { type CreateNodeOptions, nodeOptions, trustOf, withAddressLists } from './options.ts'
 import { orderedObjects } from './ordered.ts'
 import { ownedEntries } from './owned.ts'
 import { RunningNode } from './running-node.ts'
@@ -109,7 +109,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),
     uptime: readUptime(storage),
-    options: { ...settings, isPrivate: isPrivate(options, [...addressBook.nodes.values()].flat()) },
+    options: { ...settings, ...trustOf(options, [...addressBook.nodes.values()].flat()) },
     disk: orderDisk(storage),
     sources: diskSources(storage),
     classOf: (key) => classes.catalog.classOf(key),

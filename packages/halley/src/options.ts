@@ -9,6 +9,7 @@ import {
   type ObjectLimits,
   type OptionRow,
   optionFault,
+  type PeerRules,
   parseQuorum,
   type Quorum,
   RING_PARTITIONS
@@ -40,7 +41,14 @@ export interface CreateNodeOptions extends DeclaredOptions {
   readonly tuning?: Partial<
     Omit<
       NodeOptions,
-      'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed' | 'isPrivate' | 'destinations'
+      | keyof PeerRules
+      | 'quorum'
+      | 'placement'
+      | 'strict'
+      | 'limits'
+      | 'isClosed'
+      | 'isPrivate'
+      | 'destinations'
     >
   >
 }
@@ -121,6 +129,16 @@ export function isPrivate(options: CreateNodeOptions, remembered: readonly strin
   const { listen = [], announce = [], bootstrap = [], mdns } = options
   const addresses = [...listen, ...announce, ...bootstrap, ...remembered]
   return isClosed(options) || (mdns !== true && addresses.every(isLoopback))
+}
+
+/** How far the node trusts its peers. @param remembered as for `isPrivate` */
+export function trustOf(
+  options: CreateNodeOptions,
+  remembered: readonly string[]
+): PeerRules & Pick<NodeOptions, 'isPrivate'> {
+  const guardsCopies = !isPrivate(options, remembered)
+  const exporters = [options.allowExport ?? []].flat().map((id) => id.trim())
+  return { isPrivate: !guardsCopies, limitsCopies: !isClosed(options), guardsCopies, exporters }
 }
 
 export function isLoopback(address: string): boolean {

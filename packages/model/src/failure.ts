@@ -307,6 +307,13 @@ export const FAILURES = {
       'If a get or watch reports it, the node that the client asked has altered the entry: ask another one.',
     retry: false
   },
+  NOT_A_HOME: {
+    means:
+      'a node without a secret lists and shows its copies only to [their other homes](security.md#what-a-peer-gets)',
+    advice:
+      'Give the cluster a secret, or start its nodes with `--allow-export` and the id of the node that was asked.',
+    retry: false
+  },
   NOT_A_WRITER: {
     means: 'the rules of an owned key do not let this user write the entry, or no longer do',
     advice: 'Ask the owner to [share](owned.md#sharing) the key. Guests can write only named entries.',

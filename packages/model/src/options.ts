@@ -105,6 +105,12 @@ export const NODE_OPTIONS = {
     type: 'switch',
     text: 'accept nodes without the secret as well, while it is introduced'
   },
+  allowExport: {
+    flag: '--allow-export <id>',
+    type: 'list',
+    default: 'with a secret or on loopback all nodes, otherwise none',
+    text: 'id of a node that may list and read all copies of this one, as exports and the upgrades of classes need; * for all'
+  },
   placement: {
     flag: '--placement <name>',
     type: 'choice',

@@ -8,6 +8,7 @@ import {
   FORMS,
   type Key,
   type Millis,
+  mayExport,
   type NodeId,
   TransitMap
 } from '@halley/model'
@@ -72,6 +73,7 @@ export class Ordered {
           membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
       },
       prove: (request, caller) => proofs.prove(request, caller),
+      mayExport: (node) => mayExport(init.options, node),
       run: (event) => {
         const turn = nextTurn()
         this.#events.set(turn, event)

@@ -83,6 +83,8 @@ export interface OrderInit {
   readonly wall: () => Millis
   /** Checks the proof of a request from another node. */
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
+  /** Whether a node may list the objects and rows of groups in which it has no seat. Default: all may. */
+  readonly mayExport?: (node: NodeId) => boolean
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** A watched key may have changed. */
@@ -342,7 +344,7 @@ export class Order {
   }
 
   #asked(from: NodeId, note: NoteOf<'ask'>): void {
-    const { self, prove } = this.#init
+    const { self, prove, mayExport = () => true } = this.#init
     const { group: index, era, origin, id, query } = note
     const reply = (result: Result): void =>
       this.#send(from, { type: 'answer', group: index, era, origin, id, result })
@@ -353,6 +355,12 @@ export class Order {
       if (leader === undefined || from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
       else this.#send(nodeOf(leader), note)
       return
+    }
+    if ((query.kind === 'list' || query.kind === 'rows') && from !== self) {
+      const isMember = (node: NodeId): boolean => group.steward?.isMember(node) === true
+      const mayList = isMember(from) ? isMember(origin) || mayExport(origin) : mayExport(from)
+      if (!mayList)
+        return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
     }
     if (query.kind !== 'request' || from === self) return group.service.ask(query, reply)
     if (this.#queries.get(`${origin} ${id}`)) return
@@ -462,4 +470,10 @@ function failureOf(outcome: Outcome): Failure {
 const UNPROVEN: Failure = {
   code: 'CALLER_UNPROVEN',
   message: 'the request names another caller than the node that sent it'
+}
+
+const NOT_A_MEMBER: Failure = {
+  code: 'NOT_A_HOME',
+  message:
+    'the leader of a group lists its objects only for the members, unless it is started with --allow-export'
 }

@@ -41,6 +41,7 @@ import type { Copy } from './replica/copy.ts'
 import { isOld } from './replica/grace.ts'
 import { Listings } from './replica/listings.ts'
 import type { Replica } from './replica/replica.ts'
+import { Roles } from './replica/roles.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
 import type { Trees } from './replica/trees.ts'
@@ -159,7 +160,7 @@ export class Background {
       ...parts,
       handoff: this.handoff,
       requestBegan: () => this.requestBegan(),
-      ranges: () => this.#ranges,
+      roles: new Roles({ ...parts, ranges: () => this.#ranges }),
       doubted: (key) => this.#quarantine.doubted(key),
       since: () => this.#absence.since
     })

@@ -76,6 +76,12 @@ export const REPLICATION_COUNTS = {
     'copies found permanently damaged on the disk: the other homes fill them again. Replace the disk',
   storesRefused: 'writes that the disk refused. Make room on the disk, or check whether it works',
 
+  // What peers may do (replica/roles.ts).
+  peersRefused:
+    'listings, reads and copies of other nodes that were refused, because they or this node are not homes of the keys. A few are expected while nodes join; for exports, see `--allow-export`',
+  peersFull:
+    'copies from other nodes that were refused, because their sender has used up its share of the storage. Raise `--storage`, or keep strangers out with a secret',
+
   // Storage limits (replica/stored-bytes.ts).
   ownersFull:
     'writes refused because the objects of their owner would exceed an owner’s storage limit: clients get 507. `halley inspect KEY` names the owner of an object. Delete objects, or raise `--owner-storage`',

@@ -1,6 +1,6 @@
 // The options of replication, with their defaults. Each option is described where it is used, in the interfaces below. N is the number of
 // an object's replicas (homes), and R and W are how many of them a read and a write wait for.
-import { DEFAULT_QUORUM, type Quorum, TUNING_OPTIONS, VECTOR_KEEP } from '@halley/model'
+import { DEFAULT_QUORUM, type PeerRules, type Quorum, TUNING_OPTIONS, VECTOR_KEEP } from '@halley/model'
 import type { TimersOptions } from './duties/timers.ts'
 import type { HintsOptions } from './hints/hints.ts'
 import type { LeasesOptions } from './leases/leases.ts'
@@ -14,7 +14,8 @@ import type { StorageOptions } from './replica/stored-bytes.ts'
 import type { ThrottleOptions } from './throttle.ts'
 
 export interface ReplicationOptions
-  extends PreferencesOptions,
+  extends PeerRules,
+    PreferencesOptions,
     HintsOptions,
     LeasesOptions,
     HomeRangesOptions,

@@ -141,7 +141,7 @@ export class Collector {
     const doubts = [
       ...(isOlder && hasNewer && checkpoint.ordered !== false ? [BLIND] : []),
       ...(checkpoint.flaw === undefined ? [] : [checkpoint.flaw]),
-      ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')}`]),
+      ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')} (down, or without --allow-export)`]),
       ...(unread.length === 0 ? [] : [`no readable copy of ${unread.join(', ')}`]),
       ...(skipped === 0
         ? []

@@ -106,7 +106,13 @@ export const ERRORS_OF = {
     'PROOF_EXPIRED'
   ],
   'a user who signs in': ['JWT_INVALID', 'JWT_EXPIRED', 'JWT_KEYS_UNAVAILABLE', 'SIGN_IN_UNSUPPORTED'],
-  'an ordered object': ['NO_MAJORITY', 'FOUNDER_UNREACHABLE', 'ORDERED_UNSUPPORTED', 'CONFLICT'],
+  'an ordered object': [
+    'NO_MAJORITY',
+    'FOUNDER_UNREACHABLE',
+    'ORDERED_UNSUPPORTED',
+    'CONFLICT',
+    'NOT_A_HOME'
+  ],
   'a class': ['CLASS_UNKNOWN', 'CLASS_UNAVAILABLE', 'NO_MAJORITY', 'FOUNDER_UNREACHABLE'],
   'a method': ['METHOD_UNKNOWN', 'ARGUMENTS_INVALID', 'METHOD_THREW', 'NOT_AN_INSTANCE'],
   'a write': [

@@ -109,6 +109,7 @@ export class Origin {
     this.#view = {
       self,
       quorum: options.quorum,
+      guardsCopies: options.guardsCopies,
       hints,
       reads,
       isDown: replication.shared.isDown,

@@ -41,7 +41,8 @@
 //                coordinator because the first is late.   handler has to run.                        first coordinator.
 //
 // `direct` and `checked` are optimistic. Both need R + W > N, and neither takes a retry, a request with conditions, or one that waits for a
-// later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts).
+// later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts). In a network that is open to
+// strangers only homes may read copies, so an origin that is not a home takes neither.
 //
 // The other files of this folder, in the order in which a request passes them:
 //
@@ -66,6 +67,8 @@ export type Way = Delivery['via'] | 'one-replica' | 'old-hedge'
 export interface OriginView {
   readonly self: NodeId
   readonly quorum: Quorum
+  /** Homes show their copies only to each other (replication/replica/roles.ts). */
+  readonly guardsCopies?: boolean | undefined
   readonly hints: Pick<KeyHints, 'has'>
   readonly isDown: (node: NodeId) => boolean
   /** Whether the node's version of Halley understands a form, which is a level of the protocol (model/src/peer-version.ts). */
@@ -108,19 +111,20 @@ export function plan(progress: Progress, view: OriginView, redirect?: NodeId): D
     const savesRead = getsAnswer(request) && quorum.r > 1 && reads(to, FORMS.withCopy)
     return { via: savesRead ? 'with-copy' : 'forwarded', to }
   }
-  if (!homes.includes(to) || !reads(to, FORMS.checked) || !mayBeChecked(progress, view))
+  if (view.guardsCopies || !homes.includes(to) || !reads(to, FORMS.checked) || !mayBeChecked(progress, view))
     return { via: 'forwarded', to }
   const isSample = (view.checkable + 1) % UNCHECKED_EVERY === 0
   const second = isSample ? undefined : view.fastest(homes.filter((home) => home !== to && !isDown(home)))
   return second === undefined ? { via: 'forwarded', to, isCheckable: true } : { via: 'checked', to, second }
 }
 
-function mayGoDirect(progress: Progress, { self, quorum, hints, isDown }: OriginView): boolean {
+function mayGoDirect(progress: Progress, { self, quorum, guardsCopies, hints, isDown }: OriginView): boolean {
   const { request, caller, list, triedDirect, tried } = progress
   if (triedDirect || tried.size > 0 || needsCoordinator(request, caller)) return false
   const { n, r, w } = (request.op === 'put' ? request.quorum : undefined) ?? quorum
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return false
+  if (guardsCopies && !list.slice(0, n).includes(self)) return false
   const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
   if (!getsAnswer(request) && !isPlainPut) return false
   return list.find((node) => !isDown(node)) !== self && !hints.has(request.key, declinedHint(request))

@@ -108,7 +108,8 @@ export class OwnedCopies implements OwnedRecords {
     isUnchanged: boolean,
     ended: () => void
   ): void {
-    const { record: _, from, ...rest } = change
+    const { record: _, ...rest } = change
+    const { from } = change
     const lost = entries.filter(({ signature }) => !joined.kept.has(signature))
     const refusals = lost.flatMap(({ signature }) => joined.dropped.get(signature) ?? [])
     const full = refusals.find(({ code }) => code === 'RECORD_FULL')

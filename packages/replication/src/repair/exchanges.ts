@@ -254,7 +254,7 @@ export class Exchanges {
         if (isEmptyRecord(theirs) || includes(theirs, record)) done(outcome)
         else this.#sendCopy(peer, key, record, (given) => done(outcome === 'learned' ? outcome : given))
       }
-      replica.write(key, { record: theirs }, { stored, refused: failed })
+      replica.write(key, { record: theirs, from: peer }, { stored, refused: failed })
     }
     remote.read(peer, key, Number.POSITIVE_INFINITY, { onCopy: merge, failed })
   }

@@ -21,12 +21,20 @@
 //
 // A write that this node acknowledged alone (W = 1) while it was cut off is aged from the node's return. For other records this rule has
 // the same price as in long-absence.ts: the last surviving copy of an object is dropped if two homes are witnesses.
-import { includes, isEmptyRecord, type Key, type NodeId, type ObjectRecord } from '@halley/model'
+import {
+  includes,
+  isEmptyRecord,
+  type Key,
+  type NodeId,
+  type ObjectRecord,
+  type PeerRules
+} from '@halley/model'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
 export interface VouchingInit extends SurveyInit {
+  readonly options: PeerRules
   readonly replica: Replica
   readonly remote: RemoteCopies
   readonly isPurgeable: (record: ObjectRecord) => boolean
@@ -100,7 +108,8 @@ export class Vouching {
       answered: (answer) => {
         if (answer.type !== 'known' || !answer.home) return done(false)
         const known = { context: answer.context, siblings: answer.dots.map((dot) => ({ dot })) }
-        if (sendTo === 'knowing' && !includes(record, known)) return this.#learnFrom(home, key, done)
+        if (sendTo === 'knowing' && !includes(record, known))
+          return this.#learnFrom(home, key, done, includes(known, record))
         if (includes(known, record) || (isEmptyRecord(known) && isPurgeable(record))) return done(true)
         if (sendTo === 'none') return this.#learnFrom(home, key, done)
         if (sendTo === 'knowing' && isEmptyRecord(known)) return done(false)
@@ -112,13 +121,16 @@ export class Vouching {
     })
   }
 
-  /** Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes. */
-  #learnFrom(home: NodeId, key: Key, done: (vouches: boolean) => void): void {
+  /**
+   * Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes.
+   * @param knowsAll the home knows all that the local copy knows. That has to suffice if it shows its copy only to other homes
+   */
+  #learnFrom(home: NodeId, key: Key, done: (vouches: boolean) => void, knowsAll = false): void {
     const { remote, replica } = this.#init
     const fail = (): void => done(false)
     remote.read(home, key, Number.POSITIVE_INFINITY, {
       onCopy: (record) => replica.write(key, { record }, { stored: fail, refused: fail }),
-      failed: fail
+      failed: () => done(knowsAll && this.#init.options.guardsCopies === true)
     })
   }
 }

@@ -34,7 +34,7 @@ export interface CopyMark {
 export interface Change {
   /** A record to merge in. */
   readonly record?: ObjectRecord
-  /** The node that has sent `record` unasked. */
+  /** The node that `record` comes from, unless a request of this node has read it. It is charged for the bytes. */
   readonly from?: NodeId
   /** For an owned key, instead of `record`: takes the place of the copy's record. Only owned/copies.ts, which has verified it, sets this. */
   readonly replacement?: ObjectRecord

@@ -53,7 +53,7 @@ import {
   type Writer
 } from './copy.ts'
 import { type RevisionRules, revise, trustedLocal } from './revision.ts'
-import { type Growth, growthOf, NO_GROWTH } from './stored-bytes.ts'
+import { type Growth, NO_GROWTH } from './stored-bytes.ts'
 import { BEFORE_ANY_EXPIRY, type IndexRow, indexMark, indexRowOf, type Trees } from './trees.ts'
 
 export type ReplicaEffect = ReplicationEffect & {
@@ -336,10 +336,8 @@ export class Replica {
     const trusted = this.localOf(before, merged)
     const local = isDeleted ? null : change.local === undefined ? trusted : change.local
     const after: Copy = { record, local, mark: { n: ownQuorum(record)?.n ?? n, epoch } }
-    const growth = growthOf(change, before, after)
-    const failure = trees.storage.refusal(growth)
-    if (failure !== undefined) return writer.refused(failure)
-    trees.storage.reserve(growth)
+    const growth = trees.storage.admit(change, before, after)
+    if ('code' in growth) return writer.refused(growth)
     for (const dot of dots) this.#assertUnused(entry.key, dot)
     entry.latest = after
     if (trusted !== before.local) this.#init.localDropped?.()

@@ -3,17 +3,13 @@
 import {
   contentDigest,
   type Failure,
-  inRegion,
   type Key,
   LISTED_KEYS,
   type Message,
   type Millis,
   type NodeId,
   type ObjectRecord,
-  packBits64,
-  positionOf,
-  type Ranges,
-  regionOf
+  packBits64
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { Leases } from '../leases/leases.ts'
@@ -22,10 +18,12 @@ import type { Change } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'
 import type { Listings } from './listings.ts'
 import type { Replica } from './replica.ts'
+import type { Roles } from './roles.ts'
 import type { Trees } from './trees.ts'
 
 export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly self: NodeId
+  readonly roles: Roles
   readonly replica: Replica
   readonly trees: Trees
   readonly listings: Listings
@@ -33,8 +31,6 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly leases: Leases
   /** A request at another node needs this one. */
   readonly requestBegan: () => void
-  /** The keys that this node is a home of. */
-  readonly ranges: () => Ranges | undefined
   /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
   readonly doubted: (key: Key) => ObjectRecord | undefined
   /** When this database was created, or when the node returned from its latest long absence. */
@@ -88,7 +84,11 @@ export class Serving {
       case 'read':
         return this.#read(from, message)
       case 'write':
-        return this.#write(from, message)
+        return this.#init.roles.mayStore(message, (failure) =>
+          failure
+            ? this.#answer(from, { type: 'failed', id: message.id, failure })
+            : this.#write(from, message)
+        )
       case 'compare':
         return this.#compare(from, message)
       case 'list':
@@ -106,7 +106,10 @@ export class Serving {
   /** Answered by `record`, or `failed`. */
   #read(from: NodeId, { id, key }: Rpc<'read'>): void {
     this.#init.replica.read(key, {
-      onCopy: ({ record }) => this.#answer(from, { type: 'record', id, record }),
+      onCopy: ({ record }) =>
+        this.#init.roles.mayRead(from, key, record, (failure) =>
+          this.#answer(from, failure ? { type: 'failed', id, failure } : { type: 'record', id, record })
+        ),
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
     })
   }
@@ -160,8 +163,10 @@ export class Serving {
     this.#answer(from, { type: 'sums', id, parts })
   }
 
-  /** Answered by `listing`. */
-  #list(from: NodeId, { id, n, regions, after }: Rpc<'list'>): void {
+  /** Answered by `listing`, or `failed`. */
+  #list(from: NodeId, { id, n, regions: asked, after }: Rpc<'list'>): void {
+    const regions = this.#init.roles.listable(from, n, asked)
+    if ('code' in regions) return this.#answer(from, { type: 'failed', id, failure: regions })
     const listing = { n, regions, ...(after === undefined ? {} : { after }), max: LISTED_KEYS }
     this.#init.listings.ask(listing, ({ keys, more }) => {
       this.#answer(from, {
@@ -181,7 +186,7 @@ export class Serving {
       this.#answer(from, {
         type: 'known',
         id,
-        home: this.#isHome(n, key),
+        home: this.#init.roles.rangeOf(n, key) !== undefined,
         since: since(),
         context,
         dots: siblings.map(({ dot }) => dot)
@@ -197,13 +202,6 @@ export class Serving {
     }
     // The other node may drop its copy because of this one, so it is read from the disk itself.
     replica.read(key, { onCopy: ({ record }) => answerWith(record), refused }, true)
-  }
-
-  /** Whether this node counts itself among the key's `n` homes. */
-  #isHome(n: number, key: Key): boolean {
-    const position = positionOf(key)
-    const ranges = this.#init.ranges()?.of(n) ?? []
-    return ranges.some(({ prefix, bits }) => inRegion(regionOf(prefix, bits), position))
   }
 }
 

@@ -1,23 +1,26 @@
 // Storage quotas: counts the bytes of this node's copies, in total and by owner, and enforces the limits. An object's owner is the node
 // through which it was put. Durable copies are counted by the same index entries as the hash trees. Space for writes in flight is reserved.
 //
-// Only new versions that this node coordinates are refused, before anything is written. Copies of what other coordinators have
-// acknowledged, or are about to, are counted but never refused: an acknowledged version must not vanish because one home is full.
+// New versions that this node coordinates are refused before anything is written. In a cluster with a secret, copies from other nodes are
+// counted but not refused: their coordinators keep the same limits, and one full home should not cost an object a copy. Without a secret
+// the limits hold for copies too, and each peer gets a share: it may add bytes until it has added four times what is still free.
 // A change that makes a copy smaller, or leaves its size as it is, always goes through.
 import {
   bytesByOwner,
   type Failure,
+  LruMap,
   merge,
   NO_OWNER,
   type NodeId,
   type OwnerBytes,
   type OwnerMark,
-  ownerMark
+  ownerMark,
+  type PeerRules
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Change, Copy } from './copy.ts'
 
-export interface StorageOptions {
+export interface StorageOptions extends PeerRules {
   /** Bytes that the objects of one owner may take up at this node. Writes beyond that are refused. */
   readonly ownerStorageBytes: number
   /** Bytes that all objects may take up at this node. Writes beyond that are refused. */
@@ -48,21 +51,36 @@ export function growthOf(change: Change, before: Copy, after: Copy): Growth {
   const { record: base, edits = [], local, replacement } = change
   const isDeletion = edits.length > 0 && edits.every(({ content }) => content?.kind !== 'value')
   if (isDeletion || (edits.length === 0 && local === undefined && replacement === undefined)) return NO_GROWTH
+  return difference(
+    { ...before, record: base === undefined ? before.record : merge(before.record, base) },
+    after
+  )
+}
+
+function difference(before: Copy, after: Copy): Growth {
   const growth = new Map<OwnerMark, number>()
   const add = ({ record, local }: Copy, sign: 1 | -1): void => {
     for (const { owner, bytes } of bytesByOwner(record, local))
       growth.set(owner, (growth.get(owner) ?? 0) + sign * bytes)
   }
   add(after, 1)
-  add({ ...before, record: base === undefined ? before.record : merge(before.record, base) }, -1)
+  add(before, -1)
   return growth
 }
+
+/** A peer may add this many times what is still free: 80 % of the storage if it is alone. */
+const PEER_SHARE = 4
+
+/** The peers whose shares are remembered. */
+const PEERS = 4_096
 
 export class StoredBytes {
   readonly #options: StorageOptions
   readonly #counts: ReplicationCounts
   readonly #durable = new BytesByOwner()
   readonly #reserved = new BytesByOwner()
+  /** The net bytes that the copies of each peer have added since the start. */
+  readonly #added = new LruMap<NodeId, number>(PEERS)
 
   constructor(options: StorageOptions, counts: ReplicationCounts) {
     this.#options = options
@@ -99,6 +117,30 @@ export class StoredBytes {
       storageUsed: this.total / storageBytes,
       ownersFull: this.#durable.ownersWithAtLeast(ownerStorageBytes)
     }
+  }
+
+  /** Reserves the room for a change that turns `before` into `after`, until `release`. */
+  admit(change: Change, before: Copy, after: Copy): Growth | Failure {
+    const isLimitedCopy = this.#options.limitsCopies === true && change.edits === undefined
+    const growth = isLimitedCopy ? difference(before, after) : growthOf(change, before, after)
+    const peer = isLimitedCopy ? change.from : undefined
+    const failure = this.refusal(growth) ?? (peer === undefined ? undefined : this.#charge(peer, growth))
+    if (failure === undefined) this.reserve(growth)
+    return failure ?? growth
+  }
+
+  #charge(peer: NodeId, growth: Growth): Failure | undefined {
+    const bytes = [...growth.values()].reduce((sum, part) => sum + part, 0)
+    const used = this.total + this.#reserved.total
+    // What a peer has added may have been deleted through others since.
+    const added = Math.min(this.#added.get(peer) ?? 0, used) + bytes
+    const allowed = PEER_SHARE * (this.#options.storageBytes - used - bytes)
+    if (bytes > 0 && added > allowed) {
+      this.#counts.add('peersFull')
+      return exceeded(`the copies from ${peer}`, added, allowed)
+    }
+    this.#added.set(peer, Math.max(0, added))
+    return undefined
   }
 
   /** The failure to answer with if the growth exceeds a limit. */

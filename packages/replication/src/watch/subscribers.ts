@@ -16,6 +16,7 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
+  type PeerRules,
   sentBytes
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
@@ -23,6 +24,7 @@ import type { Replica } from '../replica/replica.ts'
 import { summarize } from './copy-summary.ts'
 
 export interface SubscribersInit {
+  readonly options?: PeerRules
   readonly replica: Replica
   readonly counts: ReplicationCounts
   /** Whether the node supports a protocol level, or form (model/peer-version.ts). */
@@ -87,7 +89,8 @@ export class Subscribers {
     const { now, wall, send, counts, reads } = this.#init
     const summary = summarize(record, wall())
     const bytes = record.siblings.reduce((sum, sibling) => sum + sentBytes(sibling), 0)
-    const mayAttach = isOwn && bytes <= MAX_ATTACHED_BYTES
+    // Any node may subscribe, but not every node may read the copy (replica/roles.ts).
+    const mayAttach = isOwn && this.#init.options?.guardsCopies !== true && bytes <= MAX_ATTACHED_BYTES
     for (const [node, subscription] of subscribers) {
       const { id, until, copiedAt } = subscription
       if (until <= now()) {
