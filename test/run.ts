@@ -44,6 +44,18 @@ const STEPS: readonly Step[] = [
     ],
     minutes: 10
   },
+  {
+    name: 'dishonest',
+    command: [
+      'packages/simulator/src/main.ts',
+      '--dishonest',
+      '--seeds',
+      '1..100',
+      '--workers',
+      `${SIMULATING}`
+    ],
+    minutes: 5
+  },
   { name: 'demo', command: ['packages/cli/bin/halley.js', 'demo', '--once'], minutes: 5 }
 ]
 

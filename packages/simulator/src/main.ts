@@ -6,6 +6,7 @@
 //   node packages/simulator/src/main.ts --seeds 1..200          many runs; the exit code is 1 if any failed
 //   … --seeds 1..200 --digest                                   also a hash of each run, to compare before and after a refactoring
 //   … --ordered                                                 the same for worlds with ordered objects, which have seeds of their own
+//   … --dishonest                                               the same for worlds with owned keys and nodes that lie
 //   node packages/simulator/src/main.ts --minutes 10            new seeds until the time is up; failures are kept as tests
 //   node packages/simulator/src/main.ts --measure NAME          a measurement, as JSON (see measure/)
 import { readFileSync } from 'node:fs'

@@ -124,7 +124,7 @@ function mayGoDirect(progress: Progress, { self, quorum, guardsCopies, hints, is
   const { n, r, w } = (request.op === 'put' ? request.quorum : undefined) ?? quorum
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return false
-  if (guardsCopies && !list.slice(0, n).includes(self)) return false
+  if (guardsCopies && !list.slice(0, quorum.n).includes(self)) return false
   const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
   if (!getsAnswer(request) && !isPlainPut) return false
   return list.find((node) => !isDown(node)) !== self && !hints.has(request.key, declinedHint(request))

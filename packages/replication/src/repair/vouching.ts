@@ -111,7 +111,7 @@ export class Vouching {
         if (sendTo === 'knowing' && !includes(record, known))
           return this.#learnFrom(home, key, done, includes(known, record))
         if (includes(known, record) || (isEmptyRecord(known) && isPurgeable(record))) return done(true)
-        if (sendTo === 'none') return this.#learnFrom(home, key, done)
+        if (sendTo === 'none') return this.#learnFrom(home, key, done, true)
         if (sendTo === 'knowing' && isEmptyRecord(known)) return done(false)
         remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
           stored: () => this.#ask(home, n, key, record, 'none', done),
@@ -123,9 +123,9 @@ export class Vouching {
 
   /**
    * Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes.
-   * @param knowsAll the home knows all that the local copy knows. That has to suffice if it shows its copy only to other homes
+   * @param knowsAll the home knows all that the local copy knows, or has just stored it. That has to suffice if it shows its copy only to other homes
    */
-  #learnFrom(home: NodeId, key: Key, done: (vouches: boolean) => void, knowsAll = false): void {
+  #learnFrom(home: NodeId, key: Key, done: (vouches: boolean) => void, knowsAll: boolean): void {
     const { remote, replica } = this.#init
     const fail = (): void => done(false)
     remote.read(home, key, Number.POSITIVE_INFINITY, {

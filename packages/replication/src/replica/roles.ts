@@ -96,7 +96,8 @@ export class Roles {
   mayRead(peer: NodeId, key: Key, record: ObjectRecord, decided: Decided): void {
     const { self, options, leases, preferences, now } = this.#init
     if (mayExport(options, peer) || isOwned(key) || isEmptyRecord(record)) return decided()
-    const n = ownQuorum(record)?.n ?? this.#init.n
+    // A reader learns that the object has fewer homes only from the copy. If it were refused, it would take the object for absent.
+    const n = Math.max(ownQuorum(record)?.n ?? 0, this.#init.n)
     if (this.rangeOf(n, key)?.homes.includes(peer)) return decided()
     preferences.find(key, now(), (list) => {
       const isNearer = list.includes(peer) && !list.slice(0, list.indexOf(peer)).includes(self)

@@ -2,7 +2,7 @@
 import type { NodeId } from '@halley/model'
 import type { Way } from '@halley/node'
 import { ORDERED_WAYS } from '../ordered/ways.ts'
-import { ORDERED_SEED } from '../plan/plan.ts'
+import { DISHONEST_SEED, ORDERED_SEED } from '../plan/plan.ts'
 import { type RunResult, runSeed } from '../run/run.ts'
 import { digestRun } from '../world/digest.ts'
 import { hashOf } from '../world/trace-text.ts'
@@ -81,14 +81,19 @@ export function summary({ plan, trace, violations, tookMs }: RunResult): string 
   ].join('\n')
 }
 
+const FLAG_OF_FAMILY: Readonly<Record<string, string>> = {
+  [ORDERED_SEED]: '--ordered ',
+  [DISHONEST_SEED]: '--dishonest '
+}
+
 /** A failed seed: the first violation, and the command that repeats the run. */
 export function failure({ seed, failed, first }: Report, fair: boolean): string {
-  const again = `npm run sim -- ${seed.startsWith(ORDERED_SEED) ? '--ordered ' : ''}--seed ${numberOf(seed)}${fair ? ' --fair' : ''} --trace`
+  const again = `npm run sim -- ${FLAG_OF_FAMILY[seed.charAt(0)] ?? ''}--seed ${numberOf(seed)}${fair ? ' --fair' : ''} --trace`
   return `seed ${seed} failed: ${failed.join(', ')}\n  ${first}\n  ${again}`
 }
 
 function numberOf(seed: string): number {
-  return Number.parseInt(seed.replace(ORDERED_SEED, ''), 10)
+  return Number.parseInt(seed.replace(/^\D/, ''), 10)
 }
 
 /** All ways of a request. The type keeps the list complete. */
@@ -119,7 +124,7 @@ export class Tally {
   #writes = 0
 
   constructor(fair: boolean, family = '') {
-    this.#expected = family === ORDERED_SEED ? ORDERED_WAYS : WAYS
+    this.#expected = family === ORDERED_SEED ? ORDERED_WAYS : family === DISHONEST_SEED ? [] : WAYS
     this.#fair = fair
   }
 

@@ -149,6 +149,8 @@ export type FaultStep =
   | (At & { readonly do: 'damage'; readonly node: NodeId; readonly which: number })
   /** An operator forces the recovery of the groups that seem lost from this node. */
   | (At & { readonly do: 'recover'; readonly node: NodeId })
+  /** The node is dishonest about owned keys, throughout the run (dishonest/liar.ts). */
+  | (At & { readonly do: 'lie'; readonly node: NodeId; readonly how: Lie })
   | Aim
 
 /**
@@ -165,6 +167,12 @@ export interface Aim extends Lasting {
 
 /** Seeds that begin with this letter draw worlds with ordered objects, which have clients and checks of their own (ordered/). */
 export const ORDERED_SEED = 'o'
+
+/** Seeds that begin with this letter draw worlds with owned keys and dishonest nodes (dishonest/). */
+export const DISHONEST_SEED = 'd'
+
+export const LIES = ['alter', 'replay', 'drop', 'vector', 'transplant', 'intrude', 'vouch'] as const
+export type Lie = (typeof LIES)[number]
 
 /** Whether the plan is calm: it has no faults, losses or slow messages. */
 export function isCalm({ faults, world: { links, disk } }: Plan): boolean {

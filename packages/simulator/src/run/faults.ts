@@ -128,6 +128,7 @@ export class Faults {
         // At a node that knows of no groups, this would create a second set of groups, which cannot be repaired.
         return this.#at(step.node)?.groups === undefined ? undefined : this.recover(step.node)
       case 'aim':
+      case 'lie':
         return
       default:
         return this.#disk(step)

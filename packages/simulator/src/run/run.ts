@@ -7,15 +7,18 @@
 // - reading: every key is read three times through several nodes, so that the nodes refresh their cached lists of replicas.
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.
-import { createPrng, isOrdered, type Millis, type NodeId } from '@halley/model'
+import { createPrng, isOrdered, isOwned, type Millis, type NodeId } from '@halley/model'
 import type { Way } from '@halley/node'
 import { violations } from '../check/check.ts'
 import type { Violation } from '../check/story.ts'
+import { drawDishonestPlan } from '../dishonest/draw.ts'
+import { withLiars } from '../dishonest/liar.ts'
+import { runDishonest } from '../dishonest/run.ts'
 import { drawOrderedPlan } from '../ordered/draw.ts'
 import { runOrdered } from '../ordered/run.ts'
 import type { OrderedWay } from '../ordered/ways.ts'
 import { type DrawOptions, drawPlan } from '../plan/draw/plan.ts'
-import { FOUNDING_MS, ORDERED_SEED, type Plan } from '../plan/plan.ts'
+import { DISHONEST_SEED, FOUNDING_MS, ORDERED_SEED, type Plan } from '../plan/plan.ts'
 import type { ClockOptions } from '../world/clock.ts'
 import type { Build, Host } from '../world/host.ts'
 import type { Phase, Trace } from '../world/trace.ts'
@@ -46,18 +49,27 @@ export function runSeed(seed: string, wishes: DrawOptions = {}, build?: Build): 
 }
 
 export function planOf(seed: string, wishes: DrawOptions): Plan {
+  if (seed.startsWith(DISHONEST_SEED)) return drawDishonestPlan(seed, wishes.fair === true)
   return seed.startsWith(ORDERED_SEED) ? drawOrderedPlan(seed, wishes.fair === true) : drawPlan(seed, wishes)
 }
 
 /** Runs a plan. Equal plans give equal traces. */
 export function runPlan(plan: Plan, build?: Build): RunResult {
-  const world = new World(plan.seed, plan.world, build)
+  const world = new World(plan.seed, plan.world, withLiars(plan, build))
   const prng = createPrng(`${plan.seed}/run`)
   const phase = (name: Phase): void => world.trace.add('', { type: 'phase', name })
 
   startFounders(plan, world)
   if (plan.keys.some(({ key }) => isOrdered(key)))
     return { plan, ...runOrdered(plan, world), trace: world.trace, tookMs: world.agenda.now }
+  if (plan.keys.some(({ key }) => isOwned(key)))
+    return {
+      plan,
+      ways: [],
+      violations: runDishonest(plan, world),
+      trace: world.trace,
+      tookMs: world.agenda.now
+    }
   const faults = new Faults(plan, world)
   faults.begin()
   world.agenda.run(FOUNDING_MS)

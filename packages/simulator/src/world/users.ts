@@ -1,12 +1,12 @@
 // Simulated users. Their proofs have the real format (packages/node/src/request/proofs.ts), but a hash stands in for the signature: the
 // simulator tests what the cores do with a proof, not the cryptography.
-import { type ClientRequest, type Millis, sha256 } from '@halley/model'
-import { signedPart, type Verifier } from '@halley/node'
+import { type ClientRequest, type Millis, type SignedEntry, sha256, signedText } from '@halley/model'
+import { signedPart, type Verdict, type Verifier } from '@halley/node'
 
 const CLUSTER = 'simulated'
 
 export const VERIFIER: Verifier = {
-  isSigned: (user, text, signature) => signature === sha256(`${user} ${text}`),
+  isSigned: (user, text, signature) => signature.slice(0, 64) === sha256(`${user} ${text}`),
   isOwnCluster: (name) => name === CLUSTER
 }
 
@@ -27,4 +27,23 @@ export function sign(request: ClientRequest, { user, signer, id, at, ttlMs }: Si
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
     .join('.')
   return `${text}.${sha256(`${signer} ${text}`)}`
+}
+
+/** A name in the form of a public key. */
+export function publicKeyOf(name: string): string {
+  return name.padEnd(43, 'A')
+}
+
+/** Signs an entry of an owned key. The hash is padded to the length of a signature. */
+export function signEntry(
+  key: string,
+  entry: Omit<SignedEntry, 'signature'>,
+  signer = entry.author
+): SignedEntry {
+  return { ...entry, signature: sha256(`${signer} ${signedText(key, entry)}`).padEnd(86, 'A') }
+}
+
+/** The source of a simulated validator is a word, and it refuses the entries that contain it. */
+export function verdictOf(validator: string, { body }: SignedEntry): Verdict {
+  return body.includes(validator) ? { refusal: `no ${validator}` } : {}
 }

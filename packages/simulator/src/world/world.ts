@@ -45,6 +45,7 @@ import { oldHedgeOf } from './old-hedge.ts'
 import { NOTHING_OUTSIDE } from './outside.ts'
 import { type Handle, handleAtOnce, type OnRejected, Sandbox } from './sandbox.ts'
 import { MALFORMED, Trace } from './trace.ts'
+import { verdictOf } from './users.ts'
 
 export interface WorldOptions {
   readonly node: NodeOptions
@@ -102,6 +103,9 @@ export interface Operator {
   /** The node crashed before it answered. */
   broken(): void
 }
+
+/** How long the validator of an owned key runs. */
+const VALIDATING_MS = 2
 
 /** The ids of watchers start here, apart from those of requests. */
 const FIRST_WATCHER = 1_000_000_000
@@ -349,12 +353,21 @@ export class World {
         return this.#sandbox.drop(host, effect)
       case 'sandbox.rejected':
         return this.#sandbox.rejected(host, effect)
+      case 'owned.validate': {
+        const validated = {
+          type: 'owned.validated',
+          id: effect.id,
+          verdict: verdictOf(effect.source, effect.entry)
+        } as const
+        return void this.agenda.after(VALIDATING_MS, () => host.answer(life, validated))
+      }
       case 'membership.store':
         return this.#keepMembership(host, effect.membership)
       case 'invariant.broken':
         return this.trace.add(host.id, { type: 'broken', message: effect.message })
       case 'membership.gone':
         return this.#retire(host)
+      case 'owned.refused':
       case 'membership.departed':
       case 'peer.addresses':
         return

@@ -5,6 +5,8 @@ import type { Way } from '@halley/node'
 export interface Mutation {
   /** The way of a request that the fault lies on, if it lies on only one. */
   readonly way?: Way
+  /** What the seeds begin with. Default: `o` for a fault in the package `order`, otherwise nothing. */
+  readonly family?: 'd'
   /** What the node does wrong. */
   readonly what: string
   /** The file that is changed, below packages/. */
@@ -13,6 +15,45 @@ export interface Mutation {
   readonly find: string
   readonly replace: string
 }
+
+const OWNED_KEYS: readonly Mutation[] = [
+  {
+    what: 'takes the entries of another node without checking their signatures',
+    file: 'replication/src/owned/verifier.ts',
+    find: 'if (!entries.every((entry) => this.#isAuthentic(key, entry))) return FORGED',
+    replace: ''
+  },
+  {
+    what: 'takes an entry that the validator refuses',
+    file: 'replication/src/owned/verifier.ts',
+    find: "if (refusal !== undefined) return { code: 'REFUSED', message: refusal }",
+    replace: ''
+  },
+  {
+    what: 'keeps the entries of a revoked writer',
+    file: 'replication/src/owned/verifier.ts',
+    find: 'const refusal = yield* this.#refusalOf(key, rules, entry)\n      if (refusal === undefined) permitted',
+    replace: 'const refusal = undefined\n      if (refusal === undefined) permitted'
+  },
+  {
+    what: 'merges the version vectors of owned keys',
+    file: 'replication/src/replica/replica.ts',
+    find: 'if (needsVerifying(key, change))',
+    replace: 'if (false)'
+  },
+  {
+    what: 'lets a replayed record replace its copy of an owned key',
+    file: 'replication/src/owned/copies.ts',
+    find: 'this.#verifier.join(key, record, incoming)',
+    replace: 'this.#verifier.join(key, { context: {}, siblings: [] }, incoming)'
+  },
+  {
+    what: 'believes the answer to a read of an owned key',
+    file: 'replication/src/rpc.ts',
+    find: 'else if (isOwned(key)) this.#owned.received',
+    replace: 'else if (false) this.#owned.received'
+  }
+].map((mutation) => ({ ...mutation, family: 'd' }))
 
 const REQUESTS: readonly Mutation[] = [
   {
@@ -809,6 +850,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...ABSENCE,
   ...ANTI_ENTROPY,
   ...REQUESTS,
+  ...OWNED_KEYS,
   ...REPLICATION,
   ...WATCHING,
   ...OBJECTS,

@@ -19,7 +19,7 @@ export interface Verdict {
 }
 
 const task = workerData as Task
-const { file, find, replace } = task.mutation
+const { file, find, replace, family = file.startsWith('order/') ? 'o' : '' } = task.mutation
 
 registerHooks({
   load(url, context, nextLoad) {
@@ -39,7 +39,7 @@ parentPort?.postMessage(
 
 function firstFailure({ from, to }: SeedRange): Verdict {
   for (let seed = from; seed <= to; seed++) {
-    const [violation] = runSeed(`${file.startsWith('order/') ? 'o' : ''}${seed}`).violations
+    const [violation] = runSeed(`${family}${seed}`).violations
     if (violation !== undefined) return { seed, check: violation.check, message: violation.message }
   }
   return {}

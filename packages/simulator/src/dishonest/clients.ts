@@ -1,0 +1,88 @@
+// Simulated clients of owned keys. They believe their nodes, which are honest, so that the checks (run.ts) judge the nodes alone.
+//
+// The steps of a plan mean:
+//
+//   get                 `knowing`: of every home
+//   put, delete         `knowing`: of the value, otherwise of one of the client's two named entries
+//   put with `code`     new rules, which depend on the first word of the tag
+//   `proof=forged`      signed with another key
+import {
+  type ClientRequest,
+  encodeValue,
+  type Key,
+  type Rules,
+  type SignedEntry,
+  signedKey
+} from '@halley/model'
+import type { ClientPlan, ClientStep } from '../plan/plan.ts'
+import { publicKeyOf, signEntry } from '../world/users.ts'
+import type { World } from '../world/world.ts'
+
+export const OWNER = 'owner'
+
+const RULES: Readonly<Record<string, Rules>> = {
+  fine: { writers: [publicKeyOf('writer')], validator: 'spam' },
+  spam: { validator: 'rude', banned: [publicKeyOf('banned')] },
+  rude: { writers: [publicKeyOf('writer')] }
+}
+
+/** An entry that its author has really signed. */
+export interface Written {
+  readonly key: Key
+  readonly entry: SignedEntry
+  isAcknowledged: boolean
+}
+
+export class OwnedClient {
+  readonly #plan: ClientPlan
+  readonly #world: World
+  readonly #written: Written[]
+  isDone = false
+
+  /** @param written gets what the client signs */
+  constructor(plan: ClientPlan, world: World, written: Written[]) {
+    this.#plan = plan
+    this.#world = world
+    this.#written = written
+  }
+
+  /** Takes the step after its pause, and then all others. */
+  begin(at = 0): void {
+    const step = this.#plan.steps[at]
+    this.isDone = step === undefined
+    if (step !== undefined) this.#world.agenda.after(step.thinkMs, () => this.#take(step, at))
+  }
+
+  #take(step: ClientStep, at: number): void {
+    const { op, key, node, knowing, proof } = step
+    const written = op === 'get' ? undefined : { key, entry: this.#entryOf(step, at), isAcknowledged: false }
+    if (written !== undefined && proof !== 'forged') this.#written.push(written)
+    const request: ClientRequest =
+      written === undefined
+        ? { op: 'get', key, ...(knowing && { everyHome: true }) }
+        : { op: 'put', key, value: encodeValue([written.entry]) }
+    const next = (): void => this.begin(at + 1)
+    const answered = ({ ok }: { readonly ok: boolean }): void => {
+      if (written !== undefined) written.isAcknowledged = ok
+      next()
+    }
+    if (!this.#world.ask(node, this.#plan.name, request, { answered, broken: next })) next()
+  }
+
+  // Sequence numbers are coarse, so that entries tie.
+  #entryOf({ op, key, knowing, tag = '', code, proof }: ClientStep, at: number): SignedEntry {
+    const author = publicKeyOf(this.#plan.name)
+    const seq = 1 + Math.floor(this.#world.agenda.now / 500)
+    const name = knowing || code ? '' : `entry ${at % 2}`
+    const content = code
+      ? ({ kind: 'rules', body: JSON.stringify(RULES[tag.split('-')[0] as string]) } as const)
+      : op === 'put'
+        ? ({ kind: 'value', body: JSON.stringify(tag) } as const)
+        : ({ kind: 'deleted', body: '' } as const)
+    return signEntry(
+      signedKey(key),
+      { author, name, seq, ...content },
+      proof === 'forged' ? 'forger' : author
+    )
+  }
+}
