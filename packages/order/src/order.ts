@@ -356,7 +356,7 @@ export class Order {
       else this.#send(nodeOf(leader), note)
       return
     }
-    if ((query.kind === 'list' || query.kind === 'rows') && from !== self) {
+    if (EXPORTING.has(query.kind) && from !== self) {
       const isMember = (node: NodeId): boolean => group.steward?.isMember(node) === true
       const mayList = isMember(from) ? isMember(origin) || mayExport(origin) : mayExport(from)
       if (!mayList)
@@ -471,6 +471,9 @@ const UNPROVEN: Failure = {
   code: 'CALLER_UNPROVEN',
   message: 'the request names another caller than the node that sent it'
 }
+
+/** The queries that show what a group stores, bypassing the handlers. */
+const EXPORTING: ReadonlySet<Query['kind']> = new Set(['list', 'rows', 'sends', 'received'])
 
 const NOT_A_MEMBER: Failure = {
   code: 'NOT_A_HOME',

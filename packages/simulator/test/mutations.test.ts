@@ -25,6 +25,8 @@ const QUICK: Readonly<Record<string, number | string>> = {
   'uses a dot twice': 1,
   'forgets the answers that it keeps for retries': 1,
   'shows values that have expired': 10,
+  'takes the entries of another node without checking their signatures': 3,
+  'merges the version vectors of owned keys': 1,
   'keeps its vote in a group although it has lost its disk': 19,
   'keeps its seats when it starts on a backup': 19,
   'answers an ordered read without confirming that it still leads': 302,
