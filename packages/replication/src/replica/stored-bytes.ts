@@ -47,7 +47,7 @@ export const NO_GROWTH: Growth = new Map()
  * change do not count, so `after` is compared with the copy as if they had arrived earlier. A change without edits causes no growth. Nor
  * does a deletion, which must always be possible, even if its tombstone becomes a sibling of versions that arrived meanwhile.
  */
-export function growthOf(change: Change, before: Copy, after: Copy): Growth {
+function growthOf(change: Change, before: Copy, after: Copy): Growth {
   const { record: base, edits = [], local, replacement } = change
   const isDeletion = edits.length > 0 && edits.every(({ content }) => content?.kind !== 'value')
   if (isDeletion || (edits.length === 0 && local === undefined && replacement === undefined)) return NO_GROWTH

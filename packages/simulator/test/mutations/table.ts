@@ -689,8 +689,8 @@ const BUDGETS: readonly Mutation[] = [
   {
     what: 'lets local state grow though its owner has no room',
     file: 'replication/src/replica/stored-bytes.ts',
-    find: '(edits.length === 0 && local === undefined)',
-    replace: 'edits.length === 0'
+    find: 'edits.length === 0 && local === undefined &&',
+    replace: 'edits.length === 0 &&'
   },
   {
     what: 'does not count the sizes of its copies',
