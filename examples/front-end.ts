@@ -1,5 +1,6 @@
-// Code shared by the example applications' front ends: their options, a Halley node and an HTTP server that start and stop together, and
-// retries for transient errors.
+// Code shared by the example applications' front ends: their options, a Halley node and an HTTP server that start and stop together,
+// instances of classes, and retries for transient errors.
+import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { createServer, IncomingMessage, type Server } from 'node:http'
 import { networkInterfaces } from 'node:os'
@@ -10,7 +11,9 @@ import {
   createNode,
   type HalleyError,
   type HalleyNode,
-  type Storable
+  type Remote,
+  type Storable,
+  type Watched
 } from 'halley-dht'
 
 const TEXT = { type: 'string' } as const
@@ -36,7 +39,7 @@ const READY_WITHIN_MS = 20_000
 const ATTEMPTS = 15
 const LONGEST_PAUSE_MS = 4_000
 const TRANSIENT =
-  /^(BUDGET_EXCEEDED|BUSY|CHAIN_LOST|CLOCK_OFF|NO_REPLICA|(READ|WRITE)_QUORUM_UNMET|STORAGE_FAILED|TIMEOUT|WALL_CLOCK_EXCEEDED)$/
+  /^(BUDGET_EXCEEDED|BUSY|CHAIN_LOST|CLASS_UNAVAILABLE|CLOCK_OFF|FOUNDER_UNREACHABLE|NO_MAJORITY|NO_REPLICA|(READ|WRITE)_QUORUM_UNMET|STORAGE_FAILED|TIMEOUT|WALL_CLOCK_EXCEEDED)$/
 
 /** Thrown to answer a request with an HTTP error. */
 export class HttpError extends Error {
@@ -72,6 +75,81 @@ export function update<T>(
   }, 'PRECONDITION_FAILED')
 }
 
+export type ClassNode = Pick<HalleyNode, 'classes' | 'object'>
+
+/** The instances of a class, which is deployed when it is first needed. */
+export class Instances<T> {
+  readonly #node: ClassNode
+  readonly #name: string
+  readonly #deployed: () => Promise<void>
+
+  constructor(node: ClassNode, name: string, code: string) {
+    const once = oncePerKey()
+    this.#node = node
+    this.#name = name
+    this.#deployed = () => once(name, () => retried(() => node.classes.deploy(name, { code })))
+  }
+
+  /** Its calls are retried after transient errors, and take effect once. */
+  of(id: string): Remote<T> {
+    const call = async (method: string, args: unknown[]) => {
+      await this.#deployed()
+      const object = this.#node.object(this.#name, id, { idempotencyKey: randomUUID() })
+      return retried(async () => object[method]?.(...args))
+    }
+    // A promise looks for `then` in what it resolves to.
+    const get = (_: object, method: string) =>
+      method === 'then' ? undefined : (...args: unknown[]) => call(method, args)
+    return new Proxy({}, { get }) as Remote<T>
+  }
+
+  /** Watches a method without arguments, until the signal is aborted. */
+  async *watch<Result>(id: string, method: keyof T & string, signal: AbortSignal) {
+    await this.#deployed()
+    yield* this.#node.classes.watch(this.#name, id, method, [], { signal }) as AsyncGenerator<Watched<Result>>
+  }
+}
+
+/** Keys that `oncePerKey` remembers. */
+const REMEMBERED = 10_000
+
+/** Returns a function that runs a task unless one with its key is running, or has succeeded lately. */
+export function oncePerKey(): (key: string, task: () => Promise<unknown>) => Promise<void> {
+  const runs = new Map<string, Promise<unknown>>()
+  return async (key, task) => {
+    if (runs.size === REMEMBERED && !runs.has(key)) runs.clear()
+    const run = runs.get(key) ?? task()
+    runs.set(key, run)
+    await run.catch((error) => {
+      if (runs.get(key) === run) runs.delete(key)
+      throw error
+    })
+  }
+}
+
+/**
+ * A network that began with a version without ordered objects has no node that may create their groups. The machine that was started
+ * without --bootstrap does that here, as an operator would with `halley recover`, once the machines that it sees are up to date.
+ */
+export async function createGroups(node: HalleyNode, stopping: AbortSignal): Promise<void> {
+  while (!stopping.aborted) {
+    const { forms, readByAll } = node.status().programs ?? {}
+    try {
+      if (node.readiness().reasons.length === 0 && readByAll === forms)
+        return void (await node.ordered.get('groups'))
+    } catch (error) {
+      try {
+        if ((error as HalleyError).code !== 'FOUNDER_UNREACHABLE') throw error
+        if ((await node.ordered.recover({ dryRun: true })).founded) await node.ordered.recover()
+      } catch (error) {
+        if (!stopping.aborted)
+          console.error(`ordered objects are not available yet: ${(error as Error).message}`)
+      }
+    }
+    await delay(1_000)
+  }
+}
+
 type Options = NonNullable<ParseArgsConfig['options']>
 type Values<T extends Options> = ReturnType<typeof parseArgs<{ options: T }>>['values']
 
@@ -79,13 +157,18 @@ type Values<T extends Options> = ReturnType<typeof parseArgs<{ options: T }>>['v
  * Serves an application as the command line says.
  * @param name the program's name
  * @param attach makes the server answer requests. The signal is aborted when the program stops. What it returns is awaited before the
- * program says that it serves
+ * program says that it serves. `isFirst`: there was no --bootstrap
  * @param own the options that only this application has, as `parseArgs` takes them. `usage` shows them
  */
 export async function serve<T extends Options = Record<never, never>>(
   name: string,
   tuning: CreateNodeOptions['tuning'],
-  attach: (node: HalleyNode, server: Server, stopping: AbortSignal, given: Values<T>) => unknown,
+  attach: (
+    node: HalleyNode,
+    server: Server,
+    stopping: AbortSignal,
+    given: Values<T> & { readonly isFirst: boolean }
+  ) => unknown,
   own?: { readonly usage: string; readonly options: T }
 ): Promise<void> {
   const usage = [USAGE, own?.usage].join(' ')
@@ -100,7 +183,10 @@ export async function serve<T extends Options = Record<never, never>>(
   }).catch((error) => fail(error))
   const server = createServer({ requestTimeout: 0, keepAliveTimeout: IDLE_MS, IncomingMessage: Upgradable })
   const stopping = new AbortController()
-  const attached = attach(node, server, stopping.signal, given as Values<T>)
+  const attached = attach(node, server, stopping.signal, {
+    ...(given as Values<T>),
+    isFirst: bootstrap.length === 0
+  })
   server.setTimeout(SILENCE_MS)
   const stop = async (status: number) => {
     stopping.abort()
@@ -174,8 +260,11 @@ export async function retried<T>(act: () => Promise<T>, also?: string): Promise<
     try {
       return await act()
     } catch (error) {
-      const isLast = attempt === ATTEMPTS
-      if (isLast || !(isTransient(error as HalleyError) || (error as HalleyError).code === also)) throw error
+      const { code } = error as HalleyError
+      // Such an attempt has waited for 8 s itself.
+      if (code === 'NO_MAJORITY') attempt += 4
+      const mayPass = isTransient(error as HalleyError) || (also !== undefined && code === also)
+      if (attempt >= ATTEMPTS || !mayPass) throw error
       await delay(Math.min(100 * 2 ** attempt, LONGEST_PAUSE_MS) * (0.5 + Math.random() / 2))
     }
   }

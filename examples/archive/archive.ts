@@ -1,11 +1,8 @@
-// Stores files in a Halley network. Each file is split into pieces, and a folder object (folder.aso.ts) lists the files. Any node can read
-// and write them.
+// Stores the content of files in a Halley network, split into pieces. Any node can read and write them. catalog.ts gives them names.
 import { createHash, randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { HalleyError, type HalleyNode, type SetOptions } from 'halley-dht'
-import { readObject } from 'halley-dht/object'
 import { isTransient, retried } from '../front-end.ts'
-import type { Change, Folder } from './folder.aso.ts'
 
 /** Bytes per piece. A Halley value holds at most 1 MiB, including a little encoding overhead. */
 const PIECE = 1_047_552
@@ -18,8 +15,6 @@ const CONCURRENCY_PER_FILE = 16
 const TOTAL_CONCURRENCY = 12
 /** If the nodes for a piece are full, up to this many alternative keys are tried. */
 const ALTERNATIVE_KEYS = 3
-
-const code = await readObject(new URL('./folder.aso.ts', import.meta.url))
 
 export interface Written {
   /** Where the pieces are: `ID.BYTES.ALTERNATIVE_KEYS`. */
@@ -38,58 +33,8 @@ export class Archive {
     this.#node = node
   }
 
-  async folder(key: string): Promise<Folder | undefined> {
-    return (await retried(() => this.#node.get<Folder>(key))).value
-  }
-
-  /** Creates a folder unless it exists. Returns the folder in either case. */
-  async makeFolder(key: string, owner: string, files: Folder['files'] = {}): Promise<Folder> {
-    const made = { owner, files, removed: {}, madeAt: Date.now() }
-    return retried(async () => {
-      // An earlier attempt may have created it without getting a response.
-      const present = await this.#node.get<Folder>(key)
-      if (present.value !== undefined) return present.value
-      await this.#node.put(key, { code, value: made, ifAbsent: true })
-      return made
-    }, 'PRECONDITION_FAILED')
-  }
-
-  /** Deletes a folder with all its files. */
-  async removeFolder(key: string, secret: string): Promise<void> {
-    const files = Object.values((await this.folder(key))?.files ?? {})
-    await retried(() => this.#node.delete(key, { payload: secret }))
-    for (const upload of files) await this.discard(upload)
-  }
-
   /**
-   * Adds an upload to a folder under a name. If the folder refuses the name, the upload is deleted.
-   * @returns whether it was added
-   */
-  async add(folder: string, secret: string, name: string, upload: string): Promise<boolean> {
-    const change = this.#change(folder, { secret, add: name, upload })
-    const isAdded = await change.then(
-      (present) => present === upload,
-      async (error: HalleyError) => {
-        // After a transient error the folder may have the upload, so it is kept.
-        if (!isTransient(error)) await this.discard(upload)
-        throw error
-      }
-    )
-    if (!isAdded) await this.discard(upload)
-    return isAdded
-  }
-
-  async remove(folder: string, secret: string, name: string, upload: string): Promise<void> {
-    await this.#change(folder, { secret, remove: name, upload })
-    await this.discard(upload)
-  }
-
-  async #change(folder: string, value: Change): Promise<unknown> {
-    return (await retried(() => this.#node.put(folder, { value, update: true }))).value
-  }
-
-  /**
-   * Stores a file's pieces. The file becomes visible once it is added to a folder.
+   * Stores a file's pieces.
    * @param ttl its lifetime in ms. Default: until it is discarded
    */
   async write(chunks: AsyncIterable<Uint8Array>, ttl?: number): Promise<Written> {
@@ -122,7 +67,7 @@ export class Archive {
     }
   }
 
-  /** Deletes the pieces of a file that no folder has. */
+  /** Deletes the pieces of a file. */
   async discard(upload: string): Promise<void> {
     const [id = '', size, others] = upload.split('.')
     const pieces = Array.from({ length: Math.ceil(Number(size) / PIECE) }, (_, at) => at)

@@ -1,21 +1,21 @@
 // The archive's HTTP front end: restic's REST protocol (https://restic.readthedocs.io, "REST Backend"), and plain files for curl and web
 // pages.
 //
-// A folder is owned by its creator, who is identified by the Authorization header, whatever that contains. A folder created without the
-// header belongs to everybody.
+// A user is identified by the Authorization header, whatever that contains. What is stored without the header belongs to everybody.
 
-import { createHash, scrypt } from 'node:crypto'
+import { scrypt } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
 import { HttpError } from '../front-end.ts'
-import { type Archive, each, sizeOf, type Written } from './archive.ts'
-import type { Folder } from './folder.aso.ts'
+import { type Archive, sizeOf, type Written } from './archive.ts'
+import type { Catalog, OpenRepository } from './catalog.ts'
 
 const TYPES = ['data', 'index', 'keys', 'locks', 'snapshots']
 const HASH = '[0-9a-f]{64}'
 const REPOSITORY = new RegExp(`^/((?:[^/]+/)*?)(?:(config)|(${TYPES.join('|')})/(${HASH})?)?$`)
+const DIRECTORY = /^\/((?:[^/]+\/)*)$/
 const FILE = new RegExp(`^/(${HASH})$`)
 const V2 = 'application/vnd.x.restic.rest.v2'
 const BYTES = 'application/octet-stream'
@@ -37,11 +37,13 @@ interface RestRequest {
 
 export class Rest {
   readonly #archive: Archive
+  readonly #catalog: Catalog
   readonly #isAppendOnly: boolean
   readonly #secrets = new Map<string, Promise<string>>()
 
   /** @param isAppendOnly nothing but locks may be deleted */
-  constructor(archive: Archive, isAppendOnly = false) {
+  constructor(archive: Archive, catalog: Catalog, isAppendOnly = false) {
+    this.#catalog = catalog
     this.#archive = archive
     this.#isAppendOnly = isAppendOnly
   }
@@ -78,14 +80,17 @@ export class Rest {
     const asked = { request, response, secret: await this.#secretOf(headers.authorization) }
     if (method === 'PUT') return this.#store(asked, path)
     const [, hash] = FILE.exec(path) ?? []
-    const [, repository, config, type = config, name = config] = REPOSITORY.exec(path) ?? []
+    // A repository may have the name of a type, such as `data`. Types are only listed, never created or deleted.
+    const isWhole = method !== 'GET' && path.endsWith('/')
+    const [, repository, config, type = config, name = config] =
+      (isWhole ? DIRECTORY : REPOSITORY).exec(path) ?? []
     if (this.#isAppendOnly && method === 'DELETE' && type !== 'locks')
       throw new HttpError(403, 'this machine deletes nothing but locks')
     if (hash !== undefined) return this.#file(asked, hash)
     if (repository === undefined) throw new HttpError(404, 'there is nothing of this name')
     if (type === undefined) return this.#repository(asked, repository, query)
-    if (name === undefined) return this.#list(asked, repository, type)
-    return this.#part(asked, repository, type, name)
+    const opened = await this.#catalog.open(repository, asked.secret)
+    return name === undefined ? this.#list(asked, opened, type) : this.#part(asked, opened, type, name)
   }
 
   /** `PUT /anything`: stores a file, and answers where it is. */
@@ -93,11 +98,7 @@ export class Rest {
     const wanted = path.slice(path.lastIndexOf('/') + 1)
     const isNamed = FILE.test(`/${wanted}`)
     const { hash, upload } = await this.#write(request, response, LARGEST, isNamed ? wanted : undefined)
-    const { files } = await this.#archive.makeFolder(`archive/file/${hash}`, ownerOf(secret), {
-      [hash]: upload
-    })
-    const isNew = files[hash] === upload
-    if (!isNew) await this.#archive.discard(upload)
+    const isNew = await this.#catalog.keep(hash, secret, upload)
     const url = `http://${request.headers.host}/${hash}`
     response.writeHead(isNew ? 201 : 200, { location: url, 'content-type': 'text/plain' }).end(`${url}\n`)
   }
@@ -105,12 +106,9 @@ export class Rest {
   /** `/HASH`: everybody who knows the hash may read the file. */
   async #file(asked: RestRequest, hash: string): Promise<void> {
     allow(asked, 'GET', 'HEAD', 'DELETE')
-    const key = `archive/file/${hash}`
-    const folder = await this.#archive.folder(key)
-    const upload = fileOf(folder, hash)
-    if (asked.request.method !== 'DELETE') return this.#send(asked, upload, `"${hash}"`)
-    checkOwner(asked, folder)
-    await this.#archive.removeFolder(key, asked.secret)
+    if (asked.request.method !== 'DELETE')
+      return this.#send(asked, await this.#catalog.find(hash), `"${hash}"`)
+    await this.#catalog.release(hash, asked.secret)
     asked.response.end()
   }
 
@@ -123,62 +121,36 @@ export class Rest {
       return
     }
     allow(asked, 'POST', 'DELETE')
-    const root = folderOf(repository, 'config', '')
-    if (request.method === 'DELETE') {
-      checkOwner(asked, await this.#archive.folder(root))
-      const folders = TYPES.flatMap((type) =>
-        shardsOf(type).map((shard) => folderOf(repository, type, shard))
-      )
-      await each(folders, async (key) => {
-        if ((await this.#archive.folder(key)) !== undefined) await this.#archive.removeFolder(key, secret)
-      })
-      await this.#archive.removeFolder(root, secret)
-    } else {
-      if (query !== 'create=true') throw new HttpError(400, 'a repository is made with ?create=true')
-      checkOwner(asked, await this.#archive.makeFolder(root, ownerOf(secret)))
-    }
+    if (request.method === 'POST' && query !== 'create=true')
+      throw new HttpError(400, 'a repository is made with ?create=true')
+    const opened = await this.#catalog.open(repository, secret)
+    await (request.method === 'POST' ? opened.create() : opened.delete())
     response.end()
   }
 
   /** `GET /REPOSITORY/TYPE/` */
-  async #list(asked: RestRequest, repository: string, type: string): Promise<void> {
-    allow(asked, 'GET')
-    checkOwner(asked, await this.#archive.folder(folderOf(repository, 'config', '')))
-    const folders = await each(shardsOf(type), (shard) =>
-      this.#archive.folder(folderOf(repository, type, shard))
-    )
-    const files = folders.flatMap((folder) => Object.entries(folder?.files ?? {}))
-    const isV2 = asked.request.headers.accept === V2
-    const listed = files.map(([name, upload]) => (isV2 ? { name, size: sizeOf(upload) } : name))
-    asked.response.setHeader('content-type', isV2 ? V2 : V2.replace('v2', 'v1'))
-    asked.response.end(JSON.stringify(listed))
+  async #list({ request, response }: RestRequest, repository: OpenRepository, type: string): Promise<void> {
+    const isV2 = request.headers.accept === V2
+    const listed: unknown[] = []
+    for await (const { name, upload } of repository.list(`${type}/`))
+      listed.push(isV2 ? { name, size: sizeOf(upload) } : name)
+    response.setHeader('content-type', isV2 ? V2 : V2.replace('v2', 'v1'))
+    response.end(JSON.stringify(listed))
   }
 
   /** `/REPOSITORY/config` and `/REPOSITORY/TYPE/HASH` */
-  async #part(asked: RestRequest, repository: string, type: string, name: string): Promise<void> {
-    const { request, response, secret } = asked
+  async #part(asked: RestRequest, repository: OpenRepository, type: string, name: string): Promise<void> {
+    const { request, response } = asked
     allow(asked, 'GET', 'HEAD', 'POST', 'DELETE')
-    const key = folderOf(repository, type, name)
-    let folder = await this.#archive.folder(key)
-    if (folder !== undefined) checkOwner(asked, folder)
-    if (request.method === 'POST') {
-      if (folder?.files[name] !== undefined) throw new HttpError(403, 'the file is there already')
-      if (folder === undefined) {
-        checkOwner(asked, await this.#archive.folder(folderOf(repository, 'config', '')))
-        folder = await this.#archive.makeFolder(key, ownerOf(secret))
-        checkOwner(asked, folder)
-      }
-      const hash = type === 'config' ? undefined : name
-      const { upload } = await this.#write(request, response, LARGEST_OF[type] ?? LARGEST, hash)
-      if (!(await this.#archive.add(key, secret, name, upload)))
-        throw new HttpError(403, 'the file is there already')
-      response.end()
-      return
-    }
-    if (request.method !== 'DELETE') return this.#send(asked, fileOf(folder, name))
+    const [file, hash] = type === 'config' ? [name] : [`${type}/${name}`, name]
     // Deleting is idempotent, because a client that got no response retries.
-    const upload = folder?.files[name]
-    if (upload !== undefined) await this.#archive.remove(key, secret, name, upload)
+    if (request.method === 'DELETE') await repository.remove(file)
+    else if (request.method !== 'POST') return this.#send(asked, await repository.find(file))
+    else {
+      if ((await repository.find(file)) !== null) throw new HttpError(403, 'the file is there already')
+      const { upload } = await this.#write(request, response, LARGEST_OF[type] ?? LARGEST, hash)
+      await repository.add(file, upload)
+    }
     response.end()
   }
 
@@ -208,7 +180,12 @@ export class Rest {
   }
 
   /** Sends the file, or the range of it that was asked for. @param tag the ETag */
-  async #send({ request, response }: RestRequest, upload: string, tag?: string): Promise<void> {
+  async #send(
+    { request, response }: RestRequest,
+    upload: string | null | undefined,
+    tag?: string
+  ): Promise<void> {
+    if (!upload) throw new HttpError(404, 'there is no such file')
     if (tag !== undefined) {
       response.setHeader('etag', tag).setHeader('cache-control', 'public, max-age=31536000, immutable')
       const known = request.headers['if-none-match'] ?? ''
@@ -242,46 +219,25 @@ export class Rest {
 }
 
 /** HTTP statuses for Halley errors that are not transient. */
-const STATUSES: Record<string, number> = { HANDLER_THREW: 507, REFUSED: 401, STORAGE_EXCEEDED: 507 }
+const STATUSES: Record<string, number> = {
+  FILE_EXISTS: 403,
+  NOT_FOUND: 404,
+  NOT_OWNER: 401,
+  ROWS_FULL: 507,
+  STORAGE_EXCEEDED: 507
+}
 
 function toHttpError(error: unknown): HttpError {
   if (error instanceof HttpError) return error
   const { code = '', message } = error as { code?: string; message: string }
   const status = STATUSES[code] ?? 503
+  if (status === 401) return new HttpError(status, message, { 'www-authenticate': 'Basic realm="archive"' })
   return new HttpError(status, message, status === 503 ? { 'retry-after': '5' } : {})
 }
 
 function allow({ request: { method = '' } }: RestRequest, ...methods: readonly string[]): void {
   if (!methods.includes(method))
     throw new HttpError(405, `allowed: ${methods}`, { allow: methods.join(', ') })
-}
-
-function ownerOf(secret: string): string {
-  return createHash('sha256').update(secret).digest('hex')
-}
-
-function checkOwner({ secret }: RestRequest, folder: Folder | undefined): void {
-  if (folder === undefined) throw new HttpError(404, 'there is no such repository')
-  if (folder.owner !== ownerOf(secret))
-    throw new HttpError(401, 'this belongs to somebody else', { 'www-authenticate': 'Basic realm="archive"' })
-}
-
-/** @returns the upload that has the file */
-function fileOf(folder: Folder | undefined, name: string): string {
-  const upload = folder?.files[name]
-  if (upload === undefined) throw new HttpError(404, 'there is no such file')
-  return upload
-}
-
-/** The files of a type are sharded over several folders by their first digits, since one folder holds only a few hundred. */
-function shardsOf(type: string): readonly string[] {
-  const digits = [...'0123456789abcdef']
-  return type === 'data' ? digits.flatMap((first) => digits.map((second) => first + second)) : digits
-}
-
-function folderOf(repository: string, type: string, name: string): string {
-  const shard = type === 'config' ? '' : name.slice(0, type === 'data' ? 2 : 1)
-  return `archive/${type}/${shard}/${repository}`
 }
 
 /** The requested byte range, excluding `end`. Undefined for the whole file. */

@@ -89,6 +89,18 @@ test('a repository as restic uses it', async (t) => {
   assert.equal(await status('POST', path, pack), 200, 'a deleted file may come back')
   assert.equal(await status('DELETE', '/backups/'), 200)
   assert.equal(await status('GET', '/backups/data/'), 404)
+
+  const odd = ['/', '/data/', '/data/data/', '/config/', '/ann/keys/', `/${name}/`, '/K%C3%BCche%201/']
+  for (const repository of odd) {
+    assert.equal(await status('POST', `${repository}?create=true`), 200, repository)
+    assert.equal(await status('POST', `${repository}config`, Buffer.from(repository)), 200, repository)
+    assert.equal(await status('POST', `${repository}data/${name}`, pack), 200, repository)
+  }
+  for (const repository of odd) {
+    assert.equal(await (await ask('GET', `${repository}config`)).text(), repository)
+    assert.deepEqual(await (await ask('GET', `${repository}data/`)).json(), [name])
+    assert.equal(await status('DELETE', repository), 200)
+  }
 })
 
 test('a machine that only appends deletes nothing but locks', async (t) => {
@@ -103,7 +115,7 @@ test('a machine that only appends deletes nothing but locks', async (t) => {
     assert.equal((await ask('POST', `/safe/${type}/${name}`, content)).status, 200)
     assert.equal((await ask('DELETE', `/safe/${type}/${name}`)).status, status)
   }
-  assert.equal((await ask('DELETE', '/safe/')).status, 403)
+  for (const path of ['/safe/', '/safe/locks/']) assert.equal((await ask('DELETE', path)).status, 403)
   assert.equal((await ask('DELETE', `/${name}`)).status, 403)
 })
 
@@ -127,8 +139,10 @@ test('files for curl', async (t) => {
   assert.equal((await ask('PUT', '/x', content, { 'content-range': 'bytes 5-9/10' })).status, 400, 'a part')
   assert.equal((await ask('PUT', `/${'0'.repeat(64)}`, content)).status, 400)
   assert.equal((await ask('PUT', '/x', content, { origin: 'http://elsewhere.example' })).status, 403)
-  assert.equal((await ask('DELETE', `/${hash}`, undefined, {}, 'bob:secret')).status, 401)
+  assert.equal((await ask('DELETE', `/${hash}`, undefined, {}, 'eve:secret')).status, 401)
   assert.equal((await ask('DELETE', `/${hash}`)).status, 200)
+  assert.equal((await ask('HEAD', `/${hash}`)).status, 200, 'bob still has it')
+  assert.equal((await ask('DELETE', `/${hash}`, undefined, {}, 'bob:secret')).status, 200)
   assert.equal((await ask('GET', `/${hash}`)).status, 404)
   assert.equal((await ask('GET', '/')).headers.get('content-type'), 'text/html; charset=utf-8')
 

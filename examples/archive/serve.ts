@@ -1,19 +1,35 @@
 // Starts a Halley node with the archive's front end.
 //
 //   npx node examples/archive/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT] [--append-only]
-import { notReadyReasons, serve } from '../front-end.ts'
+import { setFlagsFromString } from 'node:v8'
+import { createGroups, notReadyReasons, serve } from '../front-end.ts'
 import { Archive } from './archive.ts'
+import { Catalog } from './catalog.ts'
 import { Rest } from './rest.ts'
 
 /** Bytes that the node may store. Usually the disk has less, and is the limit. */
 const STORAGE = 10 ** 14
 
-const tuning = { ownerStorageBytes: STORAGE, storageBytes: STORAGE }
+/** Milliseconds of CPU a minute for all repositories. A prune makes a call for each file. */
+const CPU_MS = 20_000
+
+// Otherwise V8 answers the buffers of every few megabytes with a full garbage collection, which doubles the cost of a backup.
+if (Number.parseInt(process.versions.v8, 10) >= 13)
+  setFlagsFromString('--external-memory-accounted-in-global-limit')
+
+const tuning = {
+  ownerStorageBytes: STORAGE,
+  storageBytes: STORAGE,
+  ownerCpuMs: CPU_MS,
+  objectCpuMs: CPU_MS / 2
+}
 await serve(
   'archive',
   tuning,
-  (node, server, _, given) => {
-    const rest = new Rest(new Archive(node), given['append-only'])
+  (node, server, stopping, given) => {
+    if (given.isFirst) void createGroups(node, stopping)
+    const archive = new Archive(node)
+    const rest = new Rest(archive, new Catalog(node, archive), given['append-only'])
     server.on('request', (request, response) => void rest.answer(request, response, notReadyReasons(node)))
     server.on('checkContinue', (...asked) => server.emit('request', ...asked))
   },

@@ -1,10 +1,12 @@
-// Tests the archive in a simulated network: files survive the loss of nodes, and folders converge after a partition.
+// Tests the archive in a simulated network: files survive the loss of nodes, repositories have one owner, and old ones open.
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
+import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { HalleyError, type PutOptions } from 'halley-dht'
 import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
 import { Archive, sizeOf } from './archive.ts'
+import { Catalog, type OpenRepository } from './catalog.ts'
 
 const OWNER = createHash('sha256').update('secret').digest('hex')
 
@@ -18,10 +20,13 @@ async function read(archive: Archive, upload: string, start = 0, end = sizeOf(up
   return Buffer.concat(pieces)
 }
 
-async function names(archive: Archive): Promise<string[]> {
-  return Object.keys((await archive.folder('folder'))?.files ?? {}).sort()
+async function names(repository: OpenRepository, prefix = 'data/'): Promise<string[]> {
+  return Readable.from(repository.list(prefix))
+    .map(({ name }) => name)
+    .toArray()
 }
 
+const catalogsOf = ({ nodes }: TestNetwork) => nodes.map((node) => new Catalog(node, new Archive(node)))
 const archivesOf = ({ nodes }: TestNetwork) => nodes.map((node) => new Archive(node))
 
 test('a file is read in whole and in part at another node, while one is down', async () => {
@@ -65,55 +70,87 @@ test('pieces for which there is no room get another key, and are read and delete
   for (const key of keys) assert.equal(await exists(key), false)
 })
 
-test('only the owner changes a folder, and the first file of a name stays', async () => {
-  await using network = await createTestNetwork()
-  const [archive, other] = archivesOf(network)
-  await archive!.makeFolder('folder', OWNER)
-  const [one, two] = ['one.1', 'two.2']
-  assert.equal(await archive!.add('folder', 'secret', 'a', one), true)
-  assert.equal(await other!.add('folder', 'secret', 'a', two), false)
-  assert.equal(await other!.add('folder', 'secret', 'a', one), true) // sent again
-  await assert.rejects(other!.add('folder', 'guess', 'b', two), { code: 'REFUSED' })
-  await assert.rejects(other!.remove('folder', 'guess', 'a', one), { code: 'REFUSED' })
-  await assert.rejects(other!.removeFolder('folder', 'guess'), { code: 'REFUSED' })
-  await other!.remove('folder', 'secret', 'a', one)
-  assert.equal(await archive!.add('folder', 'secret', 'a', one), false) // a late retry
-  assert.deepEqual(await names(archive!), [])
-})
-
-test('after a split, all files of both sides are there, and none that was removed', async () => {
-  await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
-  const archives = archivesOf(network)
-  const [here, there] = [archives[0]!, archives[5]!]
-  await here.makeFolder('folder', OWNER)
-  for (const name of ['old', 'older']) await here.add('folder', 'secret', name, `${name}.1`)
-  await network.advance('1m')
-  network.partition(network.nodes.slice(0, 3))
-  await here.add('folder', 'secret', 'of here', 'h.1')
-  await there.add('folder', 'secret', 'of there', 't.1')
-  await there.remove('folder', 'secret', 'old', 'old.1')
-  network.heal()
-  await network.advance('2m')
-  for (const archive of archives) assert.deepEqual(await names(archive), ['of here', 'of there', 'older'])
-})
-
-test('a full folder refuses files, merges, and still removes', async () => {
-  await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
-  const archives = archivesOf(network)
-  const hash = (text: string) => createHash('sha256').update(text).digest('hex')
-  const files = Object.fromEntries(
-    Array.from({ length: 200 }, (_, at) => [hash(`${at}`), `${hash(`${at}`).slice(48)}.17000000`])
+test('only the owner uses a repository, and of two uploads with one name, one stays', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const [archive] = archivesOf(network)
+  const catalogs = catalogsOf(network)
+  const [mine, other] = await Promise.all([
+    catalogs[0]!.open('a/', 'secret'),
+    catalogs[1]!.open('a/', 'secret')
+  ])
+  const stranger = await catalogs[1]!.open('a/', 'guess')
+  await assert.rejects(mine.find('config'), { code: 'NOT_FOUND' })
+  await mine.create()
+  const write = async () => (await archive!.write(chunksOf(randomBytes(10)))).upload
+  const uploads = [await write(), await write()] as const
+  const added = await Promise.allSettled([mine.add('data/x', uploads[0]), other.add('data/x', uploads[1])])
+  const exist = () => Promise.all(uploads.map((upload) => archive!.exists(upload)))
+  assert.deepEqual((await exist()).toSorted(), [false, true])
+  assert.deepEqual(
+    await exist(),
+    added.map(({ status }) => status === 'fulfilled')
   )
-  await archives[0]!.makeFolder('folder', OWNER, files)
-  await assert.rejects(archives[0]!.add('folder', 'secret', 'x', 'x.1'), {
-    code: 'HANDLER_THREW'
-  })
-  await network.advance('1m')
-  network.partition(network.nodes.slice(0, 3))
-  const [first, second] = Object.entries(files)
-  await archives[0]!.remove('folder', 'secret', ...first!)
-  await archives[5]!.remove('folder', 'secret', ...second!)
-  network.heal()
-  await network.advance('2m')
-  for (const archive of archives) assert.equal((await names(archive)).length, 198)
+  for (const act of [
+    stranger.create,
+    stranger.delete,
+    () => stranger.remove('data/x'),
+    () => names(stranger)
+  ])
+    await assert.rejects(act(), { code: 'NOT_OWNER' })
+  await assert.rejects(network.nodes[0]!.ordered.delete('archive-repository//a/'), { code: 'REFUSED' })
+  await other.delete()
+  assert.deepEqual(await exist(), [false, false])
+  await stranger.create()
+})
+
+test('a file stays until the last user who has stored it deletes it', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const [[archive], [catalog]] = [archivesOf(network), catalogsOf(network)]
+  for (const user of ['ann', 'bob', 'bob'])
+    await catalog!.keep('hash', user, (await archive!.write(chunksOf(randomBytes(10)))).upload)
+  const upload = (await catalog!.find('hash')) as string
+  await catalog!.release('hash', 'ann')
+  await assert.rejects(catalog!.release('hash', 'ann'), { code: 'NOT_OWNER' })
+  assert.deepEqual([await catalog!.find('hash'), await archive!.exists(upload)], [upload, true])
+  await catalog!.release('hash', 'bob')
+  assert.deepEqual([await catalog!.find('hash'), await archive!.exists(upload)], [undefined, false])
+})
+
+test('the folders of earlier versions open, also at two machines at once and after a machine has stopped halfway', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const node = network.nodes[0]!
+  const code = 'export default { onDelete({ payload }) { return comet.hash(payload) === this.owner } }'
+  const folder = (key: string, files: Record<string, string>) =>
+    node.put(`archive/${key}`, { code, value: { owner: OWNER, files, removed: {}, madeAt: 1 } })
+  const packs = ['00', '7f', 'a0', 'ff'].map((shard) =>
+    Array.from({ length: 200 }, (_, at) => shard + String(at).padStart(62, '0'))
+  )
+  for (const some of packs)
+    await folder(`data/${some[0]?.slice(0, 2)}/old/`, Object.fromEntries(some.map((name) => [name, 'p.0.0'])))
+  await folder('keys/b/old/', { b1: 'k.0.0' })
+  await folder('config//old/', { config: 'c.0.0' })
+  await folder('file/hash', { hash: 'f.0.0' })
+
+  const get = (key: string) =>
+    key === 'archive/data/ff/old/' ? Promise.reject(new Error('stopped')) : node.get(key)
+  const stopping = new Catalog({ ...node, get } as typeof node, new Archive(node))
+  await assert.rejects(stopping.open('old/', 'secret'), /stopped/)
+  const catalogs = catalogsOf(network)
+  await assert.rejects(catalogs[0]!.open('old/', 'guess'), { code: 'NOT_OWNER' })
+  const [first, second] = await Promise.all([
+    catalogs[0]!.open('old/', 'secret'),
+    catalogs[1]!.open('old/', 'secret')
+  ])
+  assert.deepEqual(await names(first), packs.flat())
+  assert.deepEqual([await names(second, 'keys/'), await second.find('config')], [['b1'], 'c.0.0'])
+  await first.delete()
+  await assert.rejects((await catalogs[2]!.open('old/', 'secret')).find('config'), { code: 'NOT_FOUND' })
+
+  const [catalog] = catalogs
+  assert.equal(await catalog!.find('hash'), 'f.0.0')
+  await catalog!.keep('hash', 'bob', 'g.0.0')
+  await catalog!.release('hash', 'secret')
+  assert.equal(await catalog!.find('hash'), 'g.0.0')
+  await catalog!.release('hash', 'bob')
+  assert.equal(await catalog!.find('hash'), undefined)
 })

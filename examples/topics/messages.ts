@@ -1,5 +1,6 @@
 // Parses requests to ntfy's API: their parameters, which may be in headers, the query or JSON, and the message that these describe.
 
+import { isUtf8 } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
 import { parseDuration } from 'halley-dht'
 import { HttpError } from '../front-end.ts'
@@ -8,6 +9,8 @@ import { HttpError } from '../front-end.ts'
 export interface Message {
   readonly title?: string
   readonly message: string
+  /** For a push whose bytes are not UTF-8. */
+  readonly encoding?: 'base64'
   readonly priority?: number
   readonly tags?: readonly string[]
   readonly click?: string
@@ -26,11 +29,16 @@ export interface Message {
 export interface Attachment {
   readonly name: string
   readonly url: string
+  /** The media type of an uploaded file. */
+  readonly type?: string
   /** Of an uploaded file, in bytes. */
   readonly size?: number
   /** In seconds since 1970. */
   readonly expires?: number
 }
+
+/** What a request has published: a text, the bytes of a push, or a file. */
+export type Body = string | Buffer | Attachment
 
 /** An error response, with ntfy's error code. */
 export class NtfyError extends HttpError {
@@ -55,7 +63,8 @@ const MAX_ACTIONS = 3
 const UNSUPPORTED = [
   [['x-email', 'x-e-mail', 'email', 'e-mail', 'mail', 'e'], 40001, 'e-mail notifications are not enabled'],
   [['x-call', 'call'], 40032, 'calling is disabled'],
-  [['x-template', 'template', 'tpl'], 40044, 'templates are not enabled']
+  [['x-template', 'template', 'tpl'], 40044, 'templates are not enabled'],
+  [['x-poll-id', 'poll-id'], 40000, 'poll requests are not supported']
 ] as const
 
 export class Parameters {
@@ -103,6 +112,13 @@ export class Parameters {
     return names.map((name) => this.#query.get(name)?.trim() ?? '').find((value) => value !== '') ?? ''
   }
 
+  /** The topic is an endpoint of UnifiedPush. A request of Web Push says so by its encoding. */
+  get isPush(): boolean {
+    return (
+      this.isYes('x-unifiedpush', 'unifiedpush', 'up') || this.#headers['content-encoding'] === 'aes128gcm'
+    )
+  }
+
   isNo(...names: readonly string[]): boolean {
     return /^(0|no|false)$/i.test(this.get(...names))
   }
@@ -133,8 +149,14 @@ export class Parameters {
   }
 }
 
-/** The message that a request publishes. @param body its text, or the file that was uploaded */
-export function messageOf(parameters: Parameters, body: string | Attachment): Message {
+/** The message that a request publishes. */
+export function messageOf(parameters: Parameters, body: Body): Message {
+  if (Buffer.isBuffer(body)) {
+    const pushed = isUtf8(body)
+      ? { message: body.toString() }
+      : ({ message: body.toString('base64'), encoding: 'base64' } as const)
+    return { ...messageOf(parameters, ''), ...(body.length > 0 && pushed) }
+  }
   for (const [names, code, why] of UNSUPPORTED)
     if (parameters.get(...names) !== '') throw new NtfyError(400, code, why)
   const priority = parameters.get('x-priority', 'priority', 'prio', 'p')

@@ -8,9 +8,10 @@ import { pipeline } from 'node:stream/promises'
 import { parseDuration } from 'halley-dht'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { type Archive, sizeOf } from '../archive/archive.ts'
+import { fileTypeOf, SNIFFED_BYTES } from './file-types.ts'
 import {
   ATTACH,
-  type Attachment,
+  type Body,
   FILENAME,
   type Message,
   messageOf,
@@ -18,7 +19,7 @@ import {
   Parameters,
   timeFor
 } from './messages.ts'
-import type { Entry } from './topic.aso.ts'
+import type { Entry } from './topic.ts'
 import { idAt, KEPT_MS, type Since, type Topics, timeOf } from './topics.ts'
 
 const TOPIC = '[-_A-Za-z0-9]{1,64}'
@@ -135,20 +136,22 @@ export class Ntfy {
     }
     if (path === '/v1/health') return send(response, { healthy: true })
     const [, file] = FILE.exec(path) ?? []
-    if (file !== undefined && method === 'GET') return this.#sendFile(response, file)
+    if (file !== undefined && (method === 'GET' || method === 'HEAD')) return this.#sendFile(response, file)
     const [, names = '', action, read] = PATH.exec(path) ?? []
     const topics = [...new Set(names.split(','))]
     const isOne = topics.length === 1
     if (path !== '/' && names === '') throw new NtfyError(404, 40401, 'page not found')
     if (isOne && action !== undefined && method === (read === undefined ? 'DELETE' : 'PUT')) {
       const event = read === undefined ? 'message_delete' : 'message_clear'
-      return this.#publishNow(response, names, { event, sequence_id: action })
+      return this.#store(response, names, { event, sequence_id: action })
     }
     if (isPublished && isOne && read === undefined) {
       const body = await this.#receive(request, parameters)
       return this.#publish(response, names, parameters, body, action)
     }
     if (method !== 'GET' || read !== undefined) throw new NtfyError(404, 40401, 'page not found')
+    if (action === undefined && isOne && parameters.isPush)
+      return send(response, { unifiedpush: { version: 1 } })
     if (action === undefined) {
       response.setHeader('content-type', 'text/html; charset=utf-8')
       return void response.end(await readFile(new URL('./index.html', import.meta.url)))
@@ -175,31 +178,30 @@ export class Ntfy {
     response: ServerResponse,
     topic: string,
     parameters: Parameters,
-    body: string | Attachment,
+    body: Body,
     name?: string
   ): Promise<void> {
     const message = { ...messageOf(parameters, body), ...(name === undefined ? {} : { sequence_id: name }) }
-    const at = timeFor(parameters, Date.now())
-    const { sequence_id } = message
-    if (at === undefined) return this.#publishNow(response, topic, message)
+    return this.#store(response, topic, message, timeFor(parameters, Date.now()))
+  }
+
+  /** Publishes at this time, or at once. That cancels the scheduled message with the same name. */
+  async #store(
+    response: ServerResponse,
+    topic: string,
+    message: Partial<Message>,
+    at?: number
+  ): Promise<void> {
     const text = textOf(message)
-    const id = await this.#topics.publishLater(topic, text, at, sequence_id)
+    const id = await this.#topics.publish(topic, text, { at, name: message.sequence_id })
     send(response, toEvent(topic, { id, text }))
   }
 
-  /** Publishes at once, and cancels scheduled messages with the same name. */
-  async #publishNow(response: ServerResponse, topic: string, message: Partial<Message>): Promise<void> {
-    const text = textOf(message)
-    if (message.sequence_id !== undefined) await this.#topics.cancel(topic, message.sequence_id)
-    const id = await this.#topics.publish(topic, text)
-    send(response, toEvent(topic, { id, text }))
-  }
-
-  /** Reads the body as a message text, or as a file if it is long, binary or named. */
-  async #receive(request: IncomingMessage, parameters: Parameters): Promise<string | Attachment> {
+  /** Reads the body as a message text, or as a file if it is long, binary or named. That of a push stays as it is. */
+  async #receive(request: IncomingMessage, parameters: Parameters): Promise<Body> {
     const hasUrl = parameters.get(...ATTACH) !== ''
     const name = hasUrl ? '' : parameters.get(...FILENAME)
-    const chunks = bodyOf(request, hasUrl ? LARGEST : LARGEST_FILE, 41301)
+    const chunks = bodyOf(request, hasUrl || parameters.isPush ? LARGEST : LARGEST_FILE, 41301)
     const start: Buffer[] = []
     let size = 0
     while (size <= LARGEST) {
@@ -209,6 +211,7 @@ export class Ntfy {
       start.push(value)
     }
     const first = Buffer.concat(start)
+    if (parameters.isPush) return first
     if (name === '' && size <= LARGEST && isUtf8(first)) return first.toString()
     if (hasUrl) throw new NtfyError(400, 40011, 'message must be UTF-8 encoded')
     const all = async function* () {
@@ -217,15 +220,23 @@ export class Ntfy {
     }
     const expires = Math.floor((Date.now() + FILE_MS) / 1_000)
     const { upload } = await this.#files.write(all(), FILE_MS)
-    const [end = isUtf8(first) ? '.txt' : '.bin'] = /\.[A-Za-z0-9]{1,16}$/.exec(name) ?? []
+    const { type, extension } = fileTypeOf(first)
+    const [end = extension] = /\.[A-Za-z0-9]{1,16}$/.exec(name) ?? []
     const url = `http://${request.headers.host}/file/${upload}${end}`
-    return { name: name || `attachment${end}`, size: sizeOf(upload), expires, url }
+    return { name: name || `attachment${end}`, type, size: sizeOf(upload), expires, url }
   }
 
   async #sendFile(response: ServerResponse, upload: string): Promise<void> {
     if (!(await this.#files.exists(upload))) throw new NtfyError(404, 40401, 'page not found')
-    const body = await this.#files.stream(upload, 0, sizeOf(upload))
-    response.writeHead(200, { 'content-type': 'application/octet-stream', 'content-length': sizeOf(upload) })
+    const size = sizeOf(upload)
+    const start = await (await this.#files.stream(upload, 0, Math.min(size, SNIFFED_BYTES))).toArray()
+    const { type } = fileTypeOf(Buffer.concat(start))
+    const body = await this.#files.stream(upload, 0, response.req.method === 'HEAD' ? 0 : size)
+    response.writeHead(200, {
+      'content-type': type,
+      'content-length': size,
+      'x-content-type-options': 'nosniff'
+    })
     await pipeline(body, response)
   }
 
@@ -271,18 +282,17 @@ export class Ntfy {
     const readers = topics.map((topic) => ({
       topic,
       news: this.#topics.read(topic, since, ended.signal),
-      latest: new Set<string>()
+      latest: ''
     }))
-    const position = () => readers.flatMap(({ latest }) => [...latest]).join(',') || idAt(Date.now())
+    const position = () => readers.flatMap(({ latest }) => latest || []).join(',') || idAt(Date.now())
     const sendEntry = async (topic: string, entry: Entry, isMissed = false) => {
       const event = toEvent(topic, entry)
       const isOver = isMissed && event.expires === undefined
       if (!isOver && passes(event)) await write(event, position())
     }
-    const deliver = async ({ topic, latest }: (typeof readers)[number], entry: Entry, isMissed = false) => {
-      for (const id of entry.after) latest.delete(id)
-      latest.add(entry.id)
-      await sendEntry(topic, entry, isMissed)
+    const deliver = async (reader: (typeof readers)[number], entry: Entry, isMissed = false) => {
+      reader.latest = entry.id
+      await sendEntry(reader.topic, entry, isMissed)
     }
     const sendNotice = (event: 'open' | 'keepalive') => {
       const now = Date.now()
@@ -294,7 +304,7 @@ export class Ntfy {
       const missed = await Promise.all(
         readers.map(async (reader) => {
           const { value } = await reader.news.next()
-          for (const id of value?.latest ?? []) reader.latest.add(id)
+          reader.latest = value?.position ?? ''
           return (value?.entries ?? []).map((entry) => [reader, entry] as const)
         })
       )
@@ -323,7 +333,7 @@ export class Ntfy {
   }
 }
 
-function toEvent(topic: string, { id, text }: Pick<Entry, 'id' | 'text'>): Event & Message {
+function toEvent(topic: string, { id, text }: Entry): Event & Message {
   const [time, expires] = [timeOf(id), timeOf(id) + KEPT_MS].map((ms) => Math.floor(ms / 1_000)) as [
     number,
     number
@@ -344,7 +354,7 @@ function sinceOf(parameters: Parameters): Since {
   if (since === '') return parameters.isYes('x-poll', 'poll', 'po') ? 'all' : 'none'
   if (since === 'all' || since === 'none' || since === 'latest') return since
   const ids = since.split(',')
-  if (ids.every((id) => ID.test(id))) return ids
+  if (ids.length <= MAX_TOPICS && ids.every((id) => ID.test(id))) return ids
   if (/^\d+$/.test(since)) return Number(since) * 1_000
   try {
     return Date.now() - parseDuration(since)
@@ -385,6 +395,7 @@ function textOf(message: Partial<Message>): string {
 function toNtfyError(error: unknown): NtfyError {
   if (error instanceof NtfyError) return error
   const { code = '', message } = error as { code?: string; message: string }
-  if (code === 'BUDGET_EXCEEDED') return new NtfyError(429, 42901, 'limit reached: too many requests')
+  if (code === 'BUDGET_EXCEEDED' || code === 'TOPIC_FULL')
+    return new NtfyError(429, 42901, 'limit reached: too many requests')
   return new NtfyError(503, 50301, message)
 }

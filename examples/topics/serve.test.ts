@@ -12,7 +12,7 @@ import { serveAlone } from '../../test/support/served.ts'
 type Told = Record<string, unknown>
 
 /** Publishes a message. Returns what the front end answers. */
-async function publish(url: string, body: string, headers = {}): Promise<Told> {
+async function publish(url: string, body: string | Uint8Array<ArrayBuffer>, headers = {}): Promise<Told> {
   const answer = await fetch(url, { method: 'POST', body, headers })
   assert.equal(answer.status, 200, await answer.clone().text())
   return (await answer.json()) as Told
@@ -133,6 +133,28 @@ test('messages for later, for a moment, with files, and taken back', async (t) =
     assert.equal(message, 'message' in headers ? 'see' : `You received a file: ${name}`)
     assert.equal(await (await fetch(file.url)).text(), content)
   }
+  for (const [body, type, name] of [
+    [Buffer.from('ffd8ffe000104a464946', 'hex'), 'image/jpeg', 'attachment.jpg'],
+    [
+      Buffer.from(`<html><script></script>${'ü'.repeat(3_000)}`),
+      'text/plain; charset=utf-8',
+      'attachment.txt'
+    ],
+    [Buffer.from([255, 0]), 'application/octet-stream', 'attachment.bin']
+  ] as const) {
+    const file = (await publish(`${url}/files`, body)).attachment as Record<string, string>
+    const served = await fetch(`${file.url}`, { method: 'HEAD' })
+    assert.deepEqual([file.type, served.headers.get('content-type'), file.name], [type, type, name])
+  }
+
+  assert.deepEqual(await (await fetch(`${url}/upA?up=1`)).json(), { unifiedpush: { version: 1 } })
+  const binary = await publish(`${url}/upA`, Buffer.alloc(4_096, 255), { 'content-encoding': 'aes128gcm' })
+  assert.deepEqual([binary.encoding, binary.attachment], ['base64', undefined])
+  await publish(`${url}/upA?up=1`, ' not trimmed\n')
+  assert.deepEqual(await poll(`${url}/upA/json?poll=1`), [
+    Buffer.alloc(4_096, 255).toString('base64'),
+    ' not trimmed\n'
+  ])
 })
 
 test('wrong, oversized and abandoned requests are refused as ntfy does, and the front end continues', async (t) => {
@@ -145,6 +167,7 @@ test('wrong, oversized and abandoned requests are refused as ntfy does, and the 
     ['DELETE', '/disk', undefined, {}, 404, 40401],
     ['POST', '/disk', large, { attach: 'https://a.example' }, 413, 41301],
     ['POST', '/disk', new Uint8Array([255, 254]), { attach: 'https://a.example' }, 400, 40011],
+    ['POST', '/disk?up=1', large, {}, 413, 41301],
     ['POST', '/disk', 'x', { priority: '9' }, 400, 40007],
     ['POST', '/disk', 'x', { delay: 'soon' }, 400, 40004],
     ['POST', '/disk', 'x', { delay: '9s' }, 400, 40005],

@@ -2,17 +2,22 @@
 //
 //   npx node examples/topics/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
 import { Archive } from '../archive/archive.ts'
-import { notReadyReasons, serve } from '../front-end.ts'
+import { createGroups, notReadyReasons, serve } from '../front-end.ts'
 import { Ntfy } from './ntfy.ts'
 import { Topics } from './topics.ts'
 
 /** Milliseconds of CPU a minute for all topics, and for one: some thousand messages. */
 const CPU_MS = 20_000
 
-await serve('topics', { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 }, (node, server, stopping) => {
-  const ntfy = new Ntfy(new Topics(node), new Archive(node), stopping)
-  server.on('request', (request, response) => void ntfy.answer(request, response, notReadyReasons(node)))
-  server.on('upgrade', (request, socket, head) => {
-    void ntfy.upgrade(request, socket, head, notReadyReasons(node))
-  })
-})
+await serve(
+  'topics',
+  { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
+  (node, server, stopping, { isFirst }) => {
+    if (isFirst) void createGroups(node, stopping)
+    const ntfy = new Ntfy(new Topics(node), new Archive(node), stopping)
+    server.on('request', (request, response) => void ntfy.answer(request, response, notReadyReasons(node)))
+    server.on('upgrade', (request, socket, head) => {
+      void ntfy.upgrade(request, socket, head, notReadyReasons(node))
+    })
+  }
+)

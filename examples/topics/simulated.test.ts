@@ -1,7 +1,6 @@
 // Topics in a simulated network: each reader gets each message once, whatever happens to nodes and connections.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { HalleyError } from 'halley-dht'
 import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
 import { type Since, Topics } from './topics.ts'
 
@@ -11,11 +10,7 @@ const topicsOf = ({ nodes }: TestNetwork) => nodes.map((node) => new Topics(node
 async function read(t: TestContext, topics: Topics, since: Since, topic = 'news') {
   const stop = new AbortController()
   t.after(() => stop.abort())
-  const got: { texts: string[]; ids: string[]; latest: readonly string[] } = {
-    texts: [],
-    ids: [],
-    latest: []
-  }
+  const got: { texts: string[]; ids: string[] } = { texts: [], ids: [] }
   const news = topics.read(topic, since, stop.signal)
   const take = ({ entries }: { entries: readonly { id: string; text: string }[] }) => {
     got.texts.push(...entries.map(({ text }) => text))
@@ -23,7 +18,6 @@ async function read(t: TestContext, topics: Topics, since: Since, topic = 'news'
   }
   const first = await news.next()
   assert(!first.done)
-  got.latest = first.value.latest
   take(first.value)
   void (async () => {
     for await (const more of news) take(more)
@@ -69,16 +63,17 @@ test('messages that come at the same time at two nodes are all there, also large
 })
 
 test('messages for later are published in their time, also if the node that took them has gone', async (t) => {
-  await using network = await createTestNetwork({ time: Date.now() })
+  await using network = await createTestNetwork({ nodes: 3 })
   const [first, second] = topicsOf(network)
-  const reader = await read(t, second!, 'none')
   const now = network.time
-  const id = await first!.publishLater('news', 'soon', now + 120_000)
-  await first!.publishLater('news', 'in 14 hours', now + 14 * 3_600_000)
-  await first!.publishLater('news', 'given up', now + 60_000, 'x')
-  await first!.cancel('news', 'x')
+  const id = await first!.publish('news', 'soon', { at: now + 120_000 })
+  await first!.publish('news', 'in 14 hours', { at: now + 14 * 3_600_000 })
+  await first!.publish('other', 'given up', { at: now + 60_000, name: 'x' })
+  await first!.publish('other', 'instead', { name: 'x' })
+  assert.deepEqual(await first!.later('other'), [])
   network.nodes[0]!.crash()
-  await network.advance('110s')
+  const reader = await read(t, second!, 'none')
+  await network.advance('100s')
   assert.deepEqual(reader.texts, [])
   await network.advance('1m')
   assert.deepEqual([reader.texts, reader.ids], [['soon'], [id]])
@@ -86,67 +81,62 @@ test('messages for later are published in their time, also if the node that took
     (await second!.later('news')).map(({ text }) => text),
     ['in 14 hours']
   )
-  await network.advance('14h')
-  assert.deepEqual(reader.texts, ['soon', 'in 14 hours'])
-  assert.deepEqual((await read(t, second!, 'latest')).texts, ['in 14 hours'])
 })
 
-test('when a full topic cannot be emptied, only the messages for which it has no room fail', async () => {
-  await using network = await createTestNetwork()
-  const [node] = network.nodes
-  let isBroken = true
-  const topics = new Topics({
-    put: node!.put,
-    set: node!.set,
-    watch: node!.watch,
-    get: async (key: string) => {
-      if (isBroken) throw new HalleyError('INTERNAL', 'broken')
-      return node!.get(key)
-    }
+test('messages end after 12 hours, and so does a topic without any', async (t) => {
+  await using network = await createTestNetwork({ nodes: 1, n: 1 })
+  const [topics] = topicsOf(network)
+  for (const text of numbers(0, 50)) await topics!.publish('news', text)
+  await topics!.publish('news', 'in 14 hours', { at: network.time + 14 * 3_600_000 })
+  await topics!.publish('other', 'old')
+  await network.advance('15h')
+  assert.deepEqual((await read(t, topics!, 'all')).texts, ['in 14 hours'])
+  assert.equal((await network.nodes[0]!.classes.instances('ntfy-topic')).instances.length, 1)
+})
+
+test('during a split only the larger side publishes, and readers on the smaller one catch up', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const [here, , there] = topicsOf(network)
+  await here!.publish('news', 'before')
+  await network.advance('10s')
+  const readers = [await read(t, here!, 'all'), await read(t, there!, 'all')]
+  network.partition(network.nodes.slice(0, 2))
+  for (const text of numbers(0, 50)) await here!.publish('news', text)
+  await assert.rejects(network.nodes[2]!.classes.call('ntfy-topic', 'news', 'after', ['']), {
+    code: 'NO_MAJORITY'
   })
-  const failed: string[] = []
-  const publish = async (at: string) => {
-    await topics.publish('news', at.padEnd(1_000)).catch(() => {
-      isBroken = false
-      failed.push(at)
-    })
-  }
-  // The first one is published alone, and the next twelve together.
-  await Promise.all(numbers(0, 40).map(publish))
-  assert.deepEqual(failed, ['10', '11', '12'])
+  network.heal()
+  await network.advance('20s')
+  for (const { texts } of readers) assert.deepEqual(texts, ['before', ...numbers(0, 50)])
 })
 
-test('after a split, each side receives the other’s messages, once', async (t) => {
-  await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
-  const topics = topicsOf(network)
-  const [here, there] = [topics[0]!, topics[5]!]
-  for (const text of numbers(0, 60)) await here.publish('news', text)
-  await network.advance('1m')
-  const readers = [await read(t, here, 'all'), await read(t, there, 'all')] as const
-  network.partition(network.nodes.slice(0, 3))
-  for (const at of numbers(0, 100)) {
-    await here.publish('news', `here ${at}`)
-    await there.publish('news', `there ${at}`)
-  }
-  await network.advance('1s')
-  const before = readers.map(({ ids }) => ids.at(-1)!)
-  network.heal()
-  await network.advance('2m')
-  const all = [...numbers(0, 60), ...numbers(0, 100).flatMap((at) => [`here ${at}`, `there ${at}`])].sort()
-  for (const { texts } of readers) assert.deepEqual(texts.toSorted(), all)
-  assert.deepEqual((await read(t, here, 'all')).texts.toSorted(), all)
-  // Subscribers that disconnected during the partition get the other side's messages.
-  const missed = await Promise.all(before.map((id) => read(t, topics[2]!, [id])))
+test('the messages that earlier versions have stored or scheduled are there once, with their ids', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const node = network.nodes[0]!
+  const idOf = (ago: number, drawn: string) =>
+    (network.time - ago).toString(36).padStart(8, '0') + drawn.repeat(8)
+  const entries = [...'abcd'].map((text, at) => ({
+    id: idOf(9_000 - at, text),
+    text: text === 'c' ? '' : text
+  }))
+  await node.put('topics/shelf/1', {
+    value: { entries: entries.slice(0, 1), shelves: ['topics/shelf/expired'] }
+  })
+  await node.put('topics/shelf/2', { value: { entries: entries.slice(1, 2), shelves: ['topics/shelf/1'] } })
+  for (const drawn of 'cef') await node.put(`topics/later/news/${drawn.repeat(8)}`, { value: drawn })
+  const later = [...'ef'].map((name) => ({ at: network.time + 60_000, drawn: name.repeat(8), name }))
+  await node.put('topics/topic/news', {
+    code: 'export default { onUpdate({ cancel }) { this.later = this.later.filter(({ name }) => name !== cancel) } }',
+    value: { entries: entries.slice(2), shelves: ['topics/shelf/2'], later }
+  })
+  const [first, second, third] = topicsOf(network)
+  const [all, since] = await Promise.all([read(t, first!, 'all'), read(t, second!, [entries[1]!.id])])
   assert.deepEqual(
-    missed[0]!.texts,
-    numbers(0, 100).map((at) => `there ${at}`)
+    all.ids,
+    entries.map(({ id }) => id)
   )
-  assert.deepEqual(
-    missed[1]!.texts,
-    numbers(0, 100).map((at) => `here ${at}`)
-  )
-  assert.deepEqual((await read(t, there, before)).texts, [])
-  await there.publish('news', 'together')
-  await network.advance('1s')
-  for (const { texts } of readers) assert.equal(texts.at(-1), 'together')
+  await first!.publish('news', 'instead of f', { name: 'f' })
+  await network.advance('70s')
+  assert.deepEqual(since.texts, ['c', 'd', 'instead of f', 'e'])
+  assert.deepEqual((await read(t, third!, 'all')).texts, ['a', 'b', ...since.texts])
 })

@@ -1,4 +1,5 @@
 // Starts the applications of `examples` for tests, with the command that their pages name.
+import { isAbsolute } from 'node:path'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { freePort, type Program, Programs } from './program.ts'
@@ -9,14 +10,16 @@ export interface Served {
   readonly bootstrap: readonly string[]
 }
 
-/** Starts an application at an address. Resolves when it serves. */
+/** Starts an application at an address. Resolves when it serves. @param name its folder in `examples`, or the path of a program */
 export async function startServed(
   programs: Programs,
   name: string,
   listen: string,
   ...args: readonly string[]
 ): Promise<Served> {
-  const file = fileURLToPath(new URL(`../../examples/${name}/serve.ts`, import.meta.url))
+  const file = isAbsolute(name)
+    ? name
+    : fileURLToPath(new URL(`../../examples/${name}/serve.ts`, import.meta.url))
   const program = programs.start(process.execPath, [file, '--listen', listen, ...args], { stderr: 'inherit' })
   const line = await program.says('--bootstrap')
   return { program, bootstrap: line.slice(line.indexOf('--bootstrap')).split(' ') }

@@ -1,15 +1,18 @@
 // npm run upgrade [COMMIT …]: tests rolling upgrades. It replaces five nodes of each earlier version with current ones and back, one at a
-// time and under load, and checks that nothing was lost. Then one folder is opened by both versions in turn.
+// time and under load, and checks that nothing was lost. Then one folder is opened by both versions in turn, and the archive and the topics
+// serve what the earlier version has stored.
 //
 //   --placement ring|xor    only this one
 //
 // Every second node is killed, and the others are stopped cleanly.
 import { once } from 'node:events'
+import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { steadyMs } from '@halley/clock'
 import { Processes } from '../force/processes.ts'
 import { LAUNCHER } from '../support/program.ts'
+import { upgradeApplications } from './applications.ts'
 import { Classes } from './classes.ts'
 import { Clients, type Tally } from './clients.ts'
 import { exchangeFolder } from './folder.ts'
@@ -122,6 +125,8 @@ async function main(signal: AbortSignal): Promise<boolean> {
   const interrupted = once(signal, 'abort').then(() => signal.throwIfAborted())
   let isGood = true
   for (const released of versions) {
+    for (const name of await upgradeApplications(join(released[1], '../../../..')))
+      say(`${released[0]}: ${name} has all its data`)
     const processes = await Processes.create()
     try {
       for (const name of placements) {

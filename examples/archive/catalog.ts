@@ -1,0 +1,80 @@
+// Says which upload has which file: those of repositories, and those that are named by their hash. It deletes the uploads that no file needs.
+import type { HalleyError } from 'halley-dht'
+import { readObject } from 'halley-dht/object'
+import { type ClassNode, Instances } from '../front-end.ts'
+import { type Archive, each } from './archive.ts'
+import { type FolderNode, Folders } from './folders.ts'
+import type Repository from './repository.ts'
+import type SharedFile from './shared-file.ts'
+
+const REPOSITORY = await readObject(new URL('./repository.ts', import.meta.url))
+const SHARED_FILE = await readObject(new URL('./shared-file.ts', import.meta.url))
+
+/** After any other error, a repository may have the upload. */
+const NOT_ADDED = /^(FILE_EXISTS|NOT_FOUND|NOT_OWNER|ROWS_FULL|STORAGE_EXCEEDED)$/
+
+/** A repository as one client sees it. Its methods throw NOT_FOUND and NOT_OWNER. */
+export type OpenRepository = Awaited<ReturnType<Catalog['open']>>
+
+export class Catalog {
+  readonly #archive: Archive
+  readonly #repositories: Instances<Repository>
+  readonly #files: Instances<SharedFile>
+  readonly #folders: Folders
+
+  constructor(node: ClassNode & FolderNode, archive: Archive) {
+    this.#archive = archive
+    this.#repositories = new Instances(node, 'archive-repository', REPOSITORY)
+    this.#files = new Instances(node, 'archive-file', SHARED_FILE)
+    this.#folders = new Folders(node)
+  }
+
+  /** @param path ends with a slash, or is empty */
+  async open(path: string, secret: string) {
+    const own = this.#repositories.of(`/${path}`)
+    const discard = (uploads: readonly string[]) => each(uploads, (upload) => this.#archive.discard(upload))
+    await this.#folders.move(path, secret, own)
+    return {
+      create: () => own.create(secret),
+      find: (name: string) => own.find(secret, name),
+      remove: async (name: string) => void (await discard(await own.remove(secret, name))),
+      add: (name: string, upload: string) =>
+        own.add(secret, name, upload).catch(async (error: HalleyError) => {
+          if (NOT_ADDED.test(error.code)) await discard([upload])
+          throw error
+        }),
+      async *list(prefix: string) {
+        let page = await own.list(secret, prefix)
+        for (; page.length > 0; page = await own.list(secret, prefix, page.at(-1)?.key))
+          for (const { key, value } of page) yield { name: key.slice(prefix.length), upload: value }
+      },
+      async delete() {
+        for (let page = await own.clear(secret); page.length > 0; page = await own.clear(secret))
+          await discard(page)
+      }
+    }
+  }
+
+  async find(hash: string): Promise<string | undefined> {
+    return (await this.#files.of(hash).find()) ?? this.#folders.find(hash)
+  }
+
+  /** @returns whether the file is new */
+  async keep(hash: string, secret: string, upload: string): Promise<boolean> {
+    const isNew = (await this.#files.of(hash).keep(secret, upload)) === upload
+    if (!isNew) await this.#archive.discard(upload)
+    return isNew
+  }
+
+  /** @throws NOT_FOUND, NOT_OWNER */
+  async release(hash: string, secret: string): Promise<void> {
+    const old = await this.#folders.release(hash, secret)
+    if (old !== undefined) await this.#archive.discard(old)
+    try {
+      const upload = await this.#files.of(hash).release(secret)
+      if (upload !== null) await this.#archive.discard(upload)
+    } catch (error) {
+      if (old === undefined || !/^NOT_(FOUND|OWNER)$/.test((error as HalleyError).code)) throw error
+    }
+  }
+}
