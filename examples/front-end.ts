@@ -132,21 +132,22 @@ export function oncePerKey(): (key: string, task: () => Promise<unknown>) => Pro
  * without --bootstrap does that here, as an operator would with `halley recover`, once the machines that it sees are up to date.
  */
 export async function createGroups(node: HalleyNode, stopping: AbortSignal): Promise<void> {
-  while (!stopping.aborted) {
-    const { forms, readByAll } = node.status().programs ?? {}
-    try {
-      if (node.readiness().reasons.length === 0 && readByAll === forms)
-        return void (await node.ordered.get('groups'))
-    } catch (error) {
-      try {
-        if ((error as HalleyError).code !== 'FOUNDER_UNREACHABLE') throw error
-        if ((await node.ordered.recover({ dryRun: true })).founded) await node.ordered.recover()
-      } catch (error) {
-        if (!stopping.aborted)
-          console.error(`ordered objects are not available yet: ${(error as Error).message}`)
-      }
-    }
+  const isUpToDate = ({ programs } = node.status()) => programs?.readByAll === programs?.forms
+  while (node.readiness().reasons.length > 0 || !isUpToDate()) {
     await delay(1_000)
+    if (stopping.aborted) return
+  }
+  // In any other network, this request creates the groups.
+  const code = await node.ordered.get('groups').then(
+    () => '',
+    (error: HalleyError) => error.code
+  )
+  try {
+    if (code === 'FOUNDER_UNREACHABLE' && (await node.ordered.recover({ dryRun: true })).founded)
+      await node.ordered.recover()
+  } catch (error) {
+    if (!stopping.aborted)
+      console.error(`the groups of ordered objects are not ready: ${(error as Error).message}`)
   }
 }
 

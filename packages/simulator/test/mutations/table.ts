@@ -823,8 +823,8 @@ const OUTBOX: readonly Mutation[] = [
   {
     what: 'runs a repeated message again',
     file: 'order/src/outbox/inbox.ts',
-    find: 'recorded === undefined && !isOld',
-    replace: '!isOld'
+    find: 'received.find(([other]) => other === serial)?.[1] ?? (isOld',
+    replace: '(isOld'
   },
   {
     what: 'keeps only the last answer of a batch of messages',
