@@ -124,6 +124,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'BitTorrent gateway',
     load: () => import('./suites/bittorrent.ts')
   },
+  'web-cache': {
+    what: 'requests a second of examples/web-cache beside nginx; needs wrk and nginx',
+    takes: '1 min',
+    heading: 'Web cache',
+    load: () => import('./suites/web-cache.ts')
+  },
   quick: {
     what: 'for developers: whether a change makes requests slower, beside the last commit or another one',
     takes: '2 min',

@@ -1,105 +1,147 @@
-// A DNS server that answers with the nearest proxies. Each proxy writes its address and network coordinates into a shared list.
+// An authoritative DNS server that answers the name of each site with the nearest proxies, by UDP and TCP (RFC 1035, 2308, 6891, 7766).
+// A site is a zone with two names: its own, and `ns` below it for the machines that run this server.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { isIPv4, isIPv6 } from 'node:net'
-import { decode, encode, type Packet } from 'dns-packet'
-import { type Coordinate, distance, type HalleyNode } from 'halley-dht'
-import { readObject } from 'halley-dht/object'
-import { update } from '../front-end.ts'
-import type { Proxies } from './proxies.aso.ts'
+import { createServer, isIPv4, isIPv6, type Socket } from 'node:net'
+import {
+  type Answer,
+  AUTHORITATIVE_ANSWER,
+  decode,
+  encode,
+  type OptAnswer,
+  type Packet,
+  type Question,
+  RECURSION_DESIRED,
+  TRUNCATED_RESPONSE
+} from 'dns-packet'
+import type { Directory } from './directory.ts'
 
-const KEY = 'web-cache/proxies'
-const RENEW_MS = 20_000
-/** Round-trip thresholds, like Coral's cluster levels. The proxies within the first threshold that has any count as near. */
-const LEVELS_MS = [20, 60, Number.POSITIVE_INFINITY]
-const ANSWERS = 4
-const SECONDS = 20
-
-const code = await readObject(new URL('./proxies.aso.ts', import.meta.url))
-
-export class Directory {
-  readonly #node: HalleyNode
-  readonly #address: string
-  #proxies: Proxies['proxies'] = {}
-
-  constructor(node: HalleyNode, address: string, stopping: AbortSignal) {
-    this.#node = node
-    this.#address = address
-    const renewing = setInterval(() => void this.#renew(), RENEW_MS)
-    stopping.addEventListener('abort', () => clearInterval(renewing))
-    void this.#renew()
-  }
-
-  /** The addresses of the nearest proxies that are up, in any order. */
-  nearest(): string[] {
-    const own = this.#node.coordinates()
-    const away = new Set(this.#node.peers().flatMap(({ id, connected }) => (connected ? [] : [id])))
-    const up = Object.entries(this.#proxies).filter(([id, { until }]) => until > Date.now() && !away.has(id))
-    const known = up.map(([id, { address, place }]) => ({
-      address,
-      ms: id === this.#node.id ? 0 : own && place ? distance(own, place) : Number.POSITIVE_INFINITY
-    }))
-    const level = LEVELS_MS.find((limit) => known.some(({ ms }) => ms <= limit)) ?? 0
-    const near = known.filter(({ ms }) => ms <= level).map(({ address }) => address)
-    for (let at = near.length - 1; at > 0; at--) {
-      const other = Math.floor(Math.random() * (at + 1))
-      ;[near[at], near[other]] = [near[other]!, near[at]!]
-    }
-    return near.length === 0 ? [this.#address] : near.slice(0, ANSWERS)
-  }
-
-  async #renew(): Promise<void> {
-    const place = this.#node.coordinates() as Coordinate | undefined
-    const value = { id: this.#node.id, address: this.#address, ...(place && { place }) }
-    try {
-      this.#proxies = (await update(this.#node, KEY, code, value)) as Proxies['proxies']
-    } catch (error) {
-      // The next attempt follows soon, and proxies stay in the list for three of them.
-      console.error(`list of proxies: ${(error as Error).message}`)
-    }
-  }
+export interface Zones {
+  readonly names: readonly string[]
+  readonly proxies: Pick<Directory, 'nearest'>
+  readonly servers: Pick<Directory, 'nearest'>
 }
 
-/** Answers the names of these sites with the nearest proxies, until the signal is aborted. */
+/** For how long resolvers keep an answer, so a machine that is down is named for about this long. */
+const SECONDS = 20
+const NS_SECONDS = 3_600
+
+const RCODES = { ok: 0, malformed: 1, noSuchName: 3, notImplemented: 4, refused: 5 }
+const OPCODE_BITS = 0x7800
+const DATAGRAM_BYTES = { plain: 512, edns: 1_232 }
+
+const CONNECTIONS = 1_000
+const IDLE_MS = 10_000
+
+/** Answers until the signal is aborted. */
 export async function serveDns(
-  listen: { readonly address: string; readonly port: number },
-  sites: ReadonlyMap<string, URL>,
-  directory: Directory,
+  { address, port }: { readonly address: string; readonly port: number },
+  zones: Zones,
   stopping: AbortSignal
 ): Promise<void> {
-  const socket = createSocket(isIPv6(listen.address) ? 'udp6' : 'udp4')
-  stopping.addEventListener('abort', () => socket.close())
-  socket.on('message', (bytes, { port, address }) => {
-    const answer = answerOf(bytes, sites, directory)
-    if (answer !== undefined && port !== 0) socket.send(answer, port, address)
+  const socket = createSocket({ type: isIPv6(address) ? 'udp6' : 'udp4', signal: stopping })
+  socket.on('message', (bytes, from) => {
+    const answer = answerOf(bytes, zones)
+    // A datagram that cannot be sent is lost like any other, and the resolver asks again.
+    if (answer !== undefined && from.port !== 0) socket.send(answer, from.port, from.address, () => {})
   })
-  socket.bind(listen.port, listen.address)
-  await once(socket, 'listening')
+  await once(socket.bind(port, address), 'listening')
+  const server = createServer((connection) => serveConnection(connection, zones))
+  server.maxConnections = CONNECTIONS
+  await once(server.listen({ host: address, port: socket.address().port, signal: stopping }), 'listening')
+}
+
+/** Each message has its length in front. */
+function serveConnection(connection: Socket, zones: Zones): void {
+  const end = (): void => void connection.destroy()
+  let unread: Buffer = Buffer.alloc(0)
+  connection.setTimeout(IDLE_MS, end).on('error', end)
+  connection.on('drain', () => connection.resume())
+  connection.on('data', (bytes: Buffer) => {
+    unread = Buffer.concat([unread, bytes])
+    while (unread.length >= 2 && unread.length >= 2 + unread.readUInt16BE()) {
+      const next = 2 + unread.readUInt16BE()
+      const answer = answerOf(unread.subarray(2, next), zones, 'tcp')
+      if (answer === undefined) return end()
+      unread = unread.subarray(next)
+      if (!connection.write(Buffer.from([answer.length >> 8, answer.length & 255, ...answer])))
+        connection.pause()
+    }
+  })
 }
 
 /** @returns undefined if the packet is not a query */
-export function answerOf(
-  bytes: Buffer,
-  sites: ReadonlyMap<string, URL>,
-  directory: Pick<Directory, 'nearest'>
-): Buffer | undefined {
-  let question: Packet
+export function answerOf(bytes: Buffer, zones: Zones, transport: 'udp' | 'tcp' = 'udp'): Buffer | undefined {
   try {
-    question = decode(bytes)
+    const query = decode(bytes)
+    return query.type === 'query' ? respond(query, zones, transport) : undefined
   } catch {
+    // The library cannot read the packet, or cannot write its question again.
     return undefined
   }
-  const [asked, ...others] = question.questions ?? []
-  if (question.type !== 'query' || asked === undefined || others.length > 0) return undefined
-  const isOurs = sites.has(asked.name.toLowerCase())
-  const isOfType = asked.type === 'A' ? isIPv4 : asked.type === 'AAAA' ? isIPv6 : () => false
-  const addresses = isOurs ? directory.nearest().filter(isOfType) : []
-  return encode({
+}
+
+function respond(
+  { id = 0, flags = 0, questions = [], additionals = [] }: Packet,
+  zones: Zones,
+  transport: string
+): Buffer {
+  const options = additionals.filter((record): record is OptAnswer => record.type === 'OPT')
+  const isUnknownVersion = (options[0]?.ednsVersion ?? 0) > 0
+  const [question] = questions
+  let found: Found = { rcode: RCODES.ok }
+  if (flags & OPCODE_BITS) found = { rcode: RCODES.notImplemented }
+  else if (question === undefined || questions.length > 1 || options.length > 1)
+    found = { rcode: RCODES.malformed }
+  else if (!isUnknownVersion) found = lookUp(question, zones)
+  const { rcode, ...records } = found
+  // The extended code 1 is BADVERS.
+  const own = {
+    type: 'OPT',
+    name: '.',
+    udpPayloadSize: DATAGRAM_BYTES.edns,
+    extendedRcode: Number(isUnknownVersion)
+  }
+  const empty = {
     type: 'response',
-    id: question.id ?? 0,
-    // Authoritative, or refused.
-    flags: ((question.flags ?? 0) & 0x0100) | (isOurs ? 0x0400 : 5),
-    questions: [asked],
-    answers: addresses.map((data) => ({ name: asked.name, type: asked.type as 'A', ttl: SECONDS, data }))
-  })
+    id,
+    flags: (flags & (RECURSION_DESIRED | OPCODE_BITS)) | (records.answers ? AUTHORITATIVE_ANSWER : 0) | rcode,
+    questions: questions.slice(0, 1),
+    additionals: options.length === 0 ? [] : [own as OptAnswer]
+  } satisfies Packet
+  const whole = encode({ ...empty, ...records })
+  const room = Math.max(DATAGRAM_BYTES.plain, Math.min(options[0]?.udpPayloadSize ?? 0, DATAGRAM_BYTES.edns))
+  if (transport === 'tcp' || whole.length <= room) return whole
+  return encode({ ...empty, flags: empty.flags | TRUNCATED_RESPONSE })
+}
+
+/** `answers` is present, if only empty, where this server is the authority. */
+interface Found extends Pick<Packet, 'answers' | 'authorities'> {
+  readonly rcode: number
+}
+
+function lookUp({ name, type, class: kind }: Question, { names, proxies, servers }: Zones): Found {
+  const wanted = name.toLowerCase()
+  const [zone] = names.filter((one) => `.${wanted}`.endsWith(`.${one}`)).sort((a, b) => b.length - a.length)
+  if (zone === undefined || kind !== 'IN' || type === 'AXFR' || type === 'IXFR')
+    return { rcode: RCODES.refused }
+  const server = `ns.${zone}`
+  const times = { refresh: NS_SECONDS, retry: NS_SECONDS, expire: 24 * NS_SECONDS, minimum: SECONDS }
+  const data = { mname: server, rname: `hostmaster.${zone}`, serial: 1, ...times }
+  const soa: Answer = { name: zone, type: 'SOA', ttl: SECONDS, data }
+  if (wanted !== zone && wanted !== server)
+    return { rcode: RCODES.noSuchName, answers: [], authorities: [soa] }
+  const addresses = wanted === zone ? proxies.nearest() : servers.nearest([Number.POSITIVE_INFINITY])
+  const all: Answer[] = [
+    ...addresses.map((data): Answer => ({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: SECONDS, data })),
+    ...(wanted === zone
+      ? [
+          { ...soa, name },
+          { name, type: 'NS' as const, ttl: NS_SECONDS, data: server }
+        ]
+      : [])
+  ]
+  // RFC 8482: one type is a sufficient answer to ANY.
+  const answers = all.filter((record) => record.type === ((type as string) === 'ANY' ? all[0]?.type : type))
+  return { rcode: RCODES.ok, answers, authorities: answers.length === 0 ? [soa] : [] }
 }

@@ -1,190 +1,263 @@
-// The page store that all proxies of a Halley network share, with this proxy's in-memory cache in front of it.
-import { randomBytes } from 'node:crypto'
+// The pages of one site as this proxy knows them: those in its memory, those that all proxies share (shelves.ts), and which of them were
+// purged or changed. The network is only ever a shortcut. If it fails or is slow, a page counts as unknown, and the site is asked.
+import { hash } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
-import CachePolicy from 'http-cache-semantics'
+import { LRUCache } from 'lru-cache'
 import { retried, update } from '../front-end.ts'
-import type { Change, Page, State } from './page.aso.ts'
+import type { Changes } from './changes.aso.ts'
+import type { Copy } from './copy.ts'
+import type { Fields } from './fields.ts'
 import type { Purges } from './purges.aso.ts'
+import type { Shelves } from './shelves.ts'
 
-/** Bytes of a piece, which fits into a value of earlier versions of Halley, too. */
-const PIECE = 96 * 1024
-/** Larger pages are not kept. */
-export const LARGEST = 8 * 1024 * 1024
-/** The size of the in-memory cache, in bytes. */
-const REMEMBERED = 64 * 1024 * 1024
-/** What each page costs besides its content. */
-const OVERHEAD = 2_000
-/** A stale page may still be of use when its site cannot be reached. */
-const STALE_MS = 24 * 3_600_000
-/** The lease on fetching a page. When it expires, another proxy may try. */
-export const LEASE_MS = 30_000
+/** The size of the cache in memory, what a copy takes besides its body, and how many variants of a page it keeps. */
+const REMEMBERED_BYTES = 64 * 1024 * 1024
+const OVERHEAD_BYTES = 4_000
+const VARIANTS = 16
 
-const [pageCode, purgesCode] = await Promise.all(
-  ['page', 'purges'].map((name) => readObject(new URL(`./${name}.aso.ts`, import.meta.url)))
+/** How long a client waits for the network to find a page, and for another proxy to fetch it. */
+const FIND_MS = 2_000
+export const FETCH_MS = 5_000
+/** After a failure the network is left alone for this long. */
+const REST_MS = 5_000
+
+/** Further pages are not shared, and further changes purge nothing at other proxies, until the network has caught up. */
+const WRITES = 32
+const CHANGES = 10_000
+const CHANGES_AT_ONCE = 100
+
+const [purgesCode, changesCode] = await Promise.all(
+  ['purges', 'changes'].map((name) => readObject(new URL(`./${name}.aso.ts`, import.meta.url)))
 )
 
-/** A page as this proxy has it. */
-export interface Copy {
-  readonly policy: CachePolicy
-  readonly status: number
-  readonly body: Buffer
+export type Store = Pick<HalleyNode, 'put' | 'watch' | 'ordered'>
+
+/** What was known when a page was requested from the site. Its answer is kept only if the page has not changed since. */
+export interface Moment {
   readonly purges: number
+  readonly changes: number
 }
-
-/** What the network knows of a page. */
-export interface Known {
-  readonly copy?: Copy
-  /** Whether the page is uncacheable. */
-  readonly isPrivate: boolean
-}
-
-type Store = Pick<HalleyNode, 'get' | 'put' | 'watch' | 'ordered'>
 
 export class Pages {
+  readonly #site: string
   readonly #node: Store
-  readonly #purges = new Map<string, Promise<Purges>>()
-  readonly #finding = new Map<string, Promise<Known>>()
-  /** In LRU order, most recently used last. */
-  readonly #copies = new Map<string, Copy>()
-  #bytes = 0
+  readonly #shelves: Shelves
   readonly #stopping: AbortSignal
+  /** The variants of each page, the latest first, by path. */
+  readonly #copies = new LRUCache<string, readonly Copy[]>({
+    maxSize: REMEMBERED_BYTES,
+    sizeCalculation: (copies, path) => copies.reduce((sum, copy) => sum + bytesOf(copy), path.length),
+    onInsert: (_, path) => this.#paths.set(shortHash(path), path),
+    dispose: (_, path) => this.#paths.delete(shortHash(path))
+  })
+  /** The paths in memory, by their short hashes. */
+  readonly #paths = new Map<string, string>()
+  #purges: Purges = { count: 0, all: 0, paths: {} }
+  readonly #hasPurges = Promise.withResolvers<void>()
+  /** Counts the changes that this proxy has heard of. A page may have changed at any count up to `#unsureUntil`. */
+  #changes = 0
+  #unsureUntil = 0
+  readonly #changedAt = new LRUCache<string, number>({
+    max: CHANGES,
+    dispose: (at, _, why) => why === 'evict' && this.#doubt(at)
+  })
+  /** Paths that clients have changed here, while the network may still have their former pages. */
+  readonly #unannounced = new Map<string, number>()
+  #writes = 0
+  #restUntil = 0
 
-  constructor(node: Store, stopping: AbortSignal) {
+  constructor(site: string, node: Store, shelves: Shelves, stopping: AbortSignal) {
+    this.#site = site
     this.#node = node
+    this.#shelves = shelves
     this.#stopping = stopping
+    void this.#watchPurges()
+    void this.#watchChanges()
   }
 
-  /** The copy in the in-memory cache. */
-  async remembered(site: string, path: string, key: string): Promise<Copy | undefined> {
-    const copy = this.#copies.get(key)
-    if (copy === undefined) return undefined
-    this.#forget(key)
-    if (isPurged(copy, path, await this.purges(site))) return undefined
-    this.#remember(key, copy)
-    return copy
+  get now(): Moment {
+    return { purges: this.#purges.count, changes: this.#changes }
   }
 
-  /** Looks the page up in the network. Concurrent lookups are coalesced. */
-  find(site: string, path: string, key: string): Promise<Known> {
-    const running = this.#finding.get(key)
-    if (running !== undefined) return running
-    const finding = this.read(site, path, key).finally(() => this.#finding.delete(key))
-    this.#finding.set(key, finding)
-    return finding
+  /** The copy in memory that suits the request. */
+  remembered(path: string, request: Fields): Copy | undefined {
+    const copy = this.#copies.get(path)?.find(({ policy, variant }) => policy.variantOf(request) === variant)
+    return copy === undefined || this.#isPurged(copy, path) ? undefined : copy
   }
 
-  /** The same without coalescing, so that it sees every page that was stored before the call. */
-  async read(site: string, path: string, key: string): Promise<Known> {
-    const [value, purges] = await Promise.all([this.#get<State>(key), this.purges(site)])
-    const known = { isPrivate: (value?.privateUntil ?? 0) > Date.now() }
-    const page = value?.page
-    if (!page || isPurged(page, path, purges)) return known
-    const pieces = await Promise.all(page.pieces.map((piece) => this.#get<Uint8Array>(piece)))
-    // The pieces may have expired.
-    if (pieces.includes(undefined)) return known
-    const body = Buffer.concat(pieces as Uint8Array[])
-    const policy = CachePolicy.fromObject(JSON.parse(page.policy))
-    const copy = { policy, body, status: page.status, purges: page.purges }
-    this.#remember(key, copy)
-    return { ...known, copy }
+  /** The later of the copies in memory and in the network. */
+  async find(path: string, request: Fields): Promise<Copy | undefined> {
+    const [since, known] = [this.now, this.remembered(path, request)]
+    if (this.#unannounced.has(path)) return known
+    const found = await this.#tried(FIND_MS, async () => {
+      await this.#hasPurges.promise
+      return this.#shelves.read(this.#site + path, request, known)
+    })
+    const isLater = found !== undefined && found.policy.head.askedAt > (known?.policy.head.askedAt ?? 0)
+    if (isLater && !this.#isPurged(found, path)) this.#remember(path, found, since)
+    return this.remembered(path, request)
+  }
+
+  /** Keeps a page, and shares it unless each use needs a request to the site anyway. Never rejects. */
+  async keep(path: string, copy: Copy, since: Moment): Promise<void> {
+    if (!this.#remember(path, copy, since) || !copy.policy.hasLifetime || this.#writes === WRITES) return
+    this.#writes++
+    await this.#tried(10 * FETCH_MS, async () => {
+      await this.#shelves.write(this.#site + path, copy)
+      if (this.#hasChanged(path, since)) await this.#shelves.remove(this.#site + path)
+    })
+    this.#writes--
   }
 
   /**
    * Takes the lease on fetching a page, and returns the function that releases it. If another proxy holds the lease, this waits until it is
    * released, and returns undefined. The lease is an ordered object, because an always-writable one could have two holders.
    */
-  async lease(key: string): Promise<(() => Promise<unknown>) | undefined> {
+  async lease(path: string): Promise<(() => Promise<unknown>) | undefined> {
     const { ordered } = this.#node
-    try {
-      const { context } = await ordered.put(key, { value: true, ifAbsent: true, ttl: LEASE_MS })
-      return () => ordered.delete(key, { ifMatch: context })
-    } catch (error) {
-      if ((error as HalleyError).code !== 'PRECONDITION_FAILED') throw error
-    }
-    const signal = AbortSignal.any([this.#stopping, AbortSignal.timeout(LEASE_MS)])
-    for await (const { found } of ordered.watch(key, { signal })) if (!found) break
+    const key = `web-cache/lease/${hash('sha256', this.#site + path, 'base64url')}`
+    const taken = await this.#tried(FETCH_MS, () =>
+      ordered.put(key, { value: true, ifAbsent: true, ttl: 2 * FETCH_MS }).catch(unlessTaken)
+    )
+    if (taken === undefined) return undefined
+    if (taken !== 'taken')
+      return () =>
+        this.#tried(FETCH_MS, () => ordered.delete(key, { ifMatch: taken.context }).catch(unlessTaken))
+    const late = new AbortController()
+    const timer = setTimeout(() => late.abort(), FETCH_MS)
+    for await (const { found } of ordered.watch(key, { signal: late.signal })) if (!found) break
+    clearTimeout(timer)
     return undefined
   }
 
-  /** Shares a page with all proxies, or marks it as uncacheable. */
-  async store(key: string, copy?: Copy): Promise<void> {
-    if (copy !== undefined) this.#remember(key, copy)
-    const page = copy === undefined ? null : await this.#write(copy)
-    await update<Change>(this.#node, key, pageCode!, { page })
+  /** Purges a path at all proxies. A trailing `*` makes it a prefix. @throws if the network fails */
+  async purge(path: string): Promise<void> {
+    const { count } = this.#purges
+    await update(this.#node, `web-cache/purges/${this.#site}`, purgesCode!, { path })
+    const isSeen = ({ all, paths }: Purges): boolean => Math.max(all, paths[path] ?? 0) > count
+    while (!isSeen(this.#purges)) await delay(5, undefined, { signal: this.#stopping })
   }
 
-  /** Purges a path at all proxies. A trailing `*` makes it a prefix. */
-  async purge(site: string, path: string): Promise<void> {
-    const { count } = await this.purges(site)
-    await update(this.#node, `web-cache/purges/${site}`, purgesCode!, { path })
-    // Wait until this proxy has seen the purge.
-    while ((await this.purges(site)).count <= count) await delay(5, undefined, { signal: this.#stopping })
+  forget(path: string): void {
+    this.#copies.delete(path)
   }
 
-  /** A site's purge list. It is watched from the first call on. */
-  purges(site: string): Promise<Purges> {
-    const known = this.#purges.get(site)
-    if (known !== undefined) return known
-    const { promise, resolve } = Promise.withResolvers<Purges>()
-    this.#purges.set(site, promise)
-    void this.#watch(site, resolve)
-    return promise
+  /** A client has changed the page. This proxy forgets it at once, and the others soon. */
+  changed(path: string): void {
+    this.#noteChange(shortHash(path))
+    const isAnnouncing = this.#unannounced.size > 0
+    if (this.#unannounced.size < CHANGES) this.#unannounced.set(path, this.#changes)
+    if (!isAnnouncing) void this.#announce()
   }
 
-  async #watch(site: string, resolve: (purges: Purges) => void): Promise<void> {
-    const states = this.#node.watch<Purges>(`web-cache/purges/${site}`, { signal: this.#stopping })
+  async #announce(): Promise<void> {
+    while (this.#unannounced.size > 0 && !this.#stopping.aborted) {
+      const batch = [...this.#unannounced.entries().take(CHANGES_AT_ONCE)]
+      try {
+        await Promise.all(batch.map(([path]) => retried(() => this.#shelves.remove(this.#site + path))))
+        const pages = batch.map(([path]) => shortHash(path))
+        await update(this.#node, `web-cache/changes/${this.#site}`, changesCode!, { pages })
+        for (const [path, at] of batch) if (this.#unannounced.get(path) === at) this.#unannounced.delete(path)
+      } catch (error) {
+        console.error(`${this.#site}: other proxies cannot be told of changes: ${(error as Error).message}`)
+        await delay(REST_MS)
+      }
+    }
+  }
+
+  async #watchPurges(): Promise<void> {
+    const states = this.#node.watch<Purges>(`web-cache/purges/${this.#site}`, { signal: this.#stopping })
     for await (const { value, error } of states) {
       if (error !== undefined) continue
-      const purges = value ?? { count: 0, all: 0, paths: {} }
-      resolve(purges)
-      this.#purges.set(site, Promise.resolve(purges))
+      this.#purges = value ?? this.#purges
+      this.#hasPurges.resolve()
     }
   }
 
-  async #write({ policy, body, status, purges }: Copy): Promise<Page> {
-    const id = randomBytes(8).toString('hex')
-    const pieces = Array.from(
-      { length: Math.ceil(body.length / PIECE) },
-      (_, at) => `web-cache/piece/${id}/${at}`
-    )
-    const ttl = Math.ceil(policy.timeToLive() + STALE_MS)
-    await Promise.all(
-      pieces.map((key, at) => {
-        const value = new Uint8Array(body.subarray(at * PIECE, (at + 1) * PIECE))
-        return retried(() => this.#node.put(key, { value, ttl }))
-      })
-    )
-    return { policy: JSON.stringify(policy.toObject()), status, pieces, purges }
-  }
-
-  async #get<T>(key: string): Promise<T | undefined> {
-    return (await retried(() => this.#node.get<T>(key))).value
-  }
-
-  #remember(key: string, copy: Copy): void {
-    this.#forget(key)
-    this.#copies.set(key, copy)
-    this.#bytes += copy.body.length + OVERHEAD
-    for (const oldest of this.#copies.keys()) {
-      if (this.#bytes <= REMEMBERED) break
-      this.#forget(oldest)
+  async #watchChanges(): Promise<void> {
+    let seen = 0
+    const states = this.#node.watch<Changes>(`web-cache/changes/${this.#site}`, { signal: this.#stopping })
+    for await (const { value } of states) {
+      if (value === undefined || value.count === seen) continue
+      const { count, recent } = value
+      if (count > seen && count - seen <= recent.length)
+        for (const page of recent.slice(seen - count)) this.#noteChange(page)
+      else {
+        this.#copies.clear()
+        this.#doubt(++this.#changes)
+      }
+      seen = count
     }
   }
 
-  #forget(key: string): void {
-    const copy = this.#copies.get(key)
-    if (copy === undefined) return
-    this.#bytes -= copy.body.length + OVERHEAD
-    this.#copies.delete(key)
+  #noteChange(page: string): void {
+    this.#changedAt.set(page, ++this.#changes)
+    this.#copies.delete(this.#paths.get(page) ?? '')
+  }
+
+  #doubt(until: number): void {
+    this.#unsureUntil = Math.max(this.#unsureUntil, until)
+  }
+
+  #hasChanged(path: string, since: Moment): boolean {
+    return Math.max(this.#unsureUntil, this.#changedAt.peek(shortHash(path)) ?? 0) > since.changes
+  }
+
+  #remember(path: string, copy: Copy, since: Moment): boolean {
+    if (this.#hasChanged(path, since)) return false
+    const others = (this.#copies.get(path) ?? []).filter(({ variant }) => variant !== copy.variant)
+    // A few large variants must not fill the memory.
+    let room = REMEMBERED_BYTES / 2
+    const fits = (one: Copy, at: number): boolean => {
+      room -= bytesOf(one)
+      return at < VARIANTS && room >= 0
+    }
+    this.#copies.set(path, [copy, ...others].filter(fits))
+    return true
+  }
+
+  #isPurged(copy: Copy, path: string): boolean {
+    const { count, all, paths } = this.#purges
+    if (copy.purges >= count) return false
+    const hits = ([purged, at]: [string, number]): boolean =>
+      copy.purges < at && (purged.endsWith('*') ? path.startsWith(purged.slice(0, -1)) : path === purged)
+    if (copy.purges < all || Object.entries(paths).some(hits)) return true
+    copy.purges = count
+    return false
+  }
+
+  /** The result of a request to the network, or undefined if it fails or takes too long. */
+  async #tried<T>(patienceMs: number, act: () => Promise<T>): Promise<T | undefined> {
+    if (performance.now() < this.#restUntil) return undefined
+    const { promise, reject } = Promise.withResolvers<never>()
+    const timer = setTimeout(() => reject(new Error(`no answer within ${patienceMs} ms`)), patienceMs)
+    try {
+      return await Promise.race([act(), promise])
+    } catch (error) {
+      if (performance.now() >= this.#restUntil)
+        console.error(`${this.#site}: pages are not shared for a while: ${(error as Error).message}`)
+      this.#restUntil = performance.now() + REST_MS
+      return undefined
+    } finally {
+      clearTimeout(timer)
+    }
   }
 }
 
-function isPurged({ purges: known }: { purges: number }, path: string, { all, paths }: Purges): boolean {
-  if (known < all) return true
-  return Object.entries(paths).some(
-    ([purged, count]) =>
-      known < count && (purged.endsWith('*') ? path.startsWith(purged.slice(0, -1)) : path === purged)
+function unlessTaken(error: HalleyError): 'taken' {
+  if (error.code !== 'PRECONDITION_FAILED') throw error
+  return 'taken'
+}
+
+function bytesOf({ body, policy, variant }: Copy): number {
+  return policy.head.fields.reduce(
+    (sum, text) => sum + text.length,
+    OVERHEAD_BYTES + body.length + variant.length
   )
+}
+
+function shortHash(path: string): string {
+  return hash('sha256', path, 'base64url').slice(0, 12)
 }

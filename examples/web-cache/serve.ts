@@ -1,41 +1,83 @@
 // Starts a Halley node with a caching proxy for web sites, and a DNS server that names the nearest proxies.
 //
-//   npx node examples/web-cache/serve.ts --listen HOST:PORT --site NAME=URL... [--dns HOST:PORT]
+//   npx node examples/web-cache/serve.ts --listen HOST:PORT --site NAME=URL... [--dns HOST:PORT] [--megabytes COUNT]
 //     [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { addressOf, fail, reachable, serve } from '../front-end.ts'
-import { Directory, serveDns } from './dns.ts'
+import { Directory } from './directory.ts'
+import { serveDns } from './dns.ts'
 import { Pages } from './pages.ts'
-import { WebCache } from './web-cache.ts'
+import { LEAST_BYTES, Shelves } from './shelves.ts'
+import { refuse, Site } from './site.ts'
+import { fail as answerError, WebCache } from './web-cache.ts'
 
-/** Milliseconds of CPU a minute for the objects of all pages. */
+/** Milliseconds of CPU a minute for the lists of purges, changes and proxies. */
 const CPU_MS = 60_000
+const MEGABYTES = '2000'
 
 await serve(
   'web-cache',
-  { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 10 },
-  (node, server, stopping, { site = [], dns }) => {
-    const sites = new Map(site.map(siteOf))
-    if (sites.size === 0) fail('--site is missing: which web site is served?', 2)
-    const cache = new WebCache(sites, new Pages(node, stopping))
-    server.on('request', (request, response) => void cache.answer(request, response))
-    server.on('listening', async () => {
-      const { address } = server.address() as AddressInfo
-      const directory = new Directory(node, reachable(address), stopping)
-      if (dns !== undefined) serveDns(await addressOf(dns), sites, directory, stopping).catch(fail)
+  { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
+  async (node, server, stopping, { site = [], dns, megabytes = MEGABYTES }) => {
+    if (site.length === 0) fail('--site is missing: which web site is served?', 2)
+    const bytes = Number(megabytes) * 1e6
+    if (!(bytes >= LEAST_BYTES && Number.isFinite(bytes)))
+      fail(`--megabytes ${megabytes}: this is not a number of at least ${Math.ceil(LEAST_BYTES / 1e6)}`, 2)
+    const shelves = new Shelves(node, bytes)
+    const sites = new Map(
+      site.map(siteOf).map((site) => {
+        const cache = new WebCache(site, new Pages(site.name, node, shelves, stopping))
+        return [site.name, { site, cache }]
+      })
+    )
+    const find = ({ headers }: IncomingMessage) =>
+      sites.get((headers.host ?? '').replace(/\.?(?::\d*)?$/, '').toLowerCase())
+    server.on('request', (request, response) => {
+      const found = find(request)
+      if (found === undefined) answerError(response, 421, `this proxy does not serve ${request.headers.host}`)
+      else if (!request.url?.startsWith('/')) answerError(response, 400, 'the path has to begin with /')
+      else found.cache.answer(request, response)
     })
+    const tunnels = new Set<Duplex>()
+    server.on('upgrade', (request, socket, early) => {
+      tunnels.add(socket.on('error', () => socket.destroy()).on('close', () => tunnels.delete(socket)))
+      const found = request.url?.startsWith('/') ? find(request) : undefined
+      if (found === undefined) refuse(socket, 421, 'Misdirected Request')
+      else found.site.tunnel(request, socket, early)
+    })
+    stopping.addEventListener('abort', () => {
+      for (const socket of tunnels) socket.destroy()
+    })
+    await once(server, 'listening')
+    const proxies = new Directory(
+      node,
+      'web-cache/proxies',
+      reachable((server.address() as AddressInfo).address),
+      stopping
+    )
+    if (dns === undefined) return
+    const listen = await addressOf(dns)
+    const servers = new Directory(node, 'web-cache/name-servers', reachable(listen.address), stopping)
+    await serveDns(listen, { names: [...sites.keys()], proxies, servers }, stopping).catch(fail)
   },
   {
-    usage: '--site NAME=URL... [--dns HOST:PORT]',
-    options: { site: { type: 'string', multiple: true }, dns: { type: 'string' } }
+    usage: '--site NAME=URL... [--dns HOST:PORT] [--megabytes COUNT]',
+    options: {
+      site: { type: 'string', multiple: true },
+      dns: { type: 'string' },
+      megabytes: { type: 'string' }
+    }
   }
 )
 
 /** `www.example.org=http://10.0.0.9:8080`, or the URL alone, whose host is the name then. */
-function siteOf(text: string): [string, URL] {
+function siteOf(text: string): Site {
   const [, name, url = ''] = /^(?:([^=/:]+)=)?(https?:\/\/.+)$/i.exec(text.trim()) ?? []
   if (!URL.canParse(url)) return fail(`--site ${text}: this is not NAME=URL`, 2)
   const origin = new URL(url)
   if (origin.pathname !== '/') return fail(`--site ${text}: the URL of a site has no path`, 2)
-  return [(name ?? origin.hostname).toLowerCase(), origin]
+  return new Site((name ?? origin.hostname).toLowerCase().replace(/\.$/, ''), origin)
 }

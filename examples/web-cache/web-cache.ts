@@ -1,322 +1,321 @@
-// The front end: a caching reverse proxy in front of the web sites that its operator lists (RFC 9110 and 9111).
-import { createHash } from 'node:crypto'
-import { once } from 'node:events'
-import {
-  request as askHttp,
-  type ClientRequest,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  type ServerResponse
-} from 'node:http'
-import { request as askHttps } from 'node:https'
-import { pipeline } from 'node:stream/promises'
-import CachePolicy from 'http-cache-semantics'
-import { type Copy, LARGEST, LEASE_MS, type Pages } from './pages.ts'
+// The front end: a streaming reverse proxy for one site, with a cache beside it. The site's response reaches the client as it arrives, and a
+// copy is kept if its header fields allow that (policy.ts).
+//
+//   request ──► not a plain GET or HEAD ─────────────────────────────────────────────────────────► the site
+//      └──► a fresh copy in memory ──► answered
+//      └──► lately uncacheable ──────────────────────────────────────────────────────────────────► the site
+//      └──► another client is fetching it ──► waits for that ──► a copy, or ─────────────────────► the site
+//      └──► looks in the network ──► takes the lease, or waits for its holder ──► a copy, or ────► the site
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { LRUCache } from 'lru-cache'
+import { Copy } from './copy.ts'
+import { directives, type Fields, field, only, without } from './fields.ts'
+import { FETCH_MS, type Moment, type Pages } from './pages.ts'
+import { Policy } from './policy.ts'
+import { LARGEST } from './shelves.ts'
+import { type Answer, hasBody, relayBody, relayHead, type Site } from './site.ts'
 
-/** Seconds for which a page may still be shown while a new one is fetched, and while its site does not answer. */
-const STALE = 'stale-while-revalidate=60, stale-if-error=86400'
-const ORIGIN_MS = LEASE_MS - 5_000
-const HOP_BY_HOP = /^(?:connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade)$/
+/** The fields that make a response useless to other clients. */
+const CONDITIONS = /^(?:if-(?:none-match|modified-since|range)|range)$/
+const SAFE = /^(?:GET|HEAD|OPTIONS|TRACE)$/
 
-/** The header in which a copy keeps the origin's unmodified `cache-control`. */
-const ORIGIN_CACHE_CONTROL = 'x-halley-cache-control'
-/** Matches directives by which the origin explicitly allows caching. */
-const EXPLICIT = /\b(?:public|max-age|s-maxage)\b/i
+/** For this long, and for this many paths, clients do not wait for each other at a path whose last response was uncacheable. */
+const UNCACHEABLE = { ttl: 120_000, max: 10_000, maxSize: 4_000_000 }
 
-type Headers = Record<string, string>
-type Asked = { readonly method: string; readonly url: string; readonly headers: Headers }
+/** A body that takes longer is a stream, and is not kept. */
+const COLLECT_MS = 60_000
+/** The bytes of all bodies that are collected at a time. Further ones pass through. */
+const COLLECTED_BYTES = 256 * 1024 * 1024
 
-interface Site {
-  readonly name: string
-  readonly origin: URL
-}
-
-/** The origin's response to one client, and whether it may be shared. */
-interface Fetched {
-  readonly copy: Copy
-  readonly isShared: boolean
+/** One request to the site whose response may be kept. */
+interface Fetch {
+  readonly path: string
+  readonly request: Fields
+  /** A stale copy to revalidate. */
+  readonly stale: Copy | undefined
+  /** Absent if the page is fetched in the background. */
+  readonly client?: ServerResponse
+  /** The client's own conditions and range go to the site. */
+  readonly isVerbatim?: boolean
 }
 
 export class WebCache {
-  readonly #sites: ReadonlyMap<string, URL>
+  readonly #site: Site
   readonly #pages: Pages
-  /** Fetches in flight. Clients that request the same page wait for them. */
-  readonly #fetching = new Map<string, Promise<Fetched | undefined>>()
+  /** Fetches that other clients may wait for, by path. They never reject. */
+  readonly #fetching = new Map<string, Promise<unknown>>()
+  readonly #uncacheable = new LRUCache<string, true>({
+    ...UNCACHEABLE,
+    sizeCalculation: (_, path) => path.length
+  })
+  #collectedBytes = 0
 
-  /** @param sites the origin of each site, by its name */
-  constructor(sites: ReadonlyMap<string, URL>, pages: Pages) {
-    this.#sites = sites
+  constructor(site: Site, pages: Pages) {
+    this.#site = site
     this.#pages = pages
   }
 
-  async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  answer(request: IncomingMessage, response: ServerResponse): void {
+    const { method, url: path = '', headers, rawHeaders } = request
+    const wishes = headers['cache-control']
+    const failed = (error: Error): void => this.#failed(error, response)
+    if (method === 'PURGE') return void this.#purge(request, response).catch(failed)
+    const isPersonal =
+      (headers.authorization ?? headers['if-match'] ?? headers['if-unmodified-since']) !== undefined
+    const isUnstored = wishes !== undefined && directives(wishes).has('no-store')
+    if ((method !== 'GET' && method !== 'HEAD') || isPersonal || isUnstored || hasBody(request))
+      return void this.#forward(request, response).catch(failed)
     try {
-      await this.#answer(request, response)
+      if (!this.#serves(this.#pages.remembered(path, rawHeaders), response))
+        this.#miss(response).catch(failed)
     } catch (error) {
-      // The client has gone, or notices that something is missing.
-      if (response.headersSent || request.socket.destroyed) return void response.destroy()
-      const { message, code } = error as Error & { code?: string }
-      const status = code === 'TIMEOUT' ? 504 : 502
-      console.error(`${request.method} ${request.headers.host}${request.url}: ${message}`)
-      fail(response, status, 'the site cannot be reached')
+      failed(error as Error)
     }
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { method = '', url = '/', headers } = request
-    const name = (headers.host ?? '').replace(/:\d+$/, '').toLowerCase()
-    const origin = this.#sites.get(name)
-    if (origin === undefined) return fail(response, 421, `this proxy does not serve ${name}`)
-    if (!url.startsWith('/')) return fail(response, 400, 'the path has to begin with /')
-    const site = { name, origin }
-    if (method === 'PURGE') return this.#purge(site, request, response)
-    if (method !== 'GET' && method !== 'HEAD')
-      return forward(site, request, response, async (status) => {
-        if (status >= 400) return
-        // A client that has changed a page must see the new version next.
-        const keys = ['gzip', 'identity'].map((encoding) => keyOf(site, url, encoding))
-        const known = await Promise.all(keys.map((key) => this.#pages.find(name, url, key)))
-        if (known.some(({ copy }) => copy !== undefined)) await this.#pages.purge(name, url)
-      })
-    // The answer to such a request is not stored, which must not mark the page as private for all others.
-    const isUnstored = /\bno-store\b/i.test(headers['cache-control'] ?? '')
-    if (headers.authorization !== undefined || isUnstored) return forward(site, request, response)
-
-    const asked = { method: 'GET', url, headers: upstream(name, headers) }
-    const key = keyOf(site, url, encodingOf(headers))
-    let copy = await this.#pages.remembered(name, url, key)
-    for (let attempt = 0; attempt < 3; attempt++) {
-      const found = copy?.policy.evaluateRequest(asked)
-      if (copy !== undefined && found?.response !== undefined) {
-        if (found.revalidation !== undefined)
-          this.#fetch(site, key, asked, copy).catch((error) =>
-            console.error(`${name}${url}: ${error.message}`)
-          )
-        return send(request, response, copy, found.revalidation === undefined ? 'hit' : 'hit; fwd=stale')
-      }
-      if (attempt === 0 && copy === undefined) {
-        const known = await this.#pages.find(name, url, key)
-        if (known.isPrivate) return forward(site, request, response)
-        copy = known.copy
-        if (copy !== undefined) continue
-      }
-      const isFirst = !this.#fetching.has(key)
-      const fetched = await this.#fetch(site, key, asked, copy)
-      // An uncacheable response goes only to the client that caused the fetch. The others make their own requests.
-      if (fetched === undefined || !(isFirst || fetched.isShared)) return forward(site, request, response)
-      if (isFirst) return send(request, response, fetched.copy, 'fwd=miss')
-      copy = fetched.copy
-    }
-    // The page varies by headers in which these clients differ.
-    return forward(site, request, response)
+  /** Answers from the copy, if it may be used without asking the site. */
+  #serves(copy: Copy | undefined, client: ServerResponse): boolean {
+    if (copy === undefined) return false
+    const { url: path = '', headers } = client.req
+    const use = copy.policy.use(headers['cache-control'], Date.now())
+    if (use === 'revalidate') return false
+    if (use !== 'fresh') this.#refresh({ path, request: this.#site.fieldsOf(client.req), stale: copy })
+    copy.send(client.req, client, use === 'fresh' ? 'hit' : 'hit; fwd=stale')
+    return true
   }
 
-  async #purge({ name, origin }: Site, { url = '', socket }: IncomingMessage, response: ServerResponse) {
-    const from = (socket.remoteAddress ?? '').replace('::ffff:', '')
-    if (
-      from !== socket.localAddress?.replace('::ffff:', '') &&
-      from !== origin.hostname &&
-      from !== '127.0.0.1'
+  async #miss(client: ServerResponse): Promise<void> {
+    const { url: path = '', method, headers, rawHeaders } = client.req
+    const request = this.#site.fieldsOf(client.req)
+    const hasConditions =
+      method === 'HEAD' ||
+      (headers.range ?? headers['if-none-match'] ?? headers['if-modified-since']) !== undefined
+    const fetch = (stale: Copy | undefined): Fetch => {
+      const isVerbatim = hasConditions && !stale?.policy.validators().length
+      return { path, request, stale, client, isVerbatim }
+    }
+    if (directives(headers['cache-control']).has('only-if-cached'))
+      return fail(client, 504, 'the page is not in the cache')
+    const until = performance.now() + FETCH_MS
+    for (let waits = 0; ; waits++) {
+      const known = this.#pages.remembered(path, rawHeaders)
+      if (waits > 0 && this.#serves(known, client)) return
+      if (this.#needsOwnRequest(path, known)) return this.#fetch(fetch(known))
+      const other = this.#fetching.get(path)
+      if (other === undefined)
+        return this.#inTurn(path, rawHeaders, (copy) => this.#serves(copy, client), fetch)
+      // The first wait may have been for another variant.
+      if (waits === 2 || performance.now() >= until) return this.#fetch(fetch(known))
+      await within(until - performance.now(), other)
+    }
+  }
+
+  /** Whether no other client's request can answer this one: the page is always revalidated, or this client insists on it. */
+  #needsOwnRequest(path: string, known: Copy | undefined): boolean {
+    if (known === undefined) return this.#uncacheable.has(withoutQuery(path))
+    return !known.policy.hasLifetime || isFresh(known)
+  }
+
+  #refresh(fetch: Fetch): void {
+    const { path, request } = fetch
+    if (this.#fetching.has(path)) return
+    this.#inTurn(path, request, isFresh, (stale) => ({ ...fetch, stale })).catch((error) =>
+      this.#report(path, error)
     )
-      return fail(response, 403, 'only the site, and the machine of the proxy, may purge')
-    await this.#pages.purge(name, url)
-    response.end('purged\n')
+  }
+
+  /** Fetches a page for all proxies, unless `isDone` accepts the copy that another one has fetched. */
+  async #inTurn(
+    path: string,
+    request: Fields,
+    isDone: (copy: Copy | undefined) => boolean,
+    fetchOf: (stale: Copy | undefined) => Fetch
+  ): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#fetching.set(path, promise)
+    const leave = (): void => {
+      if (this.#fetching.get(path) === promise) this.#fetching.delete(path)
+      resolve()
+    }
+    let release: Awaited<ReturnType<Pages['lease']>>
+    try {
+      if (isDone(await this.#pages.find(path, request))) return
+      release = await this.#pages.lease(path)
+      // An earlier holder of the lease may have stored the page.
+      const copy = await this.#pages.find(path, request)
+      if (!isDone(copy)) await this.#fetch(fetchOf(copy), leave)
+    } finally {
+      leave()
+      await release?.()
+    }
+  }
+
+  /** Resolves when the page is shared, or known to be uncacheable. @param onKnown is called as soon as that holds for this proxy */
+  async #fetch(fetch: Fetch, onKnown = (): void => {}): Promise<void> {
+    const { path, request, stale, client, isVerbatim } = fetch
+    const since = this.#pages.now
+    const validators = stale?.policy.validators() ?? []
+    const fields = isVerbatim ? request : [...without(request, CONDITIONS), ...validators]
+    const servesStale = (): boolean => stale?.policy.servesOnError(Date.now()) === true
+    let answer: Answer
+    try {
+      answer = await this.#site.ask(
+        isVerbatim ? client!.req.method! : 'GET',
+        path,
+        fields,
+        client,
+        isVerbatim
+      )
+    } catch (error) {
+      if (client === undefined || !servesStale()) throw error
+      this.#report(path, error as Error)
+      return stale?.send(client.req, client, 'hit; fwd=stale')
+    }
+    const { head, body } = answer
+    if (/^50[0234]$/.test(`${head.status}`) && servesStale()) {
+      body.destroy()
+      return client && stale?.send(client.req, client, `hit; fwd=stale; fwd-status=${head.status}`)
+    }
+    const isConfirmed = head.status === 304 && stale !== undefined && !isVerbatim
+    const policy = isConfirmed ? stale.policy.confirmedBy(head) : new Policy(head)
+    const copyOf = (bytes: Buffer) => new Copy(policy, bytes, policy.variantOf(request), since.purges)
+    if (isConfirmed) {
+      body.resume()
+      const copy = copyOf(stale.body)
+      const kept = policy.isStorable(request) ? this.#keep(path, copy, since) : this.#drop(path, stale)
+      onKnown()
+      const cookies = only(head.fields, (name) => name === 'set-cookie')
+      if (client) copy.send(client.req, client, 'fwd=stale; fwd-status=304', cookies)
+      return kept
+    }
+    const isWhole =
+      !isVerbatim || (client?.req.method === 'GET' && head.status !== 206 && head.status !== 304)
+    const mayKeep =
+      lengthOf(answer) <= LARGEST &&
+      (isWhole ? policy : new Policy({ ...head, status: 200 })).isStorable(request)
+    if (!mayKeep) this.#uncacheable.set(withoutQuery(path), true)
+    if (!mayKeep && head.status < 500) this.#drop(path, stale)
+    if (client) relayHead(answer, client, mayKeep ? 'fwd=miss' : 'fwd=bypass')
+    const bytes = mayKeep && isWhole ? await this.#collect(answer, client) : undefined
+    const kept = bytes && this.#keep(path, copyOf(bytes), since)
+    onKnown()
+    if (bytes) client?.end()
+    else if (client) relayBody(body, client)
+    else body.destroy()
+    // The client got a part of a page that may be kept. The next one should find all of it.
+    if (mayKeep && !isWhole && head.status < 400 && client?.req.method === 'GET')
+      this.#refresh({ path, request, stale })
+    await kept
+  }
+
+  #keep(path: string, copy: Copy, since: Moment): Promise<void> {
+    this.#uncacheable.delete(withoutQuery(path))
+    return this.#pages.keep(path, copy, since)
+  }
+
+  /** The page has become uncacheable. A fresh copy stays, because that may hold only for the client that has insisted on asking. */
+  #drop(path: string, copy: Copy | undefined): void {
+    if (copy?.policy.hasLifetime === false) this.#pages.forget(path)
+    else if (copy !== undefined && !isFresh(copy)) this.#pages.changed(path)
   }
 
   /**
-   * Fetches a page for all proxies, unless another proxy is already doing so.
-   * @param copy a stale copy to revalidate
-   * @returns undefined if the page is too large to cache
+   * Reads the body at the site's pace, so that a slow client delays no other, and passes it on meanwhile. Resolves to undefined if it turns
+   * out too large or too slow, or breaks off. The rest is then left unread.
    */
-  #fetch(site: Site, key: string, asked: Asked, copy?: Copy): Promise<Fetched | undefined> {
-    const running = this.#fetching.get(key)
-    if (running !== undefined) return running
-    const fetching = this.#fetchInTurn(site, key, asked, copy).finally(() => this.#fetching.delete(key))
-    this.#fetching.set(key, fetching)
-    return fetching
-  }
-
-  async #fetchInTurn(site: Site, key: string, asked: Asked, copy?: Copy): Promise<Fetched | undefined> {
-    // If the network fails, each proxy fetches from the origin itself.
-    const logError = (error: Error) => void console.error(`${site.name}${asked.url}: ${error.message}`)
-    const release = await this.#pages.lease(key).catch(logError)
-    let stored: Promise<unknown> = Promise.resolve()
-    try {
-      // An earlier holder of the lease may have stored the page.
-      const known = await this.#pages.read(site.name, asked.url, key).catch(logError)
-      if (known?.copy !== undefined && known.copy.policy.evaluateRequest(asked).revalidation === undefined)
-        return { copy: known.copy, isShared: true }
-      if (known?.isPrivate) return undefined
-      const fetched = await this.#ask(site, asked, copy)
-      stored = this.#pages.store(key, fetched?.isShared ? fetched.copy : undefined).catch(logError)
-      return fetched
-    } finally {
-      // The client does not wait until the page is stored for the others.
-      stored.then(release).catch(logError)
-    }
-  }
-
-  async #ask({ name, origin }: Site, asked: Asked, copy?: Copy): Promise<Fetched | undefined> {
-    const { count } = await this.#pages.purges(name)
-    const headers = copy?.policy.revalidationHeaders(asked) ?? asked.headers
-    let answer: { status: number; headers: Headers; body: Buffer | undefined }
-    try {
-      answer = await askOrigin(origin, asked.url, headers as Headers)
-    } catch (error) {
-      if (copy === undefined) throw error
-      answer = { status: 503, headers: {}, body: Buffer.alloc(0) }
-    }
-    if (answer.body === undefined) return undefined
-    const fresh = new CachePolicy(asked, answer)
-    const response = { ...answer, headers: fresh.maxAge() > 0 ? lenient(answer.headers) : answer.headers }
-    const revalidated = copy?.policy.revalidatedPolicy(asked, response)
-    if (copy !== undefined && revalidated?.matches)
-      return {
-        copy: { ...copy, policy: revalidated.policy, purges: count },
-        isShared: revalidated.policy.storable()
+  #collect({ body }: Answer, client: ServerResponse | undefined): Promise<Buffer | undefined> {
+    const chunks: Buffer[] = []
+    let length = 0
+    return new Promise((resolve) => {
+      const stop = (bytes?: Buffer): void => {
+        clearTimeout(timer)
+        body.pause().off('data', add).off('end', end).off('close', giveUp)
+        // What a slow client has not taken yet stays in memory.
+        const free = (): void => {
+          this.#collectedBytes -= length
+        }
+        if (client === undefined || client.destroyed) free()
+        else client.once('close', free)
+        resolve(bytes)
       }
-    // Without explicit caching directives, a response to a request with cookies may be personal.
-    const isPersonal =
-      asked.headers.cookie !== undefined && !EXPLICIT.test(answer.headers['cache-control'] ?? '')
-    return {
-      copy: {
-        policy: new CachePolicy(asked, response),
-        body: answer.body,
-        status: answer.status,
-        purges: count
-      },
-      isShared: fresh.maxAge() > 0 && !isPersonal
+      const add = (chunk: Buffer): void => {
+        chunks.push(chunk)
+        length += chunk.length
+        this.#collectedBytes += chunk.length
+        client?.write(chunk)
+        if (length > LARGEST || this.#collectedBytes > COLLECTED_BYTES) stop()
+      }
+      const [end, giveUp] = [() => stop(Buffer.concat(chunks)), () => stop()]
+      const timer = setTimeout(giveUp, COLLECT_MS)
+      if (body.destroyed) giveUp()
+      else body.on('data', add).on('end', end).on('close', giveUp)
+    })
+  }
+
+  /** Passes on a request that the cache has no part in, except that it may change pages (RFC 9111, section 4.4). */
+  async #forward(request: IncomingMessage, client: ServerResponse): Promise<void> {
+    const { method = '', url: path = '' } = request
+    const answer = await this.#site.ask(method, path, this.#site.fieldsOf(request), client, true)
+    if (!SAFE.test(method) && answer.head.status < 400) {
+      this.#pages.changed(path)
+      for (const name of ['location', 'content-location']) {
+        const target = field(answer.head.fields, name)
+        const url = target === undefined ? null : URL.parse(target, `http://${this.#site.name}${path}`)
+        if (url?.hostname === this.#site.name) this.#pages.changed(url.pathname + url.search)
+      }
+    }
+    relayHead(answer, client, 'fwd=bypass')
+    relayBody(answer.body, client)
+  }
+
+  async #purge({ url = '', socket }: IncomingMessage, response: ServerResponse): Promise<void> {
+    const [from, here] = [socket.remoteAddress, socket.localAddress].map((address) =>
+      address?.replace('::ffff:', '')
+    )
+    if (from === undefined || ![here, this.#site.origin.hostname, '127.0.0.1'].includes(from))
+      return fail(response, 403, 'only the site, and the machine of the proxy, may purge')
+    try {
+      await this.#pages.purge(url)
+      response.end('purged\n')
+    } catch (error) {
+      fail(response, 503, `the purge may not have reached all proxies: ${(error as Error).message}`)
     }
   }
-}
 
-/** A page's key. Compressed and uncompressed variants are stored separately. */
-function keyOf({ name }: Site, url: string, encoding: string): string {
-  const text = [name, url, encoding].join('\n')
-  return `web-cache/page/${createHash('sha256').update(text).digest('base64url')}`
-}
+  #failed(error: NodeJS.ErrnoException, response: ServerResponse): void {
+    // The client has gone, or notices that something is missing.
+    if (response.headersSent || response.destroyed) return void response.destroy()
+    this.#report(response.req.url, error)
+    fail(response, error.code === 'TIMEOUT' ? 504 : 502, 'the site cannot be reached')
+  }
 
-function encodingOf(headers: IncomingHttpHeaders): string {
-  return /\bgzip\b(?!\s*;\s*q=0(?:\.0*)?\s*(?:,|$))/i.test(`${headers['accept-encoding']}`)
-    ? 'gzip'
-    : 'identity'
-}
-
-/** The headers with which a page is fetched for everybody. */
-function upstream(name: string, headers: IncomingHttpHeaders): Headers {
-  const own = Object.entries(headers).filter(([header]) => !/^(?:if-.*|range|accept-encoding)$/.test(header))
-  return { ...flat(Object.fromEntries(own)), host: name, 'accept-encoding': encodingOf(headers) }
-}
-
-/** Removes hop-by-hop headers. */
-function flat(headers: IncomingHttpHeaders): Headers {
-  const named = `${headers.connection ?? ''}`.toLowerCase().split(/\s*,\s*/)
-  const passed = Object.entries(headers).filter(
-    ([name, value]) => value !== undefined && !HOP_BY_HOP.test(name) && !named.includes(name)
-  )
-  return Object.fromEntries(passed.map(([name, value]) => [name, `${value}`]))
-}
-
-/**
- * Adds stale-while-revalidate unless the origin forbids it. The library would never reuse a page with `must-revalidate`, although that
- * directive only concerns stale pages. The client gets the origin's unmodified header.
- */
-function lenient(headers: Headers): Headers {
-  const said = headers['cache-control'] ?? ''
-  const isStrict = /no-cache|no-store|private|revalidate|s-maxage|stale-/i.test(said)
-  const kept = said.replaceAll(/\bmust-revalidate\b\s*,?/gi, '')
-  return {
-    ...headers,
-    [ORIGIN_CACHE_CONTROL]: said,
-    'cache-control': isStrict ? kept : [kept, STALE].filter(Boolean).join(', ')
+  #report(path: string | undefined, { message }: Error): void {
+    console.error(`${this.#site.name}${path}: ${message}`)
   }
 }
 
-function send(
-  request: IncomingMessage,
-  response: ServerResponse,
-  { policy, status, body }: Copy,
-  how: string
-): void {
-  const {
-    [ORIGIN_CACHE_CONTROL]: said,
-    'cache-control': control,
-    ...headers
-  } = policy.responseHeaders() as Headers
-  const shown = said ?? control
-  if (shown) headers['cache-control'] = shown
-  headers['cache-status'] = `halley; ${how}`
-  const { 'if-none-match': tags, 'if-modified-since': since } = request.headers
-  const tag = (headers.etag ?? '').replace(/^W\//, '')
-  const isKnown =
-    tags === undefined
-      ? since !== undefined && Date.parse(since) >= Date.parse(headers['last-modified'] ?? '')
-      : tag !== '' &&
-        tags.split(/\s*,\s*/).some((known) => known === '*' || known.replace(/^W\//, '') === tag)
-  if (status === 200 && isKnown) {
-    delete headers['content-length']
-    return void response.writeHead(304, headers).end()
-  }
-  if (status !== 204 && status !== 304) headers['content-length'] = `${body.length}`
-  response.writeHead(status, headers).end(request.method === 'HEAD' ? undefined : body)
-}
-
-function fail(response: ServerResponse, status: number, message: string): void {
+export function fail(response: ServerResponse, status: number, message: string): void {
   response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${message}\n`)
 }
 
-function ask(origin: URL, path: string, method: string, headers: Headers): ClientRequest {
-  const { protocol, hostname, port } = origin
-  const options = {
-    hostname: hostname.replaceAll(/^\[|\]$/g, ''),
-    port,
-    path,
-    method,
-    headers,
-    timeout: ORIGIN_MS
-  }
-  const asking = protocol === 'https:' ? askHttps({ ...options, servername: headers.host }) : askHttp(options)
-  // After the headers, whoever reads the answer gets the error. Without a listener here it would end the program.
-  asking.on('error', () => {})
-  return asking.on('timeout', () => asking.destroy(new Error('the site does not answer')))
+function isFresh(copy: Copy | undefined): boolean {
+  return copy?.policy.use(undefined, Date.now()) === 'fresh'
 }
 
-/** @returns no body if it is too large to cache */
-async function askOrigin(origin: URL, path: string, headers: Headers) {
-  const asking = ask(origin, path, 'GET', headers).end()
-  const [answer] = (await once(asking, 'response')) as [IncomingMessage]
-  const got = { status: answer.statusCode!, headers: flat(answer.headers) }
-  // Directives have no letter case (RFC 9111, section 5.2), but the library knows them only in lower case.
-  for (const name of ['cache-control', 'pragma'])
-    if (name in got.headers) got.headers[name] = got.headers[name]!.toLowerCase()
-  const chunks: Buffer[] = []
-  let size = Number(answer.headers['content-length'] ?? 0)
-  if (size <= LARGEST) size = 0
-  for await (const chunk of size > LARGEST ? [] : answer) {
-    chunks.push(chunk)
-    size += chunk.length
-    if (size > LARGEST) break
-  }
-  asking.destroy()
-  return { ...got, body: size > LARGEST ? undefined : Buffer.concat(chunks) }
+/** The length of the whole page, or 0 if the site does not say. */
+function lengthOf({ head: { fields } }: Answer): number {
+  return Number(
+    /\/(\d+)$/.exec(field(fields, 'content-range') ?? '')?.[1] ?? field(fields, 'content-length') ?? 0
+  )
 }
 
-/** Proxies a request and its response without caching. */
-async function forward(
-  { name, origin }: Site,
-  request: IncomingMessage,
-  response: ServerResponse,
-  beforeAnswer?: (status: number) => Promise<void>
-): Promise<void> {
-  const before = request.headers['x-forwarded-for']
-  const client = [before, request.socket.remoteAddress].filter(Boolean).join(', ')
-  const headers = { ...flat(request.headers), host: name, 'x-forwarded-for': client }
-  const asking = ask(origin, request.url!, request.method!, headers)
-  const [[answer]] = await Promise.all([
-    once(asking, 'response') as Promise<[IncomingMessage]>,
-    pipeline(request, asking)
-  ])
-  await beforeAnswer?.(answer.statusCode!)
-  response.writeHead(answer.statusCode!, { ...flat(answer.headers), 'cache-status': 'halley; fwd=bypass' })
-  await pipeline(answer, response)
+function withoutQuery(path: string): string {
+  return path.split('?', 1)[0]!
+}
+
+async function within(ms: number, promise: Promise<unknown> | undefined): Promise<void> {
+  const { promise: late, resolve } = Promise.withResolvers<void>()
+  const timer = setTimeout(resolve, ms)
+  await Promise.race([promise, late])
+  clearTimeout(timer)
 }

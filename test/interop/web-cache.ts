@@ -53,6 +53,14 @@ export async function runWebCache(): Promise<void> {
     const first = await start(1)
     await Promise.all([start(2, first.bootstrap), start(3, first.bootstrap)])
 
+    // The first lease creates the groups of ordered objects, and a proxy does not wait long for that.
+    await until(async () => {
+      const [before, path] = [asked(), `/page.html?${asked()}`]
+      for (const host of [1, 2, 3]) await curl(host, path)
+      return asked() === before + 1
+    }, 'the proxies to share a page')
+    const before = asked()
+
     const urls = Array.from(
       { length: CLIENTS },
       (_, at) => `url = "http://${hostAt((at % 3) + 1)}:${PORT}/page.html"`
@@ -61,19 +69,40 @@ export async function runWebCache(): Promise<void> {
     const parallel = ['-Z', '--parallel-immediate', '--parallel-max', '300', '-K', join(folder, 'clients')]
     const pages = await run('curl', '-sSf', '--no-progress-meter', '-H', `Host: ${NAME}`, ...parallel)
     check('curl: right pages', pages.split('<p>first</p>').length - 1, CLIENTS)
-    check('nginx: requests for them', asked(), 1)
+    check('nginx: requests for them', asked() - before, 1)
 
     writeFileSync(join(folder, 'page.html'), '<p>second</p>')
     await curl(1, '/page.html', '-X', 'PURGE', '--interface', hostAt(SITE))
     for (const host of [1, 2, 3])
       check(`curl: page of machine ${host} after a purge`, await curl(host, '/page.html'), '<p>second</p>')
-    check('nginx: requests', asked(), 2)
+    check('nginx: requests', asked() - before, 2)
+
+    // The same requests through the proxy and to the site itself get the same answers.
+    const tag = await curl(1, '/page.html', '-o', '/dev/null', '-w', '%header{etag}')
+    for (const [path, ...args] of [
+      ['/page.html', '-r', '3-8'],
+      ['/page.html', '-r', '-4', '-H', `If-Range: ${tag}`],
+      ['/page.html', '-r', '3-8', '-H', 'If-Range: "other"'],
+      ['/page.html', '-H', `If-None-Match: ${tag}`],
+      ['/page.html', '-d', 'posted'],
+      ['/page.html', '--http1.0'],
+      ['/absent']
+    ]) {
+      const shown = ' %{http_code} %header{content-range} %header{etag} %header{cache-control}'
+      const ask = (host: string) =>
+        run('curl', '-sS', '-H', `Host: ${NAME}`, '-w', shown, ...args, `http://${host}${path}`)
+      const [got, wanted] = [await ask(`${hostAt(2)}:${PORT}`), await ask(hostAt(SITE))]
+      check(`curl ${args.join(' ')} ${path}: the same as from nginx`, got === wanted || got, true)
+    }
+    const dig = (...args: readonly string[]) =>
+      run('dig', '+short', `@${hostAt(2)}`, '-p', `${DNS_PORT}`, ...args)
+    check('dig: the name server, by TCP', (await dig('+tcp', NAME, 'NS')).trim(), `ns.${NAME}.`)
+    check('dig: the start of authority', (await dig(NAME, 'SOA')).split(' ')[0], `ns.${NAME}.`)
 
     await first.program.stop('SIGKILL')
     let addresses = ''
     const isDropped = async () => {
-      const dig = await run('dig', '+short', `@${hostAt(2)}`, '-p', `${DNS_PORT}`, NAME)
-      addresses = dig.trim().split('\n').sort().join(' ')
+      addresses = (await dig(NAME)).trim().split('\n').sort().join(' ')
       return addresses === `${hostAt(2)} ${hostAt(3)}`
     }
     await until(isDropped, () => `DNS to name only the machines that are up, and not ${addresses}`, 90_000)

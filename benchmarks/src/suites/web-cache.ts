@@ -1,0 +1,100 @@
+// Compares examples/web-cache with nginx as a caching proxy: requests a second for a page that is cached, and for one that may not be.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { freePort, Programs } from '../../../test/support/program.ts'
+import { startServed } from '../../../test/support/served.ts'
+import { eventually } from '../../../test/support/wait.ts'
+import { count, figure, median, table } from '../figures.ts'
+import { isInstalled } from '../systems/program.ts'
+
+const PAGE_BYTES = 10_000
+const CLIENTS = 64
+const PATHS = { hits: '/page', uncacheable: '/private/page' }
+
+/** Requests a second. */
+type Rates = Record<keyof typeof PATHS, number>
+
+export interface WebCacheResult {
+  readonly halley: Rates
+  /** With its defaults, and with connections to the site kept open. */
+  readonly nginx: Rates
+  readonly tuned: Rates
+}
+
+export async function bench(_input?: string, isShort = false): Promise<WebCacheResult> {
+  if (!isInstalled('wrk') || !isInstalled('nginx'))
+    throw new RangeError(
+      'This suite needs wrk and nginx. Debian has them in the packages wrk and nginx-light.'
+    )
+  const [rounds, seconds] = isShort ? [1, 1] : [3, 2]
+  const folder = await mkdtemp(join(tmpdir(), 'halley-web-cache-'))
+  const programs = new Programs()
+  const startNginx = async (name: string, server: string, more = ''): Promise<string> => {
+    const address = `127.0.0.1:${await freePort()}`
+    const file = join(folder, `${name}.conf`)
+    const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+      (use) => `${use}_temp_path ${use};`
+    )
+    await writeFile(
+      file,
+      `daemon off; master_process off; pid ${name}.pid; error_log stderr; events {}
+      http { access_log off; ${temporary.join(' ')} ${more} server { listen ${address}; ${server} } }`
+    )
+    programs.start('nginx', ['-c', file, '-p', folder], { stderr: 'inherit' })
+    return address
+  }
+  const rate = async (url: string): Promise<number> => {
+    const said = await programs.start('wrk', ['-t1', `-c${CLIENTS}`, `-d${seconds}s`, url]).succeeds()
+    if (/Non-2xx|Socket errors/.test(said)) throw new Error(`requests have failed:\n${said}`)
+    return Number(/Requests\/sec:\s*([\d.]+)/.exec(said)?.[1])
+  }
+  try {
+    await writeFile(join(folder, 'page'), 'x'.repeat(PAGE_BYTES))
+    const site = await startNginx(
+      'site',
+      `root ${folder}; expires 10m; location /private/ { alias ${folder}/; expires off; add_header Cache-Control private; }`
+    )
+    const nginx = await startNginx(
+      'proxy',
+      `location / { proxy_pass http://${site}; proxy_cache pages; }`,
+      'proxy_cache_path cache keys_zone=pages:1m;'
+    )
+    const tuned = await startNginx(
+      'tuned',
+      'location / { proxy_pass http://site; proxy_cache pages; proxy_http_version 1.1; proxy_set_header Connection ""; }',
+      `proxy_cache_path more keys_zone=pages:1m; upstream site { server ${site}; keepalive ${CLIENTS}; }`
+    )
+    const halley = `127.0.0.1:${await freePort()}`
+    await startServed(programs, 'web-cache', halley, '--copies', '1', '--site', `127.0.0.1=http://${site}`)
+    const urls = [halley, nginx, tuned].flatMap((proxy) =>
+      Object.values(PATHS).map((path) => `http://${proxy}${path}`)
+    )
+    for (const url of urls) await eventually(async () => (await fetch(url)).arrayBuffer())
+    const rates = urls.map((): number[] => [])
+    // The first round warms up, and does not count.
+    for (let round = 0; round <= rounds; round++)
+      for (const [at, url] of urls.entries()) rates[at]?.push(await rate(url))
+    const of = (at: number): number => figure(median(rates[at]?.slice(1) ?? []))
+    const both = (proxy: number): Rates => ({ hits: of(2 * proxy), uncacheable: of(2 * proxy + 1) })
+    return { halley: both(0), nginx: both(1), tuned: both(2) }
+  } finally {
+    await programs.stop()
+    await rm(folder, { recursive: true, force: true, maxRetries: 5 })
+  }
+}
+
+export function show({ halley, nginx, tuned }: WebCacheResult): string {
+  const row = (name: string, of: keyof Rates) => [
+    name,
+    halley[of],
+    ...[nginx, tuned].flatMap((peer) => [peer[of], figure(halley[of] / peer[of])])
+  ]
+  return [
+    `Requests a second from \`wrk\` with ${CLIENTS} clients, for a page of ${count(PAGE_BYTES)} bytes; medians of 3 rounds. The [web cache](../examples/web-cache/README.md) and nginx each have one process. The site is another nginx.`,
+    table(
+      ['', 'Halley', 'nginx', 'ratio', 'nginx with `keepalive` to the site', 'ratio'],
+      [row('hits', 'hits'), row('a private page', 'uncacheable')]
+    )
+  ].join('\n\n')
+}

@@ -1,0 +1,126 @@
+// The pages that all proxies share, in the Halley network. They are kept in a fixed number of slots, so the disks are bounded whatever
+// clients ask for, and nothing has to be collected. A page replaces whatever was in its slots.
+//
+//   web-cache/head/<slot>            the head of a page. The slot follows from its address; a variant has a second one
+//   web-cache/body/<size>/<slot>     a piece of its body, on the shelf for pieces of up to that size. The slots follow from its hash
+import { hash, randomUUID } from 'node:crypto'
+import type { HalleyNode } from 'halley-dht'
+import { Copy } from './copy.ts'
+import type { Fields } from './fields.ts'
+import { type Head, Policy } from './policy.ts'
+
+/** Larger pages are not kept. */
+export const LARGEST = 8 * 1024 * 1024
+
+/** The largest piece on each shelf. The last one fits into a value of earlier versions of Halley, too. */
+const PIECES = [6 * 1024, 24 * 1024, 96 * 1024] as const
+/** The share of the room for each of them. The rest is for heads. */
+const SHARES = [0.1, 0.2, 0.6] as const
+const HEAD_BYTES = 4 * 1024
+const HEADS_SHARE = 0.1
+
+/** With less room, the pieces of one large page would replace each other. */
+export const LEAST_BYTES = 2 * LARGEST
+
+/** A page that nobody fetches for this long is removed. */
+const KEPT = '7d'
+
+interface Stored {
+  readonly address: string
+  /** Tells the variants that belong together from those that were left behind by a change of the page. */
+  readonly edition: string
+  readonly head: Head
+  readonly variant: string
+  readonly purges: number
+  readonly digest: string
+  readonly length: number
+}
+
+export type Store = Pick<HalleyNode, 'get' | 'set' | 'delete'>
+
+export class Shelves {
+  readonly #node: Store
+  readonly #bytes: number
+  /** Bodies that this proxy has read or written. A page that the site confirms keeps its body, which is then not written again. */
+  readonly #shelved = new WeakMap<Buffer, string>()
+
+  /** @param bytes the room for all pages. All proxies must have the same */
+  constructor(node: Store, bytes: number) {
+    this.#node = node
+    this.#bytes = bytes
+  }
+
+  /** The variant of a page that suits the request. @param known a copy whose body need not be read if it is the same */
+  async read(address: string, request: Fields, known?: Copy): Promise<Copy | undefined> {
+    let stored = await this.#head(address, address)
+    const variant = stored && new Policy(stored.head).variantOf(request)
+    if (stored !== undefined && stored.variant !== variant)
+      stored = await this.#head(address, `${stored.edition} ${variant}`)
+    const policy = stored && new Policy(stored.head)
+    if (stored === undefined || policy?.variantOf(request) !== stored.variant) return undefined
+    const isKnown = known !== undefined && this.#shelved.get(known.body) === stored.digest
+    const body = isKnown ? known.body : await this.#body(stored)
+    return body && new Copy(policy, body, stored.variant, stored.purges)
+  }
+
+  async write(address: string, { policy, body, variant, purges }: Copy): Promise<void> {
+    const digest = this.#shelved.get(body) ?? hash('sha256', body)
+    const edition = (variant && (await this.#head(address, address))?.edition) || randomUUID()
+    const stored: Stored = {
+      address,
+      edition,
+      head: policy.head,
+      variant,
+      purges,
+      digest,
+      length: body.length
+    }
+    const text = JSON.stringify(stored)
+    if (Buffer.byteLength(text) > HEAD_BYTES) return
+    // One piece at a time, so that a large page does not delay the lookups of others.
+    if (!this.#shelved.has(body))
+      for (const { key, from, to } of this.#pieces(stored))
+        await this.#node.set(key, new Uint8Array(body.subarray(from, to)), { ttl: KEPT })
+    this.#shelved.set(body, digest)
+    for (const name of variant === '' ? [address] : [`${edition} ${variant}`, address])
+      await this.#node.set(this.#headKey(name), text, { ttl: KEPT })
+  }
+
+  /** Removes all variants of a page. */
+  async remove(address: string): Promise<void> {
+    if ((await this.#head(address, address)) !== undefined) await this.#node.delete(this.#headKey(address))
+  }
+
+  async #head(address: string, name: string): Promise<Stored | undefined> {
+    const { value } = await this.#node.get(this.#headKey(name))
+    const stored = typeof value === 'string' ? (JSON.parse(value) as Stored) : undefined
+    return stored?.address === address ? stored : undefined
+  }
+
+  /** Undefined if other pages have replaced some of its pieces. */
+  async #body(stored: Stored): Promise<Buffer | undefined> {
+    const found = await Promise.all(this.#pieces(stored).map(({ key }) => this.#node.get(key)))
+    const body = Buffer.concat(found.flatMap(({ value }) => (value instanceof Uint8Array ? [value] : [])))
+    if (hash('sha256', body) !== stored.digest) return undefined
+    this.#shelved.set(body, stored.digest)
+    return body
+  }
+
+  #headKey(name: string): string {
+    return `web-cache/head/${this.#slot(hash('sha256', name), 0, HEADS_SHARE, HEAD_BYTES)}`
+  }
+
+  #pieces({ digest, length }: Stored) {
+    const shelf = PIECES.findIndex((bytes, at) => length <= bytes || at === PIECES.length - 1)
+    const bytes = PIECES[shelf]!
+    return Array.from({ length: Math.ceil(length / bytes) }, (_, at) => ({
+      key: `web-cache/body/${bytes}/${this.#slot(digest, at, SHARES[shelf]!, bytes)}`,
+      from: at * bytes,
+      to: (at + 1) * bytes
+    }))
+  }
+
+  #slot(digest: string, offset: number, share: number, bytes: number): number {
+    return (Number.parseInt(digest.slice(0, 12), 16) + offset) % Math.floor((share * this.#bytes) / bytes)
+  }
+}

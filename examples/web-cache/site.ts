@@ -1,0 +1,170 @@
+// Talks to the origin server of a site: requests, responses and WebSockets pass through as streams.
+import { Agent, type ClientRequest, type IncomingMessage, request, type ServerResponse } from 'node:http'
+import { Agent as TlsAgent } from 'node:https'
+import { type Duplex, pipeline } from 'node:stream'
+import { endToEnd, type Fields, field, without } from './fields.ts'
+import type { Head } from './policy.ts'
+
+/** The site may be silent for this long before its response, and within it. An event stream may have long pauses. */
+const HEAD_MS = 60_000
+const BODY_MS = 600_000
+/** Many servers close an idle connection after 5 s. */
+const IDLE_MS = 4_000
+
+/** The site's response. The body has to be read or destroyed. */
+export interface Answer {
+  readonly head: Head
+  readonly body: IncomingMessage
+}
+
+export class Site {
+  readonly name: string
+  readonly origin: URL
+  readonly #target: { protocol: string; hostname: string; port: string; agent: Agent }
+
+  constructor(name: string, origin: URL) {
+    this.name = name
+    this.origin = origin
+    const { protocol, hostname, port } = origin
+    const options = { keepAlive: true, timeout: IDLE_MS }
+    const agent = protocol === 'https:' ? new TlsAgent({ ...options, servername: name }) : new Agent(options)
+    this.#target = { protocol, hostname: hostname.replaceAll(/^\[|\]$/g, ''), port, agent }
+  }
+
+  /** The fields with which a client's request goes to the site. `Host` loses its port, which is not part of a page's name here. */
+  fieldsOf({ rawHeaders, socket }: IncomingMessage): string[] {
+    const before = field(rawHeaders, 'x-forwarded-for')
+    const client = (socket.remoteAddress ?? 'unknown').replace('::ffff:', '')
+    const own = without(endToEnd(rawHeaders), /^(?:host|expect|x-forwarded-for)$/)
+    return ['Host', this.name, ...own, 'X-Forwarded-For', before ? `${before}, ${client}` : client]
+  }
+
+  /**
+   * @param client gets the interim responses, and the body of its request is sent along
+   * @param isAlone no other client has a use for the response, so the request ends when this one leaves
+   */
+  ask(
+    method: string,
+    path: string,
+    fields: Fields,
+    client?: ServerResponse,
+    isAlone = false
+  ): Promise<Answer> {
+    const source = client !== undefined && hasBody(client.req) ? client.req : undefined
+    const coding = source?.headers['transfer-encoding']
+    const headers = coding === undefined ? fields : [...fields, 'Transfer-Encoding', coding]
+    return new Promise((resolve, reject) => {
+      const askedAt = Date.now()
+      const asking = request({ ...this.#target, method, path, headers, timeout: HEAD_MS })
+      let isAnswered = false
+      asking.on('response', (body) => {
+        isAnswered = true
+        body.socket.setTimeout(BODY_MS)
+        const [fields, answeredAt] = [endToEnd(body.rawHeaders), Date.now()]
+        if (field(fields, 'date') === undefined) fields.push('Date', new Date(answeredAt).toUTCString())
+        resolve({ head: { status: body.statusCode!, fields, askedAt, answeredAt }, body })
+      })
+      asking.on('timeout', () =>
+        asking.destroy(Object.assign(new Error('the site is silent'), { code: 'TIMEOUT' }))
+      )
+      // After the response has begun, its body reports the error.
+      asking.on('error', (error: NodeJS.ErrnoException) => {
+        // The site may have closed an idle connection just as it was used again.
+        const isRace = asking.reusedSocket && error.code === 'ECONNRESET' && !isAnswered && !client?.destroyed
+        if (isRace && source === undefined && /^(?:GET|HEAD)$/.test(method))
+          resolve(this.ask(method, path, fields, client, isAlone))
+        else reject(error)
+      })
+      if (client !== undefined) relayInterim(asking, client)
+      if (isAlone) client?.once('close', () => client.writableFinished || asking.destroy())
+      if (source === undefined) asking.end()
+      else source.pipe(asking)
+    })
+  }
+
+  /** Passes on a request to open a WebSocket, and then the bytes in both directions. */
+  tunnel(incoming: IncomingMessage, client: Duplex, early: Buffer): void {
+    const headers = [
+      ...without(this.fieldsOf(incoming), /^content-length$/),
+      'Connection',
+      'Upgrade',
+      'Upgrade',
+      'websocket'
+    ]
+    const asking = request({
+      ...this.#target,
+      method: 'GET',
+      path: incoming.url,
+      headers,
+      timeout: HEAD_MS
+    }).end()
+    // Either side may end the connection at any time, and then the other one ends too.
+    const end = (): void => void client.destroy()
+    let isAnswered = false
+    asking.on('upgrade', (answer, site, first) => {
+      site.setTimeout(0).setKeepAlive(true, HEAD_MS).unshift(first)
+      client.write(headOf(answer.statusCode!, answer.statusMessage, answer.rawHeaders), 'latin1')
+      client.unshift(early)
+      pipeline(client, site, end)
+      pipeline(site, client, () => site.destroy())
+    })
+    asking.on('response', (answer) => {
+      isAnswered = true
+      const fields = [...endToEnd(answer.rawHeaders), 'Connection', 'close']
+      client.write(headOf(answer.statusCode!, answer.statusMessage, fields), 'latin1')
+      pipeline(answer, client, end)
+    })
+    asking.on('timeout', () => asking.destroy())
+    asking.on('error', () => (isAnswered ? end() : refuse(client, 502, 'Bad Gateway')))
+    client.on('close', () => asking.destroy())
+  }
+}
+
+export function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0
+}
+
+function relayInterim(asking: ClientRequest, client: ServerResponse): void {
+  asking.on('information', ({ statusCode, statusMessage, rawHeaders }) => {
+    if (statusCode !== 100 && client.req.httpVersion === '1.1')
+      client.socket?.write(headOf(statusCode, statusMessage, endToEnd(rawHeaders)), 'latin1')
+  })
+}
+
+/** Sends the site's head to the client. @param how for `Cache-Status` (RFC 9211) */
+export function relayHead({ head, body }: Answer, client: ServerResponse, how: string): void {
+  try {
+    client.writeHead(head.status, body.statusMessage, [...head.fields, 'Cache-Status', `halley; ${how}`])
+  } catch (error) {
+    // Node.js reads some heads that it refuses to write.
+    body.destroy()
+    throw error
+  }
+  // The first event of a stream may be a long time coming.
+  if (!body.complete && body.readableLength === 0) client.flushHeaders()
+}
+
+/** Sends the rest of the body at the client's pace. If the site breaks off, so does the proxy, and the client notices. */
+export function relayBody(body: IncomingMessage, client: ServerResponse): void {
+  if (client.destroyed || body.errored) {
+    body.destroy()
+    client.destroy()
+  } else if (body.complete) {
+    client.end(body.read(body.readableLength) ?? undefined)
+    // Only its end frees the connection to the site.
+    body.resume()
+  } else {
+    client.once('close', () => body.destroy())
+    body.on('error', () => client.destroy()).pipe(client)
+  }
+}
+
+/** Answers a request to upgrade with an error. */
+export function refuse(client: Duplex, status: number, reason: string): void {
+  client.end(headOf(status, reason, ['Connection', 'close', 'Content-Length', '0']), () => client.destroy())
+}
+
+function headOf(status: number, reason = '', fields: Fields = []): string {
+  const lines = fields.map((text, at) => (at % 2 === 0 ? `${text}: ` : `${text}\r\n`))
+  return `HTTP/1.1 ${status} ${reason}\r\n${lines.join('')}\r\n`
+}
