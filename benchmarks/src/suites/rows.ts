@@ -158,7 +158,7 @@ async function ask<T>(cluster: Cluster, path: string, request?: RequestInit): Pr
 export function show({ comparedMb, small, appended, scattered, copy }: RowsResult): string {
   const row = (name: string, of: keyof Cost) => [name, small[of], appended[of], scattered[of]]
   return [
-    `What three nodes use together to add a row of 100 bytes, over ${count(ADDED)} calls with ${AT_ONCE} in flight. The larger object has rows of 1 KB. The target is at most twice the first column. A row at a random place costs the disk more, because it changes a page of its own.`,
+    `What three nodes use together to add a row of 100 bytes, over ${count(ADDED)} calls with ${AT_ONCE} in flight. The larger object has rows of 1 KB. The target is at most twice the first column. Rows at random places miss it on the disk: the database is a copy-on-write B-tree, so on each node such a row rewrites a leaf of 4 KiB and, more often than not, the page above it. Appended rows share these pages.`,
     table(
       ['', 'from 1 KB of rows', `from ${comparedMb} MB, at the end`, 'at random places'],
       [row('CPU, ms', 'cpuMs'), row('network, bytes', 'networkBytes'), row('disk, bytes', 'diskBytes')]

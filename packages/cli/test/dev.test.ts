@@ -41,6 +41,19 @@ test('a script gets the answers alone on standard output', async (t) => {
   assert.deepEqual([code, out], [0, '{"count":2}\n{"count":5}\n5'])
 })
 
+test('rows lists the first rows of an ordered object, and says why another has none', async (t) => {
+  const code = `export default { onUpdate(keys) { for (const key of keys) comet.rows.put(key, { key }) } }`
+  const out: string[] = []
+  await run(['dev', await fileOf(t, code), '--ordered'], {
+    input: Readable.from(['put ["b/2", "a", "b/1"]\n', 'rows b/\n', 'n3 rows c\n']),
+    out: (text) => out.push(text),
+    err: () => {},
+    colour: false
+  })
+  assert.deepEqual(out.slice(1), ['"b/1"  {"key":"b/1"}\n"b/2"  {"key":"b/2"}\n2 of 3 rows', '0 of 3 rows'])
+  assert.match((await scripted(t, COUNTER, 'rows')).err, /start with --ordered/)
+})
+
 test('as chooses the user and the claims', async (t) => {
   const who = 'export default { onGet: ({ user = null, claims = null }) => [user, claims] }'
   const { out } = await scripted(t, who, 'as ann {role: "admin"}', 'n3 get', 'as bo', 'get', 'as', 'get')

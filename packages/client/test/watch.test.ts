@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { type Gateway, startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode } from 'halley'
+import { classCode } from '../../../test/support/class-code.ts'
 import { type Change, type ClientOptions, createClient, createUser } from '../src/index.ts'
 import { startProxy } from './proxy.ts'
 
@@ -121,6 +122,30 @@ test('a watch ends with its signal and its client, and fails if it cannot begin'
   client.close()
   assert.equal((await next).done, true)
   await assert.rejects(connected(t).watch('').next(), { code: 'KEY_INVALID' })
+})
+
+test('a page follows a range of rows that it chooses, and is sent only what changes in it', async (t) => {
+  const code = await classCode(`import { comet, type RowPage } from 'halley-dht/object'
+  const cards = comet.rows.within('card/')
+  export default class Board {
+    put(keys: string[]) { for (const key of keys) cards.put(key, 'x'.repeat(200)) }
+    cards(range: RowPage) { return cards.list(range) }
+  }`)
+  await node.classes.deploy('board', { code })
+  const put = (...keys: string[]) => node.classes.call('board', 'plans', 'put', [keys])
+  await put(...Array.from({ length: 200 }, (_, at) => `${at % 2 ? 'done' : 'todo'}/${at}`))
+  const proxy = await startProxy(t, gateway.url)
+  type Board = { cards(range: object): { key: string }[] }
+  const pages = connected(t, { nodes: proxy.url })
+    .object<Board>('board', 'plans')
+    .cards.watch({ prefix: 'todo/', limit: 200 })
+  assert.equal((await pages.next()).value?.value?.length, 100)
+  const before = proxy.answered
+  await put('done/new')
+  await put('todo/new')
+  assert.equal((await pages.next()).value?.value?.at(-1)?.key, 'todo/new')
+  assert.ok(proxy.answered - before < 1_000)
+  await pages.return()
 })
 
 test('a watcher is sent only the differences, and the whole value again if it has missed some', async (t) => {

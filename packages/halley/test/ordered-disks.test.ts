@@ -154,10 +154,7 @@ test('a value that is damaged at the leader is served by another member, and rep
   await using nodes = new Nodes(SHORT_LOGS)
   await nodes.start('abc')
   await applyPrecious(nodes, 3)
-  const leader = nodes.nameOf((await nodes.at('a').lookup('ordered group 0'))[0])
-  await nodes.stop(leader)
-  await damage(nodes.folderOf(leader))
-  await nodes.start(leader)
+  const leader = await nodes.damageLeader()
   const { id, ordered } = nodes.at(leader)
   const readAtLeader = async (): Promise<boolean> => {
     const { value, coordinator } = await ordered.get('precious')
@@ -172,9 +169,7 @@ test('a damaged value without another copy is an error, until it is imported', a
   await using nodes = new Nodes({ ...SHORT_LOGS, n: 1 })
   await nodes.start('a')
   await applyPrecious(nodes, 1)
-  await nodes.stop()
-  await damage(nodes.folderOf('a'))
-  await nodes.start('a')
+  await nodes.damageLeader()
   const { ordered } = nodes.at('a')
   await assert.rejects(ordered.get('precious'), {
     code: 'STORAGE_FAILED',

@@ -123,6 +123,15 @@ export class Nodes {
     await this.whole(members)
   }
 
+  /** Restarts the leader of the first group with the precious value damaged. Returns its name. */
+  async damageLeader(): Promise<string> {
+    const leader = this.nameOf((await this.at('a').lookup('ordered group 0'))[0])
+    await this.stop(leader)
+    await damage(this.folderOf(leader))
+    await this.start(leader)
+    return leader
+  }
+
   /** The next number of the object `tickets`. */
   async draw(name: string, idempotencyKey?: string): Promise<unknown> {
     const options = idempotencyKey === undefined ? {} : { idempotencyKey }

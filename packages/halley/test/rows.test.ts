@@ -5,7 +5,7 @@ import { openLmdbStorage } from '@halley/storage'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { orderDisk } from '../src/adapters/order-disk.ts'
 import type { HalleyNode } from '../src/index.ts'
-import { damage, Nodes, PRECIOUS } from './ordered-nodes.ts'
+import { Nodes, PRECIOUS } from './ordered-nodes.ts'
 
 /** A put appends rows, or replaces one. A get answers with the number of rows and the last one, or with the row that it names. */
 const LOG = `export default {
@@ -110,10 +110,7 @@ test('a handler never sees a row that is damaged at the leader: another member t
   await using nodes = new Nodes({ tuning: ONE_GROUP })
   await nodes.start('abc')
   await applyPrecious(nodes, 3)
-  const leader = nodes.nameOf((await nodes.at('a').lookup('ordered group 0'))[0])
-  await nodes.stop(leader)
-  await damage(nodes.folderOf(leader))
-  await nodes.start(leader)
+  const leader = await nodes.damageLeader()
   const { id, ordered } = nodes.at(leader)
   await until(async () => {
     const { value, coordinator } = await ordered.get('log', { payload: 'precious' })
@@ -127,9 +124,7 @@ test('a damaged row without another copy fails the events that read it, until it
   await using nodes = new Nodes({ n: 1, tuning: ONE_GROUP })
   await nodes.start('a')
   await applyPrecious(nodes, 1)
-  await nodes.stop()
-  await damage(nodes.folderOf('a'))
-  await nodes.start('a')
+  await nodes.damageLeader()
   const { ordered } = nodes.at('a')
   await assert.rejects(ordered.get('log', { payload: 'precious' }), { code: 'STORAGE_FAILED' })
   await assert.rejects(ordered.rows('log', { prefix: 'p' }), { code: 'STORAGE_FAILED' })
