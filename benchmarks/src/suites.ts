@@ -119,7 +119,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/where.ts')
   },
   bittorrent: {
-    what: 'announcements and queries that a BitTorrent gateway answers',
+    what: 'announcements and queries that a BitTorrent gateway answers, beside opentracker if it is installed',
     takes: '2 min',
     heading: 'BitTorrent gateway',
     load: () => import('./suites/bittorrent.ts')

@@ -99,7 +99,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
         ).map((one) => `${name} body ${one}: JSON`)
       )
     }
-    gateway.show(metricsOf(new BittorrentCounts(), { swarms: () => 0, peers: () => 0, nodes: () => 0 }))
+    gateway.show(metricsOf(new BittorrentCounts(), () => ({})))
     const metrics = metricsIn((await ask(gateway.url, 'GET', '/metrics')).text)
     return { lines: [...lines, ...metrics.flatMap(metricLines)], routes, metrics }
   } finally {

@@ -1,7 +1,10 @@
 // Asks a gateway with raw packets, so that the answer surely comes from this gateway.
 import { createSocket, type Socket } from 'node:dgram'
+import { once } from 'node:events'
+import { get } from 'node:http'
+import { buffer } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
-import { compactOf } from '../../packages/bittorrent/src/addresses.ts'
+import { compactOf, type Endpoint, readCompact } from '../../packages/bittorrent/src/addresses.ts'
 import { type Dictionary, decode, type Encodable, encode } from '../../packages/bittorrent/src/bencode.ts'
 
 /** Announces a peer at this address, as a read-only DHT node (BEP 43). */
@@ -22,6 +25,21 @@ export async function isFound(
   const wanted = compactOf({ ip: peer.ip, port: peer.port ?? 0 }).subarray(0, peer.port === undefined ? 4 : 6)
   const found = (values ?? []) as readonly Uint8Array[]
   return found.some((value) => wanted.equals(value.subarray(0, wanted.length)))
+}
+
+/** Announces a seed to an HTTP tracker, or nobody with port 0. @returns the other peers */
+export async function trackedPeers(
+  tracker: string,
+  infoHash: Buffer,
+  ip: string,
+  port: number
+): Promise<Endpoint[]> {
+  const query = `info_hash=${infoHash.toString('hex').replace(/../g, '%$&')}&peer_id=${'s'.repeat(20)}&port=${port}&left=0`
+  const [response] = await once(get(`http://${tracker}/announce?${query}`, { localAddress: ip }), 'response')
+  const answer = await buffer(response)
+  const peers = (decode(answer) as Dictionary).get('peers')
+  if (!(peers instanceof Uint8Array)) throw new Error(`${tracker}: ${answer}`)
+  return Array.from({ length: peers.length / 6 }, (_, at) => readCompact(peers, 6 * at, 4))
 }
 
 async function ask(

@@ -1,6 +1,6 @@
 // The BitTorrent clients, and how each is started: with its address and the first DHT node, and without all other ways to find peers.
 //
-// webtorrent is not among them, because it needs 177 packages, some of them native.
+// webtorrent runs in a browser (webtorrent.ts).
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, openSync, writeFileSync } from 'node:fs'
@@ -44,7 +44,7 @@ export interface ForeignClient {
 }
 
 /** Debian's Python, which has Debian's modules, even if the path has another one. */
-const PYTHON = '/usr/bin/python3'
+export const PYTHON = '/usr/bin/python3'
 
 export const CLIENTS: readonly ForeignClient[] = [
   {

@@ -15,6 +15,8 @@ export interface Network {
   readonly mainline: readonly string[]
   /** HOST:PORT of their trackers. */
   readonly trackers: readonly string[]
+  /** Of the second node. */
+  readonly admin: Bittorrent['admin']
   stop(): Promise<void>
 }
 
@@ -35,6 +37,7 @@ export async function startNetwork(): Promise<Network> {
     dht: sides.slice(0, NODES).map(({ mainline }) => mainline[0]!),
     mainline: sides.flatMap(({ mainline }) => mainline),
     trackers: sides.slice(0, NODES).map(({ tracker }) => tracker!),
+    admin: sides[1]!.admin,
     stop: async () => {
       await Promise.all(sides.map((side) => side.stop()))
       await Promise.all(nodes.map((node) => node.stop()))

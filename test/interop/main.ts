@@ -4,6 +4,8 @@
 //   npm run interop                     every client in every way
 //   npm run interop -- aria2 rtorrent   only these clients
 //   npm run interop -- rtorrent udp     only this client in this way
+//   npm run interop -- webtorrent       two pages in Chromium alone (webtorrent.ts)
+//   npm run interop -- private          libtorrent at a private tracker alone (private-tracker.ts)
 //   npm run interop -- restic 1000      restic alone, with a folder of 1,000 MB
 //   npm run interop -- ntfy             the clients of topics alone: ntfy and curl
 //   npm run interop -- telephone        SIPp and baresip alone
@@ -19,10 +21,12 @@ import { CLIENTS, isInstalled, WAYS, type Way } from './clients.ts'
 import { startNetwork } from './gateways.ts'
 import { enterNamespace, isolated } from './namespace.ts'
 import { ntfyClients, runNtfy } from './ntfy.ts'
+import { runPrivateTracker } from './private-tracker.ts'
 import { hasRestic, runRestic } from './restic.ts'
 import { hasPassed, type Row, runRow } from './row.ts'
 import { runTelephones, telephones } from './telephone.ts'
 import { missingForWebCache, runWebCache } from './web-cache.ts'
+import { missingForWebTorrent, runWebTorrent } from './webtorrent.ts'
 
 async function main(wanted: readonly string[]): Promise<boolean> {
   const [first = 'restic', megabytes = '20'] = wanted
@@ -54,7 +58,8 @@ async function main(wanted: readonly string[]): Promise<boolean> {
       )
     if (wanted.length > 0) return true
   }
-  const unknown = wanted.filter((name) => !isWay(name) && !CLIENTS.some((client) => client.name === name))
+  const known = [...WAYS, 'webtorrent', 'private', ...CLIENTS.map(({ name }) => name)]
+  const unknown = wanted.filter((name) => !known.includes(name))
   if (unknown.length > 0) throw new Error(`no such client or way: ${unknown.join(', ')}`)
   const named = wanted.filter((name) => !isWay(name))
   const ways = wanted.some(isWay) ? wanted.filter(isWay) : WAYS
@@ -64,6 +69,16 @@ async function main(wanted: readonly string[]): Promise<boolean> {
   const clients = chosen.filter(isInstalled)
   const network = await startNetwork()
   try {
+    if (wanted.length === 0 || named.includes('webtorrent')) {
+      const missing = missingForWebTorrent()
+      if (missing === undefined) await runWebTorrent(network)
+      else console.log(`skipped webtorrent: ${missing}`)
+    }
+    if (wanted.length === 0 || named.includes('private')) {
+      if (CLIENTS.some((client) => client.name === 'libtorrent' && isInstalled(client)))
+        await runPrivateTracker(network)
+      else console.log('skipped the private tracker: apt install python3-libtorrent')
+    }
     const each = clients.flatMap((client) =>
       ways.filter((way) => client.ways?.includes(way) ?? true).map((way) => ({ client, way }))
     )
@@ -72,7 +87,7 @@ async function main(wanted: readonly string[]): Promise<boolean> {
     // Many clients at once may slow each other down. So a client that fails is tried once more alone.
     for (const [at, one] of each.entries())
       if (!hasPassed(rows[at]!)) rows[at] = await runRow({ ...one, network, number: number++ })
-    print(rows)
+    if (rows.length > 0) print(rows)
     return rows.every(hasPassed)
   } finally {
     await network.stop()

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { announce, isFound } from './asking.ts'
+import { announce, isFound, trackedPeers } from './asking.ts'
 import { type ForeignClient, LOG, type Way } from './clients.ts'
 import type { Network } from './gateways.ts'
 import { hostAt } from './namespace.ts'
@@ -59,8 +59,15 @@ export async function runRow({ client, way, network, number }: RowOptions): Prom
   const seederIp = hostAt(19)
   const port = SEEDER_PORT + number
   const seeder = await startSeeder(torrent, seederIp, port)
-  await announce(one, torrent.infoHash, seederIp, port)
-  const found = await isFound(two, torrent.infoHash, seederIp, { ip: seederIp, port })
+  const isAtSecond = async (peer: { ip: string; port?: number }) =>
+    way === 'dht'
+      ? isFound(two, torrent.infoHash, seederIp, peer)
+      : (await trackedPeers(network.trackers[1]!, torrent.infoHash, seederIp, 0)).some(
+          ({ ip }) => ip === peer.ip
+        )
+  if (way === 'dht') await announce(one, torrent.infoHash, seederIp, port)
+  else await trackedPeers(network.trackers[0]!, torrent.infoHash, seederIp, port)
+  const found = await isAtSecond({ ip: seederIp, port })
   const begun = Date.now()
   const running = client.start({
     torrent: file,
@@ -78,7 +85,6 @@ export async function runRow({ client, way, network, number }: RowOptions): Prom
     const saved = join(downloads, torrent.name)
     return existsSync(saved) && readFileSync(saved).equals(torrent.content)
   }
-  const isAnnounced = () => isFound(two, torrent.infoHash, seederIp, { ip })
   const fault = client.faults?.[way]
   let [got, announced] = [false, false]
   const waited = () => (Date.now() - begun) / 1_000
@@ -87,7 +93,7 @@ export async function runRow({ client, way, network, number }: RowOptions): Prom
     await delay(500)
     if (!got) seconds = waited()
     got ||= hasGot()
-    announced ||= await isAnnounced()
+    announced ||= await isAtSecond({ ip })
   }
   if (running.pid !== undefined && running.exitCode === null) process.kill(-running.pid, 'SIGKILL')
   if (!got && fault === undefined) console.log(printed().slice(-PRINTED))

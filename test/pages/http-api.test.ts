@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { startBittorrent } from '@halley/bittorrent'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { classCode } from '../support/class-code.ts'
@@ -22,6 +23,9 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   t.after(() => node.stop())
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop())
+  const tracker = await startBittorrent(node, { tracker: '127.0.0.1:0' })
+  t.after(() => tracker.stop())
+  gateway.serveTracker(tracker.admin)
   await node.put('greeting', { code: "export default { source: 'public', onGet() { return 'hello' } }" })
 
   // One of the commands writes a file.

@@ -159,7 +159,7 @@ export function connections(port: number): RequestKind {
 }
 
 /**
- * Announces random peers of random swarms to a UDP tracker (BEP 15).
+ * Announces all peers of all swarms in turn to a UDP tracker (BEP 15).
  * @param ids connection ids, one for each socket
  * @param wanted how many peers the answer should have
  */
@@ -173,13 +173,16 @@ export function announcements(
   packet.writeUInt32BE(ANNOUNCE, 8)
   packet.write('-HY0001-benchmark...', 36)
   packet.writeInt32BE(wanted, 92)
+  let asked = 0
   return {
     port,
     ask: (transaction, socket) => {
-      const peer = drawn(peers)
+      // The stride is a prime, so every peer comes once in a pass, and not in the order in which memory was allocated.
+      const number = (asked++ * 104_729) % (hashes.length * peers)
+      const peer = number % peers
       packet.set(ids[socket] as Buffer)
       packet.writeUInt32BE(transaction, 12)
-      packet.set(hashes[drawn(hashes.length)] as Buffer, 16)
+      packet.set(hashes[Math.floor(number / peers)] as Buffer, 16)
       packet.writeBigUInt64BE(peer < SEEDS * peers ? 0n : 1n, 64)
       packet.writeUInt16BE(1 + peer, 96)
       return packet

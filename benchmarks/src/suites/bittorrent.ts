@@ -1,124 +1,250 @@
-// Measures how many requests one BitTorrent gateway answers: announcements to its UDP tracker, which are durable before the answer, and
-// `get_peers` of the Mainline DHT. Three nodes run as programs, and one of them is the gateway. This process is the client.
+// Measures announcements by UDP at a BitTorrent gateway, beside opentracker if that is installed, and `get_peers` of the Mainline DHT. All
+// trackers run at once and take turns, so that a busy machine slows them alike. This process is the client.
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { freePort, Program } from '../../../test/support/program.ts'
 import { count, failed, figure, median, percent, quantile, sum, table } from '../figures.ts'
 import { failuresOf } from '../network/network.ts'
 import { usageOf } from '../network/usage.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
-import { announcements, Client, connections, peerQueries, type RequestKind } from './bittorrent-client.ts'
+import { isInstalled } from '../systems/program.ts'
+import {
+  announcements,
+  Client,
+  connections,
+  peerQueries,
+  type RequestKind,
+  type Swarms
+} from './bittorrent-client.ts'
 
-const NODES = 3
-const SWARMS = 4
-const PEERS = 400
 /** The time for all nodes to find each other. */
 const SETTLE_MS = 4_000
+const WANTED_PEERS = 50
+const GATEWAY = ['--tracker', '127.0.0.1:0', '--bittorrent', '127.0.0.1:0', '--announce-rate-all', '1000000']
+const OPENTRACKER = 'opentracker'
+const DURABLE = 'Halley, on 2 of 3 disks'
 
 export interface BittorrentCase {
   readonly what: string
-  readonly inFlight: number
+  readonly system: string
   readonly perSecond: number
   readonly p50Ms: number
-  readonly p99Ms: number
   /** Share of the requests that were not answered in time. */
   readonly lostShare: number
   readonly faults: Readonly<Record<string, number>>
-  /** Microseconds of the gateway's CPU for each answer. */
-  readonly cpuUs: { readonly gateway: number }
+  /** Microseconds of CPU for each answer: of the tracker's process, and of the other nodes. */
+  readonly cpuUs: { readonly gateway: number; readonly others: number }
 }
 
 export interface BittorrentResult {
   readonly rounds: number
   readonly seconds: number
   readonly cases: readonly BittorrentCase[]
-  /** Of the gateway, at the end. */
-  readonly residentMb: number
+  /** Of the durable gateway, after the last announcement. */
+  readonly memory: { readonly peers: number; readonly residentMb: number; readonly anonymousMb: number }
+}
+
+interface Contender {
+  readonly system: string
+  readonly port: number
+  /** The tracker's process first. */
+  readonly pids: readonly number[]
+  readonly inFlight: number
 }
 
 export async function bench(_input?: string, isShort = false): Promise<BittorrentResult> {
-  const [rounds, seconds, inFlight] = isShort ? [1, 2, 100] : [5, 6, 1_000]
-  const folder = await mkdtemp(join(tmpdir(), 'halley-bench-bittorrent-'))
-  const nodes: HalleyProgram[] = []
-  const client = await Client.open()
-  try {
-    for (let at = 0; at < NODES; at++) {
-      const options = at < NODES - 1 ? [] : ['--tracker', '127.0.0.1:0', '--bittorrent', '127.0.0.1:0']
-      nodes.push(await startHalley(join(folder, String(at)), nodes[0]?.addresses ?? [], options))
-    }
-    await setTimeout(SETTLE_MS)
-    const { pid, bittorrent } = nodes.at(-1)!
-    const portOf = (address = ''): number => Number(address.split(':').at(-1))
-    const port = portOf(bittorrent?.tracker)
-    const swarms = { hashes: Array.from({ length: SWARMS }, () => randomBytes(20)), peers: PEERS }
-    const announce = (wanted: number) => async (): Promise<RequestKind> => {
-      const answers = await client.askAll(connections(port))
-      return announcements(
-        port,
-        answers.map((answer) => answer.subarray(8, 16)),
-        swarms,
-        wanted
+  const [rounds, seconds, many] = isShort ? [1, 1, 1_000] : [3, 4, 100_000]
+  const swarmsOf = (length: number, peers: number): Swarms => ({
+    hashes: Array.from({ length }, () => randomBytes(20)),
+    peers
+  })
+  const [few, small] = [swarmsOf(4, 400), swarmsOf(many, 10)]
+  await using stack = new AsyncDisposableStack()
+  const client = stack.adopt(await Client.open(), (one) => one.close())
+  const folderIn = async (parent: string) =>
+    stack.adopt(await mkdtemp(join(parent, 'halley-bench-bittorrent-')), (path) =>
+      rm(path, { recursive: true, force: true })
+    )
+  const startNetwork = async (system: string, parent: string, size: number, quorum: readonly string[]) => {
+    const nodes: HalleyProgram[] = []
+    while (nodes.length < size) {
+      const options = [...quorum, ...(nodes.length === 0 ? GATEWAY : [])]
+      nodes.push(
+        stack.adopt(await startHalley(await folderIn(parent), nodes[0]?.addresses ?? [], options), (node) =>
+          node.stop()
+        )
       )
     }
-    const measure = async (
-      what: string,
-      kind: () => Promise<RequestKind>,
-      inFlight: number
-    ): Promise<BittorrentCase> => {
-      const all = []
-      // The first round warms up.
-      for (let round = 0; round <= rounds; round++) {
-        const asked = await kind()
-        const before = usageOf([pid]).cpuSeconds
-        const answered = await client.flood(asked, inFlight, seconds)
-        all.push({ ...answered, failures: answered.faults, cpuSeconds: usageOf([pid]).cpuSeconds - before })
-      }
-      const measured = all.slice(1)
-      const latencies = measured.flatMap((round) => round.latencies)
-      const lost = sum(measured.map((round) => round.lost))
-      return {
-        what,
-        inFlight,
-        perSecond: figure(median(measured.map((round) => round.latencies.length / round.seconds))),
-        p50Ms: figure(quantile(latencies, 0.5)),
-        p99Ms: figure(quantile(latencies, 0.99)),
-        lostShare: figure(lost / (latencies.length + lost)),
-        faults: failuresOf(measured),
-        cpuUs: {
-          gateway: figure(median(measured.map((round) => (1e6 * round.cpuSeconds) / round.latencies.length)))
-        }
-      }
+    const gateway = nodes[0] as HalleyProgram
+    // An answer waits for its batch, so Halley needs many requests in flight.
+    return {
+      system,
+      gateway,
+      port: portOf(gateway.bittorrent?.tracker),
+      pids: nodes.map(({ pid }) => pid),
+      inFlight: 3_000
     }
-    const cases = [
-      await measure('announce', announce(0), 4 * inFlight),
-      await measure('announce, 50 peers', announce(50), 4 * inFlight),
-      await measure('get_peers', async () => peerQueries(portOf(bittorrent?.mainline[0]), swarms), inFlight)
-    ]
-    return { rounds, seconds, cases, residentMb: figure(usageOf([pid]).residentBytes / 1e6) }
-  } finally {
-    client.close()
-    await Promise.all(nodes.map((node) => node.stop()))
-    await rm(folder, { recursive: true, force: true })
+  }
+  const durable = await startNetwork(DURABLE, tmpdir(), 3, [])
+  const contenders: Contender[] = [durable]
+  if (existsSync('/dev/shm'))
+    contenders.push(
+      await startNetwork('Halley, 1 node without a disk', '/dev/shm', 1, ['--n', '1', '--r', '1', '--w', '1'])
+    )
+  if (isInstalled(OPENTRACKER))
+    contenders.push(await startOpentracker(stack, await folderIn(tmpdir()), [few, small]))
+  await setTimeout(SETTLE_MS)
+
+  const measure = async (
+    what: string,
+    all: readonly (Contender & { kind: RequestKind })[]
+  ): Promise<BittorrentCase[]> => {
+    const measured = all.map((): Round[] => [])
+    for (let round = 0; round < rounds; round++)
+      for (const [at, contender] of all.entries())
+        measured[at]!.push(await runRound(client, contender, seconds))
+    return all.map(({ system }, at) => summary(what, system, measured[at]!))
+  }
+  const announce = async (swarms: Swarms) => {
+    const all = []
+    for (const contender of contenders) {
+      const ids = (await client.askAll(connections(contender.port))).map((answer) => answer.subarray(8, 16))
+      const kind = announcements(contender.port, ids, swarms, WANTED_PEERS)
+      // All peers join before the measurement, which also warms up.
+      for (let joined = 0; joined < swarms.hashes.length * swarms.peers; ) {
+        const { latencies, faults } = await client.flood(kind, contender.inFlight, seconds)
+        if (latencies.length === 0)
+          throw new Error(`${contender.system} takes no announcements: ${failed(faults)}`)
+        joined += latencies.length
+      }
+      all.push({ ...contender, kind })
+    }
+    return measure(`${count(swarms.hashes.length)} swarms of ${swarms.peers}`, all)
+  }
+  const cases = [...(await announce(few)), ...(await announce(small))]
+  const api = `${durable.gateway.http}/v1/tracker`
+  const { seeds, leechers } = (await (await fetch(api)).json()) as { seeds: number; leechers: number }
+  const { residentBytes, anonymousBytes } = usageOf([durable.gateway.pid])
+  const memory = {
+    peers: seeds + leechers,
+    residentMb: figure(residentBytes / 1e6),
+    anonymousMb: figure(anonymousBytes / 1e6)
+  }
+  await fetch(`${api}/settings`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: '{"joinDht":true}'
+  })
+  const kind = peerQueries(portOf(durable.gateway.bittorrent?.mainline[0]), few)
+  await client.flood(kind, 100, 1)
+  cases.push(...(await measure('`get_peers`, joined', [{ ...durable, kind, inFlight: 1_000 }])))
+  return { rounds, seconds, cases, memory }
+}
+
+/** Debian's build serves only the torrents of its list. */
+async function startOpentracker(
+  stack: AsyncDisposableStack,
+  folder: string,
+  all: readonly Swarms[]
+): Promise<Contender> {
+  await chmod(folder, 0o755)
+  await writeFile(
+    join(folder, 'list'),
+    all.flatMap(({ hashes }) => hashes.map((hash) => `${hash.toString('hex')}\n`)).join('')
+  )
+  const port = await freePort()
+  const words = [
+    '-i',
+    '127.0.0.1',
+    '-p',
+    `${port}`,
+    '-P',
+    `${port}`,
+    '-d',
+    folder,
+    '-u',
+    'nobody',
+    '-w',
+    'list'
+  ]
+  const program = stack.adopt(
+    new Program(OPENTRACKER, words, { stderr: 'inherit' }),
+    async (one) => void (await one.stop('SIGKILL'))
+  )
+  // More would overflow its socket's buffer.
+  return { system: OPENTRACKER, port, pids: [program.child.pid as number], inFlight: 128 }
+}
+
+type Round = Awaited<ReturnType<typeof runRound>>
+
+async function runRound(
+  client: Client,
+  { kind, inFlight, pids }: Contender & { kind: RequestKind },
+  seconds: number
+) {
+  const cpu = () => [pids.slice(0, 1), pids.slice(1)].map((some) => usageOf(some).cpuSeconds)
+  const before = cpu()
+  const answered = await client.flood(kind, inFlight, seconds)
+  const [gateway = 0, others = 0] = cpu().map(
+    (after, at) => (1e6 * (after - before[at]!)) / answered.latencies.length
+  )
+  return { ...answered, failures: answered.faults, gateway, others }
+}
+
+function summary(what: string, system: string, rounds: readonly Round[]): BittorrentCase {
+  const latencies = rounds.flatMap((round) => round.latencies)
+  const lost = sum(rounds.map((round) => round.lost))
+  const middle = (of: (round: Round) => number) => figure(median(rounds.map(of)))
+  return {
+    what,
+    system,
+    perSecond: middle((round) => round.latencies.length / round.seconds),
+    p50Ms: figure(quantile(latencies, 0.5)),
+    lostShare: figure(lost / (latencies.length + lost)),
+    faults: failuresOf(rounds),
+    cpuUs: { gateway: middle((round) => round.gateway), others: middle((round) => round.others) }
   }
 }
 
-export function show({ rounds, seconds, cases, residentMb }: BittorrentResult): string {
+function portOf(address = ''): number {
+  return Number(address.split(':').at(-1))
+}
+
+export function show({ rounds, seconds, cases, memory }: BittorrentResult): string {
+  const ratioOf = ({ what, cpuUs }: BittorrentCase) => {
+    const rival = cases.find((one) => one.what === what && one.system === OPENTRACKER)
+    return rival === undefined ? '' : figure(rival.cpuUs.gateway / cpuUs.gateway)
+  }
   return [
-    `What one gateway of a network of ${NODES} nodes answers, for ${SWARMS} swarms of ${PEERS} peers. UDP announcements are answered once they are on two disks; \`get_peers\` uses the Mainline DHT. ${rounds} rounds of ${seconds} s; the gateway had ${count(residentMb)} MB at the end.`,
+    `Announcements by UDP that ask for ${WANTED_PEERS} peers, and \`get_peers\` of the Mainline DHT; medians of ${rounds} rounds of ${seconds} s. The client shares the cores and limits the rates, so the ratio compares answers per second of the tracker's CPU. opentracker keeps its peers only in memory.`,
     table(
-      ['', 'in flight', 'a second', 'p50 ms', 'p99 ms', 'lost', 'refused', 'CPU µs'],
-      cases.map(({ what, inFlight, perSecond, p50Ms, p99Ms, lostShare, faults, cpuUs }) => [
-        what,
-        inFlight,
-        perSecond,
-        p50Ms,
-        p99Ms,
-        percent(lostShare),
-        failed(faults),
-        cpuUs.gateway
+      [
+        '',
+        'tracker',
+        'a second',
+        'p50 ms',
+        'lost',
+        'refused',
+        'CPU µs',
+        'other nodes µs',
+        'ratio to opentracker'
+      ],
+      cases.map((one) => [
+        one.what,
+        one.system,
+        one.perSecond,
+        one.p50Ms,
+        percent(one.lostShare),
+        failed(one.faults),
+        one.cpuUs.gateway,
+        one.cpuUs.others,
+        ratioOf(one)
       ])
-    )
+    ),
+    `With ${count(memory.peers)} peers the gateway had ${count(memory.anonymousMb)} MB, or ${count(memory.residentMb)} MB with the mapped files of its program and database.`
   ].join('\n\n')
 }

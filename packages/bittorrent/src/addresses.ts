@@ -9,6 +9,9 @@ import { BittorrentError } from './errors.ts'
 /** Size of a compact peer, by family. */
 export const COMPACT_BYTES = { 4: 6, 6: 18 } as const
 
+/** Room for an IPv4 address, so that the checks of each packet allocate nothing. */
+const OCTETS = new Uint8Array(4)
+
 export type Family = 4 | 6
 
 export interface Endpoint {
@@ -91,7 +94,8 @@ export function canonicalIp(ip: string): string {
  */
 export function isLocal(ip: string): boolean {
   if (familyOf(ip) === 4) {
-    const [a, b] = ipBytes(ip) as Uint8Array as unknown as [number, number]
+    writeIp(ip, OCTETS, 0)
+    const [a, b] = [OCTETS[0]!, OCTETS[1]!]
     if (a === 10 || a === 127) return true
     return (a === 172 && b >= 16 && b < 32) || (a === 192 && b === 168) || (a === 169 && b === 254)
   }
@@ -110,8 +114,11 @@ export function holderOf(ip: string): Holder {
 
 /** Whether this can be the address of a single node. */
 export function isUnicast(ip: string): boolean {
-  const bytes = ipBytes(ip)
-  if (bytes.length === 4) return bytes[0]! > 0 && bytes[0]! < 224
+  if (familyOf(ip) === 4) {
+    writeIp(ip, OCTETS, 0)
+    return OCTETS[0]! > 0 && OCTETS[0]! < 224
+  }
+  const bytes = ipv6Bytes(ip)
   return bytes[0] !== 0xff && !isMapped(bytes) && bytes.some((byte) => byte !== 0)
 }
 

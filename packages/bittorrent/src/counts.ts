@@ -37,6 +37,16 @@ const BITTORRENT_COUNTS = {
     'requests to the trackers refused, because there were too many of them or of connections. Clients retry; look at the node’s own counters',
   trackerFailures:
     'announcements and counts that failed in the Halley network. Clients retry; look at the node’s own counters',
+  trackerKeysRefused:
+    'requests to a private tracker refused, because their key was missing, unknown, expired or revoked',
+  trackerTorrentsRefused: 'requests to the trackers refused, because their torrent is denied or not allowed',
+  trackerSignals: 'WebRTC offers and answers that the WebSocket tracker passed on',
+  // The ledger and the policy (ledger/ledger.ts, policy/policy.ts).
+  logWrites: 'writes to this gateway’s log, each with a batch of announcements to the trackers',
+  logFailures:
+    'failed reads and writes of the trackers’ logs. They are repeated; look at the node’s own counters',
+  policyFailures:
+    'times the trackers’ policy could not be read, written or saved. The last known policy stays in force',
   // Swarms (swarm/keeper.ts).
   swarmPuts: 'puts to the objects of swarms, each with a batch of announcements',
   swarmLooks: 'gets of the objects of swarms, to learn their peers',
@@ -78,29 +88,40 @@ export interface Metric {
   read(): number
 }
 
-/** @param held the values of the gauges */
+const GAUGES = {
+  swarms: 'swarms in this gateway’s cache of objects, counted separately for IPv4 and IPv6',
+  peers: 'peers in this gateway’s cache of objects',
+  mainlineNodes: 'nodes in the routing table of the Mainline node',
+  networkSwarms: 'swarms with peers at the trackers of the whole network. Every gateway reports all of them',
+  networkSeeds: 'seeds in these swarms',
+  networkLeechers: 'leechers in these swarms',
+  trackerSockets: 'open connections to this gateway’s WebSocket tracker'
+} as const
+
+/** @param read returns the values of the gauges; one that is missing is 0 */
 export function metricsOf(
   counts: BittorrentCounts,
-  held: { readonly swarms: () => number; readonly peers: () => number; readonly nodes: () => number }
+  read: () => Partial<Record<keyof typeof GAUGES, number>>
 ): Metric[] {
   const counters = Object.entries(BITTORRENT_COUNTS).map(
     ([name, help]): Metric => ({
-      name: `bittorrent_${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}`,
+      name: metricName(name),
       help,
       kind: 'counter',
       read: () => counts.all()[name as BittorrentCount]
     })
   )
-  const gauge = (name: string, help: string, read: () => number): Metric => ({
-    name: `bittorrent_${name}`,
-    help,
-    kind: 'gauge',
-    read
-  })
-  return [
-    ...counters,
-    gauge('swarms', 'swarms in the cache of this gateway, counted separately for IPv4 and IPv6', held.swarms),
-    gauge('peers', 'peers in the cache of this gateway', held.peers),
-    gauge('mainline_nodes', 'nodes in the routing table of the Mainline node', held.nodes)
-  ]
+  const gauges = Object.entries(GAUGES).map(
+    ([name, help]): Metric => ({
+      name: metricName(name),
+      help,
+      kind: 'gauge',
+      read: () => read()[name as keyof typeof GAUGES] ?? 0
+    })
+  )
+  return [...counters, ...gauges]
+}
+
+function metricName(name: string): string {
+  return `bittorrent_${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}`
 }

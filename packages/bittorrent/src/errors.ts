@@ -64,6 +64,11 @@ export class BittorrentError extends CodedError<BittorrentErrorCode> {
   override name = 'BittorrentError'
 }
 
+/** A refusal whose reason the client is told. */
+export function refused(why: string): BittorrentError {
+  return new BittorrentError('TRACKER_REFUSED', why)
+}
+
 /** The error for a request to the network that failed. @param key of the object that the request was for */
 export function swarmError(key: string, error: unknown): BittorrentError {
   if (error instanceof BittorrentError) return error

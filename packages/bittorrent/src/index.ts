@@ -1,10 +1,12 @@
 // @halley/bittorrent: a Mainline DHT node and BitTorrent trackers that keep their swarms in Halley.
+export type { KeyView, Overview } from './admin.ts'
 export { BittorrentError, type BittorrentErrorCode } from './errors.ts'
 export { HalleyItems } from './items/halley-items.ts'
 export { type Mainline, type MainlineOptions, startMainline } from './mainline/start.ts'
 export { type MainlineWalker, walkMainline } from './mainline/walk.ts'
+export { HashList } from './policy/hash-list.ts'
+export type { Settings } from './policy/rules.ts'
 export { type Bittorrent, type BittorrentOptions, startBittorrent } from './start.ts'
 export { type KeeperOptions, SwarmKeeper } from './swarm/keeper.ts'
 export type { PeerAddress, SwarmPeer, Swarms } from './swarms.ts'
-export type { CountedSwarms } from './tracker/core.ts'
 export { startTracker, type Tracker, type TrackerOptions } from './tracker/start.ts'

@@ -1,12 +1,24 @@
 // Starts the BitTorrent gateway of a node: a node of the Mainline DHT and trackers, which both keep their swarms in Halley's network.
 // `halley start --bittorrent … --tracker …` starts it after the node, and stops it before.
 import { readFile } from 'node:fs/promises'
+import { setTimeout } from 'node:timers/promises'
+import { every, wallMs } from '@halley/clock'
+import { TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
+import { TrackerAdmin } from './admin.ts'
 import { BittorrentCounts, type Metric, metricsOf } from './counts.ts'
+import { DhtSwarms } from './dht-swarms.ts'
 import { HalleyItems } from './items/halley-items.ts'
+import { Ledger } from './ledger/ledger.ts'
 import { type Mainline, startMainline } from './mainline/start.ts'
+import { Enforcement } from './policy/enforcement.ts'
+import { Policy } from './policy/policy.ts'
 import type { RateOptions } from './rates.ts'
 import { SwarmKeeper } from './swarm/keeper.ts'
+import { copyEarlierSwarms } from './table/earlier-swarms.ts'
+import { SwarmTable } from './table/swarm-table.ts'
+import { Traffic } from './table/traffic.ts'
+import { ObjectSwarms } from './tracker/object-swarms.ts'
 import { startTracker, type Tracker } from './tracker/start.ts'
 
 export interface BittorrentOptions {
@@ -14,15 +26,15 @@ export interface BittorrentOptions {
   readonly mainline?: readonly string[]
   /** HOST:PORT of Mainline nodes to join. Default: none. */
   readonly bootstrap?: readonly string[]
-  /** HOST:PORT of the trackers, one or several. Each serves HTTP on its TCP port, and the UDP protocol on its UDP port. Default: none. */
+  /** HOST:PORT of the trackers, one or several. Each serves HTTP and WebSockets on its TCP port, and the UDP protocol on its UDP port. Default: none. */
   readonly tracker?: string | readonly string[]
   /** Addresses, or ranges of them, of proxies in front of the trackers. Their `X-Forwarded-For` is trusted. Default: none. */
   readonly trackerProxies?: readonly string[]
-  /** Code of the object that keeps a swarm, for swarms that are announced for the first time. Default: swarm.aso.js. */
+  /** Code of the object that keeps a swarm, for swarms that are announced for the first time. Default: swarm.aso.js for the DHT, and no objects for the trackers. */
   readonly trackerObject?: string
   /** Accepted announcements per second, for the DHT and the trackers separately. Default: their limits.ts. */
   readonly rates?: RateOptions
-  /** Folder in which the ids of the Mainline node are kept for the next start. Default: none, so each start has new ids. */
+  /** Folder in which the ids of the Mainline node and the settings are kept for the next start. Default: none. */
   readonly folder?: string
   /** Called with an internal error, at most once in ten seconds. It has ended only the request in which it occurred. */
   readonly onFault?: (error: unknown) => void
@@ -35,6 +47,8 @@ export interface Bittorrent {
   readonly tracker?: string
   /** HOST:PORT of all trackers. */
   readonly trackers: readonly string[]
+  /** The policy, keys and swarms of the whole network. */
+  readonly admin: TrackerAdmin
   /** Counters and gauges for metrics. */
   readonly metrics: readonly Metric[]
   /** Takes no more requests. Resolves when all pending announcements are durable. Idempotent. */
@@ -48,17 +62,41 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const kept = folder === undefined ? {} : { folder }
   const code = trackerObject ?? (await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8'))
   const counts = new BittorrentCounts(options.onFault)
-  const swarms = new SwarmKeeper(node, { code, counts })
+  const { now, stop: stopClock } = networkClock(node)
+  const ledger = new Ledger(node, now, counts)
+  const table = new SwarmTable(ledger)
+  const traffic = new Traffic(ledger)
+  const dhtObjects = new SwarmKeeper(node, { code, counts })
+  const trackerObjects =
+    trackerObject === undefined
+      ? undefined
+      : new SwarmKeeper(node, { code, counts, prefix: `${TRACKER_PREFIX}swarm/` })
+  const keepers = trackerObjects === undefined ? [dhtObjects] : [dhtObjects, trackerObjects]
   let mainline: Mainline | undefined
   let tracker: Tracker | undefined
+  const enforcement = new Enforcement(() => {
+    tracker?.recheck()
+    return table.endRefused(policy)
+  })
+  const policy: Policy = new Policy(node, { now, counts, folder, onChange: () => enforcement.begin() })
+  const stopping = new AbortController()
   const stop = async () => {
-    await Promise.all([mainline?.stop(), tracker?.stop()])
-    await swarms.settle()
+    stopping.abort()
+    await Promise.all([mainline?.stop(), tracker?.stop(), policy.stop(), enforcement.stop()])
+    await Promise.all([ledger.stop(), ...keepers.map((keeper) => keeper.settle())])
+    stopClock()
   }
   try {
+    if (policy.isFirstStart && trackerObject === undefined && [at].flat().length > 0) {
+      const parts = { from: dhtObjects, to: table, rules: policy, signal: stopping.signal }
+      await Promise.race([
+        copyEarlierSwarms(node, parts).catch(counts.fault),
+        setTimeout(COPYING_MS, undefined, { ref: false })
+      ])
+    }
     if (listen.length > 0)
       mainline = await startMainline({
-        swarms,
+        swarms: new DhtSwarms(policy, dhtObjects, trackerObjects ?? table),
         items: new HalleyItems(node),
         listen,
         bootstrap,
@@ -66,7 +104,18 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         counts,
         ...kept
       })
-    if ([at].flat().length > 0) tracker = await startTracker({ swarms, listen: at, proxies, rates, counts })
+    if ([at].flat().length > 0)
+      tracker = await startTracker({
+        swarms: trackerObjects === undefined ? table : new ObjectSwarms(trackerObjects),
+        shared: { table, ledger },
+        rules: policy,
+        secrets: () => policy.secrets,
+        traffic,
+        listen: at,
+        proxies,
+        rates,
+        counts
+      })
   } catch (error) {
     await stop()
     throw error
@@ -74,11 +123,20 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   let stopped: Promise<void> | undefined
   return {
     mainline: mainline?.addresses ?? [],
-    metrics: metricsOf(counts, {
-      swarms: () => swarms.remembered.swarms,
-      peers: () => swarms.remembered.peers,
-      nodes: () => mainline?.nodes() ?? 0
+    admin: new TrackerAdmin({
+      ...{ policy, ledger, table, traffic, now },
+      enforced: () => enforcement.done(),
+      endObjects: (infoHash) => Promise.all(keepers.map((keeper) => keeper.end(infoHash)))
     }),
+    metrics: metricsOf(counts, () => ({
+      swarms: keepers.reduce((sum, { remembered }) => sum + remembered.swarms, 0),
+      peers: keepers.reduce((sum, { remembered }) => sum + remembered.peers, 0),
+      mainlineNodes: mainline?.nodes() ?? 0,
+      networkSwarms: table.index.totals.swarms,
+      networkSeeds: table.index.totals.seeds,
+      networkLeechers: table.index.totals.leechers,
+      trackerSockets: tracker?.sockets ?? 0
+    })),
     ...(tracker === undefined ? {} : { tracker: tracker.address }),
     trackers: tracker?.addresses ?? [],
     stop: () => {
@@ -87,3 +145,16 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     }
   }
 }
+
+/** The wall clock, corrected if it is far off from those of the other nodes. Otherwise the others would expire this gateway's peers. */
+function networkClock(node: HalleyNode): { now(): number; stop(): void } {
+  let aheadMs = node.status().clockAheadMs ?? 0
+  const stop = every(CLOCK_MS, () => {
+    aheadMs = node.status().clockAheadMs ?? 0
+  })
+  return { now: () => Math.round(wallMs() - aheadMs), stop }
+}
+
+const CLOCK_MS = 5_000
+/** How long a start waits for the swarms of an earlier version. The rest is copied while clients are served. */
+const COPYING_MS = 3_000

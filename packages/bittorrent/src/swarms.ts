@@ -1,6 +1,8 @@
-// The interface between the protocols (the Mainline DHT and the trackers) and the store of swarms. The protocols announce peers and ask for
-// peers. swarm/keeper.ts implements it with objects of Halley. A swarm is the set of peers of one torrent, and is identified by the
+// The interfaces between the protocols (the Mainline DHT and the trackers) and the stores of swarms: swarm/keeper.ts has them in objects of
+// Halley, and table/swarm-table.ts in the memory of every gateway. A swarm is the set of peers of one torrent, and is identified by the
 // torrent's info-hash of 20 bytes.
+
+export const EVENTS = ['started', 'stopped', 'completed'] as const
 
 export interface PeerAddress {
   /** In canonical form: dotted for IPv4; for IPv6 in lower case and as short as possible. */
@@ -16,15 +18,19 @@ export interface SwarmPeer extends PeerAddress {
 
 export interface Announcement {
   /** Absent for a periodic announcement, and for all announcements by the DHT, which has no events (BEP 5). */
-  readonly event?: 'started' | 'stopped' | 'completed'
+  readonly event?: (typeof EVENTS)[number] | undefined
   /** Whether the peer has the complete download. Absent if it did not say. */
-  readonly seed?: boolean
+  readonly seed?: boolean | undefined
   /** Name that the client uses at each of its addresses, if it has one. */
-  readonly client?: string
+  readonly client?: string | undefined
   /** Round-trip time from this gateway to the peer, if it was measured. With it the peer gets network coordinates of its own. */
-  readonly rttMs?: number
+  readonly rttMs?: number | undefined
   /** It came through the DHT, so the torrent is not private (BEP 27). */
   readonly isPublic?: boolean
+  /** 20 bytes that the client chose for itself. */
+  readonly peerId?: Uint8Array | undefined
+  /** When the peer expires, unless it announces itself again. Objects decide that themselves. Default: 45 minutes. */
+  readonly lifetimeMs?: number
 }
 
 export interface PeerQuery {
@@ -42,6 +48,7 @@ export interface SwarmCounts {
   readonly completed: number
 }
 
+/** What the Mainline node needs. */
 export interface Swarms {
   /** Resolves when the announcement is durable (docs/bittorrent.md). */
   announce(infoHash: Uint8Array, peer: PeerAddress, what: Announcement): Promise<void>
@@ -59,8 +66,22 @@ export interface Swarms {
    * @param max about how many are needed; the result may have more
    */
   allPeers?(infoHash: Uint8Array, family: 4 | 6, max: number): Promise<readonly SwarmPeer[]>
-  /** The numbers of seeds, leechers and completed downloads. @param ip the address of the client that asks */
-  scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts>
-  /** At most `max` info-hashes of swarms that have peers, and were announced to this gateway's DHT node (BEP 51). */
+  /** At most `max` info-hashes of swarms that have peers, and were announced through the DHT (BEP 51). */
   sample(max: number): readonly Uint8Array[]
+}
+
+/** A tracker's answer to an announcement. */
+export interface Offer {
+  /** In compact form. */
+  readonly peers: Buffer
+  readonly counts: SwarmCounts
+}
+
+/** What the trackers need. */
+export interface TrackerSwarms extends Pick<Swarms, 'announce'> {
+  offer(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): Offer | Promise<Offer>
+  /** @param ip the address of the client that asks */
+  scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]>
+  /** The id that a peer has announced, if it is known. */
+  peerIdOf(infoHash: Uint8Array, peer: PeerAddress): Uint8Array | undefined
 }

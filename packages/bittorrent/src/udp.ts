@@ -63,7 +63,7 @@ export async function listenUdp(
     local: { ip: address, port },
     send: (packet, to) => {
       try {
-        socket.send(packet, to.port, to.ip, ignore)
+        socket.send(packet, to.port, to.ip)
       } catch {
         // Node throws for port 0, which others can name, and for a socket that was closed while the answer was prepared.
       }

@@ -6,15 +6,11 @@ import { test } from 'node:test'
 import { encode } from '../src/bencode.ts'
 import { BittorrentCounts, metricsOf } from '../src/counts.ts'
 import { ANNOUNCEMENTS, PROOF_MS } from '../src/mainline/limits.ts'
-import { TrackerCore } from '../src/tracker/core.ts'
 import { httpTracker } from '../src/tracker/http-tracker.ts'
 import { Proxies } from '../src/tracker/proxies.ts'
 import { MemorySwarms } from './mainline/memory.ts'
 import { HASH, OTHER, Wired } from './mainline/wired.ts'
-
-// Private addresses that are taken in, and a clock that does not advance.
-const NONE = () => false
-const STILL = () => 0
+import { coreOver } from './tracker/recorded.ts'
 
 test('counts: packets, queries and answers of the Mainline node are counted', async () => {
   const wired = new Wired()
@@ -47,7 +43,7 @@ test('counts: durable and refused announcements of the trackers are counted', as
   const swarms = Object.assign(new MemorySwarms(), {
     counts: () => ({ seeds: 0, leechers: 0, completed: 0 })
   })
-  const core = new TrackerCore(swarms, NONE, STILL, counts)
+  const core = coreOver(swarms, { acceptsLocal: () => false, counts })
   await core.announce({ ip: '8.8.4.4', port: 7 }, { infoHash: HASH })
   const refused = await core.announce({ ip: '10.0.0.4', port: 7 }, { infoHash: HASH }).catch((error) => error)
   assert.equal(core.reasonOf(refused), 'address is private')
@@ -60,7 +56,10 @@ test('counts: connections beyond the limit of the tracker are counted', async (t
   const swarms = Object.assign(new MemorySwarms(), {
     counts: () => ({ seeds: 0, leechers: 0, completed: 0 })
   })
-  const server = httpTracker(new TrackerCore(swarms, NONE, STILL, counts), new Proxies([]), 0)
+  const server = httpTracker(coreOver(swarms, { acceptsLocal: () => false, counts }), {
+    proxies: new Proxies([]),
+    connections: 0
+  })
   t.after(() => server.close())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {})
@@ -71,7 +70,7 @@ test('counts: connections beyond the limit of the tracker are counted', async (t
 test('counts: each counter is a metric', async () => {
   const counts = new BittorrentCounts()
   counts.add('getPeers', 5)
-  const metrics = metricsOf(counts, { swarms: () => 1, peers: () => 2, nodes: () => 3 })
+  const metrics = metricsOf(counts, () => ({ swarms: 1, peers: 2, mainlineNodes: 3 }))
   const read = Object.fromEntries(metrics.map(({ name, read }) => [name, read()]))
   assert.equal(read.bittorrent_get_peers, 5)
   assert.deepEqual([read.bittorrent_swarms, read.bittorrent_peers, read.bittorrent_mainline_nodes], [1, 2, 3])

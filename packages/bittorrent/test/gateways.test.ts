@@ -1,53 +1,277 @@
-// Three real nodes, two of them gateways. Their DHT nodes and trackers share all swarms, and keep working when the third node is gone.
+// Four real nodes, two of them gateways. They share swarms and policy, and keep working when a node is gone.
 import assert from 'node:assert/strict'
-import { type TestContext, test } from 'node:test'
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { test } from 'node:test'
 import { createNode, type HalleyNode } from 'halley'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
-import { type Bittorrent, startBittorrent } from '../src/start.ts'
+import { startBittorrent } from '../src/start.ts'
+import { SwarmKeeper } from '../src/swarm/keeper.ts'
 import { rawClient } from './mainline/clients.ts'
-import { announcePath, httpGet, UdpClient } from './tracker/client.ts'
+import { announcePath, browser, httpGet, percent, textOf, UdpClient } from './tracker/client.ts'
 
-const HASH = Buffer.from('0123456789abcdef0123456789abcdef01234567', 'hex')
-
-async function network(t: TestContext): Promise<{ nodes: HalleyNode[]; gateways: Bittorrent[] }> {
-  const first = await createNode({ workers: 1 })
-  t.after(() => first.stop())
-  const nodes = [first]
-  for (let count = 1; count < 3; count++) {
-    const node = await createNode({ workers: 1, bootstrap: first.addresses() })
-    t.after(() => node.stop())
-    nodes.push(node)
-  }
-  await until(() => nodes.every((node) => node.status().peers === 2), 'the nodes to meet')
-  const gateways: Bittorrent[] = []
-  for (const node of nodes.slice(0, 2)) {
-    const gateway = await startBittorrent(node, { mainline: ['127.0.0.1:0'], tracker: '127.0.0.1:0' })
-    t.after(() => gateway.stop())
-    gateways.push(gateway)
-  }
-  return { nodes, gateways }
-}
-
+const hashOf = (byte: number) => Buffer.alloc(20, byte)
 const portsOf = (values: readonly Buffer[] = []) => values.map((value) => value.readUInt16BE(4)).sort()
+const offer = (name: string) => ({ offer_id: name, offer: { type: 'offer', sdp: `v=0 ${name} é` } })
 
-test('gateways: a peer announced at one by UDP, HTTP or the DHT is found at the other by each of them', async (t) => {
-  const { nodes, gateways } = await network(t)
-  const [here, there] = gateways as [Bittorrent, Bittorrent]
-  await using client = new UdpClient(here.tracker!)
-  await client.announce(await client.connect(), HASH, 7001, { event: 2, left: 0 })
-  const raw = await rawClient(there.mainline[0]!)
-  t.after(() => raw.close())
-  const before = await raw.ask('get_peers', { info_hash: HASH })
-  assert.deepEqual(portsOf(before.r.values), [7001])
-  await nodes[2]!.stop()
-  const announced = await raw.ask('announce_peer', { info_hash: HASH, port: 7002, token: before.r.token })
-  assert.equal(announced.y.toString(), 'r')
-  const { answer } = await httpGet(there.tracker!, announcePath(HASH, 7003, '&left=1'))
-  const peers = Buffer.from(answer.get('peers') as Uint8Array)
-  assert.deepEqual([peers.readUInt16BE(4), peers.readUInt16BE(10)].sort(), [7001, 7002])
-  const other = await rawClient(here.mainline[0]!)
-  t.after(() => other.close())
-  // A view of a second ago may not have them yet.
-  const found = async () => portsOf((await other.ask('get_peers', { info_hash: HASH })).r.values)
-  await until(async () => (await found()).length === 3, 'all three peers')
+test('gateways', async (t) => {
+  const nodes: HalleyNode[] = []
+  const start = (node: HalleyNode) =>
+    startBittorrent(node, { mainline: ['127.0.0.1:0'], tracker: '127.0.0.1:0' })
+  for (let count = 0; count < 4; count++)
+    nodes.push(await createNode({ workers: 1, bootstrap: nodes[0]?.addresses() ?? [] }))
+  let [here, there] = [await start(nodes[0]!), await start(nodes[1]!)]
+  t.after(async () => {
+    await Promise.all([here.stop(), there.stop()])
+    await Promise.all(nodes.map((node) => node.stop()))
+  })
+  await until(() => nodes.every((node) => node.status().peers === 3), 'the nodes to meet')
+  const announce = async (at: typeof here, hash: Buffer, port: number, more = '', prefix = '') =>
+    (await httpGet(at.tracker!, prefix + announcePath(hash, port, more))).answer
+  const reasonOf = (answer: ReadonlyMap<string, unknown>) =>
+    answer.has('failure reason') && textOf(answer, 'failure reason')
+  const configure = async (settings: Record<string, unknown>) => {
+    const wanted = JSON.stringify(await here.admin.configure(settings))
+    await until(
+      async () => JSON.stringify((await there.admin.overview()).settings) === wanted,
+      'the other gateway to follow'
+    )
+  }
+  const dht = await rawClient(there.mainline[0]!)
+  t.after(() => dht.close())
+  const found = async (hash: Buffer) => portsOf((await dht.ask('get_peers', { info_hash: hash })).r.values)
+  const announceToDht = async (hash: Buffer, port: number) => {
+    const { token } = (await dht.ask('get_peers', { info_hash: hash })).r
+    return dht.ask('announce_peer', { info_hash: hash, port, token })
+  }
+
+  await t.test('the trackers and the DHT have separate swarms, until they are joined', async () => {
+    const hash = hashOf(1)
+    await announce(there, hash, 7001)
+    await announceToDht(hash, 7002)
+    assert.deepEqual(await found(hash), [7002])
+    assert.deepEqual(portsOf([(await announce(here, hash, 7003)).get('peers') as Buffer]), [7001])
+    await configure({ joinDht: true })
+    await announceToDht(hash, 7004)
+    assert.deepEqual(await found(hash), [7001, 7003, 7004])
+    assert.equal((await announce(here, hash, 7003)).get('incomplete'), 3)
+    await assert.rejects(here.admin.configure({ private: true }), /cannot be joined/)
+    await configure({ joinDht: false })
+    assert.deepEqual(await found(hash), [7002])
+  })
+
+  await t.test('offers and answers reach browsers at the other gateway, and at the same one', async (t) => {
+    const hash = hashOf(0xe9)
+    const [a, b, c] = [
+      await browser(t, here.tracker!, hash, 'ÿ'),
+      await browser(t, `${there.tracker}/announce`, hash, 'b'),
+      await browser(t, there.tracker!, hash, 'c')
+    ]
+    const info_hash = hash.toString('latin1')
+    assert.deepEqual(await a.ask({ left: 0, offers: [offer('lost')] }), {
+      action: 'announce',
+      info_hash,
+      interval: 120,
+      complete: 1,
+      incomplete: 0
+    })
+    await b.ask({ left: null })
+    assert.equal((await c.ask({ left: 5, offers: ['one', 'two', 'three'].map(offer) })).incomplete, 2)
+    for (const [peer, name] of [
+      [a, 'one'],
+      [b, 'two']
+    ] as const) {
+      assert.deepEqual(await peer.next(), { action: 'announce', info_hash, peer_id: c.id, ...offer(name) })
+      const answer = { offer_id: name, answer: { type: 'answer', sdp: name } }
+      peer.send({ to_peer_id: c.id, ...answer })
+      assert.deepEqual(await c.next(), { action: 'announce', info_hash, peer_id: peer.id, ...answer })
+    }
+    assert.deepEqual(
+      (await announce(here, hash, 0)).get('peers'),
+      Buffer.alloc(0),
+      'browsers have no address to offer'
+    )
+    assert.equal(
+      (await c.ask({ peer_id: b.id, event: 'stopped' })).incomplete,
+      2,
+      'nobody stops another peer'
+    )
+    // The seed moves to the other gateway before its old socket closes.
+    const moved = await browser(t, there.tracker!, hash, 'ÿ')
+    await moved.ask({ left: 0 })
+    a.socket.close()
+    b.socket.terminate()
+    await until(
+      () => here.metrics.find(({ name }) => name.endsWith('sockets'))?.read() === 0,
+      'the socket to close'
+    )
+    await here.admin.overview()
+    const scraped = async () =>
+      JSON.stringify((await c.ask({ action: 'scrape', info_hash: [info_hash] })).files)
+    const expected = JSON.stringify({ [info_hash]: { complete: 1, incomplete: 1, downloaded: 0 } })
+    await until(async () => (await scraped()) === expected, 'the leecher to leave')
+    assert.deepEqual([a.unread, b.unread, moved.unread], [[], [], []])
+  })
+
+  await t.test(
+    'a browser’s invalid messages are refused, and a flood of them ends its connection',
+    async (t) => {
+      const client = await browser(t, here.tracker!, hashOf(3), 'a')
+      for (const [fields, reason] of [
+        [{ action: 'other' }, /action/],
+        [{ info_hash: '€'.repeat(20) }, /info_hash/],
+        [{ peer_id: null }, /peer_id/],
+        [{ offers: 7 }, /not a list/],
+        [{ offers: [null] }, /offer_id and sdp/],
+        [{ answer: {} }, /to_peer_id/],
+        [{ offers: [offer('x'.repeat(20_000))] }, /at most/],
+        [{ action: 'scrape', info_hash: null }, /1 to 74/]
+      ] as const)
+        assert.match(String((await client.ask(fields))['failure reason']), reason)
+      for (const text of ['null', '{', '[]']) {
+        client.socket.send(text)
+        assert.deepEqual(await client.next(), {
+          action: 'announce',
+          'failure reason': 'the message is not a JSON object'
+        })
+      }
+      const flooder = await browser(t, here.tracker!, hashOf(3), 'b')
+      for (let count = 0; count < 6_000; count++) flooder.socket.send('')
+      await until(() => flooder.socket.readyState === flooder.socket.CLOSED, 'the flood to be cut off')
+      client.socket.send('x'.repeat(300_000))
+      assert.equal((await once(client.socket, 'close'))[0], 1009)
+    }
+  )
+
+  await t.test('a takedown ends a swarm for every protocol, at every gateway', async (t) => {
+    const hash = hashOf(4)
+    await announce(there, hash, 7001)
+    await announceToDht(hash, 7002)
+    const page = await browser(t, there.tracker!, hash, 'a')
+    await page.ask()
+    await here.admin.changeList('deny', { add: [hash.toString('hex')] })
+    assert.equal(reasonOf(await announce(here, hash, 7003)), 'unregistered torrent')
+    assert.equal((await page.next())['failure reason'], 'unregistered torrent')
+    assert.equal((await page.ask())['failure reason'], 'unregistered torrent')
+    await using udp = new UdpClient(there.tracker!)
+    const { action, rest } = await udp.announce(await udp.connect(), hash, 7003)
+    assert.deepEqual([action, String(rest)], [3, 'unregistered torrent'])
+    assert.equal(
+      reasonOf((await httpGet(there.tracker!, `/scrape?info_hash=${percent(hash)}`)).answer),
+      'unregistered torrent'
+    )
+    assert.deepEqual(
+      [await found(hash), String((await announceToDht(hash, 7003)).e)],
+      [[], '203,unregistered torrent']
+    )
+    await there.admin.changeList('deny', { remove: hash.toString('hex') })
+    assert.equal((await announce(there, hash, 7003)).get('incomplete'), 1, 'the old peers do not return')
+    await until(async () => (await found(hash)).length === 0, 'the cache of the DHT to follow')
+  })
+
+  await t.test('an allow list, the interval and the full scrape apply everywhere', async () => {
+    const [one, two] = [hashOf(0xfe), hashOf(6)]
+    await assert.rejects(here.admin.replaceList('allow', `${one.toString('hex')}\r\nnonsense`), /line 2/)
+    assert.deepEqual(
+      await here.admin.replaceList(
+        'allow',
+        [one, two, one].map((hash) => hash.toString('hex'))
+      ),
+      { count: 2 }
+    )
+    await configure({ allowedOnly: true, interval: '30s', fullScrape: true })
+    const answer = await announce(there, one, 7001, '&left=0')
+    assert.deepEqual([answer.get('interval'), answer.get('min interval')], [30, 30])
+    await announce(here, two, 7001)
+    await announce(here, two, 7002)
+    assert.equal(reasonOf(await announce(there, hashOf(1), 7001)), 'unregistered torrent')
+    const files = (await httpGet(there.tracker!, '/scrape')).answer.get('files') as Map<
+      string,
+      Map<string, number>
+    >
+    assert.deepEqual(
+      [...files].map(([hash, counts]) => [hash, ...counts.values()]),
+      [
+        [two.toString('latin1'), 0, 0, 2],
+        [one.toString('latin1'), 1, 0, 0]
+      ]
+    )
+    await until(async () => (await here.admin.overview()).swarms === 2, 'the other swarms to end')
+    const gauges = here.metrics.filter(({ name }) => name.includes('network')).map(({ read }) => read())
+    assert.deepEqual(gauges, [2, 1, 2])
+    assert.deepEqual((await there.admin.busiest(1)).swarms, [
+      { infoHash: two.toString('hex'), seeds: 0, leechers: 2, completed: 0 }
+    ])
+    await configure({ allowedOnly: false })
+  })
+
+  await t.test('a private tracker needs a key by every protocol, and counts its bytes', async (t) => {
+    const hash = hashOf(7)
+    await configure({ private: true })
+    await using udp = new UdpClient(there.tracker!)
+    const id = await udp.connect()
+    assert.equal(String((await udp.ask(id, 2, hash)).rest), 'passkey is missing')
+    assert.equal(reasonOf(await announce(there, hash, 7001)), 'passkey is missing')
+    assert.equal(reasonOf(await announce(there, hash, 7001, '', '/guess')), 'passkey is unknown')
+    for (const path of ['/scrape', `/scrape?info_hash=${percent(hash)}`])
+      assert.equal(reasonOf((await httpGet(there.tracker!, path)).answer), 'passkey is missing')
+    assert.equal(
+      (await (await browser(t, there.tracker!, hash, 'a')).ask())['failure reason'],
+      'passkey is missing'
+    )
+    const { key } = await here.admin.addKey({ ttl: '1h' })
+    assert.equal(reasonOf(await announce(here, hash, 7001, '&uploaded=100&downloaded=7', `/${key}`)), false)
+    await until(
+      async () => !reasonOf(await announce(there, hash, 7001, `&uploaded=150&downloaded=7&passkey=${key}`)),
+      'the key to arrive'
+    )
+    await announce(there, hash, 7001, '&uploaded=18446744073709551615&downloaded=-5', `/${key}`)
+    assert.equal(
+      (await udp.announce(id, hash, 7002, { uploaded: 2 ** 33, url: `/${key}/announce` })).action,
+      1
+    )
+    assert.equal((await udp.ask(id, 2, hash)).action, 2, 'a scrape by UDP has no key of its own')
+    await (await browser(t, `${here.tracker}/${key}`, hash, 'b')).ask({ uploaded: 1_000 })
+    await there.admin.revokeKey(key)
+    assert.equal(String((await udp.ask(id, 2, hash)).rest), 'passkey is revoked')
+    await until(
+      async () => reasonOf(await announce(here, hash, 0, '', `/${key}`)) === 'passkey is revoked',
+      'the revocation'
+    )
+    assert.deepEqual((await here.admin.listKeys({ limit: 5 })).keys, [
+      { key, state: 'revoked', uploaded: 2 ** 33 + 1_150, downloaded: 7 }
+    ])
+    await configure({ private: false })
+  })
+
+  await t.test('a gateway that ran an earlier version keeps the peers of its objects', async (t) => {
+    const hash = hashOf(9)
+    const code = await readFile(new URL('released/swarm.aso.js', import.meta.url), 'utf8')
+    await new SwarmKeeper(nodes[0]!, { code }).announce(hash, { ip: '192.0.2.1', port: 7001 }, { seed: true })
+    const hasCopy = async (node: HalleyNode) =>
+      (await node.keys({ prefix: `bittorrent/4/${hash.toString('hex')}` })).keys.length > 0
+    const node = await until(async () =>
+      (await hasCopy(nodes[2]!)) ? nodes[2] : (await hasCopy(nodes[3]!)) && nodes[3]
+    )
+    const upgraded = await startBittorrent(node, { tracker: '127.0.0.1:0', folder: temporaryFolder(t) })
+    t.after(() => upgraded.stop())
+    await until(async () => (await announce(here, hash, 0)).get('complete') === 1, 'the seed to be copied')
+  })
+
+  await t.test('swarms and connection ids outlast a gateway and its node', async () => {
+    const hash = hashOf(8)
+    await using before = new UdpClient(here.tracker!)
+    const id = await before.connect()
+    await before.announce(id, hash, 7001)
+    await Promise.all([here.stop(), there.stop()])
+    await nodes[0]!.stop()
+    here = await start(nodes[2]!)
+    there = await start(nodes[1]!)
+    for (const gateway of [here, there]) {
+      await until(async () => (await announce(gateway, hash, 0)).get('incomplete') === 1, 'the peer')
+      await using after = new UdpClient(gateway.tracker!)
+      assert.deepEqual(portsOf([(await after.announce(id, hash, 0)).rest.subarray(12)]), [7001])
+    }
+  })
 })

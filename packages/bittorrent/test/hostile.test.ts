@@ -11,9 +11,9 @@ import { startMainline } from '../src/mainline/start.ts'
 import { RateLimit } from '../src/rates.ts'
 import { SwarmKeeper } from '../src/swarm/keeper.ts'
 import { MAX_READS } from '../src/swarm/limits.ts'
-import { TrackerCore } from '../src/tracker/core.ts'
 import { httpTracker } from '../src/tracker/http-tracker.ts'
 import { MAX_IN_FLIGHT } from '../src/tracker/limits.ts'
+import { ObjectSwarms } from '../src/tracker/object-swarms.ts'
 import { Proxies } from '../src/tracker/proxies.ts'
 import { startTracker } from '../src/tracker/start.ts'
 import { listenUdp } from '../src/udp.ts'
@@ -21,7 +21,7 @@ import { manyAddresses } from './loopback.ts'
 import { MemoryItems } from './mainline/memory.ts'
 import { HASH, query, Wired } from './mainline/wired.ts'
 import { announcePath, httpGet, textOf, UdpClient } from './tracker/client.ts'
-import { recorded } from './tracker/recorded.ts'
+import { coreOver, recorded } from './tracker/recorded.ts'
 
 const never = () => new Promise<never>(() => {})
 
@@ -36,8 +36,8 @@ function watched() {
 }
 
 async function listening(t: TestContext, counts: BittorrentCounts, connections?: number) {
-  const core = new TrackerCore(recorded().swarms, Boolean, () => 0, counts)
-  const server = httpTracker(core, new Proxies([]), connections)
+  const core = coreOver(recorded().swarms, { counts })
+  const server = httpTracker(core, { proxies: new Proxies([]), connections })
   t.after(() => server.close().closeAllConnections())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   return { server, port: (server.address() as AddressInfo).port }
@@ -61,10 +61,13 @@ test('one address cannot take all connections of the HTTP tracker', manyAddresse
 
 test('one address cannot take all requests in flight of the trackers', async () => {
   const { swarms } = recorded()
-  const core = new TrackerCore({ ...swarms, scrape: never }, Boolean, () => 0)
+  const core = coreOver({ ...swarms, scrape: never })
   for (let count = 0; count < MAX_IN_FLIGHT; count++) core.scrape('10.0.0.1', [HASH]).catch(() => {})
   await assert.rejects(core.announce({ ip: '10.0.0.1', port: 1 }, { infoHash: HASH }), { code: 'SWARM_BUSY' })
-  assert.deepEqual((await core.announce({ ip: '10.0.0.2', port: 1 }, { infoHash: HASH })).peers, [])
+  assert.deepEqual(
+    (await core.announce({ ip: '10.0.0.2', port: 1 }, { infoHash: HASH })).peers,
+    Buffer.alloc(0)
+  )
 })
 
 test('one address cannot take all reads of swarms by asking for unknown ones', async () => {
@@ -153,7 +156,7 @@ test('errors in the trackers are all counted, and one of them is reported', asyn
     () => 0
   )
   const swarms = { ...recorded().swarms, peers: () => assert.fail('planted') }
-  const tracker = await startTracker({ swarms, listen: '127.0.0.1:0', counts })
+  const tracker = await startTracker({ swarms: new ObjectSwarms(swarms), listen: '127.0.0.1:0', counts })
   t.after(() => tracker.stop())
   const { answer } = await httpGet(tracker.address, announcePath(HASH, 7_001))
   assert.equal(textOf(answer, 'failure reason'), 'internal error')
@@ -173,7 +176,7 @@ test('a connection that cannot be accepted is reported, and the HTTP tracker con
 
 test('the UDP tracker caps counts that do not fit into 32 bits', async (t) => {
   const swarms = { ...recorded().swarms, counts: () => ({ seeds: 2 ** 40, leechers: 1, completed: 0 }) }
-  const tracker = await startTracker({ swarms, listen: '127.0.0.1:0' })
+  const tracker = await startTracker({ swarms: new ObjectSwarms(swarms), listen: '127.0.0.1:0' })
   t.after(() => tracker.stop())
   await using client = new UdpClient(tracker.address)
   const { rest } = await client.announce(await client.connect(), HASH, 7_002)

@@ -31,7 +31,7 @@ export function withBittorrent(command: Command): Command {
     )
     .option(
       '--tracker <host:port>',
-      'be a BitTorrent tracker at this address, by HTTP and UDP; repeatable; [::]:6969 serves IPv4 and IPv6',
+      'be a BitTorrent tracker at this address, by HTTP, UDP and WebSocket; repeatable; [::]:6969 serves IPv4 and IPv6',
       eachHostPort
     )
     .option(
@@ -39,7 +39,10 @@ export function withBittorrent(command: Command): Command {
       'proxy in front of the tracker, or a range such as 10.0.0.0/8, whose X-Forwarded-For is trusted; repeatable (default: none)',
       proxiesArgument
     )
-    .option('--tracker-object <file>', 'code of the object that keeps a swarm (default: the built-in one)')
+    .option(
+      '--tracker-object <file>',
+      'code of an object that keeps each swarm, in place of the built-in stores'
+    )
     .addOption(
       integerOption(
         '--announce-rate <number>',

@@ -4,11 +4,15 @@ import { encodingOf } from '@halley/model'
 /**
  * The lines of a text in UTF-8, or in UTF-16 with a byte order mark, without their line ends. The last one is what follows the last line
  * end, so it is empty if the text ends with one.
+ * @param isLenient invalid bytes become U+FFFD
  * @throws an error for which `isNotText` holds
  */
-export async function* linesOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+export async function* linesOf(
+  source: AsyncIterable<Uint8Array>,
+  { isLenient = false } = {}
+): AsyncGenerator<string> {
   const parts: string[] = []
-  for await (const text of decoded(source)) {
+  for await (const text of decoded(source, !isLenient)) {
     const [first = '', ...others] = text.split('\n')
     parts.push(first)
     for (const next of others) {
@@ -23,7 +27,7 @@ export function isNotText(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === 'ERR_ENCODING_INVALID_ENCODED_DATA'
 }
 
-async function* decoded(source: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+async function* decoded(source: AsyncIterable<Uint8Array>, fatal: boolean): AsyncGenerator<string> {
   let decoder: InstanceType<typeof TextDecoder> | undefined
   // A pipe may deliver the byte order mark in pieces.
   let start = Buffer.alloc(0)
@@ -31,9 +35,9 @@ async function* decoded(source: AsyncIterable<Uint8Array>): AsyncGenerator<strin
     if (decoder === undefined) {
       bytes = start = Buffer.concat([start, bytes])
       if (start.length < 3) continue
-      decoder = new TextDecoder(encodingOf(start), { fatal: true })
+      decoder = new TextDecoder(encodingOf(start), { fatal })
     }
     yield decoder.decode(bytes, { stream: true })
   }
-  yield decoder?.decode() ?? new TextDecoder('utf-8', { fatal: true }).decode(start)
+  yield decoder?.decode() ?? new TextDecoder('utf-8', { fatal }).decode(start)
 }

@@ -62,6 +62,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
           ? undefined
           : await beginBittorrent(running, { ...bittorrent, folder: options.data, onFault })
       gateway.show(torrents?.metrics ?? [])
+      if (torrents !== undefined) gateway.serveTracker(torrents.admin)
       try {
         announce(running, gateway, torrents, options, terminal)
         logNow(started(running, gateway, options))
@@ -172,7 +173,7 @@ function aloneAdvice(r: number, w: number): string {
 }
 
 function trackerUrls(at: string): string {
-  return `http://${at}/announce, udp://${at}`
+  return `http://${at}/announce, udp://${at}, ws://${at}`
 }
 
 async function inTime(stopping: Promise<void> | undefined): Promise<void> {

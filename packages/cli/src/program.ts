@@ -43,6 +43,7 @@ import { addKeygen, addSign } from './commands/sign.ts'
 import { addSource } from './commands/source.ts'
 import { addStart } from './commands/start.ts'
 import { addStatus } from './commands/status.ts'
+import { addTracker } from './commands/tracker.ts'
 import { addTry } from './commands/try.ts'
 import { addWatch } from './commands/watch.ts'
 import { explain } from './explain.ts'
@@ -131,6 +132,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addImport(program, terminal)
   addBackup(program, terminal)
   addRestore(program, terminal)
+  addTracker(program, terminal)
   addLab(program, terminal)
   for (const { options, commands } of program.commands)
     for (const option of [...options, ...commands.flatMap((inner) => inner.options)]) chooseInAnyCase(option)

@@ -77,3 +77,78 @@ test('BitTorrent options without --bittorrent or --tracker are wrong usage', asy
   ])
     assert.equal((await captured('start', ...wrong)).code, 2, wrong.join(' '))
 })
+
+test('tracker: lists, settings and keys by command, which only an operator may change, and which survive a kill', async (t) => {
+  const folder = temporaryFolder(t)
+  const [tokens, list] = [join(folder, 'tokens'), join(folder, 'list.txt')]
+  await writeFile(tokens, 'operate operator\nwrite program\n')
+  const start = async () => {
+    const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+    const node = running(t, [
+      'start',
+      '--data',
+      join(folder, 'data'),
+      ...quiet,
+      '--tokens',
+      tokens,
+      '--tracker',
+      '127.0.0.1:0'
+    ])
+    return { node, ...JSON.parse(await node.says('"started"')) }
+  }
+  let started = await start()
+  const halley = (...words: string[]) => captured(...words, '--node', started.http, '--token', 'operator')
+  const tracker = async (...words: string[]) => {
+    const { code, out, err } = await halley('tracker', ...words)
+    assert.equal(code, 0, err)
+    return out
+  }
+  const announce = async (path: string, character: string) => {
+    const asked = `info_hash=${character.repeat(20)}&peer_id=${'p'.repeat(20)}&port=7001&left=0&uploaded=1234`
+    return (await fetch(`http://${started.bittorrent.tracker}${path}?${asked}`)).text()
+  }
+  const [a, b] = ['61'.repeat(20), '62'.repeat(20)]
+  const many = Array.from({ length: 12_000 }, (_, at) => at.toString(16).padStart(40, '0'))
+  await writeFile(list, `\ufeff# allowed\r\n${a} - Amélie\r\n${many.join('\r\n')}`, 'utf16le')
+  assert.match(await tracker('allow', '--file', list, '--replace'), /12,001 torrents\n.*--allowed-only on/)
+  await writeFile(list, `${b} Amélie\n${a.slice(1)}\n`, 'latin1')
+  const refused = await halley('tracker', 'allow', '--file', list, '--replace')
+  assert.match(`${refused.code} ${refused.err}`, /^1 .*list.txt: line 2 .*nothing was changed/)
+  assert.deepEqual((await tracker('list', 'allow')).split('\n').sort(), [...many, a])
+  assert.equal(await tracker('deny', '--file', list, '--skip-invalid'), 'the deny list has 1 torrent')
+  for (const wrong of [['deny', `${a},${b}`], ['deny'], ['set'], ['set', '--private', 'maybe']])
+    assert.equal((await halley('tracker', ...wrong)).code, 2, `${wrong}`)
+  assert.match((await halley('tracker', 'set', '--interval', '2d')).err, /1 to 86400/)
+  assert.match((await halley('tracker', 'revoke-key', 'typo')).err, /no such key/)
+  await tracker('set', '--private', 'on', '--allowed-only', 'ON', '--interval', '15m')
+  const key = await tracker('add-key', '--ttl', '30d')
+  assert.match(await announce(`/${key}/announce.php`, 'a'), /8:intervali900e/)
+
+  for (const [method, path] of [
+    ['GET', 'tracker/keys'],
+    ...['GET', 'DELETE'].map((one) => [one, 'objects/%68alley:tracker%2Fpolicy'])
+  ])
+    assert.equal(
+      (
+        await fetch(`${started.http}/v1/${path}`, {
+          method: method!,
+          headers: { authorization: 'Bearer program' }
+        })
+      ).status,
+      403
+    )
+
+  await started.node.stop('SIGKILL')
+  await started.node.ended
+  started = await start()
+  assert.match(await announce('/announce', 'a'), /passkey is missing/)
+  assert.match(await announce(`/${key}/announce`, 'c'), /unregistered torrent/)
+  assert.match(
+    await tracker('status'),
+    /^1 swarm with 1 seed and 0 leechers\n.*interval +15 min\n.*private +on/
+  )
+  assert.match(await tracker('swarms'), new RegExp(`${a} +1 +0 +0`))
+  assert.match(await tracker('keys'), new RegExp(`${key} +valid +20\\S+ +1,234 +0`))
+  assert.match(await tracker('revoke-key', key), /revoked +- +1,234/)
+  assert.match(await announce(`/${key}/announce`, 'a'), /passkey is revoked/)
+})

@@ -84,6 +84,23 @@ const SEATS_METHODS = `
 
 const EVIL = '<img src=x onerror=alert(1)><script>alert(2)</script>\u202e'
 
+test('the console of a tracker shows its swarms', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
+  const words = ['--data', temporaryFolder(t), '--http', '127.0.0.1:0', '--tracker', '127.0.0.1:0']
+  const node = running(t, ['start', '--json', '--workers', '1', '--n', '1', '--r', '1', '--w', '1', ...words])
+  const { http, bittorrent } = JSON.parse(await node.says('"started"'))
+  const page = await openConsole(t, http)
+  await page.getByRole('link', { name: 'Tracker' }).click()
+  await page.getByText('No swarm has peers.').waitFor()
+  for (const [at, hash] of [...'abb'].entries())
+    await fetch(
+      `http://${bittorrent.tracker}/announce?info_hash=${hash.repeat(20)}&peer_id=${'p'.repeat(20)}&port=${7001 + at}&left=${at}`
+    )
+  await page.getByRole('row', { name: 'Leechers 2' }).waitFor()
+  await page.getByRole('row', { name: `${'62'.repeat(20)} 0 2 0` }).waitFor()
+  assert.deepEqual(await page.locator('tbody code').allInnerTexts(), ['62'.repeat(20), '61'.repeat(20)])
+  await shoot(page, 'tracker')
+})
+
 test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
   const [node = '', other = ''] = await startNodes(t, 3)
   const page = await openConsole(t, node)

@@ -31,6 +31,7 @@ import { expiryMetric, Warnings } from './monitoring/warnings.ts'
 import { requestIds } from './parsing/request-ids.ts'
 import { allRoutes } from './routes/all.ts'
 import { RouteTable } from './routes/table.ts'
+import type { TrackerControl } from './routes/tracker.ts'
 
 export interface GatewayOptions extends Address {
   /** Host names that clients may use for this gateway, besides `host` and the addresses of this machine. Default: none. */
@@ -64,6 +65,8 @@ export interface Gateway {
   reload(): Promise<void>
   /** Adds metrics from other parts of the process to `/metrics`. */
   show(external: readonly ExternalMetric[]): void
+  /** Serves the routes of the node's BitTorrent gateway. */
+  serveTracker(control: TrackerControl): void
   /** Refuses new requests, lets those in flight finish, and closes all connections. Idempotent. */
   stop(): Promise<void>
 }
@@ -88,7 +91,10 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     expiryMetric(() => certificate?.current)
   ])
   const warnings = new Warnings(node, tokens, certificate)
-  const routes = new RouteTable(allRoutes(node, { metrics, hour, warnings, http }, watches.signal))
+  let tracker: TrackerControl | undefined
+  const routes = new RouteTable(
+    allRoutes(node, { metrics, hour, warnings, http }, watches.signal, () => tracker)
+  )
   const failed = (error: unknown) => {
     const answer = errorAnswer(error, onFault)
     metrics.failed(kindOf(answer.body.error))
@@ -183,6 +189,9 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     ...(openApp === undefined ? {} : { openUrl: toUrl(protocol, boundAddress(openApp)) }),
     reload,
     show: metrics.show,
+    serveTracker: (control) => {
+      tracker = control
+    },
     stop: () => {
       stopped ??= stop()
       return stopped

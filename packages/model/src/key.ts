@@ -29,6 +29,9 @@ const ORDERED = '\u0001'
 /** Ordered keys with this prefix hold Halley's own data, such as classes. Clients can only export and import them. */
 export const RESERVED_PREFIX = 'halley:'
 
+/** Always-writable keys with this prefix hold the swarms, policy and keys of the BitTorrent trackers. Over HTTP they are for operators. */
+export const TRACKER_PREFIX = `${RESERVED_PREFIX}tracker/`
+
 export function orderedKey(key: string): Key {
   return ORDERED + key
 }

@@ -5,18 +5,24 @@
 // free key, and because an item's DHT key (its target) is a SHA-1 hash, which handlers cannot compute.
 import { readFileSync } from 'node:fs'
 import { HalleyError, type HalleyNode, type Value } from 'halley'
+import { whileBusy } from '../busy.ts'
 import { type Item, type Items, isAuthentic, type PutResult } from './item.ts'
+
+/** Requests in progress. Even an overloaded node accepts sixteen; a burst waits here, where it is not refused. */
+const MAX_REQUESTS = 16
 
 export class HalleyItems implements Items {
   readonly #node: Pick<HalleyNode, 'get' | 'put'>
   #code: string | undefined
+  #running = 0
+  readonly #waiting: (() => void)[] = []
 
   constructor(node: Pick<HalleyNode, 'get' | 'put'>) {
     this.#node = node
   }
 
   async get(target: Uint8Array): Promise<Item | undefined> {
-    const { value, siblings } = await this.#node.get(keyOf(target))
+    const { value, siblings } = await this.#inTurn(() => this.#node.get(keyOf(target)))
     const values = siblings?.map((sibling) => sibling.value) ?? [value]
     const items = values.flatMap((one) => itemOf(one) ?? []).filter((item) => isAuthentic(item, target))
     if (items.length === 0) return undefined
@@ -26,11 +32,23 @@ export class HalleyItems implements Items {
   async put(target: Uint8Array, item: Item, cas?: number | bigint): Promise<PutResult> {
     const value = { ...item, ...(cas === undefined ? {} : { cas }) } as unknown as Value
     try {
-      await this.#write(keyOf(target), value)
+      await this.#inTurn(() => this.#write(keyOf(target), value))
       return 'stored'
     } catch (error) {
       if (!(error instanceof HalleyError && error.code === 'REFUSED')) throw error
       return this.#reason(target, item, cas)
+    }
+  }
+
+  async #inTurn<T>(request: () => Promise<T>): Promise<T> {
+    if (this.#running < MAX_REQUESTS) this.#running++
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+    try {
+      return await whileBusy(request)
+    } finally {
+      const next = this.#waiting.shift()
+      if (next === undefined) this.#running--
+      else next()
     }
   }
 

@@ -3,6 +3,7 @@
 // answer. If the swarm (the peers of one torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
 import { Shares } from '@halley/network'
 import { holderOf, isLocal, isUnicast } from '../addresses.ts'
+import { BittorrentError } from '../errors.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
 import type { SwarmPeer, Swarms } from '../swarms.ts'
 import { Filters } from './filters.ts'
@@ -132,7 +133,7 @@ export class Answers {
         { ip: from.ip, port },
         { isPublic: true, ...(typeof seed === 'number' ? { seed: seed === 1 } : {}) }
       )
-      .then((): Answer => ({ id: nearest.self(from.family) }), unavailable)
+      .then((): Answer => ({ id: nearest.self(from.family) }), refusalOf)
       .finally(release)
   }
 
@@ -146,6 +147,11 @@ export class Answers {
     }
     return { ...this.#options.nearest.reply(target, query, from.family), sample: this.#sample }
   }
+}
+
+function refusalOf(error: unknown): Answer {
+  const isPolicy = error instanceof BittorrentError && error.code === 'TRACKER_REFUSED'
+  return isPolicy ? { error: 'protocol', text: error.message } : unavailable()
 }
 
 /** A random sample. */

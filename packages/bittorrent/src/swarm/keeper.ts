@@ -1,35 +1,28 @@
-// The store of swarms for the Mainline DHT and the trackers (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it
+// The store of swarms for the Mainline DHT and `--tracker-object` (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it
 // by an announcement. The peers are stored in Halley objects (swarm.aso.js), so every gateway can answer for every swarm. This module is a
 // cache in front of those objects:
 //
 //   announcements   are collected into batches, each written with one put (writes.ts)
 //   requests        are answered from the cache (swarm.ts), which is about a second old at most; reads.ts refreshes it
-import { setTimeout } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'
-import { LruMap } from '@halley/model'
 import { HalleyError, type HalleyNode } from 'halley'
 import { type Family, familyOf } from '../addresses.ts'
+import { whileBusy } from '../busy.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { swarmError } from '../errors.ts'
 import type { Announcement, PeerAddress, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
-import {
-  BUSY_WAITS_MS,
-  CACHED_PEERS,
-  COUNTS_MS,
-  MAX_COMPLETIONS,
-  MAX_SWARMS,
-  SILENT_MS,
-  VIEW_MS,
-  VIEW_STALE_MS
-} from './limits.ts'
+import { CACHED_PEERS, COUNTS_MS, MAX_SWARMS, SILENT_MS, VIEW_MS, VIEW_STALE_MS } from './limits.ts'
 import { ObjectReads } from './reads.ts'
 import { knownPeer, mark, recordOf, type View } from './record.ts'
+import { Reports } from './reports.ts'
 import { Swarm, type SwarmObject, sumCounts } from './swarm.ts'
 import { type Batch, Writes } from './writes.ts'
 
 export interface KeeperOptions {
   /** Code of the object that holds a swarm, for swarms that are announced for the first time. */
   readonly code: string
+  /** Beginning of the objects' keys. Default: `bittorrent/`. */
+  readonly prefix?: string
   /** Signature of the code by an operator. Default: none. */
   readonly signature?: string
   /** Milliseconds since 1970, for the records of peers. Default: the wall clock. */
@@ -45,9 +38,10 @@ type Node = Pick<HalleyNode, 'put' | 'get' | 'coordinates'>
 export class SwarmKeeper implements Swarms {
   readonly #node: Node
   readonly #source: Pick<KeeperOptions, 'code' | 'signature'>
+  readonly #prefix: string
   readonly #wall: () => number
   readonly #now: () => number
-  readonly #completions = new Completions()
+  readonly #completions = new Reports()
   readonly #counts: BittorrentCounts
   readonly #writes: Writes<SwarmObject>
   readonly #reads: ObjectReads
@@ -57,7 +51,14 @@ export class SwarmKeeper implements Swarms {
   #cached = 0
 
   constructor(node: Node, options: KeeperOptions) {
-    const { now, steady = now ?? steadyMs, counts = new BittorrentCounts(), ...source } = options
+    const {
+      now,
+      steady = now ?? steadyMs,
+      counts = new BittorrentCounts(),
+      prefix = 'bittorrent/',
+      ...source
+    } = options
+    this.#prefix = prefix
     this.#node = node
     this.#source = source
     this.#wall = now ?? wallMs
@@ -82,7 +83,7 @@ export class SwarmKeeper implements Swarms {
       const record = recordOf(peer, this.#wall(), this.#node.coordinates(), rttMs)
       if (what.seed === undefined && event !== 'completed') mark(record, 'seedUnknown')
       const names = event === 'completed' ? namesOf(swarm, peer.name, client) : []
-      const completed = names.length > 0 && this.#completions.count(names, this.#now())
+      const completed = names.length > 0 && this.#completions.isFirst(names, this.#now())
       try {
         await this.#writes.add(path.at(-1) as SwarmObject, peer.name, record, completed)
       } catch (error) {
@@ -129,6 +130,19 @@ export class SwarmKeeper implements Swarms {
     return [...all.values()]
   }
 
+  /** Removes all peers of a swarm. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
+  async end(infoHash: Uint8Array): Promise<void> {
+    for (const family of [4, 6] as const) {
+      const swarm = this.#swarm(infoHash, family)
+      await this.#reads.refreshAll(swarm, -1, COUNTS_MS)
+      for (const object of swarm.objects()) {
+        const peers = await this.#reads.allPeers(object)
+        await Promise.all(peers.map(({ name }) => this.#writes.add(object, name, undefined, false)))
+      }
+      if (this.#swarms.delete(swarm.name)) this.#cached -= swarm.counted
+    }
+  }
+
   /** The cached counts. They are not refreshed. */
   counts(infoHash: Uint8Array, family: Family): SwarmCounts {
     return this.#swarm(infoHash, family).counts
@@ -156,7 +170,7 @@ export class SwarmKeeper implements Swarms {
 
   async #put(object: SwarmObject, batch: Batch): Promise<void> {
     try {
-      await this.#write(object, batch)
+      await whileBusy(() => this.#send(object, batch))
       batch.end()
     } catch (error) {
       const isFull =
@@ -180,19 +194,6 @@ export class SwarmKeeper implements Swarms {
         (why: unknown) => batch.fail(why)
       )
     }
-  }
-
-  /** Sends a batch, with a backoff if the node is busy. A put refused as BUSY has changed nothing, so it can be repeated. */
-  async #write(object: SwarmObject, batch: Batch): Promise<void> {
-    for (const waitMs of BUSY_WAITS_MS) {
-      try {
-        return await this.#send(object, batch)
-      } catch (error) {
-        if (!(error instanceof HalleyError && error.code === 'BUSY')) throw error
-        await setTimeout(waitMs)
-      }
-    }
-    return this.#send(object, batch)
   }
 
   async #send({ key, swarm }: SwarmObject, { peers, completed }: Batch): Promise<void> {
@@ -238,7 +239,7 @@ export class SwarmKeeper implements Swarms {
     const now = this.#now()
     const known = this.#swarms.get(name)
     if (known !== undefined && now - known.usedAt < VIEW_MS) return known
-    const swarm = known ?? new Swarm(name, infoHash, family)
+    const swarm = known ?? new Swarm(name, infoHash, family, this.#prefix)
     swarm.usedAt = now
     this.#swarms.delete(name)
     this.#swarms.set(name, swarm)
@@ -270,26 +271,4 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
     at += part.length
   }
   return all
-}
-
-// Remembers which clients reported a completed download to this gateway, so that each is counted once. A client repeats the report if it
-// missed the answer, and at each of its addresses; some repeat it with every announcement. The object of the swarm cannot recognize all of
-// these: it knows peers only by their addresses, and objects of earlier versions count every report.
-class Completions {
-  /** Time of the last report, by each name of the client. */
-  readonly #reportedAt = new LruMap<string, number>(MAX_COMPLETIONS)
-
-  /** @returns whether this is the first report of the client, by any of its names */
-  count(names: readonly string[], now: number): boolean {
-    const isKnown = names.some(
-      (name) => now - (this.#reportedAt.get(name) ?? Number.NEGATIVE_INFINITY) < SILENT_MS
-    )
-    for (const name of names) this.#reportedAt.set(name, now)
-    return !isKnown
-  }
-
-  /** For a report that could not be stored: the client will repeat it. */
-  forget(names: readonly string[]): void {
-    for (const name of names) this.#reportedAt.delete(name)
-  }
 }

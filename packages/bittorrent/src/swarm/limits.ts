@@ -10,8 +10,6 @@ export const GATHER_MS = [100, 400, 1_000, 1_000, 1_000] as const
 export const BATCH_PEERS = 250
 /** Puts in progress. Even an overloaded node accepts sixteen requests, and commits them together. */
 export const MAX_CONCURRENT_PUTS = 16
-/** Backoff of a put that the node refuses as BUSY, in milliseconds. After the last try its announcements fail. */
-export const BUSY_WAITS_MS = [100, 200, 400, 800, 1_600]
 /** Pending announcements, for all swarms: about 200 bytes each, and five seconds of what a gateway accepts. */
 export const MAX_PENDING = 50_000
 

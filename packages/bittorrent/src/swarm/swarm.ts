@@ -57,11 +57,11 @@ export class Swarm {
     { readonly peer: KnownPeer; readonly gone: boolean; readonly at: number }
   >()
 
-  constructor(name: string, infoHash: Uint8Array, family: Family) {
+  constructor(name: string, infoHash: Uint8Array, family: Family, prefix: string) {
     this.name = name
     this.infoHash = Uint8Array.from(infoHash)
     this.family = family
-    this.root = new SwarmObject(`bittorrent/${family}/${Buffer.from(infoHash).toString('hex')}`, this, 0)
+    this.root = new SwarmObject(`${prefix}${family}/${Buffer.from(infoHash).toString('hex')}`, this, 0)
   }
 
   /** Number of peers in memory. */

@@ -2,55 +2,56 @@
 // That proves that it receives packets at its address.
 //
 // An id is the time when it was made, and a hash of that time, the address and a secret. So no list of ids is needed, and the age of an id
-// shows how long the client took. The port is not hashed, because a router may give each packet of a client another port.
-import { hash, timingSafeEqual } from 'node:crypto'
-import { type Endpoint, ipBytes } from '../addresses.ts'
+// shows how long the client took. The port is not hashed, because a router may give each packet of a client another port. All gateways have
+// the same secret, and keep it, so an id outlasts a restart or a failover.
+import { hash } from 'node:crypto'
+import type { Endpoint } from '../addresses.ts'
 import { CONNECTION_MS } from './limits.ts'
 
-export const CONNECTION_ID_BYTES = 8
+const CONNECTION_ID_BYTES = 8
 
-/** Unit of the times in ids. A time has 16 bits, and so repeats after four minutes, which is twice the lifetime of an id. */
+/** Unit of the times in ids. A time has 24 bits, and so repeats after 18 hours. */
 const UNIT_MS = 4
-const ROUND = 65_536
-const SECRET_BYTES = 16
-/** Bytes of the hash in an id. An attacker would have to guess one of 2^48 within two minutes. */
-const HASH_BYTES = 6
+const TIME_BYTES = 3
+const ROUND = 2 ** 24
+/** How far the clock of the gateway that made an id may be ahead. */
+const AHEAD_UNITS = 60_000 / UNIT_MS
 
 export class ConnectionIds {
-  readonly #secret: Uint8Array
-  /** Buffer for the input of the hash: the secret, the time and the address. */
-  readonly #buffer = Buffer.alloc(SECRET_BYTES + 6 + 16)
+  readonly #secrets: () => readonly string[]
 
-  /** @param secret 16 random bytes */
-  constructor(secret: Uint8Array) {
-    this.#secret = secret
+  /** @param secrets the first makes ids, and all are accepted */
+  constructor(secrets: () => readonly string[]) {
+    this.#secrets = secrets
   }
 
-  /** @returns 8 bytes */
+  /** @param now milliseconds since 1970 @returns 8 bytes */
   make(to: Endpoint, now: number): Buffer {
-    return this.#id(to, Math.floor(now / UNIT_MS))
-  }
-
-  /** @returns the age of the id in milliseconds; undefined if it was not made for this address, or is older than two minutes */
-  age(id: Uint8Array, from: Endpoint, now: number): number | undefined {
     const units = Math.floor(now / UNIT_MS)
-    const ago = (units - (id[0]! * 256 + id[1]!) + ROUND * ROUND) % ROUND
-    if (ago * UNIT_MS > CONNECTION_MS || ago > units) return undefined
-    return timingSafeEqual(this.#id(from, units - ago), id) ? ago * UNIT_MS : undefined
-  }
-
-  #id({ ip }: Endpoint, units: number): Buffer {
-    const room = this.#buffer
-    room.set(this.#secret)
-    room.writeUIntBE(units, SECRET_BYTES, 6)
-    const address = ipBytes(ip)
-    room.set(address, SECRET_BYTES + 6)
     const id = Buffer.alloc(CONNECTION_ID_BYTES)
-    id.writeUInt16BE(units % ROUND)
-    id.set(
-      hash('sha256', room.subarray(0, SECRET_BYTES + 6 + address.length), 'buffer').subarray(0, HASH_BYTES),
-      2
-    )
+    id.writeUIntBE(units % ROUND, 0, TIME_BYTES)
+    id.write(digestOf(this.#secrets()[0] as string, units, to), TIME_BYTES, 'latin1')
     return id
   }
+
+  /** @param id its first 8 bytes count @returns its age in milliseconds; undefined if it was not made for this address, or is too old */
+  age(id: Buffer, from: Endpoint, now: number): number | undefined {
+    const latest = Math.floor(now / UNIT_MS) + AHEAD_UNITS
+    const units = latest - ((latest - id.readUIntBE(0, TIME_BYTES) + ROUND) % ROUND)
+    const age = Math.max(0, latest - AHEAD_UNITS - units) * UNIT_MS
+    if (age > CONNECTION_MS) return undefined
+    for (const secret of this.#secrets()) {
+      const digest = digestOf(secret, units, from)
+      let difference = 0
+      for (let at = TIME_BYTES; at < CONNECTION_ID_BYTES; at++)
+        difference |= id[at]! ^ digest.charCodeAt(at - TIME_BYTES)
+      if (difference === 0) return age
+    }
+    return undefined
+  }
+}
+
+/** An id has 40 bits of it, so a forger needs 10^12 packets for one announcement. Text is made faster than a buffer. */
+function digestOf(secret: string, units: number, { ip }: Endpoint): string {
+  return hash('sha256', `${secret} ${units} ${ip}`, 'binary')
 }

@@ -1,125 +1,189 @@
-// The logic that the HTTP and UDP trackers share; they only parse requests and format answers. A client announces itself to join a swarm
-// (the peers of a torrent) and get other peers, and scrapes to get a swarm's counts. This file checks the limits, passes both to the store
-// of swarms, and decides what to answer.
+// The logic that the HTTP, UDP and WebSocket trackers share; they only parse requests and format answers. A client announces itself to join
+// a swarm (the peers of a torrent) and get other peers, and scrapes to get a swarm's counts. This file checks the limits and the policy,
+// passes both to the store of swarms, and decides what to answer.
 import { LruMap } from '@halley/model'
 import { Shares } from '@halley/network'
 import { type Endpoint, familyOf, holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
-import { BittorrentError } from '../errors.ts'
+import { BittorrentError, refused } from '../errors.ts'
+import { OPEN, type Rules } from '../policy/rules.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
-import type { SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
-import { MAX_IN_FLIGHT, MAX_PEER_IDS, MAX_PEERS, PEERS_DEFAULT, REQUEST_RATES } from './limits.ts'
-
-/** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
-export interface CountedSwarms extends Swarms {
-  counts(infoHash: Uint8Array, family: 4 | 6): SwarmCounts
-}
+import type { Announcement, Offer, SwarmCounts, TrackerSwarms } from '../swarms.ts'
+import type { Traffic } from '../table/traffic.ts'
+import {
+  MAX_IN_FLIGHT,
+  MAX_KEYED_ADDRESSES,
+  MAX_PEERS,
+  MAX_REPORTED_BYTES,
+  MIN_LIFETIME_MS,
+  PEERS_DEFAULT,
+  REQUEST_RATES
+} from './limits.ts'
 
 export interface AnnounceRequest {
   readonly infoHash: Uint8Array
   /** 20 bytes that the client chose for itself. */
-  readonly peerId?: Uint8Array
+  readonly peerId?: Uint8Array | undefined
   /** Random key of the client. Together with the peer id it identifies the client at another address (BEP 7). */
-  readonly key?: string
-  readonly event?: 'started' | 'stopped' | 'completed'
-  /** Bytes that the client still has to download; absent if it does not say. */
-  readonly left?: number | bigint
+  readonly key?: string | undefined
+  /** The user's key, from the tracker's URL. */
+  readonly passkey?: string | undefined
+  readonly event?: Announcement['event']
+  /** Whether the client has nothing left to download; absent if it does not say. */
+  readonly isSeed?: boolean | undefined
+  /** Bytes since the client started the torrent. */
+  readonly uploaded?: number | undefined
+  readonly downloaded?: number | undefined
   /** Number of peers that the client wants; if absent or negative, PEERS_DEFAULT. */
-  readonly max?: number
+  readonly max?: number | undefined
   /** Round-trip time to the client, if it was measured. */
-  readonly rttMs?: number
+  readonly rttMs?: number | undefined
 }
 
-export interface AnnounceResponse {
-  readonly peers: readonly SwarmPeer[]
-  readonly counts: SwarmCounts
+export interface CoreOptions {
+  readonly swarms: TrackerSwarms
+  /** Whether a peer at this private address is accepted (private-peers.ts). */
+  readonly acceptsLocal: (ip: string) => boolean
+  /** Milliseconds of the monotonic clock. */
+  readonly now: () => number
+  readonly counts?: BittorrentCounts | undefined
+  /** Accepted requests per second, if other than in limits.ts. */
+  readonly rates?: RateOptions | undefined
+  /** Default: everybody is served. */
+  readonly rules?: Rules | undefined
+  /** Default: no bytes are counted. */
+  readonly traffic?: Pick<Traffic, 'report'> | undefined
 }
+
+const NO_PEERS: SwarmCounts = { seeds: 0, leechers: 0, completed: 0 }
 
 export class TrackerCore {
-  readonly #swarms: CountedSwarms
-  readonly #acceptsLocal: (ip: string) => boolean
-  readonly #requestRate: RateLimit
-  readonly #now: () => number
-  /** Ids of the peers that announced themselves here, by swarm and address. Clients that want the format of BEP 3 need them. */
-  readonly #peerIds = new LruMap<string, Uint8Array>(MAX_PEER_IDS)
   readonly counts: BittorrentCounts
+  readonly rules: Rules
+  readonly swarms: TrackerSwarms
+  readonly #options: CoreOptions
+  readonly #requestRate: RateLimit
   readonly #inFlight = new Shares(MAX_IN_FLIGHT)
+  /** The last valid key of each address. A scrape by UDP has no room for one (BEP 41). */
+  readonly #keys = new LruMap<string, string>(MAX_KEYED_ADDRESSES)
 
-  /**
-   * @param acceptsLocal whether a peer at this private address is accepted (private-peers.ts)
-   * @param now milliseconds of the monotonic clock
-   * @param rates accepted requests per second, if other than in limits.ts
-   */
-  constructor(
-    swarms: CountedSwarms,
-    acceptsLocal: (ip: string) => boolean,
-    now: () => number,
-    counts = new BittorrentCounts(),
-    rates: RateOptions = {}
-  ) {
-    this.#swarms = swarms
-    this.#acceptsLocal = acceptsLocal
-    this.#requestRate = new RateLimit({ ...REQUEST_RATES, ...rates }, now())
-    this.#now = now
-    this.counts = counts
+  constructor(options: CoreOptions) {
+    this.#options = options
+    this.swarms = options.swarms
+    this.counts = options.counts ?? new BittorrentCounts()
+    this.rules = options.rules ?? OPEN
+    this.#requestRate = new RateLimit({ ...REQUEST_RATES, ...options.rates }, options.now())
   }
 
   /**
    * Resolves when the announcement is durable. A client with port 0 accepts no connections. It gets peers, but is not announced to them.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
    */
-  async announce(peer: Endpoint, asked: AnnounceRequest): Promise<AnnounceResponse> {
-    const { infoHash, event, left, max = -1 } = asked
-    if (!isUnicast(peer.ip) || (isLocal(peer.ip) && !this.#acceptsLocal(peer.ip)))
+  async announce(peer: Endpoint, asked: AnnounceRequest): Promise<Offer> {
+    const { ip } = peer
+    const { infoHash, event, isSeed, max = -1 } = asked
+    if (!isUnicast(ip) || (isLocal(ip) && !this.#options.acceptsLocal(ip)))
       throw refused('address is private')
-    const leave = this.#enter(peer.ip)
+    const leave = this.enter(ip)
     try {
-      const family = familyOf(peer.ip)
-      const seed = left !== undefined && BigInt(left) === 0n
-      if (peer.port > 0) await this.#rememberPeerId(peer, asked, seed)
-      const wanted = max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS[family])
-      const want = { max: wanted, family, seedsFirst: !seed }
-      const peers = event === 'stopped' ? [] : await this.#swarms.peers(infoHash, peer, want)
-      return { peers, counts: this.#swarms.counts(infoHash, family) }
+      const loading = this.rules.loading()
+      if (loading !== undefined) await loading
+      const lifetimeMs = Math.max(1_500 * this.rules.settings.interval, MIN_LIFETIME_MS)
+      await this.store(ip, asked, lifetimeMs, (what) =>
+        peer.port > 0 ? this.swarms.announce(infoHash, peer, what) : this.swarms.scrapeAll([infoHash], ip)
+      )
+      this.counts.add('trackerAnnouncements')
+      const family = familyOf(ip)
+      const wanted = event === 'stopped' ? 0 : max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS)
+      const offer = this.swarms.offer(infoHash, peer, { max: wanted, family, seedsFirst: !isSeed })
+      return offer instanceof Promise ? await offer : offer
     } finally {
       leave()
     }
   }
 
-  /** The id of a peer, if it announced itself here. */
-  peerIdOf(infoHash: Uint8Array, peer: Endpoint): Uint8Array | undefined {
-    return this.#peerIds.peek(nameOf(infoHash, peer))
+  /**
+   * Checks an announcement against the policy, which has to be loaded, and stores it together with the bytes that it reports.
+   * @throws BittorrentError TRACKER_REFUSED, and what `write` throws
+   */
+  store(
+    ip: string,
+    asked: AnnounceRequest,
+    lifetimeMs: number,
+    write: (what: Announcement) => Promise<unknown>
+  ): Promise<unknown> {
+    const { infoHash, peerId, key, passkey, event, isSeed: seed, rttMs } = asked
+    const isKeyed = this.check(passkey, infoHash)
+    const client =
+      event === 'completed' && peerId && key ? Buffer.from(peerId).toString('latin1') + key : undefined
+    const written = write({ event, seed, client, rttMs, peerId, lifetimeMs })
+    if (!isKeyed || peerId === undefined) return written
+    this.#keys.set(holderOf(ip), passkey as string)
+    const bytes = [plausible(asked.uploaded), plausible(asked.downloaded)] as const
+    const report = { key: passkey as string, infoHash, peerId, bytes, isStart: event === 'started' }
+    return Promise.all([written, this.#options.traffic?.report(report)])
   }
 
-  async #rememberPeerId(
-    peer: Endpoint,
-    { infoHash, peerId, key, left, event, rttMs }: AnnounceRequest,
-    seed: boolean
-  ): Promise<void> {
-    if (peerId !== undefined) this.#peerIds.set(nameOf(infoHash, peer), peerId)
-    const client = peerId === undefined || key === undefined ? undefined : latin1(peerId) + key
-    await this.#swarms.announce(infoHash, peer, {
-      ...(left === undefined ? {} : { seed }),
-      ...(event === undefined ? {} : { event }),
-      ...(client === undefined ? {} : { client }),
-      ...(rttMs === undefined ? {} : { rttMs })
-    })
-    this.counts.add('trackerAnnouncements')
-  }
-
-  /** @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE */
-  async scrape(ip: string, hashes: readonly Uint8Array[]): Promise<SwarmCounts[]> {
-    const all: SwarmCounts[] = []
-    for (const infoHash of hashes) {
-      const leave = this.#enter(ip)
-      try {
-        all.push(await this.#swarms.scrape(infoHash, ip))
-        this.counts.add('trackerScrapes')
-      } finally {
-        leave()
-      }
+  /**
+   * Torrents that the policy refuses have no peers. If all are refused, so is the request.
+   * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
+   */
+  async scrape(
+    ip: string,
+    hashes: readonly Uint8Array[],
+    passkey?: string,
+    swarms: Pick<TrackerSwarms, 'scrapeAll'> = this.swarms
+  ): Promise<SwarmCounts[]> {
+    const leave = this.enter(ip, hashes.length)
+    try {
+      await this.rules.loading()
+      const admitted = hashes.filter((infoHash) => this.rules.admits(infoHash))
+      this.check(passkey, admitted[0] ?? hashes[0])
+      const all = await swarms.scrapeAll(admitted, ip)
+      this.counts.add('trackerScrapes', hashes.length)
+      return hashes.map((infoHash) => all[admitted.indexOf(infoHash)] ?? NO_PEERS)
+    } finally {
+      leave()
     }
-    return all
+  }
+
+  /** The key with which this address last announced itself. */
+  keyOf(ip: string): string | undefined {
+    return this.#keys.peek(holderOf(ip))
+  }
+
+  /**
+   * Applies the policy. The key comes first, so that a stranger does not learn which torrents a private tracker has.
+   * @returns whether the key is valid
+   * @throws BittorrentError TRACKER_REFUSED
+   */
+  check(passkey: string | undefined, infoHash?: Uint8Array): boolean {
+    const { rules } = this
+    const state = passkey === undefined ? 'missing' : rules.stateOf(passkey)
+    if (state !== 'valid' && rules.settings.private) {
+      this.counts.add('trackerKeysRefused')
+      throw refused(`passkey is ${state}`)
+    }
+    if (infoHash !== undefined && !rules.admits(infoHash)) {
+      this.counts.add('trackerTorrentsRefused')
+      throw refused(UNREGISTERED)
+    }
+    return state === 'valid'
+  }
+
+  /**
+   * Admits a request, which counts as `cost` requests for the rate limits.
+   * @returns the function to call when it has ended
+   * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY
+   */
+  enter(ip: string, cost = 1): () => void {
+    const now = this.#options.now()
+    let reached = this.#requestRate.take(ip, now)
+    while (reached === undefined && --cost > 0) reached = this.#requestRate.take(ip, now)
+    if (reached === 'address') throw TOO_OFTEN
+    const leave = reached === undefined ? this.#inFlight.tryTake([holderOf(ip)]) : undefined
+    if (leave === undefined) throw TOO_MANY
+    return leave
   }
 
   /** Counts the error. @returns the reason for the client, without details of the network */
@@ -139,28 +203,26 @@ export class TrackerCore {
     if (error.code === 'TRACKER_REFUSED') return error.message
     return REASONS[error.code as keyof typeof REASONS] ?? 'internal error'
   }
-
-  /** Admits a request. @returns the function to call when it has ended */
-  #enter(ip: string): () => void {
-    const reached = this.#requestRate.take(ip, this.#now())
-    if (reached === 'address') throw refused('too many requests from your address')
-    const leave = reached === undefined ? this.#inFlight.tryTake([holderOf(ip)]) : undefined
-    if (leave === undefined) throw new BittorrentError('SWARM_BUSY', 'too many requests; try again later')
-    return leave
-  }
 }
 
-function nameOf(infoHash: Uint8Array, { ip, port }: Endpoint): string {
-  return `${latin1(infoHash)}${ip} ${port}`
+/** Whether a client that got this error should soon try again. */
+export function isTransient(error: unknown): boolean {
+  return (
+    error === TOO_OFTEN || (error instanceof BittorrentError && /^SWARM_(BUSY|UNREACHABLE)$/.test(error.code))
+  )
 }
 
-function latin1({ buffer, byteOffset, length }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, length).toString('latin1')
+/** A counter that has overflowed or is negative is not credited. */
+function plausible(bytes = 0): number {
+  return bytes > 0 && bytes <= MAX_REPORTED_BYTES ? Math.floor(bytes) : 0
 }
 
-function refused(why: string): BittorrentError {
-  return new BittorrentError('TRACKER_REFUSED', why)
-}
+/** The words by which clients and their scripts recognize a torrent that was removed. */
+export const UNREGISTERED = 'unregistered torrent'
+
+// These are made once, because a flood gets many of them, and a stack trace costs more than an answer.
+const TOO_OFTEN = refused('too many requests from your address')
+const TOO_MANY = new BittorrentError('SWARM_BUSY', 'too many requests; try again later')
 
 const REASONS = {
   SWARM_BUSY: 'busy, try again later',

@@ -1,7 +1,8 @@
 // Parses the query string of an announce or scrape request to the HTTP tracker (BEP 3, 48). URLSearchParams cannot do it, because
 // info-hashes are percent-encoded bytes and not text. Clients write queries in different ways, so a query is refused only if its meaning is
 // unclear.
-import { BittorrentError } from '../errors.ts'
+import { refused } from '../errors.ts'
+import { EVENTS } from '../swarms.ts'
 import type { AnnounceRequest } from './core.ts'
 import { MAX_SCRAPES } from './limits.ts'
 
@@ -14,7 +15,6 @@ export interface HttpAnnouncement extends AnnounceRequest {
 }
 
 const HASH_BYTES = 20
-const EVENTS = ['started', 'stopped', 'completed'] as const
 
 /** @param query the part after the question mark @throws BittorrentError TRACKER_REFUSED */
 export function parseAnnounce(query: string): HttpAnnouncement {
@@ -22,8 +22,8 @@ export function parseAnnounce(query: string): HttpAnnouncement {
   // The tracker's URL may have parameters of its own, to which the client appends. So the last value of a name is the client's.
   const last = (name: string) => parameters.get(name)?.at(-1)
   if (new Set(parameters.get('info_hash')).size > 1) throw refused('one info_hash at a time can be announced')
-  const infoHash = hashOf(last('info_hash'), 'info_hash')
-  const peerId = hashOf(last('peer_id'), 'peer_id')
+  const infoHash = parseHash(last('info_hash'), 'info_hash')
+  const peerId = parseHash(last('peer_id'), 'peer_id')
   const key = last('key')
   const port = parseInteger(last('port'), 'port')
   const left = parseInteger(last('left'), 'left')
@@ -36,19 +36,20 @@ export function parseAnnounce(query: string): HttpAnnouncement {
     port: Number(port),
     compact: last('compact') !== '0',
     ids: last('no_peer_id') !== '1',
-    ...(key ? { key: key.toLowerCase() } : {}),
-    ...(left === undefined ? {} : { left }),
-    ...(max === undefined || max < 0n ? {} : { max: Number(max) }),
-    ...(event === undefined ? {} : { event })
+    key: key?.toLowerCase(),
+    event,
+    isSeed: left === undefined ? undefined : left === 0n,
+    uploaded: Number(last('uploaded')),
+    downloaded: Number(last('downloaded')),
+    max: max === undefined ? undefined : Number(max)
   }
 }
 
-/** @returns info-hashes, at least one @throws BittorrentError TRACKER_REFUSED */
+/** @returns info-hashes; none for a full scrape @throws BittorrentError TRACKER_REFUSED */
 export function parseScrape(query: string): Uint8Array[] {
   const hashes = parametersOf(query).get('info_hash') ?? []
-  if (hashes.length === 0) throw refused('info_hash is missing: this tracker does not list all swarms')
   if (hashes.length > MAX_SCRAPES) throw refused(`at most ${MAX_SCRAPES} swarms at once`)
-  return hashes.map((text) => hashOf(text, 'info_hash'))
+  return hashes.map((text) => parseHash(text, 'info_hash'))
 }
 
 /** The values of each name, with one character per byte. */
@@ -74,9 +75,11 @@ function decoded(text: string): string {
   )
 }
 
-function hashOf(text: string | undefined, name: string): Uint8Array {
-  if (text?.length !== HASH_BYTES || /[^\0-\xff]/.test(text)) throw refused(`${name} is not 20 bytes`)
-  return Uint8Array.from(text, (character) => character.charCodeAt(0))
+/** @param text one character for each byte @throws BittorrentError TRACKER_REFUSED */
+export function parseHash(text: unknown, name: string): Buffer {
+  if (typeof text !== 'string' || text.length !== HASH_BYTES || /[^\0-\xff]/.test(text))
+    throw refused(`${name} is not 20 bytes`)
+  return Buffer.from(text, 'latin1')
 }
 
 /** An integer of any size. A client that does not know how much is left sends 2^63 - 1, 2^64 - 1 or -1. */
@@ -84,8 +87,4 @@ function parseInteger(text: string | undefined, name: string): bigint | undefine
   if (text === undefined || text === '') return undefined
   if (!/^-?\d+$/.test(text)) throw refused(`${name} is not a number`)
   return BigInt(text)
-}
-
-function refused(why: string): BittorrentError {
-  return new BittorrentError('TRACKER_REFUSED', why)
 }

@@ -1,29 +1,62 @@
-// The HTTP tracker (BEP 3, 7, 23, 24, 31, 48). It answers GET /announce and GET /scrape in bencode. Errors are answered with status 200 and
-// a failure reason, as BEP 3 requires.
-import { createServer, type Server, type ServerResponse } from 'node:http'
+// The HTTP tracker (BEP 3, 7, 23, 24, 31, 48). It answers announcements and scrapes (url.ts) in bencode. Errors are answered with status 200
+// and a failure reason, as BEP 3 requires. It hands WebSockets to web-tracker.ts.
+import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Shares } from '@halley/network'
-import { canonicalIp, compactOf, familyOf, holderOf, ipBytes } from '../addresses.ts'
+import { COMPACT_BYTES, canonicalIp, familyOf, holderOf, ipBytes, readCompact } from '../addresses.ts'
 import { type Encodable, encode } from '../bencode.ts'
-import { BittorrentError } from '../errors.ts'
-import type { AnnounceResponse, TrackerCore } from './core.ts'
+import { refused } from '../errors.ts'
+import { isTransient, type TrackerCore } from './core.ts'
+import type { AllSwarms, FullScrape } from './full-scrape.ts'
 import { type HttpAnnouncement, parseAnnounce, parseScrape } from './http-query.ts'
 import {
   CHECK_MS,
+  FULL_SCRAPE_COST,
   HEADER_BYTES,
   HEADERS_MS,
   IDLE_MS,
-  INTERVAL_SECONDS,
   MAX_CONNECTIONS,
   MIN_SECONDS,
   REQUEST_MS,
   STALLED_MS
 } from './limits.ts'
 import type { Proxies } from './proxies.ts'
+import { parseUrl, type TrackerUrl } from './url.ts'
+import type { WebTracker } from './web-tracker.ts'
 
-/** Creates the server, which does not listen yet. @param connections how many may be open */
-export function httpTracker(core: TrackerCore, proxies: Proxies, connections = MAX_CONNECTIONS): Server {
+export interface HttpOptions {
+  readonly proxies: Proxies
+  /** How many may be open. */
+  readonly connections?: number | undefined
+  readonly fullScrape?: FullScrape | undefined
+  readonly web?: WebTracker | undefined
+}
+
+/** Creates the server, which does not listen yet. */
+export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
+  const { proxies, connections = MAX_CONNECTIONS, fullScrape, web } = options
+  const clientOf = ({ socket, headers }: IncomingMessage) =>
+    proxies.clientOf(
+      canonicalIp(socket.remoteAddress as string),
+      [headers['x-forwarded-for'] ?? []].flat().join(',')
+    )
+  const serve = async (
+    request: IncomingMessage,
+    response: ServerResponse,
+    url: TrackerUrl
+  ): Promise<Buffer> => {
+    const ip = clientOf(request)
+    if (url.action === 'announce') return encode(await announce(core, ip, url))
+    const hashes = parseScrape(url.query)
+    if (hashes.length > 0) return encode(await scrape(core, ip, hashes, url.passkey))
+    const { plain, gzipped } = await scrapeAll(core, ip, url.passkey, fullScrape)
+    if (!/\bgzip\b(?!\s*;\s*q=0(?:\.0*)?(?:,|$))/i.test(request.headers['accept-encoding'] ?? ''))
+      return plain
+    response.setHeader('content-encoding', 'gzip')
+    return gzipped
+  }
   const server = createServer(
     {
+      IncomingMessage: Request,
       maxHeaderSize: HEADER_BYTES,
       headersTimeout: HEADERS_MS,
       requestTimeout: REQUEST_MS,
@@ -32,11 +65,9 @@ export function httpTracker(core: TrackerCore, proxies: Proxies, connections = M
     },
     (request, response) => {
       request.resume()
-      const { method, url = '', socket, headers } = request
-      const mark = url.indexOf('?')
-      const path = mark < 0 ? url : url.slice(0, mark)
-      const query = mark < 0 ? '' : url.slice(mark + 1)
-      if (method !== 'GET' || (path !== '/announce' && path !== '/scrape')) {
+      const { method, socket } = request
+      const url = parseUrl(request.url ?? '')
+      if (method !== 'GET' || url.action === undefined) {
         respond(
           response,
           method === 'GET' ? 404 : 405,
@@ -45,26 +76,33 @@ export function httpTracker(core: TrackerCore, proxies: Proxies, connections = M
         return
       }
       if (socket.remoteAddress === undefined) return void response.destroy()
-      const requester = canonicalIp(socket.remoteAddress)
-      const answer = async () => {
-        const ip = proxies.clientOf(requester, [headers['x-forwarded-for'] ?? []].flat().join(','))
-        return path === '/announce' ? announce(core, ip, query) : scrape(core, ip, query)
-      }
-      answer()
-        .catch((error: unknown) => failureOf(core, error))
-        .then((fields) => respond(response, 200, encode(fields)))
+      serve(request, response, url)
+        .catch((error: unknown) => encode(failureOf(core, error)))
+        .then((body) => respond(response, 200, body))
         .catch((error: unknown) => {
           core.counts.fault(error)
           response.destroy()
         })
     }
   )
+  const releases = new WeakMap<object, () => void>()
+  server.on('upgrade', (request, socket, head) => {
+    // WebSockets stay open, and are limited by the address behind a proxy.
+    releases.get(socket)?.()
+    if (web === undefined || request.socket.remoteAddress === undefined) return void socket.destroy()
+    try {
+      web.upgrade(request, socket, head, clientOf(request), parseUrl(request.url ?? '').passkey)
+    } catch (error) {
+      core.reasonOf(error)
+      socket.destroy()
+    }
+  })
   server.timeout = STALLED_MS
   const open = new Shares(connections)
   server.on('connection', (socket) => {
     const { remoteAddress: ip } = socket
     const release = ip === undefined ? undefined : open.tryTake([holderOf(canonicalIp(ip))])
-    if (release !== undefined) return void socket.once('close', release)
+    if (release !== undefined) return void releases.set(socket.once('close', release), release)
     if (ip !== undefined) core.counts.add('trackerBusy')
     socket.destroy()
   })
@@ -73,52 +111,83 @@ export function httpTracker(core: TrackerCore, proxies: Proxies, connections = M
   return server
 }
 
+/** Only a WebSocket counts as an upgrade. Node.js would otherwise not answer clients that always offer HTTP/2, as Java's does. */
+class Request extends IncomingMessage {
+  declare private isOffered: boolean
+
+  get upgrade(): boolean {
+    return this.isOffered && this.headers.upgrade?.toLowerCase() === 'websocket'
+  }
+
+  set upgrade(isOffered: boolean | null) {
+    this.isOffered = isOffered === true
+  }
+}
+
 type ResponseBody = Readonly<Record<string, Encodable>>
 
-async function announce(core: TrackerCore, ip: string, query: string): Promise<ResponseBody> {
+async function announce(
+  core: TrackerCore,
+  ip: string,
+  { query, passkey }: TrackerUrl
+): Promise<ResponseBody> {
   const announcement = parseAnnounce(query)
-  const result = await core.announce({ ip, port: announcement.port }, announcement)
-  const { seeds, leechers, completed } = result.counts
+  const { peers, counts } = await core.announce({ ip, port: announcement.port }, { ...announcement, passkey })
+  const { interval } = core.rules.settings
+  // The peers are all of the family that the client used for its request.
+  const compact = familyOf(ip) === 4 ? { peers } : { peers: Buffer.alloc(0), peers6: peers }
   return {
-    interval: INTERVAL_SECONDS,
-    'min interval': MIN_SECONDS,
-    complete: seeds,
-    incomplete: leechers,
-    downloaded: completed,
+    interval,
+    'min interval': Math.min(interval, MIN_SECONDS),
+    complete: counts.seeds,
+    incomplete: counts.leechers,
+    downloaded: counts.completed,
     // BEP 24.
     'external ip': ipBytes(ip),
-    ...(peerList(core, result, announcement) ?? compactPeers(result, ip))
+    ...(peerList(core, ip, peers, announcement) ?? compact)
   }
 }
 
 /**
- * The peers as a list, if the client prefers that to the compact form. The list needs the id of each peer (BEP 3), but this tracker knows
- * only the ids of peers that announced themselves here. If one is missing, the result is undefined, and the compact form is sent, as BEP 23
- * allows.
+ * The peers as a list, if the client prefers that to the compact form. The list needs the id of each peer (BEP 3), which one from the DHT
+ * lacks. If one is missing, the result is undefined, and the compact form is sent, as BEP 23 allows.
  */
 function peerList(
   core: TrackerCore,
-  { peers }: AnnounceResponse,
+  ip: string,
+  bytes: Buffer,
   { infoHash, compact, ids }: HttpAnnouncement
 ): ResponseBody | undefined {
   if (compact) return undefined
-  if (!ids) return { peers: peers.map(({ ip, port }) => ({ ip, port })) }
-  const list = peers.flatMap((peer) => {
-    const id = core.peerIdOf(infoHash, peer)
-    return id === undefined ? [] : { 'peer id': id, ip: peer.ip, port: peer.port }
+  const width = COMPACT_BYTES[familyOf(ip)]
+  const peers = Array.from({ length: bytes.length / width }, (_, at) => {
+    const peer = readCompact(bytes, at * width, familyOf(ip))
+    return { ...peer, 'peer id': ids ? core.swarms.peerIdOf(infoHash, peer) : undefined }
   })
-  return list.length === peers.length ? { peers: list } : undefined
+  return ids && peers.some((peer) => peer['peer id'] === undefined) ? undefined : { peers }
 }
 
-/** The peers in compact form. They are all of the family that the client used for its request. */
-function compactPeers({ peers }: AnnounceResponse, ip: string): ResponseBody {
-  const all = Buffer.concat(peers.map((peer) => compactOf(peer)))
-  return familyOf(ip) === 4 ? { peers: all } : { peers: Buffer.alloc(0), peers6: all }
+async function scrapeAll(
+  core: TrackerCore,
+  ip: string,
+  passkey: string | undefined,
+  fullScrape: FullScrape | undefined
+): Promise<AllSwarms> {
+  await core.rules.loading()
+  if (fullScrape === undefined || !core.rules.settings.fullScrape)
+    throw refused('info_hash is missing: this tracker does not list all swarms')
+  core.enter(ip, FULL_SCRAPE_COST)()
+  core.check(passkey)
+  return fullScrape.answer()
 }
 
-async function scrape(core: TrackerCore, ip: string, query: string): Promise<ResponseBody> {
-  const hashes = parseScrape(query)
-  const all = await core.scrape(ip, hashes)
+async function scrape(
+  core: TrackerCore,
+  ip: string,
+  hashes: readonly Uint8Array[],
+  passkey: string | undefined
+): Promise<ResponseBody> {
+  const all = await core.scrape(ip, hashes, passkey)
   const files = all.map(({ seeds, leechers, completed }, at) => [
     Buffer.from(hashes[at]!).toString('latin1'),
     { complete: seeds, downloaded: completed, incomplete: leechers }
@@ -127,9 +196,8 @@ async function scrape(core: TrackerCore, ip: string, query: string): Promise<Res
 }
 
 function failureOf(core: TrackerCore, error: unknown): ResponseBody {
-  const isTransient = error instanceof BittorrentError && /^SWARM_(BUSY|UNREACHABLE)$/.test(error.code)
   // `retry in` is in minutes (BEP 31).
-  return { 'failure reason': core.reasonOf(error), ...(isTransient ? { 'retry in': '1' } : {}) }
+  return { 'failure reason': core.reasonOf(error), ...(isTransient(error) ? { 'retry in': '1' } : {}) }
 }
 
 function respond(response: ServerResponse, status: number, body: Buffer): void {

@@ -1,15 +1,21 @@
-// The limits of the HTTP and UDP trackers, each with its derivation. A client announces itself to join a swarm (the peers of a torrent),
+// The limits of the trackers, each with its derivation. A client announces itself to join a swarm (the peers of a torrent),
 // and scrapes to get the counts of swarms.
 
-/** Seconds between the announcements of a peer. The object of a swarm drops a peer that is silent for one and a half times as long. */
-export const INTERVAL_SECONDS = 1_800
+/** The intervals between announcements that an operator may choose. */
+export const INTERVAL_SECONDS = { least: 1, most: 86_400 } as const
+/** A peer expires after one and a half intervals, but not sooner than this: libtorrent waits five minutes, whatever it is told. */
+export const MIN_LIFETIME_MS = 450_000
 /** Shortest time between two announcements that clients are asked to keep, in seconds. */
 export const MIN_SECONDS = 60
 
 /** Peers in an answer if the client does not ask for a number (BEP 3). */
 export const PEERS_DEFAULT = 50
-/** Maximum number of peers in an answer, by family: as many as fit into a UDP packet after 20 bytes of header (BEP 15). */
-export const MAX_PEERS = { 4: 200, 6: 78 } as const
+/** Maximum number of peers in an answer, which is what libtorrent asks for. */
+export const MAX_PEERS = 200
+/** The same by UDP with IPv6: as many as fit into a packet after 20 bytes of header (BEP 15). */
+export const MAX_UDP_PEERS_6 = 78
+/** A larger total of a client's bytes is a counter that has overflowed: a petabyte. */
+export const MAX_REPORTED_BYTES = 2 ** 50
 
 /** Maximum number of swarms in a scrape: as many as fit into a UDP packet (BEP 15). The HTTP tracker has the same limit. */
 export const MAX_SCRAPES = 74
@@ -22,14 +28,22 @@ export const MAX_IN_FLIGHT = 20_000
 /** Peer ids that are remembered: about 200 bytes each. */
 export const MAX_PEER_IDS = 50_000
 
-/** Lifetime of a connection id (BEP 15). */
-export const CONNECTION_MS = 120_000
+/** Addresses whose last key is remembered: about 200 bytes each. */
+export const MAX_KEYED_ADDRESSES = 100_000
+
+/** A full scrape of at least this size, which is 1,000 swarms, is reused for this time. */
+export const FULL_SCRAPE_REUSE = { bytes: 70_000, ms: 60_000 } as const
+/** For the rate limits, a full scrape counts as this many requests. */
+export const FULL_SCRAPE_COST = 100
+
+/** Lifetime of a connection id. BEP 15 has one minute, but some clients keep theirs from one announcement to the next. */
+export const CONNECTION_MS = 2 * 3_600_000
 /** Maximum age of a connection id that counts as a round-trip time. A client that takes longer did not send its request at once. */
 export const ROUND_TRIP_MS = 2_000
 
 /** Largest HTTP header: a scrape has 74 info-hashes of 60 characters and a path. */
 export const HEADER_BYTES = 8_192
-/** Open connections of one HTTP tracker. */
+/** Open connections of one HTTP tracker, besides WebSockets. */
 export const MAX_CONNECTIONS = 10_000
 /** Time for a client to send all headers. */
 export const HEADERS_MS = 10_000
@@ -43,3 +57,32 @@ export const STALLED_MS = 60_000
 export const IDLE_MS = 5_000
 /** Time for open requests to finish when the tracker stops. */
 export const GRACE_MS = 5_000
+
+/** Offers of one announcement that are passed on. Clients send five or ten. */
+export const MAX_OFFERS = 20
+/** Largest offer or answer. A browser's has about 1 KB, and 150 bytes for each further address. */
+export const SIGNAL_BYTES = 16_384
+
+/** The WebSocket tracker. */
+export const WEB = {
+  /** Longest interval. Browsers find new peers only by announcing. */
+  intervalSeconds: 120,
+  /** When a browser expires whose gateway has crashed. A gateway renews its browsers twice in that time. */
+  lifetimeMs: 300_000,
+  renewMs: 120_000,
+  /** Open WebSockets: about 10 KB each. */
+  connections: 50_000,
+  /** A client is disconnected when so many of its requests were refused between two pings. */
+  refusals: 5_000,
+  messageBytes: 256 * 1_024,
+  /** For the rate limits, a message counts as one request for each such part. */
+  requestBytes: 2_048,
+  /** Torrents on one connection. */
+  swarms: 1_000,
+  /** A client that leaves more unread is disconnected. */
+  unreadBytes: 1_024 * 1_024,
+  /** A client that has not answered a ping by the next one is disconnected. Proxies close a silent connection after a minute. */
+  pingMs: 30_000,
+  /** An older offer or answer is dropped: WebTorrent gives up on an offer after 50 s. */
+  signalMs: 60_000
+} as const

@@ -1,24 +1,29 @@
-// Starts the trackers. Each address has two: HTTP on its TCP port, and the UDP protocol of BEP 15 on the UDP port with the same number.
+// Starts the trackers. Each address has three: HTTP and WebSockets on its TCP port, and the UDP protocol of BEP 15 on the UDP port with the same number.
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { steadyMs } from '@halley/clock'
+import { steadyMs, wallMs } from '@halley/clock'
 import { canonicalIp, type Endpoint, familyOf, parseEndpoint, showEndpoint } from '../addresses.ts'
-import type { BittorrentCounts } from '../counts.ts'
 import { BittorrentError } from '../errors.ts'
+import type { Ledger } from '../ledger/ledger.ts'
 import { privatePeers } from '../private-peers.ts'
-import type { RateOptions } from '../rates.ts'
+import type { SwarmTable } from '../table/swarm-table.ts'
 import { listenUdp, type UdpSocket } from '../udp.ts'
 import { ConnectionIds } from './connection-ids.ts'
-import { type CountedSwarms, TrackerCore } from './core.ts'
+import { type CoreOptions, TrackerCore } from './core.ts'
+import { FullScrape } from './full-scrape.ts'
 import { httpTracker } from './http-tracker.ts'
 import { GRACE_MS } from './limits.ts'
 import { Proxies } from './proxies.ts'
 import { UdpTracker } from './udp-tracker.ts'
+import { WebTracker } from './web-tracker.ts'
 
-export interface TrackerOptions {
-  readonly swarms: CountedSwarms
+export interface TrackerOptions extends Omit<CoreOptions, 'acceptsLocal' | 'now'> {
+  /** For browsers and full scrapes. Default: there are neither. */
+  readonly shared?: { readonly table: SwarmTable; readonly ledger: Ledger }
+  /** The secrets of connection ids. Default: a random one. */
+  readonly secrets?: () => readonly string[]
   /**
    * HOST:PORT, one or several. Port 0 takes a port that is free for both protocols. `[::]` also serves IPv4, if the system allows it and no
    * IPv4 address with the same port is listed.
@@ -26,10 +31,6 @@ export interface TrackerOptions {
   readonly listen: string | readonly string[]
   /** Addresses, or ranges such as 10.0.0.0/8, of proxies whose `X-Forwarded-For` is trusted. Default: none. */
   readonly proxies?: readonly string[]
-  /** Accepted announcements and scraped swarms per second. Default: see limits.ts. */
-  readonly rates?: RateOptions
-  /** Counters to increase. Default: none. */
-  readonly counts?: BittorrentCounts
 }
 
 export interface Tracker {
@@ -37,22 +38,30 @@ export interface Tracker {
   readonly address: string
   /** HOST:PORT of all trackers. */
   readonly addresses: readonly string[]
+  /** Open WebSockets. */
+  readonly sockets: number
+  /** Applies a change of the admitted torrents to what is cached or connected. */
+  recheck(): void
   /** Takes no more requests, and gives open ones 5 s to finish. Idempotent. */
   stop(): Promise<void>
 }
 
 /** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
 export async function startTracker(options: TrackerOptions): Promise<Tracker> {
-  const { swarms, listen, proxies = [], rates, counts } = options
+  const { listen, proxies = [], shared } = options
   const trustedProxies = new Proxies(proxies)
   const endpoints = await Promise.all([...new Set([listen].flat())].map(resolveEndpoint))
   if (endpoints.length === 0)
     throw new BittorrentError('ADDRESS_INVALID', 'a tracker needs an address', { address: '' })
-  const core = new TrackerCore(swarms, privatePeers(endpoints, steadyMs), steadyMs, counts, rates)
-  const tracker = new UdpTracker(core, new ConnectionIds(randomBytes(16)))
+  const core = new TrackerCore({ ...options, acceptsLocal: privatePeers(endpoints, steadyMs), now: steadyMs })
+  const random = [randomBytes(16).toString('base64url')]
+  const tracker = new UdpTracker(core, new ConnectionIds(options.secrets ?? (() => random)))
+  const web = shared && new WebTracker(core, shared.table, shared.ledger)
+  const fullScrape = shared && new FullScrape(shared.table, core.rules)
   const opened: Listening[] = []
   let stopped: Promise<void> | undefined
   const stop = () => {
+    web?.stop()
     stopped ??= Promise.all(opened.map((one) => one.stop())).then(() => {})
     return stopped
   }
@@ -62,14 +71,26 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
         ({ ip, port }) => familyOf(ip) === 4 && port === endpoint.port && port !== 0
       )
       const isDualStack = endpoint.ip === '::' && !isTaken
-      opened.push(await listenBoth(httpTracker(core, trustedProxies), tracker, endpoint, isDualStack))
+      const server = httpTracker(core, { proxies: trustedProxies, web, fullScrape })
+      opened.push(await listenBoth(server, tracker, endpoint, isDualStack))
     }
   } catch (error) {
     await stop()
     throw error
   }
   const addresses = opened.map(({ at }) => showEndpoint(at))
-  return { address: addresses[0] as string, addresses, stop }
+  return {
+    address: addresses[0] as string,
+    addresses,
+    get sockets() {
+      return web?.connections ?? 0
+    },
+    recheck: () => {
+      web?.recheck()
+      fullScrape?.forget()
+    },
+    stop
+  }
 }
 
 /** One address with both trackers. */
@@ -111,13 +132,14 @@ async function stopBoth(server: Server, socket: UdpSocket): Promise<void> {
 const PORT_TRIES = 5
 
 async function listenTracker(tracker: UdpTracker, at: Endpoint, isDualStack: boolean): Promise<UdpSocket> {
-  const received = async (
+  const received = (
     packet: Buffer,
     { address, port }: { readonly address: string; readonly port: number }
   ) => {
     // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer. Everything else uses the IPv4 address.
-    const answer = await tracker.receive(packet, { ip: canonicalIp(address), port }, steadyMs())
-    if (answer !== undefined) socket.send(answer, { ip: address, port })
+    const answer = tracker.receive(packet, { ip: canonicalIp(address), port }, wallMs())
+    const send = (bytes: Buffer) => socket.send(bytes, { ip: address, port })
+    return answer instanceof Promise ? answer.then(send) : answer && send(answer)
   }
   const socket = await listenUdp(at, received, tracker.counts.fault, isDualStack)
   return socket

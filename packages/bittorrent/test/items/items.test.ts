@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
+import { HalleyError, type HalleyNode } from 'halley'
 import { encode } from '../../src/bencode.ts'
 import { HalleyItems } from '../../src/items/halley-items.ts'
 import { type Item, isAuthentic, isSigned, targetOf } from '../../src/items/item.ts'
@@ -54,6 +55,20 @@ test('targets and signatures match the test vectors of BEP 44', () => {
     targetOf({ v: encode('Hello World!') }).toString('hex'),
     'e5f96f6f38320f0f33959cb4d3d656452117aadb'
   )
+})
+
+test('a burst of puts waits for its turn, and outlasts a node that is busy', async () => {
+  let [running, refusals] = [0, 3]
+  const put = async () => {
+    if (running >= 16 || refusals-- > 0) throw new HalleyError('BUSY', 'no room')
+    running++
+    await new Promise(setImmediate)
+    running--
+  }
+  const items = new HalleyItems({ put } as unknown as HalleyNode)
+  const burst = Array.from({ length: 200 }, (_, at) => ({ v: encode(at) }))
+  const results = await Promise.all(burst.map((item) => items.put(targetOf(item), item)))
+  assert.deepEqual(new Set(results), new Set(['stored']))
 })
 
 test('an item that one gateway stores is found through another', async () => {

@@ -1,6 +1,9 @@
-// A client of both trackers, as small as a test needs.
+// Clients of the trackers, as small as a test needs.
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
+import type { TestContext } from 'node:test'
+import { WebSocket } from 'ws'
+import { until } from '../../../../test/support/wait.ts'
 import { decode } from '../../src/bencode.ts'
 
 type Answer = ReadonlyMap<string, unknown>
@@ -57,8 +60,19 @@ export class UdpClient implements AsyncDisposable {
     return (await this.ask(protocol, 0, new Uint8Array())).rest
   }
 
-  announce(id: Uint8Array, infoHash: Uint8Array, port: number, { event = 0, left = 1, max = -1 } = {}) {
-    return this.ask(id, 1, announceBytes(infoHash, port, { event, left, max }))
+  announce(
+    id: Uint8Array,
+    infoHash: Uint8Array,
+    port: number,
+    { event = 0, left = 1, max = -1, uploaded = 0, url = '' } = {}
+  ) {
+    const rest = announceBytes(infoHash, port, { event, left, max })
+    rest.writeBigUInt64BE(BigInt(uploaded), 56)
+    return this.ask(
+      id,
+      1,
+      Buffer.concat([rest, Buffer.from(url && `\x02${String.fromCharCode(url.length)}${url}`)])
+    )
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -78,4 +92,24 @@ function announceBytes(
   rest.writeInt32BE(max, 76)
   rest.writeUInt16BE(port, 80)
   return rest
+}
+
+/** A WebTorrent client of one torrent. Its peer id repeats one character. */
+export async function browser(t: TestContext, url: string, infoHash: Buffer, character: string) {
+  const socket = new WebSocket(`ws://${url}`)
+  t.after(() => socket.terminate())
+  const unread: Record<string, unknown>[] = []
+  socket.on('message', (data) => unread.push(JSON.parse(String(data))))
+  await once(socket, 'open')
+  const id = character.repeat(20)
+  const send = (fields: object) =>
+    socket.send(
+      JSON.stringify({ action: 'announce', info_hash: infoHash.toString('latin1'), peer_id: id, ...fields })
+    )
+  const next = () => until(() => unread.shift(), `a message for ${character}`)
+  const ask = (fields: object = {}) => {
+    send(fields)
+    return next()
+  }
+  return { socket, id, unread, send, next, ask }
 }

@@ -2,15 +2,16 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
+import fc from 'fast-check'
+import { HashList } from '../../src/policy/hash-list.ts'
+import { OPEN } from '../../src/policy/rules.ts'
 import { privatePeers } from '../../src/private-peers.ts'
 import { ConnectionIds } from '../../src/tracker/connection-ids.ts'
-import { TrackerCore } from '../../src/tracker/core.ts'
 import { Proxies } from '../../src/tracker/proxies.ts'
 import { UdpTracker } from '../../src/tracker/udp-tracker.ts'
-import { recorded } from './recorded.ts'
+import { parseUrl } from '../../src/tracker/url.ts'
+import { coreOver, recorded } from './recorded.ts'
 
-// Private addresses that are taken in, and a clock that does not advance.
-const ALL = () => true
 const NONE = () => false
 const STILL = () => 0
 
@@ -28,27 +29,105 @@ function announcement(id: Uint8Array, { event = 0, max = -1, port = 7001 } = {})
   return packet
 }
 
-test('connection ids: are valid for one address and two minutes, and show their age', () => {
-  const ids = new ConnectionIds(Buffer.alloc(16, 5))
-  for (const now of [0, 262_000, 1_800_000_000_003]) {
+test('connection ids: are valid for one address and two hours, and show their age', () => {
+  const ids = new ConnectionIds(() => ['one'])
+  for (const now of [67_108_860, 1_800_000_000_003]) {
     const id = ids.make(FROM, now)
     assert.equal(id.length, 8)
     assert.ok(ids.age(id, FROM, now + 100)! <= 104)
-    assert.ok(ids.age(id, FROM, now + 119_000) !== undefined)
-    assert.equal(ids.age(id, FROM, now + 125_000), undefined)
-    assert.equal(ids.age(id, FROM, now + 65_536 * 4), undefined, 'nor when its time comes round again')
+    assert.ok(ids.age(id, FROM, now + 7_199_000) !== undefined)
+    assert.equal(ids.age(id, FROM, now + 7_205_000), undefined)
+    assert.equal(ids.age(id, FROM, now + 2 ** 24 * 4), undefined, 'nor when its time comes round again')
+    assert.equal(ids.age(id, FROM, now - 30_000), 0, 'another gateway’s clock may be behind')
     assert.equal(ids.age(id, { ...FROM, port: 6882 }, now), 0, 'a router may choose another port')
     assert.equal(ids.age(id, { ...FROM, ip: '192.0.2.8' }, now), undefined)
     assert.equal(ids.age(id, { ip: '::c000:207', port: FROM.port }, now), undefined)
-    assert.equal(new ConnectionIds(Buffer.alloc(16, 6)).age(id, FROM, now), undefined)
+    assert.equal(new ConnectionIds(() => ['two']).age(id, FROM, now), undefined)
+    assert.equal(new ConnectionIds(() => ['two', 'one']).age(id, FROM, now), 0)
   }
 })
 
-test('udp tracker: no bytes make it fail, and no answer without a connection id is longer than its request', () => {
-  const tracker = new UdpTracker(
-    new TrackerCore(recorded().swarms, ALL, STILL),
-    new ConnectionIds(randomBytes(16))
+test('urls: the key is found in the spellings of other trackers', () => {
+  for (const url of [
+    '/KEY/announce?info_hash=x&key=1',
+    '/KEY/announce/',
+    '//KEY/announce.php',
+    '/announce/KEY?info_hash=x',
+    '/announce.php/KEY',
+    '/tracker.php/KEY/announce',
+    '/announce.php?passkey=KEY&info_hash=x',
+    '/announce.php?passkey=KEY?info_hash=x',
+    '/forum/announce?info_hash=x&authkey=KEY',
+    'http://tracker.example/KEY/announce'
+  ]) {
+    const { action, passkey } = parseUrl(url)
+    assert.deepEqual([action, passkey], ['announce', 'KEY'], url)
+  }
+  assert.deepEqual(parseUrl('/KEY'), { action: undefined, passkey: 'KEY', query: '' })
+  assert.deepEqual(parseUrl('/scrape.php?key=1?info_hash=x'), {
+    action: 'scrape',
+    passkey: undefined,
+    query: 'key=1&info_hash=x'
+  })
+})
+
+test('udp tracker: the key is read from the options of BEP 41, however they are split, and other bytes get a refusal', async () => {
+  const rules = {
+    ...OPEN,
+    settings: { ...OPEN.settings, private: true },
+    stateOf: (key: string) => (key === 'KEY' ? 'valid' : 'unknown')
+  } as const
+  const ids = new ConnectionIds(() => ['secret'])
+  const tracker = new UdpTracker(coreOver(recorded().swarms, { rules, rates: { address: 1_000 } }), ids)
+  const ask = async (options: Uint8Array) =>
+    (await tracker.receive(Buffer.concat([announcement(ids.make(FROM, 0)), options]), FROM, 0)) as Buffer
+  const url = (text: string) => `\x02${String.fromCharCode(text.length)}${text}`
+  for (const options of [
+    url('/KEY/announce'),
+    `\x01${url('/K')}\x07\x02ab${url('')}${url('EY/announce')}\x00${url('/other')}`,
+    `${url('/KEY')}\x02\x09cut`
+  ])
+    assert.equal((await ask(Buffer.from(options, 'latin1'))).readUInt32BE(), 1, options)
+  const isRefused = async (bytes: Uint8Array) =>
+    /passkey is (missing|unknown)$/.test(String(await ask(bytes)))
+  await fc.assert(fc.asyncProperty(fc.uint8Array({ max: 5, maxLength: 30 }), isRefused), {
+    seed: 41,
+    numRuns: 500
+  })
+})
+
+test('lists: a line is an info-hash with a comment, or a magnet link; any other is reported', () => {
+  const hex = '08ada5a7a6183aae1e09d831df6748d566095a10'
+  const parse = (...lines: string[]) => {
+    const list = new HashList()
+    for (const line of lines) list.add(line)
+    return list.bytes.toString('hex')
+  }
+  for (const line of [
+    hex,
+    `\ufeff ${hex.toUpperCase()}\t`,
+    `${hex} - Sintel`,
+    `${hex}#c`,
+    `"${hex}";Sintel`,
+    `${hex}.torrent`,
+    hex + 'ab'.repeat(12),
+    `magnet:?dn=a&xt=urn:btih:${hex}&tr=x`,
+    'magnet:?xt=urn:btih:BCW2LJ5GDA5K4HQJ3AY56Z2I2VTASWQQ',
+    `magnet:?xt=urn:btmh:1220${hex}${'ab'.repeat(12)}`
+  ])
+    assert.equal(parse('# a comment', '', line), hex, line)
+  for (const line of [hex.slice(1), `${hex}0`, `x${hex}`, 'magnet:?dn=a', '<html>'])
+    assert.throws(() => parse(hex, '', line), { code: 'REQUEST_INVALID', message: /^line 3 / }, line)
+  const skipping = new HashList({ skipsInvalid: true })
+  fc.assert(
+    fc.property(fc.string(), (line) => skipping.add(`magnet:?xt=urn:btih:${line}`)),
+    { seed: 1 }
   )
+  assert.deepEqual([skipping.skipped, skipping.bytes.length], [100, 0])
+})
+
+test('udp tracker: no bytes make it fail, and no answer without a connection id is longer than its request', () => {
+  const tracker = new UdpTracker(coreOver(recorded().swarms), new ConnectionIds(() => ['secret']))
   const protocol = Buffer.from('0000041727101980', 'hex')
   for (let round = 0; round < 20_000; round++) {
     const packet = randomBytes(round % 130)
@@ -61,8 +140,8 @@ test('udp tracker: no bytes make it fail, and no answer without a connection id 
 
 test('udp tracker: passes on the event, the wanted number of peers, and the round-trip time', async () => {
   const { swarms, announced, wanted } = recorded()
-  const ids = new ConnectionIds(randomBytes(16))
-  const tracker = new UdpTracker(new TrackerCore(swarms, NONE, STILL), ids)
+  const ids = new ConnectionIds(() => ['secret'])
+  const tracker = new UdpTracker(coreOver(swarms), ids)
   const id = ids.make(FROM, 1_000_000)
   const ask = (more: object, at = 1_000_080) => tracker.receive(announcement(id, more), FROM, at)
   await ask({ event: 2 })
@@ -86,6 +165,7 @@ test('udp tracker: passes on the event, the wanted number of peers, and the roun
       [50, false],
       [200, false],
       [0, false],
+      [0, false],
       [5, false]
     ]
   )
@@ -94,17 +174,17 @@ test('udp tracker: passes on the event, the wanted number of peers, and the roun
 test('tracker core: enforces the rules for private addresses and the rate limits', async () => {
   let now = 0
   const { swarms, announced } = recorded()
-  const abroad = new TrackerCore(swarms, NONE, () => now)
+  const abroad = coreOver(swarms, { acceptsLocal: NONE, now: () => now })
   const local = { ip: '192.168.1.5', port: 7001 }
   await assert.rejects(abroad.announce(local, { infoHash: HASH }), { code: 'TRACKER_REFUSED' })
-  await new TrackerCore(swarms, ALL, () => now).announce(local, { infoHash: HASH })
+  await coreOver(swarms).announce(local, { infoHash: HASH })
   assert.equal(announced.length, 1)
   for (let count = 0; count < 500; count++) await abroad.announce(FROM, { infoHash: HASH })
   await assert.rejects(abroad.announce(FROM, { infoHash: HASH }), /too many requests from your address/)
   await abroad.announce({ ...FROM, ip: '192.0.2.8' }, { infoHash: HASH })
   now = 1_000
   await abroad.announce(FROM, { infoHash: HASH })
-  const strict = new TrackerCore(swarms, NONE, () => now, undefined, { address: 2 })
+  const strict = coreOver(swarms, { rates: { address: 2 } })
   for (let count = 0; count < 20; count++) await strict.announce(FROM, { infoHash: HASH })
   await assert.rejects(strict.announce(FROM, { infoHash: HASH }), /too many requests from your address/)
 })

@@ -1,6 +1,7 @@
 // A fake store of swarms that records its calls.
 import type { Announcement, PeerAddress, PeerQuery } from '../../src/swarms.ts'
-import type { CountedSwarms } from '../../src/tracker/core.ts'
+import { type CoreOptions, TrackerCore } from '../../src/tracker/core.ts'
+import { type CountedSwarms, ObjectSwarms } from '../../src/tracker/object-swarms.ts'
 
 export function recorded() {
   const announced: (PeerAddress & Announcement)[] = []
@@ -16,4 +17,14 @@ export function recorded() {
     counts: () => ({ seeds: 0, leechers: 0, completed: 0 })
   }
   return { swarms, announced, wanted }
+}
+
+/** By default it accepts private addresses, and its clock stands still. */
+export function coreOver(swarms: CountedSwarms, options: Partial<CoreOptions> = {}): TrackerCore {
+  return new TrackerCore({
+    swarms: new ObjectSwarms(swarms),
+    acceptsLocal: () => true,
+    now: () => 0,
+    ...options
+  })
 }

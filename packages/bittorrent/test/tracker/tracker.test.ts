@@ -1,15 +1,18 @@
-// Both trackers on real sockets of loopback, over tracker objects in a simulated network.
+// Both trackers on real sockets of loopback, over the table of swarms, or over tracker objects in a simulated network.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
+import { get } from 'node:http'
 import { connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { createTestNetwork, type TestNetwork } from '@halley/testing'
 import { decode } from '../../src/bencode.ts'
 import { BittorrentError } from '../../src/errors.ts'
 import { SwarmKeeper } from '../../src/swarm/keeper.ts'
-import type { CountedSwarms } from '../../src/tracker/core.ts'
+import { type CountedSwarms, ObjectSwarms } from '../../src/tracker/object-swarms.ts'
 import { startTracker } from '../../src/tracker/start.ts'
 import { manyAddresses, six } from '../loopback.ts'
+import { MemoryNetwork } from '../table/memory-network.ts'
 import { announcePath, httpGet, percent, textOf, UdpClient } from './client.ts'
 import { recorded } from './recorded.ts'
 
@@ -22,12 +25,12 @@ async function tracked(
   swarms?: CountedSwarms,
   network?: TestNetwork
 ): Promise<string> {
-  if (swarms === undefined) {
-    network ??= await createTestNetwork()
-    t.after(() => network!.close())
-    swarms = new SwarmKeeper(network.nodes[0]!, { code, now: () => network!.time })
+  if (network !== undefined) {
+    t.after(() => network.close())
+    swarms = new SwarmKeeper(network.nodes[0]!, { code, now: () => network.time })
   }
-  const tracker = await startTracker({ swarms, listen })
+  const store = swarms === undefined ? new MemoryNetwork(t).gateway('a').table : new ObjectSwarms(swarms)
+  const tracker = await startTracker({ swarms: store, listen })
   t.after(() => tracker.stop())
   return tracker.address
 }
@@ -123,6 +126,15 @@ test('trackers: an invalid HTTP request is refused with a reason', async (t) => 
     assert.match(textOf(answer, 'failure reason'), reason)
   }
   assert.equal((await httpGet(at, '/')).status, 404)
+  const offering = get(`http://${at}${good}`, {
+    headers: { connection: 'Upgrade', upgrade: 'h2c' },
+    agent: false
+  })
+  assert.equal(
+    (await once(offering, 'response'))[0].resume().statusCode,
+    200,
+    'an offer of HTTP/2 is ignored'
+  )
   const posted = await fetch(`http://${at}${good}`, { method: 'POST', body: 'x' })
   assert.equal(posted.status, 405)
   assert.ok(decode(Buffer.from(await posted.arrayBuffer())) instanceof Map)
@@ -169,7 +181,7 @@ test('trackers: a client with port 0 gets peers, but is not offered to them', as
   assert.deepEqual([action, rest.length], [1, 12 + 6])
 })
 
-test('trackers: peers are a list only if the ids of all of them are known (BEP 3, 23)', async (t) => {
+test('trackers: with objects, peers are a list only if the ids of all of them are known (BEP 3, 23)', async (t) => {
   const network = await createTestNetwork()
   const at = await tracked(t, '127.0.0.1:0', undefined, network)
   await httpGet(at, announcePath(HASH, 7001, '&left=0'))
@@ -204,7 +216,11 @@ test(
       ['[::1]', 'peers6', 18]
     ] as const) {
       const first = (await httpGet(`${host}:${port}`, announcePath(HASH, 7001, '&left=0'))).answer
-      assert.equal(first.get('complete'), 1)
+      assert.equal(
+        first.get('complete'),
+        mine === 6 ? 1 : 3,
+        'the counts are those of both families, as in a scrape'
+      )
       await using client = new UdpClient(`${host}:${port}`)
       const { action, rest } = await client.announce(await client.connect(), HASH, 7002)
       assert.deepEqual([action, rest.length - 12], [1, mine])
@@ -219,28 +235,41 @@ test(
   six,
   async (t) => {
     const { swarms } = recorded()
-    const tracker = await startTracker({ swarms, listen: ['127.0.0.1:0', '[::1]:0'] })
+    const tracker = await startTracker({
+      swarms: new ObjectSwarms(swarms),
+      listen: ['127.0.0.1:0', '[::1]:0']
+    })
     t.after(() => tracker.stop())
     assert.equal(tracker.addresses.length, 2)
     assert.equal(tracker.address, tracker.addresses[0])
     for (const address of tracker.addresses)
       assert.equal((await httpGet(address, announcePath(HASH, 7001))).answer.get('interval'), 1800)
-    const free = await startTracker({ swarms, listen: '127.0.0.1:0' })
+    const free = await startTracker({ swarms: new ObjectSwarms(swarms), listen: '127.0.0.1:0' })
     await free.stop()
-    await assert.rejects(startTracker({ swarms, listen: [free.address, tracker.address] }), {
-      code: 'PORT_IN_USE'
-    })
-    await (await startTracker({ swarms, listen: free.address })).stop()
+    await assert.rejects(
+      startTracker({ swarms: new ObjectSwarms(swarms), listen: [free.address, tracker.address] }),
+      {
+        code: 'PORT_IN_USE'
+      }
+    )
+    await (await startTracker({ swarms: new ObjectSwarms(swarms), listen: free.address })).stop()
     // A wildcard address leaves IPv4 to who asks for it with the same port.
     const port = free.address.split(':')[1]
-    const both = await startTracker({ swarms, listen: [`[::]:${port}`, `127.0.0.1:${port}`] })
+    const both = await startTracker({
+      swarms: new ObjectSwarms(swarms),
+      listen: [`[::]:${port}`, `127.0.0.1:${port}`]
+    })
     await both.stop()
   }
 )
 
 test('trackers: a client behind a trusted proxy has its own address', async (t) => {
   const { swarms, announced } = recorded()
-  const tracker = await startTracker({ swarms, listen: '127.0.0.1:0', proxies: ['127.0.0.1', '10.0.0.0/8'] })
+  const tracker = await startTracker({
+    swarms: new ObjectSwarms(swarms),
+    listen: '127.0.0.1:0',
+    proxies: ['127.0.0.1', '10.0.0.0/8']
+  })
   t.after(() => tracker.stop())
   const ask = async (forwarded: string) => {
     const headers = { 'x-forwarded-for': forwarded }

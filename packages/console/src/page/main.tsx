@@ -12,6 +12,7 @@ import { Objects } from './objects.tsx'
 import { Problem } from './parts.tsx'
 import { Play } from './play.tsx'
 import { printable, shortId } from './text.ts'
+import { Tracker } from './tracker.tsx'
 import 'uplot/dist/uPlot.min.css'
 import './style.css'
 
@@ -21,12 +22,20 @@ const SECTIONS = {
   network: { title: 'Network', right: 'monitor', View: Network },
   code: { title: 'Code', right: 'none', View: Code },
   figures: { title: 'Figures', right: 'monitor', View: Figures },
+  tracker: { title: 'Tracker', right: 'monitor', View: Tracker },
   play: { title: 'Play', right: 'none', View: Play }
 } as const
 
 function Console() {
   const [section, chosen, className] = useRoute()
   const { value: access, error, reload } = useLoaded(findAccess, [])
+  const mayMonitor = access !== undefined && may(access, 'monitor')
+  const tracker = useLoaded(
+    async () => mayMonitor && (await ask('GET', '/v1/tracker')).body.running,
+    [mayMonitor]
+  )
+  // Only a tracker can fail to answer this, and its section then shows why.
+  const isTracker = tracker.value === true || (tracker.error !== undefined && section === 'tracker')
   if (access === undefined)
     return (
       <main>
@@ -34,7 +43,9 @@ function Console() {
       </main>
     )
   if (access.right === undefined) return <TokenForm reload={reload} />
-  const shown = Object.entries(SECTIONS).filter(([, { right }]) => may(access, right))
+  const shown = Object.entries(SECTIONS).filter(
+    ([name, { right }]) => may(access, right) && (name !== 'tracker' || isTracker)
+  )
   const [name, { title, View }] =
     shown.find(([name]) => name === section) ?? (shown[0] as (typeof shown)[number])
   document.title = `${name === section && chosen !== '' ? printable(bareKey(chosen)) : printable(className ?? title)} · Halley`

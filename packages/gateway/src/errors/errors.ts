@@ -10,6 +10,11 @@ export const GATEWAY_ERRORS = {
     advice: '[http-api.md](http-api.md) lists the paths. A key in a path is percent-encoded.',
     retry: false
   },
+  TRACKER_ABSENT: {
+    means: 'the node is not a BitTorrent gateway',
+    advice: 'Ask a node that was started with `--tracker` or `--bittorrent`.',
+    retry: false
+  },
   HOST_FOREIGN: {
     means: 'the Host header names neither this machine nor a name given with `--http-host`; details: host',
     advice:

@@ -17,9 +17,15 @@ import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
 import { rowsRoute } from './rows.ts'
 import { SOCKET_ROUTE } from './socket.ts'
+import { type TrackerControl, trackerRoutes } from './tracker.ts'
 
 /** @param stopping ends all watches */
-export function allRoutes(node: HalleyNode, monitoring: Monitoring, stopping: AbortSignal): Route[] {
+export function allRoutes(
+  node: HalleyNode,
+  monitoring: Monitoring,
+  stopping: AbortSignal,
+  tracker: () => TrackerControl | undefined = () => undefined
+): Route[] {
   return [
     ...keySpaceRoutes(node, stopping),
     ...ownedRoutes(node.owned, stopping),
@@ -36,6 +42,7 @@ export function allRoutes(node: HalleyNode, monitoring: Monitoring, stopping: Ab
     ...repairRoutes(node),
     ...ringRoutes(node),
     ...groupRoutes(node.ordered),
+    ...trackerRoutes(tracker),
     ...exportRoutes(node)
   ]
 }

@@ -1,5 +1,7 @@
 // The type of a route's description: its parameters, headers, answers and errors. The gateway refuses query parameters and body properties
 // that are not described, and docs/http-api.md is generated from the descriptions.
+import { unescape as percentDecoded } from 'node:querystring'
+import { TRACKER_PREFIX } from '@halley/model'
 import type { Need } from '../admission/tokens.ts'
 import type { STATUSES } from '../errors/statuses.ts'
 
@@ -62,9 +64,15 @@ export function needOf(
   if (about === undefined) return { right: 'none' }
   const has = (name: string) =>
     query !== '' && about.query?.[name] !== undefined && new URLSearchParams(query).has(name)
-  if (has('user')) return { right: 'operate', isWaiting: has('wait') }
+  // The trackers' keys and policy are objects, which a program's token must neither read nor change.
+  if (has('user') || isTrackers(params[0])) return { right: 'operate', isWaiting: has('wait') }
   const { right, isForVisitors } = about
   return isForVisitors ? { right, isForVisitors, className: params[0], isWaiting: has('wait') } : about
+}
+
+/** @param key decoded or not */
+function isTrackers(key = ''): boolean {
+  return (key.includes('%') ? percentDecoded(key) : key).startsWith(TRACKER_PREFIX)
 }
 
 type AnsweredCode = keyof typeof STATUSES

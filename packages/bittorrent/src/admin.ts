@@ -1,0 +1,240 @@
+// What an operator can see and change of the network's trackers. The HTTP gateway serves this under /v1/tracker, and passes on its clients'
+// input unchecked.
+import { randomBytes } from 'node:crypto'
+import { setImmediate } from 'node:timers/promises'
+import { ModelError, parseDuration } from '@halley/model'
+import { HalleyError } from 'halley'
+import { BittorrentError } from './errors.ts'
+import type { Ledger } from './ledger/ledger.ts'
+import { NEVER } from './ledger/table.ts'
+import { HashList } from './policy/hash-list.ts'
+import { isKey, KEY_BYTES, keyBytes, keyText } from './policy/keys.ts'
+import type { Policy } from './policy/policy.ts'
+import type { Rules, Settings } from './policy/rules.ts'
+import type { SharedList } from './policy/shared-list.ts'
+import type { SwarmCounts } from './swarms.ts'
+import type { SwarmTable } from './table/swarm-table.ts'
+import type { Traffic } from './table/traffic.ts'
+import { INTERVAL_SECONDS } from './tracker/limits.ts'
+
+export interface AdminParts {
+  readonly policy: Policy
+  readonly ledger: Ledger
+  readonly table: SwarmTable
+  readonly traffic: Traffic
+  /** Milliseconds since 1970. */
+  now(): number
+  /** Resolves when the swarms that the policy refuses have ended. */
+  enforced(): Promise<void>
+  /** Ends a swarm that is kept in objects. */
+  endObjects(infoHash: Uint8Array): Promise<unknown>
+}
+
+export interface Overview {
+  readonly swarms: number
+  readonly seeds: number
+  readonly leechers: number
+  readonly settings: Settings
+  readonly allowed: number
+  readonly denied: number
+  readonly keys: number
+}
+
+export interface KeyView {
+  readonly key: string
+  readonly state: ReturnType<Rules['stateOf']>
+  /** Milliseconds since 1970. */
+  readonly expiresAt?: number
+  readonly uploaded: number
+  readonly downloaded: number
+}
+
+interface Paging {
+  readonly after?: string | undefined
+  readonly limit: number
+}
+
+/** A takedown of up to this many torrents also empties their objects, at two gets each. Those of a longer list are hidden, and expire. */
+const ENDED_OBJECTS = 100
+
+export class TrackerAdmin {
+  readonly #parts: AdminParts
+
+  constructor(parts: AdminParts) {
+    this.#parts = parts
+  }
+
+  async overview(): Promise<Overview> {
+    await this.#catchUp()
+    const { policy, table } = this.#parts
+    const { allow, deny, keys } = policy.lists
+    return {
+      ...table.index.totals,
+      settings: policy.settings,
+      allowed: allow.count(),
+      denied: deny.count(),
+      keys: keys.count()
+    }
+  }
+
+  async busiest(limit: number): Promise<{ swarms: (SwarmCounts & { infoHash: string })[] }> {
+    await this.#catchUp()
+    return { swarms: this.#parts.table.busiest(limit) }
+  }
+
+  async configure({ interval, ...switches }: Readonly<Record<string, unknown>>): Promise<Settings> {
+    const { policy, enforced } = this.#parts
+    for (const [name, value] of Object.entries(switches))
+      if (typeof value !== 'boolean') throw invalid(`"${name}" has to be true or false`)
+    const changes: Partial<Settings> = {
+      ...switches,
+      ...(interval !== undefined && { interval: secondsOf(interval) })
+    }
+    await passOn(policy.loading())
+    const wanted = { ...policy.settings, ...changes }
+    if (wanted.private && wanted.joinDht)
+      throw invalid(
+        'a private tracker cannot be joined with the DHT, which answers without a key; turn one of them off'
+      )
+    const settings = await policy.set(changes)
+    await passOn(enforced())
+    return settings
+  }
+
+  /** @param hashes the lines of a list, or its text */
+  async replaceList(name: string, hashes: unknown): Promise<{ count: number }> {
+    const list = this.#list(name)
+    await list.replace(await parseHashes(hashes, 'hashes'))
+    await passOn(this.#parts.enforced())
+    return { count: list.count() }
+  }
+
+  async changeList(
+    name: string,
+    { add = [], remove = [] }: Readonly<Record<string, unknown>>
+  ): Promise<{ count: number }> {
+    const list = this.#list(name)
+    const [added, removed] = [await parseHashes(add, 'add'), await parseHashes(remove, 'remove')]
+    await list.change(removed, 0)
+    await list.change(added, NEVER)
+    await passOn(this.#parts.enforced())
+    if (name === 'deny' && added.length <= 20 * ENDED_OBJECTS)
+      for (let at = 0; at < added.length; at += 20)
+        await passOn(this.#parts.endObjects(added.subarray(at, at + 20)))
+    return { count: list.count() }
+  }
+
+  async listHashes(name: string, { after, limit }: Paging): Promise<{ hashes: string[]; next?: string }> {
+    const list = this.#list(name)
+    if (after !== undefined && !/^[\da-f]{40}$/.test(after))
+      throw invalid('"after" has to be the "next" of a page')
+    await passOn(this.#parts.policy.loading())
+    const listed = list
+      .entries(after === undefined ? undefined : Buffer.from(after, 'hex'))
+      .filter(({ until }) => until > 0)
+    const hashes = [...listed.take(limit).map(({ name }) => name.toString('hex'))]
+    return { hashes, ...(hashes.length === limit && { next: hashes.at(-1) as string }) }
+  }
+
+  /** Makes a key valid: a new one, or the given one, which keeps its bytes. */
+  async addKey({
+    key = randomBytes(16).toString('hex'),
+    ttl
+  }: Readonly<Record<string, unknown>>): Promise<KeyView> {
+    const { policy, now } = this.#parts
+    if (ttl !== undefined && typeof ttl !== 'string')
+      throw invalid('"ttl" has to be a duration, such as "30d"')
+    const until = ttl === undefined ? NEVER : Math.ceil((now() + parseDuration(ttl)) / 1_000)
+    await policy.lists.keys.change(keyBytes(checkKey(key)), until)
+    return this.#viewOf(key as string)
+  }
+
+  /** @throws HalleyError NOT_FOUND */
+  async revokeKey(key: string): Promise<KeyView> {
+    await this.#parts.policy.lists.keys.change(keyBytes(checkKey(key)), 0)
+    return this.showKey(key)
+  }
+
+  /** @throws HalleyError NOT_FOUND */
+  async showKey(key: string): Promise<KeyView> {
+    await this.#catchUp()
+    const view = this.#viewOf(checkKey(key))
+    if (view.state === 'unknown') throw new HalleyError('NOT_FOUND', 'the tracker has no such key')
+    return view
+  }
+
+  async listKeys({ after, limit }: Paging): Promise<{ keys: KeyView[]; next?: string }> {
+    await this.#catchUp()
+    const entries = this.#parts.policy.lists.keys.entries(
+      after === undefined ? undefined : keyBytes(checkKey(after))
+    )
+    const keys = [...entries.take(limit).map(({ name }) => this.#viewOf(keyText(name)))]
+    return { keys, ...(keys.length === limit && { next: keys.at(-1)?.key as string }) }
+  }
+
+  #viewOf(key: string): KeyView {
+    const { policy, traffic } = this.#parts
+    const until = policy.lists.keys.until(keyBytes(key)) || NEVER
+    const [uploaded, downloaded] = traffic.of(key)
+    return {
+      key,
+      state: policy.stateOf(key),
+      ...(until !== NEVER && { expiresAt: 1_000 * until }),
+      uploaded,
+      downloaded
+    }
+  }
+
+  #list(name: string): SharedList {
+    if (name === 'allow' || name === 'deny') return this.#parts.policy.lists[name]
+    throw invalid('the lists are "allow" and "deny"')
+  }
+
+  #catchUp(): Promise<unknown> {
+    return passOn(Promise.all([this.#parts.policy.loading(), this.#parts.ledger.commit()]))
+  }
+}
+
+/** Turns the errors that are worded for BitTorrent clients back into those of the network. */
+async function passOn<T>(result: Promise<T> | T): Promise<T> {
+  try {
+    return await result
+  } catch (error) {
+    if (!(error instanceof BittorrentError)) throw error
+    throw error.cause ?? new HalleyError('NO_REPLICA', error.message)
+  }
+}
+
+async function parseHashes(given: unknown, name: string): Promise<Buffer> {
+  const isLines = Array.isArray(given) && given.every((line) => typeof line === 'string')
+  if (!isLines && typeof given !== 'string')
+    throw invalid(`"${name}" has to be a list of info-hashes, or a text with one in each line`)
+  const list = new HashList()
+  let count = 0
+  for (const line of typeof given === 'string' ? linesOf(given) : (given as string[])) {
+    list.add(line)
+    if (++count % 20_000 === 0) await setImmediate()
+  }
+  return list.bytes
+}
+
+function* linesOf(text: string): Generator<string> {
+  for (const [, line] of text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) yield line as string
+}
+
+function secondsOf(interval: unknown): number {
+  const seconds = typeof interval === 'string' ? parseDuration(interval) / 1_000 : interval
+  const { least, most } = INTERVAL_SECONDS
+  if (Number.isInteger(seconds) && (seconds as number) >= least && (seconds as number) <= most)
+    return seconds as number
+  throw invalid(`the interval has to be ${least} to ${most} whole seconds`)
+}
+
+function checkKey(key: unknown): string {
+  if (isKey(key)) return key
+  throw invalid(`a key has 1 to ${KEY_BYTES} letters, digits, hyphens and underscores`)
+}
+
+function invalid(message: string): ModelError {
+  return new ModelError('REQUEST_INVALID', message)
+}

@@ -1,0 +1,309 @@
+// The ledger: tables that every gateway has in memory, and that survive any of them. A gateway appends its changes to a log in the network
+// (log.ts), and merges the logs of all others into its tables (table.ts).
+//
+// An object for each swarm would cost a put and a get for each announcement of a small swarm. Here all requests that arrive within 20 ms
+// share one round:
+//
+//   read the other logs ─► make the changes ─► write this log ─► answer
+//
+// So an answer reflects everything that any gateway had acknowledged when the request arrived, and an acknowledged change is on W disks.
+//
+// Each start of a gateway begins a new log, called a run. It takes over its node's earlier runs, and those of gateways that are gone: the
+// next compaction copies their records, and deletes them.
+import { hash, randomBytes } from 'node:crypto'
+import { every, steadyMs } from '@halley/clock'
+import { distance, type HalleyNode } from 'halley'
+import type { BittorrentCounts } from '../counts.ts'
+import { swarmError } from '../errors.ts'
+import { inParallel, SharedMap } from '../shared-map.ts'
+import * as limits from './limits.ts'
+import { type LogNode, LogReader, LogWriter } from './log.ts'
+import type { Table } from './table.ts'
+
+export type LedgerNode = LogNode & Pick<HalleyNode, 'id'>
+
+/** The type of records that are passed on, and belong to no table. */
+const MESSAGE = 0
+
+/** The runs that are still being written, by node. A program may start several gateways on one node, which must not take over each other. */
+const RUNNING = new WeakMap<LedgerNode, Set<string>>()
+
+interface ForeignLog {
+  readonly reader: LogReader
+  readonly gateway: number
+  readonly isTakenOver: boolean
+  readAt: number
+}
+
+export class Ledger {
+  /** Names this gateway in records. */
+  readonly gateway: number
+  /** Milliseconds since 1970, at the start of the round. */
+  now: number
+  /** Estimated round-trip times to the other gateways that are writing, in milliseconds. */
+  readonly distances = new Map<number, number>()
+  /** The greatest of them. */
+  farthestMs = 0
+  readonly #node: LedgerNode
+  readonly #clock: () => number
+  readonly #counts: BittorrentCounts
+  readonly #run = randomBytes(8).toString('hex')
+  /** The gateway of each run. */
+  readonly #runs: SharedMap
+  readonly #log: LogWriter
+  readonly #foreign = new Map<string, ForeignLog>()
+  readonly #tables = new Map<number, Table>()
+  #listener: ((message: Buffer) => void) | undefined
+  #stopListening: (() => void) | undefined
+  readonly #stopTicking: () => void
+
+  #next: { readonly changes: (() => void)[]; readonly done: PromiseWithResolvers<void> } | undefined
+  /** Set while a round runs or is scheduled. */
+  #isBusy = false
+  #roundAt = Number.NEGATIVE_INFINITY
+  #renewedAt = Number.NEGATIVE_INFINITY
+  #isLoaded = false
+  #isStopped = false
+  /** Whether the log was written since its entry in the list of runs was due. */
+  #isUnlisted = false
+
+  #compaction: Generator<void, void> | undefined
+  #compacted = { at: Number.NEGATIVE_INFINITY, bytes: 0 }
+  /** Runs whose records a compaction has copied. */
+  #copied: string[] = []
+  #deleting: Promise<void> = Promise.resolve()
+
+  /** @param clock milliseconds since 1970 */
+  constructor(node: LedgerNode, clock: () => number, counts: BittorrentCounts) {
+    this.#node = node
+    this.#clock = clock
+    this.#counts = counts
+    this.now = clock()
+    this.#compacted.at = this.now
+    this.gateway = hash('sha256', node.id, 'buffer').readUInt32BE()
+    RUNNING.set(node, (RUNNING.get(node) ?? new Set<string>()).add(this.#run))
+    this.#runs = new SharedMap(node, 'logs', clock)
+    this.#log = new LogWriter(node, this.#run)
+    this.#stopTicking = every(limits.TICK_MS, () => {
+      this.expire()
+      // The first node of a network would log failed requests until the others have started.
+      if (this.#isLoaded) this.#poll()
+    })
+  }
+
+  get seconds(): number {
+    return Math.floor(this.now / 1_000)
+  }
+
+  /** Adds a table, before the first round. */
+  add<T extends Table>(table: T): T {
+    this.#tables.set(table.layout.type, table)
+    return table
+  }
+
+  /**
+   * Calls `change` when the tables are up to date, and resolves when what it wrote is durable. After a failure, that may still take effect.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
+  commit(change?: () => void): Promise<void> {
+    this.#next ??= { changes: [], done: Promise.withResolvers() }
+    if (change !== undefined) this.#next.changes.push(change)
+    this.#schedule()
+    return this.#next.done.promise
+  }
+
+  /** Merges and logs the table's draft. Only a change may call this. */
+  write(table: Table): void {
+    const { draft, layout } = table
+    table.merge(draft, 0, true, this.seconds)
+    this.#log.append(layout.type, draft, 0, layout.recordBytes)
+  }
+
+  /** Sends up to 65,535 bytes to the gateways that listen. Only a change may call this. */
+  send(message: Uint8Array): void {
+    this.#log.append(MESSAGE, message, 0, message.length)
+  }
+
+  /** Sets who gets the messages of other gateways. */
+  listen(listener: ((message: Buffer) => void) | undefined): void {
+    this.#stopListening?.()
+    this.#listener = listener
+    this.#stopListening = listener && every(limits.LISTENING_MS, () => this.#poll())
+  }
+
+  /** Removes some of the records that have expired; in a small table, all. */
+  expire(): void {
+    const seconds = Math.floor(this.#clock() / 1_000)
+    for (const table of this.#tables.values()) table.expire(seconds, limits.EXPIRY_ROWS)
+  }
+
+  /** Resolves when all changes are durable or have failed. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#stopTicking()
+    this.listen(undefined)
+    // The requests of a failed round have been told.
+    if (this.#isBusy) await this.commit().catch(() => {})
+    await this.#deleting
+    RUNNING.get(this.#node)?.delete(this.#run)
+  }
+
+  #poll(): void {
+    // The failure is counted, and the next tick tries again.
+    if (this.#next === undefined && !this.#isStopped) this.commit().catch(() => {})
+  }
+
+  #schedule(): void {
+    if (this.#isBusy) return
+    this.#isBusy = true
+    const waitMs = this.#roundAt + limits.ROUND_MS - steadyMs()
+    if (waitMs > 0) setTimeout(() => this.#begin(), waitMs)
+    else setImmediate(() => this.#begin())
+  }
+
+  async #begin(): Promise<void> {
+    const { changes, done } = this.#next!
+    this.#next = undefined
+    this.#roundAt = steadyMs()
+    try {
+      await this.#round(changes)
+      done.resolve()
+      if (this.#compaction !== undefined) this.#poll()
+    } catch (error) {
+      this.#counts.add('logFailures')
+      done.reject(swarmError(this.#runs.key, error))
+    }
+    this.#isBusy = false
+    if (this.#next !== undefined) this.#schedule()
+  }
+
+  async #round(changes: readonly (() => void)[]): Promise<void> {
+    this.now = this.#clock()
+    await this.#read()
+    // What a failed round has left is written first, so that changes do not pile up in memory while the network refuses them.
+    await this.#flush()
+    this.now = this.#clock()
+    for (const change of changes) {
+      try {
+        change()
+      } catch (error) {
+        this.#counts.fault(error)
+      }
+    }
+    if (this.#isCompactionDue()) this.#compaction = this.#compact()
+    if (this.#compaction?.next().done) this.#compaction = undefined
+    await this.#flush()
+    if (this.#copied.length > 0) await this.#deleteCopied()
+  }
+
+  async #read(): Promise<void> {
+    // A gateway that has never read the logs would answer with empty swarms. Later it prefers slightly stale answers to none.
+    if (!this.#isLoaded) {
+      await this.#readLogs()
+      this.#isLoaded = true
+      return
+    }
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const late = setTimeout(resolve, limits.READ_MS)
+    await Promise.race([this.#readLogs().catch(() => this.#counts.add('logFailures')), promise])
+    clearTimeout(late)
+  }
+
+  async #readLogs(): Promise<void> {
+    await this.#runs.read()
+    const now = this.#clock()
+    for (const run of this.#foreign.keys()) if (this.#runs.get(run) === undefined) this.#foreign.delete(run)
+    const due: ForeignLog[] = []
+    const active: ForeignLog[] = []
+    for (const { name: run, at, value } of this.#runs.entries()) {
+      if (run === this.#run) continue
+      const log = this.#foreignLog(run, Number(value), now - at > limits.ABANDONED_MS)
+      const isActive = now - at < limits.ACTIVE_MS
+      if (isActive && !log.isTakenOver) active.push(log)
+      if (isActive || Math.abs(now - log.readAt) > limits.DORMANT_MS) due.push(log)
+    }
+    await inParallel(due, async (log) => {
+      try {
+        await log.reader.read()
+        log.readAt = now
+      } catch (error) {
+        if (!this.#isLoaded) throw error
+        this.#counts.add('logFailures')
+      }
+    })
+    const here = this.#node.coordinates()
+    this.distances.clear()
+    for (const { gateway, reader } of active)
+      if (here && reader.head?.place) this.distances.set(gateway, distance(here, reader.head.place))
+    this.farthestMs = Math.max(0, ...this.distances.values())
+  }
+
+  #foreignLog(run: string, gateway: number, isAbandoned: boolean): ForeignLog {
+    const isTakenOver = isAbandoned || (gateway === this.gateway && !RUNNING.get(this.#node)?.has(run))
+    const known = this.#foreign.get(run)
+    if (known?.isTakenOver === isTakenOver) return known
+    const reader = new LogReader(this.#node, run, (type, source, at, length) => {
+      if (type === MESSAGE) return this.#listener?.(source.subarray(at, at + length))
+      // Later versions may log other types.
+      const table = this.#tables.get(type)
+      if (table?.layout.recordBytes === length) table.merge(source, at, isTakenOver, this.seconds)
+    })
+    const log = { reader, gateway, isTakenOver, readAt: Number.NEGATIVE_INFINITY }
+    this.#foreign.set(run, log)
+    return log
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#log.isDirty) {
+      this.#counts.add('logWrites')
+      await this.#log.flush()
+      this.#isUnlisted ||= Math.abs(this.now - this.#renewedAt) > limits.RENEW_MS
+    }
+    if (!this.#isUnlisted) return
+    await this.#runs.write({ [this.#run]: this.gateway })
+    this.#renewedAt = this.now
+    this.#isUnlisted = false
+  }
+
+  /** The runs that this gateway takes over, and has read to their end. */
+  #takenOver(): string[] {
+    return [...this.#foreign].flatMap(([run, log]) => (log.isTakenOver && log.reader.isComplete ? run : []))
+  }
+
+  #isCompactionDue(): boolean {
+    if (this.#compaction !== undefined || this.#copied.length > 0 || this.#isStopped) return false
+    const { bytes } = this.#log
+    if (bytes > 2 * this.#compacted.bytes + limits.SLACK_BYTES) return true
+    return (bytes > 0 && this.now - this.#compacted.at > limits.COMPACT_MS) || this.#takenOver().length > 0
+  }
+
+  /** Logs all records again that this gateway has to keep. Each round takes one step. */
+  *#compact(): Generator<void, void> {
+    const runs = this.#takenOver()
+    this.#log.beginCompaction()
+    let [visited, bytes] = [0, 0]
+    for (const table of this.#tables.values()) {
+      const { type, recordBytes } = table.layout
+      for (let row = table.after(0); row !== 0; row = table.after(row)) {
+        if (table.isOurs(row) && table.expiryOf(row) > this.seconds) {
+          table.renew(row, this.seconds)
+          this.#log.append(type, table.bytes, row, recordBytes)
+          bytes += recordBytes
+        }
+        if (++visited % limits.COMPACT_ROWS === 0) yield
+      }
+    }
+    this.#log.endCompaction()
+    this.#compacted = { at: this.now, bytes }
+    this.#copied = runs
+  }
+
+  async #deleteCopied(): Promise<void> {
+    const readers = this.#copied.flatMap((run) => this.#foreign.get(run)?.reader ?? [])
+    await this.#runs.write(Object.fromEntries(this.#copied.map((run) => [run, null])))
+    for (const run of this.#copied.splice(0)) this.#foreign.delete(run)
+    // Nothing refers to the pages any more, so rounds need not wait for this, and a failure only wastes space.
+    for (const reader of readers)
+      this.#deleting = this.#deleting.then(() => reader.delete()).catch(() => this.#counts.add('logFailures'))
+  }
+}

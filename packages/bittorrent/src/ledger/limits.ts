@@ -1,0 +1,35 @@
+// The limits of the ledger (ledger.ts), each with its derivation.
+
+/** Time between the starts of two rounds. A round costs the network about 2 ms of CPU, however many changes it has. */
+export const ROUND_MS = 20
+/** Interval at which an idle gateway reads the logs of the others, and expires records. */
+export const TICK_MS = 1_000
+/** The same while it waits for messages, which a browser needs to connect. */
+export const LISTENING_MS = 100
+/** A round continues without the logs that it could not read within this time. */
+export const READ_MS = 2_000
+/** Rows of each table that a tick checks for expiry, in about 3 ms. */
+export const EXPIRY_ROWS = 100_000
+
+/** Each round writes the end of the log again, with its head. From this size on, the end becomes a page instead. */
+export const TAIL_BYTES = 16 * 1_024
+/** Largest page. */
+export const PAGE_BYTES = 256 * 1_024
+/** Pages in one generation of a log: 16 GB at least. A head that claims more is damaged. */
+export const MAX_PAGES = 2 ** 20
+
+/** A log is compacted when it has grown by its compacted size, plus this. */
+export const SLACK_BYTES = 8 * 1_024 * 1_024
+/** It is also compacted after this time, so that expired records leave it. */
+export const COMPACT_MS = 3_600_000
+/** Rows that a compaction visits in one round: about two pages. */
+export const COMPACT_ROWS = 6_000
+
+/** A gateway that writes renews its entry in the list of logs after this time. */
+export const RENEW_MS = 5 * 60_000
+/** A log is read in each round for this time after a renewal, which leaves room for clocks that differ. */
+export const ACTIVE_MS = 3 * RENEW_MS
+/** Other logs are read at this interval, in case a partition has hidden their end. */
+export const DORMANT_MS = 60_000
+/** After this time without a renewal, other gateways take over a log: the network's grace time. */
+export const ABANDONED_MS = 7 * 86_400_000

@@ -1,0 +1,87 @@
+// A table of the ledger (ledger.ts). Its records have a fixed width, and the same bytes in memory and in the logs:
+//
+//   key │ value │ the second at which the record expires (4 bytes)
+//
+// Of two records with the same key, the one with the greater bytes wins. So a value begins with something that only grows, such as a time,
+// and gateways that have merged the same records agree, in whatever order and however often they did.
+import { copy, Rows } from './rows.ts'
+
+export const NEVER = 0xffff_ffff
+
+export interface Layout {
+  /** Marks the table's records in the logs. */
+  readonly type: number
+  readonly keyBytes: number
+  readonly recordBytes: number
+  /** Words at the end of each row for the table's own use, which are not logged. */
+  readonly localWords?: number
+}
+
+export class Table extends Rows {
+  readonly layout: Layout
+  /** Where a new record is assembled. */
+  readonly draft: Buffer
+  /** Where `expire` continues. */
+  #checked = 0
+
+  constructor(layout: Layout) {
+    // After the record, one byte says whether this gateway's log has to keep it.
+    super(layout.keyBytes, 4 * (localWordOf(layout) + (layout.localWords ?? 0)))
+    this.layout = layout
+    this.draft = Buffer.alloc(layout.recordBytes)
+  }
+
+  /** @param isOurs whether this gateway has to keep the record in its log @param now seconds since 1970 */
+  merge(source: Buffer, at: number, isOurs: boolean, now: number): void {
+    const { keyBytes, recordBytes } = this.layout
+    let row = this.find(source, at)
+    if (row === 0) {
+      if (source.readUInt32BE(at + recordBytes - 4) <= now) return
+      row = this.add(source, at)
+    } else {
+      let same = keyBytes
+      while (same < recordBytes && source[at + same] === this.bytes[row + same]) same++
+      // If two logs have the same record, both keep it. Otherwise each might rely on the other.
+      if (same === recordBytes && isOurs) this.bytes[row + recordBytes] = 1
+      if (same === recordBytes || source[at + same]! < this.bytes[row + same]!) return
+      this.leaving(row)
+    }
+    copy(source, at + keyBytes, this.bytes, row + keyBytes, recordBytes - keyBytes)
+    this.bytes[row + recordBytes] = isOurs ? 1 : 0
+    this.entered(row)
+  }
+
+  isOurs(row: number): boolean {
+    return this.bytes[row + this.layout.recordBytes] === 1
+  }
+
+  expiryOf(row: number): number {
+    return this.bytes.readUInt32BE(row + this.layout.recordBytes - 4)
+  }
+
+  /** Removes the expired ones among the next `count` rows. */
+  expire(now: number, count: number): void {
+    for (; count > 0; count--) {
+      const row = this.after(this.#checked)
+      this.#checked = row
+      if (row === 0) return
+      if (this.expiryOf(row) > now) continue
+      this.leaving(row)
+      this.remove(row)
+    }
+  }
+
+  /** Called before a record is logged again, which happens at least hourly. It may postpone the expiry. */
+  renew(_row: number, _now: number): void {}
+
+  /** Called when a row has got a record. */
+  protected entered(_row: number): void {}
+
+  /** Called before the record of a row is replaced or removed. */
+  protected leaving(_row: number): void {}
+}
+
+/** The index of a row's first local word. */
+export function localWordOf({ recordBytes }: Layout): number {
+  return Math.ceil((recordBytes + 1) / 4)
+}

@@ -1,0 +1,175 @@
+// The policy of the network's trackers: settings, the lists of allowed and denied torrents, and keys. It is stored in the network, and every
+// gateway watches it, so a change applies everywhere without a restart.
+//
+// Where no copy can be reached, a key looks unused. A private tracker must not open to everybody then, so a gateway also saves the settings
+// in its data folder.
+import { randomBytes } from 'node:crypto'
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { BittorrentCounts } from '../counts.ts'
+import { BittorrentError } from '../errors.ts'
+import { SharedMap, valuesOf } from '../shared-map.ts'
+import { isKey, KEY_BYTES, keyBytes } from './keys.ts'
+import { DEFAULT_SETTINGS, type Rules, type Settings } from './rules.ts'
+import { type ListNode, SharedList, watch } from './shared-list.ts'
+
+export interface PolicyOptions {
+  /** Milliseconds since 1970. */
+  now(): number
+  readonly counts: BittorrentCounts
+  readonly folder?: string | undefined
+  /** Called when torrents may have lost their admission. */
+  onChange(): void
+}
+
+/** How long requests wait for the policy after a start. */
+const LOADING_MS = 10_000
+
+export class Policy implements Rules {
+  settings = DEFAULT_SETTINGS
+  /** Secrets of connection ids. The first is the network's, once that is known; ids that were made before stay valid. */
+  secrets: readonly string[] = [randomBytes(16).toString('base64url')]
+  readonly lists: { readonly allow: SharedList; readonly deny: SharedList; readonly keys: SharedList }
+  /** Whether the data folder has no saved policy: the gateway is new, or ran an earlier version. */
+  readonly isFirstStart: boolean
+  readonly #map: SharedMap
+  readonly #options: PolicyOptions
+  readonly #watching = new AbortController()
+  readonly #file: string | undefined
+  #saved = '{}'
+  #isRead = false
+  #isLoaded = false
+  #waiting: PromiseWithResolvers<void> | undefined
+  #proposing: Promise<void> | undefined
+
+  constructor(node: ListNode, options: PolicyOptions) {
+    const { now, counts, folder } = options
+    this.#options = options
+    this.#map = new SharedMap(node, 'policy', now)
+    const onFailure = () => counts.add('policyFailures')
+    const context = { node, policy: this.#map, now, onChange: () => this.#apply(), onFailure }
+    this.lists = {
+      allow: new SharedList('allow', 20, context),
+      deny: new SharedList('deny', 20, context),
+      keys: new SharedList('keys', KEY_BYTES, { ...context, onChange: () => this.#apply(false) })
+    }
+    this.#file = folder && join(folder, 'tracker-policy.json')
+    this.isFirstStart = this.#file !== undefined && !existsSync(this.#file)
+    this.#restore()
+    this.#takeSecret()
+    void watch(context, this.#map.key, this.#watching.signal, (state) => {
+      for (const value of valuesOf(state)) this.#map.merge(value)
+      this.#isRead = true
+      this.#apply()
+    })
+  }
+
+  loading(): Promise<void> | undefined {
+    if (this.#isLoaded) return undefined
+    if (this.#waiting === undefined) {
+      const waiting = Promise.withResolvers<void>()
+      this.#waiting = waiting
+      setTimeout(() => {
+        this.#waiting = undefined
+        waiting.reject(
+          new BittorrentError('SWARM_UNREACHABLE', 'the policy of the trackers could not be read')
+        )
+      }, LOADING_MS).unref()
+    }
+    return this.#waiting.promise
+  }
+
+  admits(infoHash: Uint8Array): boolean {
+    return !this.denies(infoHash) && (!this.settings.allowedOnly || Boolean(this.lists.allow.until(infoHash)))
+  }
+
+  denies(infoHash: Uint8Array): boolean {
+    return Boolean(this.lists.deny.until(infoHash))
+  }
+
+  stateOf(key: string): 'valid' | 'expired' | 'revoked' | 'unknown' {
+    const until = isKey(key) ? this.lists.keys.until(keyBytes(key)) : undefined
+    if (until === undefined) return 'unknown'
+    return until === 0 ? 'revoked' : until * 1_000 > this.#options.now() ? 'valid' : 'expired'
+  }
+
+  /** Resolves when the change is durable. @returns all settings */
+  async set(changes: Partial<Settings>): Promise<Settings> {
+    await this.#map.write(changes)
+    this.#isRead = true
+    this.#apply()
+    return this.#stored()
+  }
+
+  async stop(): Promise<void> {
+    this.#watching.abort()
+    for (const list of Object.values(this.lists)) list.stop()
+    await this.#proposing
+  }
+
+  #apply(concernsTorrents = true): void {
+    const before = this.settings.allowedOnly
+    const wasLoaded = this.#isLoaded
+    if (this.#watching.signal.aborted || !this.#isRead) return
+    const lists = Object.values(this.lists)
+    for (const list of lists) list.follow()
+    this.#save()
+    this.#takeSecret()
+    if (this.#map.get('secret') === undefined) this.#proposing ??= this.#proposeSecret()
+    // A setting may have been made for a new list, and must not apply to the old one.
+    if (lists.every((list) => list.isUpToDate)) {
+      this.settings = this.#stored()
+      this.#isLoaded = true
+      this.#waiting?.resolve()
+    }
+    if (this.#isLoaded && (concernsTorrents || !wasLoaded || before !== this.settings.allowedOnly))
+      this.#options.onChange()
+  }
+
+  #stored(): Settings {
+    const entries = Object.entries(DEFAULT_SETTINGS).map(([name, unset]) => {
+      const value = this.#map.get(name)
+      return [name, typeof value === typeof unset ? value : unset]
+    })
+    const settings = Object.fromEntries(entries) as Settings
+    // Two operators may have turned both on at the same time.
+    return { ...settings, joinDht: settings.joinDht && !settings.private }
+  }
+
+  #takeSecret(): void {
+    const secret = this.#map.get('secret')
+    if (typeof secret === 'string' && secret !== this.secrets[0])
+      this.secrets = [secret, ...this.secrets.slice(0, 1)]
+  }
+
+  async #proposeSecret(): Promise<void> {
+    try {
+      await this.#map.propose('secret', this.secrets[0] as string)
+      this.#apply()
+    } catch {
+      // The next change of the policy tries again. Until then, connection ids are valid only here.
+      this.#options.counts.add('policyFailures')
+      this.#proposing = undefined
+    }
+  }
+
+  #restore(): void {
+    try {
+      if (this.#file !== undefined) this.#map.merge(JSON.parse(readFileSync(this.#file, 'utf8')))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#options.counts.add('policyFailures')
+    }
+  }
+
+  #save(): void {
+    const text = JSON.stringify(this.#map.stored)
+    if (this.#file === undefined || text === this.#saved) return
+    try {
+      writeFileSync(`${this.#file}.new`, text, { mode: 0o600, flush: true })
+      renameSync(`${this.#file}.new`, this.#file)
+      this.#saved = text
+    } catch {
+      this.#options.counts.add('policyFailures')
+    }
+  }
+}

@@ -1,0 +1,41 @@
+// What the protocols ask of the network's policy (policy.ts).
+
+export interface Settings {
+  /** Seconds between the announcements of a client. */
+  readonly interval: number
+  /** Clients need a key. */
+  readonly private: boolean
+  /** Only the torrents of the allow list are served. */
+  readonly allowedOnly: boolean
+  /** The Mainline node serves the trackers' swarms. */
+  readonly joinDht: boolean
+  /** A scrape without an info-hash lists all swarms. */
+  readonly fullScrape: boolean
+}
+
+export const DEFAULT_SETTINGS: Settings = {
+  interval: 1_800,
+  private: false,
+  allowedOnly: false,
+  joinDht: false,
+  fullScrape: false
+}
+
+export interface Rules {
+  readonly settings: Settings
+  /**
+   * Undefined once the policy is known. Until then nothing may be served, and requests wait for this promise.
+   * @throws BittorrentError SWARM_UNREACHABLE
+   */
+  loading(): Promise<void> | undefined
+  admits(infoHash: Uint8Array): boolean
+  stateOf(key: string): 'valid' | 'expired' | 'revoked' | 'unknown'
+}
+
+/** The rules of a network whose operator has set none. */
+export const OPEN: Rules = {
+  settings: DEFAULT_SETTINGS,
+  loading: () => undefined,
+  admits: () => true,
+  stateOf: () => 'unknown'
+}

@@ -1,0 +1,243 @@
+// A list of up to millions of names that all gateways share: allowed torrents, denied torrents, or keys. It is stored as 64 plain values
+// (shard.ts), which each gateway watches and keeps in memory. A change rewrites only its shards, and concurrent changes merge.
+//
+// A list is replaced by writing a new edition under other keys, and then naming it in the policy. A gateway switches when it has all shards,
+// so it never applies half a list.
+import { randomBytes } from 'node:crypto'
+import { setImmediate, setTimeout } from 'node:timers/promises'
+import { ModelError, PLAIN_VALUE_BYTES, TRACKER_PREFIX } from '@halley/model'
+import { type GetResult, HalleyError, type HalleyNode } from 'halley'
+import { NEVER } from '../ledger/table.ts'
+import { inParallel, Serial, type SharedMap, valuesOf } from '../shared-map.ts'
+import { type Entry, ShardFormat } from './shard.ts'
+
+export type ListNode = Pick<HalleyNode, 'get' | 'put' | 'delete' | 'watch'>
+
+export interface ListContext {
+  readonly node: ListNode
+  /** Has the list's edition, under the list's name. */
+  readonly policy: SharedMap
+  /** Milliseconds since 1970. */
+  now(): number
+  onChange(): void
+  onFailure(): void
+}
+
+const SHARDS = 64
+/** The edition of a list that was never replaced. Its shards are created as they are needed. */
+const FIRST = 'first'
+const EMPTY = Buffer.alloc(0)
+const RETRY_MS = 1_000
+
+interface Edition {
+  readonly id: string
+  /** Undefined until it was read. */
+  readonly shards: (Buffer | undefined)[]
+  readonly watching: AbortController
+}
+
+export class SharedList {
+  readonly #name: string
+  readonly #format: ShardFormat
+  readonly #context: ListContext
+  readonly #writes = Array.from({ length: SHARDS }, () => new Serial())
+  /** The edition that is in force, and the one that the policy names. */
+  #current: Edition | undefined
+  #named: Edition | undefined
+
+  constructor(name: string, nameBytes: number, context: ListContext) {
+    this.#name = name
+    this.#format = new ShardFormat(nameBytes)
+    this.#context = context
+  }
+
+  get isUpToDate(): boolean {
+    return this.#current === this.#named
+  }
+
+  /** The second until which a name is listed: 0 if it was removed, and undefined if it never was. */
+  until(name: Uint8Array): number | undefined {
+    const shard = this.#current?.shards[shardOf(name)]
+    if (shard === undefined) return undefined
+    const at = this.#format.find(shard, name)
+    return at < 0 ? undefined : this.#format.untilAt(shard, at)
+  }
+
+  /** The number of names that are listed now. */
+  count(): number {
+    const seconds = this.#context.now() / 1_000
+    let count = 0
+    for (const shard of this.#current?.shards ?? [])
+      for (let at = 0; at < shard!.length; at += this.#format.width)
+        if (this.#format.untilAt(shard!, at) > seconds) count++
+    return count
+  }
+
+  /** All entries, in a stable order. */
+  *entries(after?: Uint8Array): Generator<Entry> {
+    const format = this.#format
+    const first = after === undefined ? 0 : shardOf(after)
+    for (let index = first; index < SHARDS; index++) {
+      const shard = this.#current?.shards[index] ?? EMPTY
+      const from = after !== undefined && index === first ? format.seek(shard, after) : 0
+      for (let at = from; at < shard.length; at += format.width) {
+        const entry = format.entryAt(shard, at)
+        if (after === undefined || !entry.name.equals(after)) yield entry
+      }
+    }
+  }
+
+  /** Begins to load the edition that the policy names, if that is a new one. */
+  follow(): void {
+    const id = this.#context.policy.get(this.#name)
+    if (typeof id !== 'string' || id === this.#named?.id) return
+    if (!this.isUpToDate) this.#named?.watching.abort()
+    const edition = { id, shards: Array(SHARDS).fill(undefined), watching: new AbortController() }
+    this.#named = edition
+    for (let index = 0; index < SHARDS; index++)
+      void watch(this.#context, this.#keyOf(id, index), edition.watching.signal, (state) => {
+        if (state.found || id === FIRST) this.#take(edition, index, valuesOf(state))
+      })
+  }
+
+  stop(): void {
+    this.#current?.watching.abort()
+    this.#named?.watching.abort()
+  }
+
+  /** Lists names until a second, or removes them with 0. Resolves when that is durable and in force here. @param names joined */
+  async change(names: Buffer, until: number): Promise<void> {
+    if (names.length === 0) return
+    const { node, policy, now } = this.#context
+    await policy.read()
+    if (policy.get(this.#name) === undefined) await policy.propose(this.#name, FIRST)
+    const edition = await this.#load()
+    const format = this.#format
+    const changed = (await this.#split(names)).filter((shard) => shard.names().length > 0)
+    await inParallel(changed, ({ index, names }) =>
+      this.#writes[index]!.run(async () => {
+        const key = this.#keyOf(edition.id, index)
+        const read = await node.get(key)
+        const before = valuesOf(read).reduce<Buffer>(
+          (shard, value) => format.merge(shard, value),
+          edition.shards[index] ?? EMPTY
+        )
+        const entries = names().flatMap((name) => {
+          const found = format.find(before, name)
+          if (found < 0 && until === 0) return []
+          return { name, until, at: Math.max(now(), found < 0 ? 0 : format.entryAt(before, found).at + 1) }
+        })
+        const value = this.#checked(format.merge(before, format.of(entries)))
+        await node.put(key, { value, context: read.context })
+        this.#take(edition, index, [value])
+      })
+    )
+  }
+
+  /** Resolves when the list has exactly these names, durably and here. If it fails, the list is unchanged. @param names joined */
+  async replace(names: Buffer): Promise<void> {
+    const { node, policy, now, onFailure } = this.#context
+    const id = randomBytes(8).toString('hex')
+    const at = now()
+    const shards = await this.#split(names)
+    // A shard that is left behind only wastes space.
+    const discard = (edition: string) =>
+      inParallel(shards, ({ index }) => node.delete(this.#keyOf(edition, index))).catch(onFailure)
+    try {
+      await inParallel(shards, ({ index, names }) => {
+        const value = this.#checked(this.#format.of(names().map((name) => ({ name, at, until: NEVER }))))
+        return node.put(this.#keyOf(id, index), { value })
+      })
+      await policy.read()
+    } catch (error) {
+      await discard(id)
+      throw error
+    }
+    const before = policy.get(this.#name)
+    await policy.write({ [this.#name]: id })
+    await this.#load()
+    if (typeof before === 'string') await discard(before)
+  }
+
+  /** Reads the shards of the named edition that its watches have not delivered yet. */
+  async #load(): Promise<Edition> {
+    this.follow()
+    const edition = this.#named as Edition
+    await inParallel(edition.shards.keys(), async (index) => {
+      if (edition.shards[index] !== undefined) return
+      const read = await this.#context.node.get(this.#keyOf(edition.id, index))
+      if (read.found || edition.id === FIRST) this.#take(edition, index, valuesOf(read))
+      else
+        throw new HalleyError(
+          'NO_REPLICA',
+          `a part of the list "${this.#name}" was not found; try again, or replace the list`
+        )
+    })
+    return edition
+  }
+
+  #take(edition: Edition, index: number, values: readonly unknown[]): void {
+    const before = edition.shards[index]
+    const shard = values.reduce<Buffer>((merged, value) => this.#format.merge(merged, value), before ?? EMPTY)
+    if (shard === before) return
+    edition.shards[index] = shard
+    if (edition === this.#named && !this.isUpToDate && !edition.shards.includes(undefined)) {
+      this.#current?.watching.abort()
+      this.#current = edition
+    }
+    if (edition === this.#current) this.#context.onChange()
+  }
+
+  /** The names of each shard. They are made on demand, because a million views would take 100 MB. */
+  async #split(names: Buffer): Promise<{ index: number; names(): Buffer[] }[]> {
+    const { nameBytes } = this.#format
+    const offsets = Array.from({ length: SHARDS }, (): number[] => [])
+    for (let at = 0, count = 1; at < names.length; at += nameBytes, count++) {
+      offsets[shardOf(names.subarray(at, at + nameBytes))]!.push(at)
+      if (count % 50_000 === 0) await setImmediate()
+    }
+    return offsets.map((all, index) => ({
+      index,
+      names: () => all.map((at) => names.subarray(at, at + nameBytes))
+    }))
+  }
+
+  #checked(shard: Buffer): Buffer {
+    if (shard.length < PLAIN_VALUE_BYTES - 16) return shard
+    throw new ModelError(
+      'REQUEST_INVALID',
+      `the list "${this.#name}" is full; removed entries count until it is replaced`
+    )
+  }
+
+  #keyOf(edition: string, index: number): string {
+    return `${TRACKER_PREFIX}${this.#name}/${edition}/${index}`
+  }
+}
+
+/** Passes on each state of an object, until the signal aborts. */
+export async function watch(
+  { node, onFailure }: Pick<ListContext, 'node' | 'onFailure'>,
+  key: string,
+  signal: AbortSignal,
+  onState: (state: GetResult) => void
+): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      for await (const state of node.watch(key, { signal }))
+        if (state.error === undefined) onState(state)
+        else onFailure()
+    } catch {
+      onFailure()
+    }
+    // A node that has too many watchers ends a new watch.
+    await setTimeout(RETRY_MS, undefined, { ref: false })
+  }
+}
+
+/** Lists may have names that differ only in their last bytes, so all bytes count (FNV-1a). */
+function shardOf(name: Uint8Array): number {
+  let hash = 0x811c9dc5
+  for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name[at]!, 0x01000193)
+  return Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d) >>> 26
+}

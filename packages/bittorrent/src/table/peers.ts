@@ -1,0 +1,182 @@
+// The ledger's tables of peers and of completed downloads, and the index of swarms that both maintain.
+import { Rows } from '../ledger/rows.ts'
+import { localWordOf, Table } from '../ledger/table.ts'
+import type { SwarmCounts } from '../swarms.ts'
+
+export const HASH_BYTES = 20
+
+/** How a peer is reached. Peers are only offered others of their kind. */
+export const KINDS = { 4: 0, 6: 1, browser: 2 } as const
+
+/**
+ * Offsets in the record of a peer, after its info-hash. `address` is in compact form; for a browser it is a hash of its peer id. `at` is the
+ * time of the announcement in milliseconds, and `gateway` the one that took it.
+ */
+export const PEER = { kind: 20, address: 21, at: 39, flags: 45, id: 46, gateway: 66, expiry: 70 } as const
+/** A peer that has left stays as GONE, or its announcement in another log would bring it back. PUBLIC: it was announced through the DHT. */
+export const FLAGS = { SEED: 1, GONE: 2, COMPLETED: 4, PUBLIC: 8, HAS_ID: 16 } as const
+
+const PEERS = { type: 1, keyBytes: PEER.at, recordBytes: PEER.expiry + 4, localWords: 2 }
+/** The peers of a list form a ring. */
+const PREVIOUS = localWordOf(PEERS)
+const NEXT = PREVIOUS + 1
+
+// The words of a swarm, after its info-hash. For each kind it has a list of leechers and one of seeds: the next peer, and their number.
+const LISTS = 5
+const SEEDS = LISTS + 12
+const LEECHERS = SEEDS + 1
+const PUBLIC = SEEDS + 2
+const COMPLETED = SEEDS + 3
+
+/** The swarms that have peers or completed downloads. */
+export class SwarmIndex extends Rows {
+  /** Of all swarms that have peers. */
+  readonly totals = { swarms: 0, seeds: 0, leechers: 0 }
+
+  constructor() {
+    super(HASH_BYTES, 4 * (COMPLETED + 1))
+  }
+
+  /** @param swarm a row, or 0, which has only zeros */
+  countsOf(swarm: number): SwarmCounts {
+    const { words } = this
+    const at = swarm >> 2
+    return { seeds: words[at + SEEDS]!, leechers: words[at + LEECHERS]!, completed: words[at + COMPLETED]! }
+  }
+
+  peersOf(swarm: number): number {
+    return this.words[(swarm >> 2) + SEEDS]! + this.words[(swarm >> 2) + LEECHERS]!
+  }
+
+  isPublic(swarm: number): boolean {
+    return this.words[(swarm >> 2) + PUBLIC]! > 0
+  }
+
+  hashOf(swarm: number): Buffer {
+    return Buffer.from(this.bytes.subarray(swarm, swarm + HASH_BYTES))
+  }
+
+  /** The word with the next peer of a list. The word after it has the length. */
+  listOf(swarm: number, kind: number, isSeed: boolean): number {
+    return (swarm >> 2) + LISTS + 4 * kind + (isSeed ? 2 : 0)
+  }
+
+  open(source: Uint8Array, at: number): number {
+    return this.find(source, at) || this.add(source, at)
+  }
+
+  countPeer(swarm: number, flags: number, change: 1 | -1): void {
+    const { words, totals } = this
+    const before = this.peersOf(swarm)
+    words[(swarm >> 2) + (flags & FLAGS.SEED ? SEEDS : LEECHERS)]! += change
+    if (flags & FLAGS.PUBLIC) words[(swarm >> 2) + PUBLIC]! += change
+    if (flags & FLAGS.SEED) totals.seeds += change
+    else totals.leechers += change
+    if (before === 0 || before + change === 0) totals.swarms += change
+    this.#close(swarm)
+  }
+
+  countCompleted(swarm: number, change: number): void {
+    this.words[(swarm >> 2) + COMPLETED]! += change
+    this.#close(swarm)
+  }
+
+  #close(swarm: number): void {
+    if (this.peersOf(swarm) === 0 && this.words[(swarm >> 2) + COMPLETED] === 0) this.remove(swarm)
+  }
+}
+
+export class Peers extends Table {
+  readonly #swarms: SwarmIndex
+
+  constructor(swarms: SwarmIndex) {
+    super(PEERS)
+    this.#swarms = swarms
+  }
+
+  /** Appends the next peers of a list to `rows`. The next call continues after them, so all peers are offered equally often. */
+  take(list: number, count: number, except: number, rows: number[]): void {
+    const { words } = this
+    const lists = this.#swarms.words
+    let row = lists[list]!
+    for (let left = lists[list + 1]!; left > 0 && count > 0; left--) {
+      if (row !== except) {
+        rows.push(row)
+        count--
+      }
+      row = words[(row >> 2) + NEXT]!
+    }
+    lists[list] = row
+  }
+
+  protected override entered(row: number): void {
+    if (!this.#isListed(row)) return
+    const { words, bytes } = this
+    const swarms = this.#swarms
+    const flags = bytes[row + PEER.flags]!
+    const swarm = swarms.open(bytes, row)
+    const list = swarms.listOf(swarm, bytes[row + PEER.kind]!, (flags & FLAGS.SEED) !== 0)
+    const next = swarms.words[list] || row
+    const previous = next === row ? row : words[(next >> 2) + PREVIOUS]!
+    this.#join(previous, row)
+    this.#join(row, next)
+    swarms.words[list] = next
+    swarms.words[list + 1]!++
+    swarms.countPeer(swarm, flags, 1)
+  }
+
+  protected override leaving(row: number): void {
+    if (!this.#isListed(row)) return
+    const { words, bytes } = this
+    const swarms = this.#swarms
+    const flags = bytes[row + PEER.flags]!
+    const swarm = swarms.find(bytes, row)
+    const list = swarms.listOf(swarm, bytes[row + PEER.kind]!, (flags & FLAGS.SEED) !== 0)
+    const next = words[(row >> 2) + NEXT]!
+    this.#join(words[(row >> 2) + PREVIOUS]!, next)
+    if (swarms.words[list] === row) swarms.words[list] = next === row ? 0 : next
+    swarms.words[list + 1]!--
+    swarms.countPeer(swarm, flags, -1)
+  }
+
+  #isListed(row: number): boolean {
+    return !(this.bytes[row + PEER.flags]! & FLAGS.GONE) && this.bytes[row + PEER.kind]! <= KINDS.browser
+  }
+
+  #join(previous: number, next: number): void {
+    this.words[(previous >> 2) + NEXT] = next
+    this.words[(next >> 2) + PREVIOUS] = previous
+  }
+}
+
+/** Offsets in the record of the downloads that one gateway has counted, after the info-hash. */
+export const COMPLETION = { gateway: 20, count: 24, expiry: 28 } as const
+/** How long the count outlives the swarm's last peer. */
+export const COMPLETED_SECONDS = 7 * 86_400
+
+export class Completions extends Table {
+  readonly #swarms: SwarmIndex
+
+  constructor(swarms: SwarmIndex) {
+    super({ type: 2, keyBytes: COMPLETION.count, recordBytes: COMPLETION.expiry + 4 })
+    this.#swarms = swarms
+  }
+
+  override renew(row: number, now: number): void {
+    if (this.#swarms.peersOf(this.#swarms.find(this.bytes, row)) > 0)
+      this.bytes.writeUInt32BE(now + COMPLETED_SECONDS, row + COMPLETION.expiry)
+  }
+
+  protected override entered(row: number): void {
+    this.#count(row, 1)
+  }
+
+  protected override leaving(row: number): void {
+    this.#count(row, -1)
+  }
+
+  #count(row: number, sign: 1 | -1): void {
+    const count = this.bytes.readUInt32BE(row + COMPLETION.count)
+    this.#swarms.countCompleted(this.#swarms.open(this.bytes, row), sign * count)
+  }
+}

@@ -1,0 +1,294 @@
+// The swarms of the trackers. Every gateway has all of them in memory, in the tables of the ledger (../ledger/ledger.ts).
+import { hash } from 'node:crypto'
+import { setImmediate } from 'node:timers/promises'
+import { COMPACT_BYTES, type Family, familyOf, readCompact, writeCompact } from '../addresses.ts'
+import { BittorrentError } from '../errors.ts'
+import type { Ledger } from '../ledger/ledger.ts'
+import { copy } from '../ledger/rows.ts'
+import type { Policy } from '../policy/policy.ts'
+import { SILENT_MS } from '../swarm/limits.ts'
+import { Reports } from '../swarm/reports.ts'
+import type {
+  Announcement,
+  Offer,
+  PeerAddress,
+  PeerQuery,
+  SwarmCounts,
+  SwarmPeer,
+  Swarms,
+  TrackerSwarms
+} from '../swarms.ts'
+import {
+  COMPLETED_SECONDS,
+  COMPLETION,
+  Completions,
+  FLAGS,
+  HASH_BYTES,
+  KINDS,
+  PEER,
+  Peers,
+  SwarmIndex
+} from './peers.ts'
+
+/** A peer at an address, or a browser, which only has its peer id. */
+type Member = PeerAddress | { readonly browser: Uint8Array }
+
+/** Peers of the whole network, including those that have left and not yet expired: 92 bytes each. */
+const MAX_PEERS_HELD = 8_000_000
+/** Gateways count as equally near up to this round-trip time, in milliseconds. */
+const NEAR_MS = 5
+/** If a gateway is further away, the peers of an answer are chosen from this many times as many. */
+const CHOICE = 4
+/** Rows that a pass over a table visits before it lets other requests run. */
+const PASS_ROWS = 20_000
+
+export class SwarmTable implements Swarms, TrackerSwarms {
+  readonly index = new SwarmIndex()
+  readonly #ledger: Ledger
+  readonly #peers: Peers
+  readonly #completions: Completions
+  readonly #reports = new Reports()
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger
+    this.#peers = ledger.add(new Peers(this.index))
+    this.#completions = ledger.add(new Completions(this.index))
+  }
+
+  /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  announce(infoHash: Uint8Array, member: Member, what: Announcement): Promise<void> {
+    if (this.#peers.size >= MAX_PEERS_HELD && this.#find(infoHash, member) === 0)
+      return Promise.reject(
+        new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: MAX_PEERS_HELD })
+      )
+    return this.#ledger.commit(() => {
+      const row = this.#find(infoHash, member)
+      if (what.event !== 'stopped') this.#join(infoHash, row, what)
+      else this.#leave(row)
+    })
+  }
+
+  /** Announces a browser on its behalf, unless it has reconnected to another gateway. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  update(infoHash: Uint8Array, browser: Uint8Array, what: Announcement): Promise<void> {
+    return this.#ledger.commit(() => {
+      const row = this.#find(infoHash, { browser })
+      if (!this.#isPresent(row) || this.#gatewayOf(row) !== this.#ledger.gateway) return
+      if (what.event === 'stopped') this.#leave(row)
+      else this.#join(infoHash, row, what)
+    })
+  }
+
+  offer(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): Offer {
+    const swarm = this.index.find(infoHash)
+    const rows = this.#pick(swarm, infoHash, requester, want)
+    const width = COMPACT_BYTES[want.family]
+    const peers = Buffer.allocUnsafe(rows.length * width)
+    const { bytes } = this.#peers
+    for (let at = 0; at < rows.length; at++) copy(bytes, rows[at]! + PEER.address, peers, at * width, width)
+    return { peers, counts: this.index.countsOf(swarm) }
+  }
+
+  /** The peer ids of other browsers, and the counts of the swarm. */
+  browsers(infoHash: Uint8Array, browser: Uint8Array, want: Omit<PeerQuery, 'family'>) {
+    const swarm = this.index.find(infoHash)
+    const ids = this.#pick(swarm, infoHash, { browser }, want).map((row) => this.#idOf(row))
+    return { ids, counts: this.index.countsOf(swarm) }
+  }
+
+  /** Whether a browser is in the swarm through another gateway. */
+  isElsewhere(infoHash: Uint8Array, browser: Uint8Array): boolean {
+    const row = this.#find(infoHash, { browser })
+    return this.#isPresent(row) && this.#gatewayOf(row) !== this.#ledger.gateway
+  }
+
+  peers(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): SwarmPeer[] {
+    const { bytes } = this.#peers
+    return this.#pick(this.index.find(infoHash), infoHash, requester, want).map((row) => ({
+      ...readCompact(bytes, row + PEER.address, want.family),
+      seed: (bytes[row + PEER.flags]! & FLAGS.SEED) !== 0
+    }))
+  }
+
+  async allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<SwarmPeer[]> {
+    return this.peers(infoHash, { ip: family === 4 ? '0.0.0.0' : '::', port: 0 }, { max, family })
+  }
+
+  peerIdOf(infoHash: Uint8Array, peer: PeerAddress): Uint8Array | undefined {
+    const row = this.#find(infoHash, peer)
+    return this.#peers.bytes[row + PEER.flags]! & FLAGS.HAS_ID ? this.#idOf(row) : undefined
+  }
+
+  async scrapeAll(hashes: readonly Uint8Array[]): Promise<SwarmCounts[]> {
+    await this.#ledger.commit()
+    return hashes.map((infoHash) => this.index.countsOf(this.index.find(infoHash)))
+  }
+
+  sample(max: number): Uint8Array[] {
+    const { index } = this
+    const hashes: Uint8Array[] = []
+    for (let swarm = index.after(0); swarm !== 0 && hashes.length < max; swarm = index.after(swarm))
+      if (index.isPublic(swarm)) hashes.push(index.hashOf(swarm))
+    return hashes
+  }
+
+  /** The swarms with the most peers. */
+  busiest(count: number): (SwarmCounts & { infoHash: string })[] {
+    const { index } = this
+    let best: number[] = []
+    let least = 0
+    const trim = () => {
+      best = best.sort((a, b) => index.peersOf(b) - index.peersOf(a)).slice(0, count)
+      if (best.length === count) least = index.peersOf(best.at(-1) as number)
+    }
+    for (let swarm = index.after(0); swarm !== 0; swarm = index.after(swarm))
+      if (index.peersOf(swarm) > least && best.push(swarm) > 2 * count) trim()
+    trim()
+    return best.map((swarm) => ({ infoHash: index.hashOf(swarm).toString('hex'), ...index.countsOf(swarm) }))
+  }
+
+  /**
+   * Removes the peers of swarms that the policy refuses. If a torrent only lacks from the allow list, other gateways may have a newer list,
+   * so each removes the peers that it has taken.
+   * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
+   */
+  async endRefused(policy: Pick<Policy, 'admits' | 'denies'>): Promise<void> {
+    const { index } = this
+    await this.#ledger.commit()
+    for (let swarm = index.after(0); swarm !== 0; await setImmediate()) {
+      const refused: Uint8Array[] = []
+      for (let count = 0; swarm !== 0 && count < PASS_ROWS; count++, swarm = index.after(swarm))
+        if (index.peersOf(swarm) > 0 && !policy.admits(index.bytes.subarray(swarm, swarm + HASH_BYTES)))
+          refused.push(index.hashOf(swarm))
+      if (refused.length > 0)
+        await this.#ledger.commit(() => {
+          for (const infoHash of refused) this.#end(infoHash, policy.denies(infoHash))
+        })
+    }
+  }
+
+  #end(infoHash: Uint8Array, isEverywhere: boolean): void {
+    const swarm = this.index.find(infoHash)
+    const rows: number[] = []
+    for (const kind of Object.values(KINDS))
+      for (const isSeed of [true, false])
+        this.#peers.take(this.index.listOf(swarm, kind, isSeed), Number.POSITIVE_INFINITY, 0, rows)
+    for (const row of rows)
+      if (isEverywhere || this.#gatewayOf(row) === this.#ledger.gateway) this.#leave(row)
+  }
+
+  /** The row of a peer, or 0, which has only zeros. Leaves the peer's key in the draft. */
+  #find(infoHash: Uint8Array, member: Member): number {
+    const { draft } = this.#peers
+    copy(infoHash, 0, draft, 0, HASH_BYTES)
+    draft[PEER.kind] = kindOf(member)
+    if ('browser' in member)
+      copy(hash('sha256', member.browser, 'buffer'), 0, draft, PEER.address, COMPACT_BYTES[6])
+    else for (let at = writeCompact(member, draft, PEER.address); at < PEER.at; at++) draft[at] = 0
+    return this.#peers.find(draft)
+  }
+
+  /** @param row as `#find` has just returned it */
+  #join(infoHash: Uint8Array, row: number, what: Announcement): void {
+    const { event, peerId, client, isPublic, lifetimeMs = SILENT_MS } = what
+    const { draft, bytes } = this.#peers
+    const before = bytes[row + PEER.flags]!
+    const isSeed = what.seed ?? (event === 'completed' || (before & FLAGS.SEED) !== 0)
+    // A client that starts to download again can complete again.
+    const kept = FLAGS.PUBLIC | FLAGS.HAS_ID | (event === 'started' && !isSeed ? 0 : FLAGS.COMPLETED)
+    draft[PEER.flags] =
+      (before & kept) |
+      (isSeed ? FLAGS.SEED : 0) |
+      (event === 'completed' ? FLAGS.COMPLETED : 0) |
+      (isPublic ? FLAGS.PUBLIC : 0) |
+      (peerId === undefined ? 0 : FLAGS.HAS_ID)
+    copy(peerId ?? bytes, peerId === undefined ? row + PEER.id : 0, draft, PEER.id, HASH_BYTES)
+    draft.writeUInt32BE(this.#ledger.seconds + Math.ceil(lifetimeMs / 1_000), PEER.expiry)
+    this.#write(row)
+    if (event !== 'completed' || before & FLAGS.COMPLETED) return
+    const names = client === undefined ? [] : [Buffer.from(infoHash).toString('latin1') + client]
+    if (this.#reports.isFirst(names, this.#ledger.now)) this.#complete(infoHash)
+  }
+
+  #leave(row: number): void {
+    const { draft, bytes } = this.#peers
+    if (!this.#isPresent(row)) return
+    copy(bytes, row, draft, 0, draft.length)
+    draft[PEER.flags] = FLAGS.GONE | (draft[PEER.flags]! & FLAGS.COMPLETED)
+    this.#write(row)
+  }
+
+  /** Dates the draft so that it wins over the row, even if another gateway's clock is ahead. */
+  #write(row: number): void {
+    const { draft, bytes } = this.#peers
+    draft.writeUIntBE(Math.max(this.#ledger.now, bytes.readUIntBE(row + PEER.at, 6) + 1), PEER.at, 6)
+    draft.writeUInt32BE(this.#ledger.gateway, PEER.gateway)
+    this.#ledger.write(this.#peers)
+  }
+
+  #complete(infoHash: Uint8Array): void {
+    const table = this.#completions
+    const { draft, bytes } = table
+    draft.set(infoHash)
+    draft.writeUInt32BE(this.#ledger.gateway, COMPLETION.gateway)
+    draft.writeUInt32BE(bytes.readUInt32BE(table.find(draft) + COMPLETION.count) + 1, COMPLETION.count)
+    draft.writeUInt32BE(this.#ledger.seconds + COMPLETED_SECONDS, COMPLETION.expiry)
+    this.#ledger.write(table)
+  }
+
+  #pick(swarm: number, infoHash: Uint8Array, requester: Member, want: Omit<PeerQuery, 'family'>): number[] {
+    const { max, seedsFirst } = want
+    const rows: number[] = []
+    if (swarm === 0 || max === 0) return rows
+    const self = this.#find(infoHash, requester)
+    const first = this.index.listOf(swarm, kindOf(requester), seedsFirst !== false)
+    const second = this.index.listOf(swarm, kindOf(requester), seedsFirst === false)
+    // A quarter is left to the second list, or leechers of a well-seeded swarm would never meet. Seeds need no seeds.
+    const share = seedsFirst === undefined ? 1 / 2 : seedsFirst ? 1 / 4 : 0
+    const others = this.index.words[second + 1]! - (this.#isIn(self, seedsFirst === false) ? 1 : 0)
+    this.#take(first, max - Math.min(others, Math.floor(max * share)), self, rows)
+    this.#take(second, max - rows.length, self, rows)
+    return rows
+  }
+
+  #isIn(row: number, isSeed: boolean): boolean {
+    const flags = this.#peers.bytes[row + PEER.flags]!
+    return row !== 0 && (flags & (FLAGS.SEED | FLAGS.GONE)) === (isSeed ? FLAGS.SEED : 0)
+  }
+
+  /** Prefers the peers of near gateways, except for a quarter, so that the swarm does not fall apart into regions. */
+  #take(list: number, count: number, self: number, rows: number[]): void {
+    const { distances, farthestMs } = this.#ledger
+    if (farthestMs <= NEAR_MS || this.index.words[list + 1]! <= count) {
+      this.#peers.take(list, count, self, rows)
+      return
+    }
+    const choice: number[] = []
+    this.#peers.take(list, CHOICE * count, self, choice)
+    const any = Array.from({ length: Math.min(choice.length, count >> 2) }, () =>
+      choice.splice(Math.floor(Math.random() * choice.length), 1)
+    ).flat()
+    // The random part breaks ties, or a short list would always lose the same peers.
+    const ranked = choice.map((row) => ({
+      row,
+      ms: (distances.get(this.#gatewayOf(row)) ?? 0) + NEAR_MS * Math.random()
+    }))
+    for (const { row } of ranked.sort((a, b) => a.ms - b.ms).slice(0, count - any.length)) rows.push(row)
+    rows.push(...any)
+  }
+
+  #isPresent(row: number): boolean {
+    return row !== 0 && !(this.#peers.bytes[row + PEER.flags]! & FLAGS.GONE)
+  }
+
+  #gatewayOf(row: number): number {
+    return this.#peers.bytes.readUInt32BE(row + PEER.gateway)
+  }
+
+  #idOf(row: number): Buffer {
+    return Buffer.from(this.#peers.bytes.subarray(row + PEER.id, row + PEER.id + HASH_BYTES))
+  }
+}
+
+function kindOf(member: Member): number {
+  return 'browser' in member ? KINDS.browser : KINDS[familyOf(member.ip)]
+}

@@ -1,0 +1,62 @@
+// Serves the trackers from objects with the operator's own code (`--tracker-object`), in place of the table of swarms.
+import { LruMap } from '@halley/model'
+import { compactOf, type Family } from '../addresses.ts'
+import type {
+  Announcement,
+  Offer,
+  PeerAddress,
+  PeerQuery,
+  SwarmCounts,
+  Swarms,
+  TrackerSwarms
+} from '../swarms.ts'
+import { MAX_PEER_IDS } from './limits.ts'
+
+/** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
+export interface CountedSwarms extends Swarms {
+  counts(infoHash: Uint8Array, family: Family): SwarmCounts
+  /** Fresh counts. @param ip the address of the client that asks */
+  scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts>
+}
+
+export class ObjectSwarms implements TrackerSwarms {
+  readonly #swarms: CountedSwarms
+  /** Objects have no peer ids. These are the ids of the peers that announced themselves here, by swarm and address. */
+  readonly #peerIds = new LruMap<string, Uint8Array>(MAX_PEER_IDS)
+
+  constructor(swarms: CountedSwarms) {
+    this.#swarms = swarms
+  }
+
+  announce(infoHash: Uint8Array, peer: PeerAddress, what: Announcement): Promise<void> {
+    if (what.peerId !== undefined) this.#peerIds.set(nameOf(infoHash, peer), Uint8Array.from(what.peerId))
+    return this.#swarms.announce(infoHash, peer, what)
+  }
+
+  async offer(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): Promise<Offer> {
+    const peers = await this.#swarms.peers(infoHash, requester, want)
+    const cached = this.#swarms.counts(infoHash, want.family)
+    // The cached counts may lack peers that have just joined, and are offered.
+    const seeds = peers.filter(({ seed }) => seed).length
+    const counts = {
+      ...cached,
+      seeds: Math.max(cached.seeds, seeds),
+      leechers: Math.max(cached.leechers, peers.length - seeds)
+    }
+    return { peers: Buffer.concat(peers.map((peer) => compactOf(peer))), counts }
+  }
+
+  async scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]> {
+    const all: SwarmCounts[] = []
+    for (const infoHash of hashes) all.push(await this.#swarms.scrape(infoHash, ip))
+    return all
+  }
+
+  peerIdOf(infoHash: Uint8Array, peer: PeerAddress): Uint8Array | undefined {
+    return this.#peerIds.peek(nameOf(infoHash, peer))
+  }
+}
+
+function nameOf(infoHash: Uint8Array, { ip, port }: PeerAddress): string {
+  return `${Buffer.from(infoHash).toString('latin1')}${ip} ${port}`
+}

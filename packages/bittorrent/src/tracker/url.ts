@@ -1,0 +1,30 @@
+// Finds what a tracker's URL asks for, and the user's key in it. Torrents keep the URLs that they were made with, so the spellings of other
+// trackers are understood:
+//
+//   /announce    /KEY/announce    /announce/KEY    /announce.php?passkey=KEY    /tracker.php/KEY/announce    udp://host/KEY
+
+export interface TrackerUrl {
+  readonly action: 'announce' | 'scrape' | undefined
+  readonly passkey: string | undefined
+  /** The part after the question mark. */
+  readonly query: string
+}
+
+const ACTION = /^(announce|scrape)(?:\.[a-z]+)?$/i
+// Some clients append their parameters with a second question mark.
+const PARAMETER = /(?:^|&)(?:passkey|authkey|torrent_pass|pid|pk)=([^&?]+)/
+
+/** @param url path and query */
+export function parseUrl(url: string): TrackerUrl {
+  const mark = url.indexOf('?')
+  const query = mark < 0 ? '' : url.slice(mark + 1)
+  const segments = (mark < 0 ? url : url.slice(0, mark)).split('/').filter((segment) => segment !== '')
+  const at = segments.findLastIndex((segment) => ACTION.test(segment))
+  const action = ACTION.exec(segments[at] ?? '')?.[1]?.toLowerCase() as TrackerUrl['action']
+  const inPath = at < 0 ? segments.at(-1) : (segments[at + 1] ?? segments[at - 1])
+  return {
+    action,
+    passkey: PARAMETER.exec(query)?.[1] ?? inPath,
+    query: query.replace('?info_hash=', '&info_hash=')
+  }
+}

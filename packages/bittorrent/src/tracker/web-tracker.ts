@@ -1,0 +1,259 @@
+// WebTorrent's tracker. A browser cannot accept connections, so it keeps a WebSocket open, and sends WebRTC offers with each announcement.
+// The tracker passes each offer to another browser of the swarm, and the answer back.
+//
+//   browser A ──offer──► gateway 1 ──the ledger's log──► gateway 2 ──offer──► browser B
+//             ◄─answer──           ◄────────────────────           ◄─answer──
+//
+// A browser stays in its swarms until its WebSocket closes, even if it does not announce itself again, as some clients do not.
+import type { IncomingMessage } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { every } from '@halley/clock'
+import { Shares } from '@halley/network'
+import { type WebSocket, WebSocketServer } from 'ws'
+import { holderOf } from '../addresses.ts'
+import { BittorrentError, refused } from '../errors.ts'
+import type { Ledger } from '../ledger/ledger.ts'
+import type { Announcement } from '../swarms.ts'
+import type { SwarmTable } from '../table/swarm-table.ts'
+import { type TrackerCore, UNREGISTERED } from './core.ts'
+import { WEB } from './limits.ts'
+import { type Json, parseJson, parseRequest, type Signal, type WebRequest } from './web-messages.ts'
+
+interface Connection {
+  readonly socket: WebSocket
+  readonly ip: string
+  readonly passkey: string | undefined
+  /** Its places: an info-hash and a peer id, as 40 characters. A client may use another peer id for each torrent. */
+  readonly places: Set<string>
+  isAlive: boolean
+  /** The cost of its refused messages since the last ping. */
+  refused: number
+}
+
+/** A message between gateways has the time, the place of its receiver, and the text for it. */
+const TIME_BYTES = 6
+const PLACE_BYTES = 40
+
+export class WebTracker {
+  readonly #core: TrackerCore
+  readonly #table: SwarmTable
+  readonly #ledger: Ledger
+  readonly #server = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    maxPayload: WEB.messageBytes
+  })
+  readonly #connections = new Set<Connection>()
+  readonly #places = new Map<string, Connection>()
+  readonly #open = new Shares(WEB.connections)
+  readonly #timers = [every(WEB.pingMs, () => this.#ping()), every(WEB.renewMs, () => this.renew())]
+
+  constructor(core: TrackerCore, table: SwarmTable, ledger: Ledger) {
+    this.#core = core
+    this.#table = table
+    this.#ledger = ledger
+  }
+
+  get connections(): number {
+    return this.#connections.size
+  }
+
+  /**
+   * Accepts a WebSocket. A page cannot see why a handshake failed, so even a wrong key is refused only in a message.
+   * @throws BittorrentError SWARM_BUSY
+   */
+  upgrade(
+    request: IncomingMessage,
+    tcp: Duplex,
+    head: Buffer,
+    ip: string,
+    passkey: string | undefined
+  ): void {
+    const release = this.#open.tryTake([holderOf(ip)])
+    if (release === undefined) throw new BittorrentError('SWARM_BUSY', 'too many WebSockets')
+    tcp.once('close', release)
+    this.#server.handleUpgrade(request, tcp, head, (socket) => {
+      const connection: Connection = { socket, ip, passkey, places: new Set(), isAlive: true, refused: 0 }
+      if (this.#connections.add(connection).size === 1)
+        this.#ledger.listen((message) => this.#receive(message))
+      socket.on('message', (data) => this.#serve(connection, String(data)).catch(this.#core.counts.fault))
+      socket.on('pong', () => {
+        connection.isAlive = true
+      })
+      // The library closes the socket after an invalid or oversized frame.
+      socket.on('error', () => this.#core.counts.add('trackerRefused'))
+      socket.on('close', () => this.#close(connection))
+    })
+  }
+
+  /** Keeps connected browsers from expiring, as long as their keys are valid. */
+  renew(): void {
+    const { rules } = this.#core
+    for (const [place, { passkey = '' }] of this.#places)
+      if (!rules.settings.private || rules.stateOf(passkey) === 'valid')
+        this.#update(place, { lifetimeMs: WEB.lifetimeMs })
+  }
+
+  /** Tells browsers whose torrents are no longer admitted. */
+  recheck(): void {
+    for (const [place, connection] of this.#places) {
+      const infoHash = place.slice(0, 20)
+      if (this.#core.rules.admits(Buffer.from(infoHash, 'latin1'))) continue
+      this.#leave(connection, place)
+      this.#send(
+        connection,
+        JSON.stringify({ action: 'announce', info_hash: infoHash, 'failure reason': UNREGISTERED })
+      )
+    }
+  }
+
+  stop(): void {
+    for (const stop of this.#timers) stop()
+    this.#server.close()
+    for (const connection of this.#connections) {
+      connection.socket.close(1001, 'the tracker is stopping')
+      connection.socket.terminate()
+      this.#close(connection)
+    }
+  }
+
+  async #serve(connection: Connection, text: string): Promise<void> {
+    connection.isAlive = true
+    const cost = Math.ceil(text.length / WEB.requestBytes) || 1
+    let json: Json = {}
+    try {
+      json = parseJson(text)
+      const request = parseRequest(json)
+      if (request.type === 'scrape') return await this.#scrape(connection, request.hashes)
+      const leave = this.#core.enter(connection.ip, cost)
+      try {
+        await this.#core.rules.loading()
+        await (request.type === 'answer'
+          ? this.#answer(connection, request)
+          : this.#announce(connection, request))
+      } finally {
+        leave()
+      }
+    } catch (error) {
+      connection.refused += cost
+      if (connection.refused > WEB.refusals) return connection.socket.terminate()
+      // Clients close a socket that sends no action, and show a failure only with the info-hash of their torrent.
+      const action = json.action === 'scrape' ? 'scrape' : 'announce'
+      const infoHash = typeof json.info_hash === 'string' ? json.info_hash.slice(0, 20) : undefined
+      this.#send(
+        connection,
+        JSON.stringify({ action, info_hash: infoHash, 'failure reason': this.#core.reasonOf(error) })
+      )
+    }
+  }
+
+  async #announce(connection: Connection, request: WebRequest & { type: 'announce' }): Promise<void> {
+    const { ip, passkey, places } = connection
+    const { infoHash, peerId, event, isSeed, offers } = request
+    const place = placeOf(infoHash, peerId)
+    if (!this.#connections.has(connection)) return
+    if (!places.has(place) && places.size >= WEB.swarms)
+      throw refused(`at most ${WEB.swarms} torrents on one connection`)
+    await this.#core.store(ip, { ...request, passkey }, WEB.lifetimeMs, (what) => {
+      // Peers learn each other's ids, and must not be able to stop each other.
+      if (event === 'stopped' && !places.has(place)) return this.#ledger.commit()
+      // A browser that has lost its network comes back before its old socket is found dead.
+      this.#places.get(place)?.places.delete(place)
+      if (event === 'stopped') this.#places.delete(place)
+      else {
+        this.#places.set(place, connection)
+        places.add(place)
+      }
+      return this.#table.announce(infoHash, { browser: peerId }, what)
+    })
+    this.#core.counts.add('trackerAnnouncements')
+    const max = event === 'stopped' ? 0 : offers.length
+    const { ids, counts } = this.#table.browsers(infoHash, peerId, { max, seedsFirst: !isSeed })
+    const interval = Math.min(this.#core.rules.settings.interval, WEB.intervalSeconds)
+    const answer = { interval, complete: counts.seeds, incomplete: counts.leechers }
+    this.#send(
+      connection,
+      JSON.stringify({ action: 'announce', info_hash: infoHash.toString('latin1'), ...answer })
+    )
+    await Promise.all(ids.map((to, at) => this.#signal(request, to, 'offer', offers[at] as Signal)))
+  }
+
+  // The peer id is not compared with the connection's, because some versions of libtorrent answer with another one.
+  #answer({ passkey }: Connection, request: WebRequest & { type: 'answer' }): Promise<void> | undefined {
+    this.#core.check(passkey, request.infoHash)
+    return this.#signal(request, request.to, 'answer', request.answer)
+  }
+
+  async #scrape(connection: Connection, hashes: readonly Buffer[]): Promise<void> {
+    const all = await this.#core.scrape(connection.ip, hashes, connection.passkey, this.#table)
+    const files = all.map(({ seeds, leechers, completed }, at) => [
+      hashes[at]?.toString('latin1'),
+      { complete: seeds, incomplete: leechers, downloaded: completed }
+    ])
+    this.#send(connection, JSON.stringify({ action: 'scrape', files: Object.fromEntries(files) }))
+  }
+
+  /** Passes on an offer or an answer. @returns a promise if the receiver is at another gateway */
+  #signal(
+    { infoHash, peerId }: { readonly infoHash: Buffer; readonly peerId: Buffer },
+    to: Buffer,
+    type: 'offer' | 'answer',
+    { offerId, sdp }: Signal
+  ): Promise<void> | undefined {
+    const sender = { info_hash: infoHash.toString('latin1'), peer_id: peerId.toString('latin1') }
+    const text = JSON.stringify({ action: 'announce', ...sender, offer_id: offerId, [type]: { type, sdp } })
+    const receiver = this.#places.get(placeOf(infoHash, to))
+    this.#core.counts.add('trackerSignals')
+    if (receiver !== undefined && !this.#table.isElsewhere(infoHash, to))
+      return void this.#send(receiver, text)
+    return this.#ledger.commit(() => {
+      if (!this.#table.isElsewhere(infoHash, to)) return
+      const message = Buffer.concat([Buffer.alloc(TIME_BYTES), infoHash, to, Buffer.from(text)])
+      message.writeUIntBE(this.#ledger.now, 0, TIME_BYTES)
+      this.#ledger.send(message)
+    })
+  }
+
+  #receive(message: Buffer): void {
+    const end = TIME_BYTES + PLACE_BYTES
+    const receiver = this.#places.get(message.toString('latin1', TIME_BYTES, end))
+    if (receiver !== undefined && this.#ledger.now - message.readUIntBE(0, TIME_BYTES) < WEB.signalMs)
+      this.#send(receiver, message.toString('utf8', end))
+  }
+
+  #send({ socket }: Connection, text: string): void {
+    if (socket.bufferedAmount > WEB.unreadBytes) socket.terminate()
+    else socket.send(text)
+  }
+
+  #close(connection: Connection): void {
+    if (!this.#connections.delete(connection)) return
+    for (const place of connection.places) this.#leave(connection, place)
+    if (this.#connections.size === 0) this.#ledger.listen(undefined)
+  }
+
+  #leave({ places }: Connection, place: string): void {
+    places.delete(place)
+    this.#places.delete(place)
+    this.#update(place, { event: 'stopped' })
+  }
+
+  #update(place: string, what: Announcement): void {
+    const bytes = Buffer.from(place, 'latin1')
+    // If this fails, which the ledger counts, the peer expires.
+    this.#table.update(bytes.subarray(0, 20), bytes.subarray(20), what).catch(() => {})
+  }
+
+  #ping(): void {
+    for (const connection of this.#connections) {
+      if (connection.isAlive) connection.socket.ping()
+      else connection.socket.terminate()
+      connection.isAlive = false
+      connection.refused = 0
+    }
+  }
+}
+
+function placeOf(infoHash: Buffer, peerId: Buffer): string {
+  return infoHash.toString('latin1') + peerId.toString('latin1')
+}

@@ -1,0 +1,236 @@
+// The operator's routes for the BitTorrent trackers of the whole network. See docs/bittorrent.md.
+import type { Call, Route } from '../call.ts'
+import { GatewayError } from '../errors/errors.ts'
+import { invalid, readProperties, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+type Input = Readonly<Record<string, unknown>>
+
+interface Paging {
+  readonly after?: string | undefined
+  readonly limit: number
+}
+
+/** What a node's BitTorrent gateway offers. It checks the input itself. */
+export interface TrackerControl {
+  overview(): Promise<object>
+  busiest(limit: number): Promise<object>
+  configure(settings: Input): Promise<object>
+  listHashes(list: string, paging: Paging): Promise<object>
+  replaceList(list: string, hashes: unknown): Promise<object>
+  changeList(list: string, changes: Input): Promise<object>
+  listKeys(paging: Paging): Promise<object>
+  addKey(wanted: Input): Promise<object>
+  showKey(key: string): Promise<object>
+  revokeKey(key: string): Promise<object>
+}
+
+/** Two million info-hashes as a JSON list, or a million with a name after each. */
+const LIST_BYTES = 96 * 1_024 * 1_024
+const MAX_LIMIT = 10_000
+
+const URL = 'http://127.0.0.1:7070/v1/tracker'
+const JSON_BODY = "-H 'content-type: application/json' -d"
+const HASH = '08ada5a7a6183aae1e09d831df6748d566095a10'
+const ERRORS = ['TRACKER_ABSENT', 'the nodes that hold the object'] as const
+const WRITE_ERRORS = ['a body', 'a write', ...ERRORS] as const
+const WRITTEN = {
+  200: 'the change is durable, and in force at this gateway. The others follow within moments'
+}
+
+const SETTINGS = {
+  interval:
+    'seconds between the announcements of a client, up to a day; when it is set, also a duration such as `15m`. Default: 1,800',
+  private: '`true`: clients need a key',
+  allowedOnly: '`true`: only the torrents of the allow list are served',
+  joinDht: '`true`: the DHT serves the trackers’ swarms. Not with `private`',
+  fullScrape: '`true`: a scrape without an info-hash lists all swarms'
+}
+const LIST = { list: '`allow` or `deny`' }
+const LINES = 'a list of info-hashes or magnet links, or a text with one in each line'
+const COUNT = { count: 'how many info-hashes the list has now' }
+const PAGE = {
+  after: 'the `next` of the previous page. Default: from the start',
+  limit: 'maximum length of the page, 1 to 10,000. Default: 1,000'
+}
+const NEXT = 'present if there may be more'
+const PASSKEY = { passkey: 'the key' }
+const KEY = {
+  key: 'the key',
+  state: '`valid`, `expired` or `revoked`',
+  expiresAt: 'milliseconds since 1970. Absent if it does not expire',
+  uploaded: 'bytes that its clients have reported, at all gateways',
+  downloaded: 'the same for downloads'
+}
+
+const OVERVIEW: RouteDescription = {
+  does: 'Shows the swarms and the policy of the network’s [BitTorrent trackers](bittorrent.md).',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  answer: {
+    running: 'whether this node has `--tracker` or `--bittorrent`. If not, the rest is absent',
+    swarms: 'how many swarms have peers',
+    seeds: 'how many seeds they have',
+    leechers: 'how many leechers they have',
+    settings: 'as in `POST /v1/tracker/settings`',
+    allowed: 'length of the allow list',
+    denied: 'length of the deny list',
+    keys: 'how many keys are valid'
+  },
+  errors: ['the nodes that hold the object'],
+  example: URL
+}
+
+const SWARMS: RouteDescription = {
+  does: 'Lists the trackers’ swarms with the most peers.',
+  right: 'operate',
+  query: { limit: 'how many, 1 to 10,000. Default: 20' },
+  statuses: { 200: 'always' },
+  answer: { swarms: 'of each: `infoHash`, `seeds`, `leechers`, and `completed` downloads' },
+  errors: ERRORS,
+  example: `${URL}/swarms`
+}
+
+const CONFIGURE: RouteDescription = {
+  does: 'Changes settings of all trackers. Those that are not named stay as they are.',
+  right: 'operate',
+  body: SETTINGS,
+  statuses: WRITTEN,
+  answer: SETTINGS,
+  errors: [...WRITE_ERRORS, 'DURATION_INVALID'],
+  example: `-X POST ${URL}/settings ${JSON_BODY} '{"interval": "15m"}'`
+}
+
+const HASHES: RouteDescription = {
+  does: 'Lists the allowed or the denied torrents, a page at a time.',
+  right: 'operate',
+  path: LIST,
+  query: PAGE,
+  statuses: { 200: 'always' },
+  answer: { hashes: 'info-hashes in hex', next: NEXT },
+  errors: ERRORS,
+  example: `${URL}/lists/deny`
+}
+
+const REPLACE: RouteDescription = {
+  does: 'Replaces a list of torrents as a whole. The body is JSON, or the list’s file, of up to 96 MiB.',
+  right: 'operate',
+  path: LIST,
+  body: { hashes: LINES },
+  assumedType: 'text/javascript',
+  statuses: WRITTEN,
+  answer: COUNT,
+  errors: WRITE_ERRORS,
+  example: `-X PUT ${URL}/lists/allow --data-binary ${HASH}`
+}
+
+const CHANGE: RouteDescription = {
+  does: 'Adds torrents to a list, or removes them. A denied torrent’s swarm ends.',
+  right: 'operate',
+  path: LIST,
+  body: { add: LINES, remove: 'the same' },
+  statuses: WRITTEN,
+  answer: COUNT,
+  errors: WRITE_ERRORS,
+  example: `-X POST ${URL}/lists/deny ${JSON_BODY} '{"add": ["${HASH}"]}'`
+}
+
+const KEYS: RouteDescription = {
+  does: 'Lists the trackers’ keys with their bytes, a page at a time.',
+  right: 'operate',
+  query: PAGE,
+  statuses: { 200: 'always' },
+  answer: { keys: 'each as in `GET /v1/tracker/keys/{passkey}`', next: NEXT },
+  errors: ERRORS,
+  example: `${URL}/keys`
+}
+
+const ADD_KEY: RouteDescription = {
+  does: 'Makes a key for the trackers, or makes a given one valid.',
+  right: 'operate',
+  body: {
+    key: 'up to 64 letters, digits, `-` and `_`. A known key keeps its bytes. Default: a random one',
+    ttl: 'when it expires, such as `30d`. Default: never'
+  },
+  statuses: WRITTEN,
+  answer: KEY,
+  errors: [...WRITE_ERRORS, 'DURATION_INVALID'],
+  example: `-X POST ${URL}/keys ${JSON_BODY} '{"key": "k24qT2KgWFh9d5e1", "ttl": "30d"}'`
+}
+
+const SHOW_KEY: RouteDescription = {
+  does: 'Shows a key of the trackers, with its bytes.',
+  right: 'operate',
+  path: PASSKEY,
+  statuses: { 200: 'the key is known' },
+  answer: KEY,
+  errors: [...ERRORS, 'NOT_FOUND'],
+  example: `${URL}/keys/k24qT2KgWFh9d5e1`
+}
+
+const REVOKE_KEY: RouteDescription = {
+  ...SHOW_KEY,
+  does: 'Revokes a key of the trackers. Its bytes are kept.',
+  statuses: WRITTEN,
+  errors: ['a write', ...ERRORS, 'NOT_FOUND'],
+  example: `-X DELETE ${SHOW_KEY.example}`
+}
+
+/** @param control returns undefined if the node is no BitTorrent gateway */
+export function trackerRoutes(control: () => TrackerControl | undefined): Route[] {
+  const route = (
+    method: Route['method'],
+    path: string,
+    about: RouteDescription,
+    answer: (tracker: TrackerControl, call: Call, parameter: string) => Promise<object>
+  ): Route => ({
+    method,
+    path: `/v1/tracker/${path}`,
+    about,
+    ...(about === REPLACE || about === CHANGE ? { bodyBytes: LIST_BYTES } : {}),
+    answer: async (call) => {
+      readQuery(call)
+      const tracker = control()
+      if (tracker === undefined)
+        throw new GatewayError(
+          'TRACKER_ABSENT',
+          'this node is not a tracker; ask one that was started with --tracker'
+        )
+      return { status: 200, body: await answer(tracker, call, call.params[0] ?? '') }
+    }
+  })
+  const overview = async (call: Call) => {
+    readQuery(call)
+    const figures = await control()?.overview()
+    return { status: 200, body: { running: figures !== undefined, ...figures } }
+  }
+  const json = (call: Call, example: string) =>
+    readProperties(call, `this needs a JSON body, such as ${example}`)
+  return [
+    { method: 'GET', path: '/v1/tracker', about: OVERVIEW, answer: overview },
+    route('GET', 'swarms', SWARMS, (tracker, call) => tracker.busiest(readPaging(call, 20).limit)),
+    route('POST', 'settings', CONFIGURE, (tracker, call) =>
+      tracker.configure(json(call, '{"private": true}'))
+    ),
+    route('GET', 'lists/:list', HASHES, (tracker, call, list) => tracker.listHashes(list, readPaging(call))),
+    route('PUT', 'lists/:list', REPLACE, (tracker, call, list) =>
+      tracker.replaceList(
+        list,
+        call.body?.type === 'code' ? call.body.text : json(call, '{"hashes": []}').hashes
+      )
+    ),
+    route('POST', 'lists/:list', CHANGE, (tracker, call, list) =>
+      tracker.changeList(list, json(call, '{"add": ["…"]}'))
+    ),
+    route('GET', 'keys', KEYS, (tracker, call) => tracker.listKeys(readPaging(call))),
+    route('POST', 'keys', ADD_KEY, (tracker, call) => tracker.addKey(json(call, '{}'))),
+    route('GET', 'keys/:passkey', SHOW_KEY, (tracker, _, key) => tracker.showKey(key)),
+    route('DELETE', 'keys/:passkey', REVOKE_KEY, (tracker, _, key) => tracker.revokeKey(key))
+  ]
+}
+
+function readPaging(call: Call, unset = 1_000): Paging {
+  const { after, limit = String(unset) } = readQuery(call)
+  if (/^[1-9]\d*$/.test(limit) && Number(limit) <= MAX_LIMIT) return { after, limit: Number(limit) }
+  throw invalid(`"limit" has to be 1 to ${MAX_LIMIT}`)
+}
