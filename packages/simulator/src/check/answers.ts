@@ -6,7 +6,7 @@ import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
 import { isCalm, quorumOf } from '../plan/plan.ts'
 import { liveNodes, ringFoundedAt } from './homes.ts'
-import type { Checker, Violation } from './story.ts'
+import { type Checker, successOf, type Violation } from './story.ts'
 import { TagHistory, tagOf, tagsIn } from './tags.ts'
 
 /** An answer may be this much later than the timeout, because the node's clock drifts and its disk takes a moment. */
@@ -79,6 +79,11 @@ export const available: Checker = (story, plan) => {
   const live = liveNodes(story).length
   const gone = story.nodes.size - live
   const foundedAt = ringFoundedAt(story)
+  const early = story.operations.filter(
+    ({ request, askedAt }) => request.key === LEDGER && askedAt < foundedAt
+  )
+  // While a ring forms, its members may disagree about a key's coordinator.
+  const hadTwoCoordinators = new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
   return story.operations.flatMap(({ call, node, request, phase, askedAt, answers }): Violation[] => {
     const [first] = answers
     if (first === undefined || first.response.ok) return []
@@ -86,7 +91,7 @@ export const available: Checker = (story, plan) => {
     const { code, details } = first.response.failure
     if (!NETWORK_ERRORS.has(code)) return []
     // The outcome of a retry is unknown if another node has written the object, which any home may do with a plain value.
-    if (details?.outcome === 'unknown' && request.key !== LEDGER) return []
+    if (details?.outcome === 'unknown' && (request.key !== LEDGER || hadTwoCoordinators)) return []
     const { n, r, w } = quorumOf(plan, request.key)
     // Too few nodes are left for a quorum.
     if (live < Math.max(r, w)) return []

@@ -1,10 +1,11 @@
 // Checks causality in a simulated run: a put supersedes the versions that its client had read, which its context names. No record may
 // contain both the put and one of those versions.
 //
-// This does not hold if version vectors are pruned while a fault lasts (mayResurrect in versions.ts).
+// This does not hold if version vectors are pruned while a fault lasts (mayResurrect in versions.ts), nor for a version whose entry was pruned
+// while a leftover copy still had it.
 import type { Dot, Key, VersionVector } from '@halley/model'
 import { type Checker, type Stored, successOf, type Violation } from './story.ts'
-import { knows, mayResurrect, nameOf } from './versions.ts'
+import { forgetsWithin, knows, mayResurrect, nameOf } from './versions.ts'
 
 interface Write {
   readonly call: number
@@ -28,13 +29,19 @@ export const causality: Checker = ({ operations, stores }, plan) => {
   }
   const violations = new Map<string, Violation>()
   const seen = new WeakSet()
+  const wasPruned = ({ key, at }: Stored, put: Dot, { actor }: Dot): boolean =>
+    forgetsWithin(at, plan) &&
+    stores.some((one) => {
+      const { context } = one.record
+      return one.key === key && one.at < at && knows(context, put) && context[actor] === undefined
+    })
   for (const stored of stores) {
     if (seen.has(stored.record)) continue
     seen.add(stored.record)
     for (const { call, dot, context } of writes.get(stored.key) ?? []) {
       if (!knows(stored.record.context, dot)) continue
       const again = stored.record.siblings.find((sibling) => knows(context, sibling.dot))
-      if (again === undefined) continue
+      if (again === undefined || wasPruned(stored, dot, again.dot)) continue
       const name = nameOf(stored.key, again.dot)
       violations.set(`${call} ${name}`, violation(stored, call, name))
     }

@@ -63,14 +63,14 @@ export class Absences {
   }
 }
 
-/** Initial nodes whose clocks are so far ahead of a sleeper's that they seem to have joined after it fell asleep. */
-function seemingNewcomers({ nodes, clocks, faults }: Plan): NodeId[] {
+/** Initial nodes whose clocks are so far ahead of a sleeper's that they seem to have joined after its last note of being up. */
+function seemingNewcomers({ nodes, clocks, faults, world }: Plan): NodeId[] {
   const readingAt = (node: NodeId, at: Millis): Millis =>
     readingOf(clocks[nodes.indexOf(node)] ?? { offsetMs: 0, drift: 0 }, at)
   const asleepAt = Math.min(
     ...faults.flatMap((step) => (step.do === 'sleep' ? [readingAt(step.node, FOUNDING_MS + step.atMs)] : []))
   )
-  return nodes.filter((node) => readingAt(node, 0) >= asleepAt)
+  return nodes.filter((node) => readingAt(node, 0) >= asleepAt - world.node.graceMs / NOTES_IN_GRACE)
 }
 
 /** Nodes that once received no message for longer than `ms`. */

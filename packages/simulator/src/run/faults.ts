@@ -26,7 +26,7 @@ export class Faults {
   /** When each sleeping node wakes. */
   readonly #asleep = new Map<NodeId, Millis>()
   /** Nodes that stay cut off, even if a shorter cut of their links ends. */
-  readonly #unplugged = new Set<NodeId>()
+  readonly #unplugged = new Map<NodeId, Millis>()
   #over = false
 
   constructor(plan: Plan, world: World) {
@@ -180,7 +180,7 @@ export class Faults {
     const host = this.#at(node)
     if (host === undefined) return
     if (unplugged) {
-      this.#unplugged.add(node)
+      this.#unplugged.set(node, this.#world.agenda.now + forMs)
       this.#later(forMs, () => this.#unplugged.delete(node))
       return this.#partition([node], forMs)
     }
@@ -197,8 +197,13 @@ export class Faults {
   #join(node: NodeId, via: NodeId): void {
     const at = this.#plan.nodes.indexOf(node)
     const clock = this.#plan.clocks[at]
-    if (clock !== undefined && this.#at(node) === undefined)
-      this.#world.add(node, [via], clock, this.#plan.behindNat.includes(node))
+    if (clock === undefined || this.#at(node) !== undefined) return
+    this.#world.add(node, [via], clock, this.#plan.behindNat.includes(node))
+    // An unplugged node does not reach a newcomer either. The cut ends just after it is plugged in again.
+    for (const [other, until] of this.#unplugged) {
+      this.#cut([node], [other], until + 1 - this.#world.agenda.now)
+      this.#cut([other], [node], until + 1 - this.#world.agenda.now)
+    }
   }
 
   #remove(node: NodeId): void {
