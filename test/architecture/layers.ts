@@ -8,6 +8,7 @@ import { type Complaint, isRelative, PACKAGES, type Package, resolve, type Sourc
 
 const RULE = 'layers'
 const NEIGHBOURS = new Set([
+  '@halley/benchmarks → @halley/client',
   '@halley/cli → @halley/gateway',
   '@halley/cli → @halley/bittorrent',
   '@halley/cli → @halley/console',

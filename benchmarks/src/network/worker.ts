@@ -8,6 +8,7 @@ import { beginProfile, type Profile, type Profiled } from './profiler.ts'
 
 const STARTS: Readonly<Record<string, () => Promise<{ start: Start }>>> = {
   halley: () => import('../systems/halley.ts'),
+  'halley-owned': () => import('../systems/halley-owned.ts'),
   'http-client': () => import('../systems/http-client.ts'),
   'socket-client': () => import('../systems/socket-client.ts'),
   'halley-http': () => import('../systems/halley-http.ts'),

@@ -36,6 +36,12 @@ export const PEERS: readonly Peer[] = [
     differs: 'The same, as `halley start`, with an HTTP client in another process.'
   },
   {
+    name: 'halley-owned',
+    acknowledged: 'on 2 disks',
+    differs:
+      'Owned keys, as a library: signed, and verified by every replica. A node checks the signature of a version once.'
+  },
+  {
     name: 'kad-dht',
     acknowledged: 'in memory',
     differs:

@@ -17,7 +17,8 @@ import { Inbound } from './libp2p/inbound.ts'
 import { Lanes } from './links/lanes.ts'
 import type { LinkEvents } from './links/links.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
-import { askNearestBy, routingTableOf } from './overlay/kad-dht.ts'
+import { RangeBound } from './overlay/address-ranges.ts'
+import { askNearestBy, boundRoutingTable, routingTableOf } from './overlay/kad-dht.ts'
 import { nodePosition } from './overlay/nearest.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
@@ -151,6 +152,11 @@ class Libp2pNetwork implements Network {
       if (this.#stopped === undefined) events.onFault?.(fault)
     })
     const { dht } = host.services
+    // Nodes that have proved the secret are trusted, however many of them share an address range.
+    if ((cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true) {
+      const bound = new RangeBound(this.self, () => host.getMultiaddrs().map(String))
+      boundRoutingTable(dht, bound, (peer) => host.getConnections(peer)[0]?.remoteAddr.toString())
+    }
     this.#directory = new Directory(host, (peer) => this.#roster.has(peer))
     this.#dialBack = dialBack
     this.#reachability = reachability

@@ -5,8 +5,9 @@ import { after, it } from 'node:test'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromPublicKey } from '@libp2p/peer-id'
+import { eventually, until } from '../../../test/support/wait.ts'
 import type { Host } from '../src/libp2p/host.ts'
-import { askNearestBy } from '../src/overlay/kad-dht.ts'
+import { askNearestBy, boundRoutingTable, routingTableOf } from '../src/overlay/kad-dht.ts'
 import { nodePosition, sharedPrefixBits } from '../src/overlay/nearest.ts'
 import { BUCKET_SIZE } from '../src/protocol.ts'
 import { plainHost } from './world.ts'
@@ -34,6 +35,23 @@ it('a node answers whom it knows near a key, without itself and the asker', asyn
   // Until identify has told the node which protocols the third one speaks.
   while (answer?.length === 0) answer = await ask(asked.peerId.toString(), Buffer.from('key'), signal)
   assert.deepEqual(answer, [third.peerId.toString()])
+})
+
+it('a bound keeps peers out of the routing table, and learns when one has left it', async () => {
+  const [host, welcome, unwelcome] = [await start(), await start(), await start()]
+  const released: string[] = []
+  const bound = {
+    admit: (id: string) => id === welcome.peerId.toString(),
+    release: (id: string) => released.push(id)
+  }
+  boundRoutingTable(host.services.dht, bound, () => 'an address')
+  const table = routingTableOf(host.services.dht)
+  for (const peer of [welcome, unwelcome]) await host.dial(peer.getMultiaddrs())
+  await eventually(() => table.add(welcome.peerId))
+  await assert.rejects(table.add(unwelcome.peerId))
+  released.length = 0
+  await table.remove(welcome.peerId)
+  await until(() => released.includes(welcome.peerId.toString()))
 })
 
 it('there is no answer from a node that is gone', async () => {

@@ -253,6 +253,7 @@ export const FIELDS = {
       1_000,
       'This many extra adversaries right beside the key of each object, before it is stored: a Sybil or eclipse attack.'
     ),
+    ranges: count(1, 1, 100_000, 'Address ranges that the adversaries share. Each honest node has its own.'),
     answer: choice(
       ['adversaries', 'forged', 'nothing'],
       'adversaries',
@@ -342,6 +343,13 @@ export const FIELDS = {
       per: { 'kad-dht': 10 },
       only: ['overlay.protocol', 'kademlia', 'kad-dht']
     }),
+    perRange: count(
+      0,
+      0,
+      1_000,
+      'Contacts from one address range among those that share equally many bits with the node. 0: any number.',
+      { only: XOR }
+    ),
     end: choice(
       ['reached', 'settled', 'together'],
       'settled',

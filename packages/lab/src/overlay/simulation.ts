@@ -213,7 +213,11 @@ export class Simulation {
     this.#isRing = overlay.protocol === 'ring'
     const roundTrip = (node: number, position: number) => this.#expected(node, position)
     this.#chord = this.#isCircle ? new ChordTables(overlay, roundTrip) : undefined
-    this.#xor = this.#isCircle || this.#isRing ? undefined : new XorTables(overlay, roundTrip)
+    const rangeOf = (position: number): number => {
+      const node = this.#directory.find(position)
+      return this.#isAdversary[node] ? node % settings.adversaries.ranges : -1
+    }
+    this.#xor = this.#isCircle || this.#isRing ? undefined : new XorTables(overlay, roundTrip, rangeOf)
     this.#tables = this.#chord ?? this.#xor ?? new RingTables(this.#known)
     this.#found = new Int32Array(Math.max(2_048, 5 * overlay.k, 8 * overlay.replicas))
     this.#phase = phases[0] as Phase

@@ -54,12 +54,17 @@ export class XorTables implements Tables {
   readonly #isPastry: boolean
   readonly #nearest: typeof nearestByXor
   readonly #siblings: number
+  readonly #perRange: number
+  readonly #rangeOf: (position: number) => number
   readonly #attempts: number
   readonly #replacement: Settings['overlay']['replacement']
   /** Set if full buckets prefer low-latency nodes. */
   readonly #roundTrip: RoundTripTo | undefined
 
-  constructor(overlay: Settings['overlay'], roundTrip: RoundTripTo) {
+  /** @param rangeOf the address range of a node, or -1 if it has one to itself */
+  constructor(overlay: Settings['overlay'], roundTrip: RoundTripTo, rangeOf = (_position: number) => -1) {
+    this.#perRange = overlay.perRange
+    this.#rangeOf = rangeOf
     this.#k = overlay.k
     this.#firstCapacities = overlay.firstBuckets
     this.#b = overlay.b
@@ -117,6 +122,7 @@ export class XorTables implements Tables {
       if (this.#failures.size > 0) this.#failures.delete(this.#pair(node, position))
       return -1
     }
+    if (this.#isCrowded(own, list.subarray(0, size), position)) return -1
     const length = this.#prefixOf(own, position)
     const shift = BITS - length
     const first = firstFrom(list, size, (position >>> shift) << shift)
@@ -197,7 +203,21 @@ export class XorTables implements Tables {
         chosen.push(one)
     }
     // The node itself is among its siblings, and in one of kad-dht's buckets.
-    this.set(node, Int32Array.from(new Set(chosen).difference(new Set([own]))).sort())
+    const admitted: number[] = []
+    for (const position of new Set(chosen))
+      if (position !== own && !this.#isCrowded(own, admitted, position)) admitted.push(position)
+    this.set(node, Int32Array.from(admitted).sort())
+  }
+
+  /** Whether the node's address range has used up its places at this distance. */
+  #isCrowded(own: number, contacts: Iterable<number>, position: number): boolean {
+    const range = this.#perRange === 0 ? -1 : this.#rangeOf(position)
+    if (range < 0) return false
+    const bits = sharedBits(own, position)
+    let count = 0
+    for (const other of contacts)
+      if (sharedBits(own, other) === bits && this.#rangeOf(other) === range) count++
+    return count >= this.#perRange
   }
 
   /** @param list the contacts, in order */

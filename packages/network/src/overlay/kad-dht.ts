@@ -8,6 +8,7 @@ import { usable } from '../addresses.ts'
 import { limitBytes, violation } from '../faults.ts'
 import type { NodeId } from '../port.ts'
 import { BUCKET_SIZE } from '../protocol.ts'
+import type { RangeBound } from './address-ranges.ts'
 
 /** An answer as it is on the wire. */
 interface Answer {
@@ -30,7 +31,8 @@ interface Internals {
     ): AsyncIterable<{ readonly name: string; readonly closer?: readonly { readonly id: PeerId }[] }>
   }
   readonly routingTable: {
-    add(peer: PeerId): Promise<void>
+    add(peer: PeerId, options?: unknown): Promise<void>
+    addEventListener(name: 'peer:remove', listener: (event: { readonly detail: PeerId }) => void): void
     find(peer: PeerId): Promise<PeerId | undefined>
     remove(peer: PeerId): Promise<void>
   }
@@ -89,6 +91,29 @@ export function routingTableOf(dht: KadDHT): RoutingTable {
       if ((await routingTable.find(peer)) === undefined) throw new Error('the peer did not answer')
     },
     remove: (peer) => routingTable.remove(peer)
+  }
+}
+
+/**
+ * Keeps peers that the bound does not admit out of the routing table, whether Halley or kad-dht adds them.
+ * @param addressOf the far end of the peer's connection; undefined if there is none
+ */
+export function boundRoutingTable(
+  dht: KadDHT,
+  bound: Pick<RangeBound, 'admit' | 'release'>,
+  addressOf: (peer: PeerId) => string | undefined
+): void {
+  const { routingTable } = internalsOf(dht)
+  const add = routingTable.add.bind(routingTable)
+  routingTable.addEventListener('peer:remove', ({ detail }) => bound.release(detail.toString()))
+  routingTable.add = async (peer, options) => {
+    const address = addressOf(peer)
+    if (address === undefined || !bound.admit(peer.toString(), address)) return
+    try {
+      await add(peer, options)
+    } finally {
+      if ((await routingTable.find(peer)) === undefined) bound.release(peer.toString())
+    }
   }
 }
 

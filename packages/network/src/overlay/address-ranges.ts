@@ -1,0 +1,59 @@
+// Bounds the nodes from one address range in the routing table. Ids cost nothing and addresses do, so without this one machine could fill
+// the tables of all nodes, and every path of a lookup would begin with a liar (`halley lab run capture`).
+//
+// A range is a /24 of IPv4 or a /48 of IPv6. It gets two places at each distance from this node, so the nodes of an honest range can still
+// be found. A node without a place is only left out of lookups: it can be a home like any other.
+import { isPrivateIp } from '@libp2p/utils'
+import type { NodeId } from '../port.ts'
+import { ipOf } from '../reach/own-networks.ts'
+import { isRelayed } from '../reach/relayed-transport.ts'
+import { sourceOf } from '../shares.ts'
+import { nodePosition, sharedPrefixBits } from './nearest.ts'
+
+const PLACES = 2
+
+export class RangeBound {
+  readonly #self: NodeId
+  readonly #ownAddresses: () => readonly string[]
+  /** The range and distance of each node that takes a place. */
+  readonly #groups = new Map<NodeId, string>()
+  readonly #taken = new Map<string, number>()
+
+  constructor(self: NodeId, ownAddresses: () => readonly string[]) {
+    this.#self = self
+    this.#ownAddresses = ownAddresses
+  }
+
+  /**
+   * Whether the node may enter the table. If so, it holds its place until `release`.
+   * @param address the far end of its connection, which unlike the addresses that it announces is hard to forge
+   */
+  admit(id: NodeId, address: string): boolean {
+    const range = rangeOf(address)
+    // The nodes of one cluster often share a range.
+    const isExempt = range === undefined || this.#ownAddresses().some((own) => rangeOf(own) === range)
+    if (isExempt || this.#groups.has(id)) return true
+    const group = `${range} ${sharedPrefixBits(nodePosition(this.#self), nodePosition(id))}`
+    const taken = this.#taken.get(group) ?? 0
+    if (taken >= PLACES) return false
+    this.#groups.set(id, group)
+    this.#taken.set(group, taken + 1)
+    return true
+  }
+
+  release(id: NodeId): void {
+    const group = this.#groups.get(id)
+    if (group === undefined) return
+    this.#groups.delete(id)
+    const taken = (this.#taken.get(group) as number) - 1
+    if (taken === 0) this.#taken.delete(group)
+    else this.#taken.set(group, taken)
+  }
+}
+
+/** Undefined for a private address, and for a relay's: many honest nodes are behind one, and it limits their number itself. */
+function rangeOf(address: string): string | undefined {
+  const ip = ipOf(address)?.replace(/^::ffff:(?=\d+\.)/, '')
+  if (ip === undefined || isPrivateIp(ip) !== false || isRelayed(address)) return undefined
+  return sourceOf(`/ip/${ip}`).split(/[.:]/, 3).join(' ')
+}
