@@ -47,6 +47,12 @@ const BITTORRENT_COUNTS = {
     'failed reads and writes of the trackers’ logs. They are repeated; look at the node’s own counters',
   policyFailures:
     'times the trackers’ policy could not be read, written or saved. The last known policy stays in force',
+  // The pkarr relay (pkarr/relay.ts).
+  pkarrGets: 'gets of signed packets that the pkarr relay answered',
+  pkarrPuts: 'puts of signed packets that were made durable',
+  pkarrRefused: 'requests to the pkarr relay refused as invalid, forged or outdated',
+  pkarrBusy:
+    'requests to the pkarr relay refused, because there were too many of them or of connections, or the Halley network failed',
   // Swarms (swarm/keeper.ts).
   swarmPuts: 'puts to the objects of swarms, each with a batch of announcements',
   swarmLooks: 'gets of the objects of swarms, to learn their peers',

@@ -11,6 +11,7 @@ import { DhtSwarms } from './dht-swarms.ts'
 import { HalleyItems } from './items/halley-items.ts'
 import { Ledger } from './ledger/ledger.ts'
 import { type Mainline, startMainline } from './mainline/start.ts'
+import { type Relay, startRelay } from './pkarr/relay.ts'
 import { Enforcement } from './policy/enforcement.ts'
 import { Policy } from './policy/policy.ts'
 import type { RateOptions } from './rates.ts'
@@ -30,6 +31,8 @@ export interface BittorrentOptions {
   readonly tracker?: string | readonly string[]
   /** Addresses, or ranges of them, of proxies in front of the trackers. Their `X-Forwarded-For` is trusted. Default: none. */
   readonly trackerProxies?: readonly string[]
+  /** HOST:PORT of a relay for pkarr clients. Default: none. */
+  readonly pkarr?: string
   /** Code of the object that keeps a swarm, for swarms that are announced for the first time. Default: swarm.aso.js for the DHT, and no objects for the trackers. */
   readonly trackerObject?: string
   /** Accepted announcements per second, for the DHT and the trackers separately. Default: their limits.ts. */
@@ -47,6 +50,8 @@ export interface Bittorrent {
   readonly tracker?: string
   /** HOST:PORT of all trackers. */
   readonly trackers: readonly string[]
+  /** HOST:PORT of the pkarr relay. */
+  readonly pkarr?: string
   /** The policy, keys and swarms of the whole network. */
   readonly admin: TrackerAdmin
   /** Counters and gauges for metrics. */
@@ -74,6 +79,8 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const keepers = trackerObjects === undefined ? [dhtObjects] : [dhtObjects, trackerObjects]
   let mainline: Mainline | undefined
   let tracker: Tracker | undefined
+  let relay: Relay | undefined
+  const items = new HalleyItems(node)
   const enforcement = new Enforcement(() => {
     tracker?.recheck()
     return table.endRefused(policy)
@@ -82,7 +89,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const stopping = new AbortController()
   const stop = async () => {
     stopping.abort()
-    await Promise.all([mainline?.stop(), tracker?.stop(), policy.stop(), enforcement.stop()])
+    await Promise.all([mainline?.stop(), tracker?.stop(), relay?.stop(), policy.stop(), enforcement.stop()])
     await Promise.all([ledger.stop(), ...keepers.map((keeper) => keeper.settle())])
     stopClock()
   }
@@ -97,7 +104,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     if (listen.length > 0)
       mainline = await startMainline({
         swarms: new DhtSwarms(policy, dhtObjects, trackerObjects ?? table),
-        items: new HalleyItems(node),
+        items,
         listen,
         bootstrap,
         rates,
@@ -116,6 +123,8 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         rates,
         counts
       })
+    if (options.pkarr !== undefined)
+      relay = await startRelay({ items, listen: options.pkarr, copies: node.status().quorum.w, counts })
   } catch (error) {
     await stop()
     throw error
@@ -139,6 +148,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     })),
     ...(tracker === undefined ? {} : { tracker: tracker.address }),
     trackers: tracker?.addresses ?? [],
+    ...(relay === undefined ? {} : { pkarr: relay.address }),
     stop: () => {
       stopped ??= stop()
       return stopped

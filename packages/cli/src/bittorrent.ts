@@ -13,6 +13,7 @@ export interface BittorrentArguments {
   readonly tracker?: readonly string[]
   readonly trackerProxy?: readonly string[]
   readonly trackerObject?: string
+  readonly pkarr?: string
   readonly announceRate?: number
   readonly announceRateAll?: number
 }
@@ -43,6 +44,7 @@ export function withBittorrent(command: Command): Command {
       '--tracker-object <file>',
       'code of an object that keeps each swarm, in place of the built-in stores'
     )
+    .option('--pkarr <host:port>', 'be a relay for pkarr clients at this HTTP address', hostPort)
     .addOption(
       integerOption(
         '--announce-rate <number>',
@@ -74,12 +76,12 @@ export function bittorrentFault(options: BittorrentArguments): string | undefine
   return undefined
 }
 
-/** @returns undefined without --bittorrent and --tracker @throws CliError FILE_UNREADABLE, FILE_INVALID, CODE_INVALID */
+/** @returns undefined without --bittorrent, --tracker and --pkarr @throws CliError FILE_UNREADABLE, FILE_INVALID, CODE_INVALID */
 export async function bittorrentOptions(
   options: BittorrentArguments
 ): Promise<BittorrentOptions | undefined> {
-  const { bittorrent: mainline, bittorrentBootstrap: bootstrap, tracker, trackerObject } = options
-  if (mainline === undefined && tracker === undefined) return undefined
+  const { bittorrent: mainline, bittorrentBootstrap: bootstrap, tracker, trackerObject, pkarr } = options
+  if ((mainline ?? tracker ?? pkarr) === undefined) return undefined
   const { announceRate: address, announceRateAll: all, trackerProxy: trackerProxies } = options
   const rates = { ...(address === undefined ? {} : { address }), ...(all === undefined ? {} : { all }) }
   return {
@@ -87,6 +89,7 @@ export async function bittorrentOptions(
     ...(mainline === undefined ? {} : { mainline }),
     ...(bootstrap === undefined ? {} : { bootstrap }),
     ...(tracker === undefined ? {} : { tracker }),
+    ...(pkarr === undefined ? {} : { pkarr }),
     ...(trackerProxies === undefined ? {} : { trackerProxies }),
     ...(trackerObject === undefined ? {} : { trackerObject: await readCode(trackerObject) })
   }

@@ -102,10 +102,10 @@ function announce(
   const { data, json, bootstrap = [] } = options
   const addresses = node.addresses()
   if (json) {
-    const { mainline = [], trackers = [] } = torrents ?? {}
+    const { mainline = [], trackers = [], pkarr } = torrents ?? {}
     // One address is printed as a string, several as a list.
     const tracker = trackers.length > 1 ? trackers : trackers[0]
-    const bittorrent = torrents === undefined ? {} : { bittorrent: { mainline, tracker } }
+    const bittorrent = torrents === undefined ? {} : { bittorrent: { mainline, tracker, pkarr } }
     terminal.out(
       JSON.stringify({
         event: 'started',
@@ -131,6 +131,7 @@ function announce(
       ['console', `${adminUrl ?? url}/console`],
       ['Mainline', torrents?.mainline.join(', ') || undefined],
       ['tracker', torrents?.trackers.map(trackerUrls).join(', ') || undefined],
+      ['pkarr', torrents?.pkarr && `http://${torrents.pkarr}`],
       ['data', data],
       [
         'peers',

@@ -1,24 +1,14 @@
 // The HTTP tracker (BEP 3, 7, 23, 24, 31, 48). It answers announcements and scrapes (url.ts) in bencode. Errors are answered with status 200
 // and a failure reason, as BEP 3 requires. It hands WebSockets to web-tracker.ts.
-import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import { Shares } from '@halley/network'
-import { COMPACT_BYTES, canonicalIp, familyOf, holderOf, ipBytes, readCompact } from '../addresses.ts'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import { COMPACT_BYTES, canonicalIp, familyOf, ipBytes, readCompact } from '../addresses.ts'
 import { type Encodable, encode } from '../bencode.ts'
 import { refused } from '../errors.ts'
+import { createHttpServer, releaseConnection } from '../http.ts'
 import { isTransient, type TrackerCore } from './core.ts'
 import type { AllSwarms, FullScrape } from './full-scrape.ts'
 import { type HttpAnnouncement, parseAnnounce, parseScrape } from './http-query.ts'
-import {
-  CHECK_MS,
-  FULL_SCRAPE_COST,
-  HEADER_BYTES,
-  HEADERS_MS,
-  IDLE_MS,
-  MAX_CONNECTIONS,
-  MIN_SECONDS,
-  REQUEST_MS,
-  STALLED_MS
-} from './limits.ts'
+import { FULL_SCRAPE_COST, MIN_SECONDS } from './limits.ts'
 import type { Proxies } from './proxies.ts'
 import { parseUrl, type TrackerUrl } from './url.ts'
 import type { WebTracker } from './web-tracker.ts'
@@ -33,7 +23,7 @@ export interface HttpOptions {
 
 /** Creates the server, which does not listen yet. */
 export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
-  const { proxies, connections = MAX_CONNECTIONS, fullScrape, web } = options
+  const { proxies, connections, fullScrape, web } = options
   const clientOf = ({ socket, headers }: IncomingMessage) =>
     proxies.clientOf(
       canonicalIp(socket.remoteAddress as string),
@@ -54,15 +44,8 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
     response.setHeader('content-encoding', 'gzip')
     return gzipped
   }
-  const server = createServer(
-    {
-      IncomingMessage: Request,
-      maxHeaderSize: HEADER_BYTES,
-      headersTimeout: HEADERS_MS,
-      requestTimeout: REQUEST_MS,
-      connectionsCheckingInterval: CHECK_MS,
-      keepAliveTimeout: IDLE_MS
-    },
+  const server = createHttpServer(
+    { counts: core.counts, busy: 'trackerBusy', connections },
     (request, response) => {
       request.resume()
       const { method, socket } = request
@@ -85,10 +68,9 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
         })
     }
   )
-  const releases = new WeakMap<object, () => void>()
   server.on('upgrade', (request, socket, head) => {
     // WebSockets stay open, and are limited by the address behind a proxy.
-    releases.get(socket)?.()
+    releaseConnection(socket)
     if (web === undefined || request.socket.remoteAddress === undefined) return void socket.destroy()
     try {
       web.upgrade(request, socket, head, clientOf(request), parseUrl(request.url ?? '').passkey)
@@ -97,31 +79,7 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
       socket.destroy()
     }
   })
-  server.timeout = STALLED_MS
-  const open = new Shares(connections)
-  server.on('connection', (socket) => {
-    const { remoteAddress: ip } = socket
-    const release = ip === undefined ? undefined : open.tryTake([holderOf(canonicalIp(ip))])
-    if (release !== undefined) return void releases.set(socket.once('close', release), release)
-    if (ip !== undefined) core.counts.add('trackerBusy')
-    socket.destroy()
-  })
-  // A connection could not be accepted, as when the process has no file descriptors left. Without a listener that would end the process.
-  server.once('listening', () => server.on('error', core.counts.fault))
   return server
-}
-
-/** Only a WebSocket counts as an upgrade. Node.js would otherwise not answer clients that always offer HTTP/2, as Java's does. */
-class Request extends IncomingMessage {
-  declare private isOffered: boolean
-
-  get upgrade(): boolean {
-    return this.isOffered && this.headers.upgrade?.toLowerCase() === 'websocket'
-  }
-
-  set upgrade(isOffered: boolean | null) {
-    this.isOffered = isOffered === true
-  }
 }
 
 type ResponseBody = Readonly<Record<string, Encodable>>

@@ -41,23 +41,6 @@ export const CONNECTION_MS = 2 * 3_600_000
 /** Maximum age of a connection id that counts as a round-trip time. A client that takes longer did not send its request at once. */
 export const ROUND_TRIP_MS = 2_000
 
-/** Largest HTTP header: a scrape has 74 info-hashes of 60 characters and a path. */
-export const HEADER_BYTES = 8_192
-/** Open connections of one HTTP tracker, besides WebSockets. */
-export const MAX_CONNECTIONS = 10_000
-/** Time for a client to send all headers. */
-export const HEADERS_MS = 10_000
-/** Time for a client to send the whole request. */
-export const REQUEST_MS = 15_000
-/** Interval at which these two are checked. */
-export const CHECK_MS = 1_000
-/** Time after which a client that reads no answers is disconnected: longer than any announcement takes. */
-export const STALLED_MS = 60_000
-/** Time that an idle connection is kept open. */
-export const IDLE_MS = 5_000
-/** Time for open requests to finish when the tracker stops. */
-export const GRACE_MS = 5_000
-
 /** Offers of one announcement that are passed on. Clients send five or ten. */
 export const MAX_OFFERS = 20
 /** Largest offer or answer. A browser's has about 1 KB, and 150 bytes for each further address. */

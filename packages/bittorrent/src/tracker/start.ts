@@ -1,11 +1,10 @@
 // Starts the trackers. Each address has three: HTTP and WebSockets on its TCP port, and the UDP protocol of BEP 15 on the UDP port with the same number.
 import { randomBytes } from 'node:crypto'
-import { lookup } from 'node:dns/promises'
 import type { Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { steadyMs, wallMs } from '@halley/clock'
-import { canonicalIp, type Endpoint, familyOf, parseEndpoint, showEndpoint } from '../addresses.ts'
+import { canonicalIp, type Endpoint, familyOf, showEndpoint } from '../addresses.ts'
 import { BittorrentError } from '../errors.ts'
+import { closeHttp, listenHttp, resolveEndpoint } from '../http.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import { privatePeers } from '../private-peers.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
@@ -14,7 +13,6 @@ import { ConnectionIds } from './connection-ids.ts'
 import { type CoreOptions, TrackerCore } from './core.ts'
 import { FullScrape } from './full-scrape.ts'
 import { httpTracker } from './http-tracker.ts'
-import { GRACE_MS } from './limits.ts'
 import { Proxies } from './proxies.ts'
 import { UdpTracker } from './udp-tracker.ts'
 import { WebTracker } from './web-tracker.ts'
@@ -124,9 +122,7 @@ async function listenBoth(
 }
 
 async function stopBoth(server: Server, socket: UdpSocket): Promise<void> {
-  const grace = setTimeout(() => server.closeAllConnections(), GRACE_MS)
-  await Promise.all([new Promise((resolve) => server.close(resolve)), socket.close()])
-  clearTimeout(grace)
+  await Promise.all([closeHttp(server), socket.close()])
 }
 
 const PORT_TRIES = 5
@@ -143,37 +139,4 @@ async function listenTracker(tracker: UdpTracker, at: Endpoint, isDualStack: boo
   }
   const socket = await listenUdp(at, received, tracker.counts.fault, isDualStack)
   return socket
-}
-
-function listenHttp(server: Server, { ip, port }: Endpoint, isDualStack: boolean): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const failed = (error: NodeJS.ErrnoException) => {
-      const address = showEndpoint({ ip, port })
-      if (error.code === 'EADDRINUSE')
-        reject(new BittorrentError('PORT_IN_USE', `another process listens on ${address}`, { address }))
-      else
-        reject(
-          new BittorrentError(
-            'LISTEN_FAILED',
-            `cannot listen on ${address}: ${error.message}`,
-            { address },
-            error
-          )
-        )
-    }
-    server.once('error', failed)
-    server.listen({ host: ip, port, ipv6Only: ip.includes(':') && !isDualStack }, () => {
-      server.off('error', failed)
-      resolve((server.address() as AddressInfo).port)
-    })
-  })
-}
-
-async function resolveEndpoint(text: string): Promise<Endpoint> {
-  const { host, port } = parseEndpoint(text)
-  try {
-    return { ip: canonicalIp((await lookup(host)).address), port }
-  } catch (error) {
-    throw new BittorrentError('ADDRESS_INVALID', `cannot resolve ${host}`, { address: host }, error)
-  }
 }

@@ -1,0 +1,123 @@
+// The HTTP server of the trackers and the pkarr relay. It is open to anybody, so it limits the connections of each address, and their time.
+import { lookup } from 'node:dns/promises'
+import { createServer, IncomingMessage, type RequestListener, type Server } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { Shares } from '@halley/network'
+import { canonicalIp, type Endpoint, holderOf, parseEndpoint, showEndpoint } from './addresses.ts'
+import type { BittorrentCounts } from './counts.ts'
+import { BittorrentError } from './errors.ts'
+
+/** Largest HTTP header: a scrape has 74 info-hashes of 60 characters and a path. */
+const HEADER_BYTES = 8_192
+/** Open connections of one server, besides WebSockets. */
+const MAX_CONNECTIONS = 10_000
+/** Time for a client to send all headers. */
+const HEADERS_MS = 10_000
+/** Time for a client to send the whole request. */
+const REQUEST_MS = 15_000
+/** Interval at which these two are checked. */
+const CHECK_MS = 1_000
+/** Time after which a client that reads no answers is disconnected: longer than any announcement takes. */
+const STALLED_MS = 60_000
+/** Time that an idle connection is kept open. */
+const IDLE_MS = 5_000
+/** Time for open requests to finish when the server stops. */
+const GRACE_MS = 5_000
+
+export interface HttpServerOptions {
+  readonly counts: BittorrentCounts
+  /** The counter of refused connections. */
+  readonly busy: 'trackerBusy' | 'pkarrBusy'
+  /** How many may be open. */
+  readonly connections?: number | undefined
+}
+
+const releases = new WeakMap<object, () => void>()
+
+/** The server does not listen yet. */
+export function createHttpServer(options: HttpServerOptions, listener: RequestListener): Server {
+  const { counts, busy, connections = MAX_CONNECTIONS } = options
+  const server = createServer(
+    {
+      IncomingMessage: Request,
+      maxHeaderSize: HEADER_BYTES,
+      headersTimeout: HEADERS_MS,
+      requestTimeout: REQUEST_MS,
+      connectionsCheckingInterval: CHECK_MS,
+      keepAliveTimeout: IDLE_MS
+    },
+    listener
+  )
+  server.timeout = STALLED_MS
+  const open = new Shares(connections)
+  server.on('connection', (socket) => {
+    const { remoteAddress: ip } = socket
+    const release = ip === undefined ? undefined : open.tryTake([holderOf(canonicalIp(ip))])
+    if (release !== undefined) return void releases.set(socket.once('close', release), release)
+    if (ip !== undefined) counts.add(busy)
+    socket.destroy()
+  })
+  // A connection could not be accepted, as when the process has no file descriptors left. Without a listener that would end the process.
+  server.once('listening', () => server.on('error', counts.fault))
+  return server
+}
+
+/** The connection no longer counts towards the server's limit. */
+export function releaseConnection(socket: object): void {
+  releases.get(socket)?.()
+}
+
+/** Only a WebSocket counts as an upgrade. Node.js would otherwise not answer clients that always offer HTTP/2, as Java's does. */
+class Request extends IncomingMessage {
+  declare private isOffered: boolean
+
+  get upgrade(): boolean {
+    return this.isOffered && this.headers.upgrade?.toLowerCase() === 'websocket'
+  }
+
+  set upgrade(isOffered: boolean | null) {
+    this.isOffered = isOffered === true
+  }
+}
+
+/** Takes no more requests, and gives open ones time to finish. */
+export async function closeHttp(server: Server): Promise<void> {
+  const grace = setTimeout(() => server.closeAllConnections(), GRACE_MS)
+  await new Promise((resolve) => server.close(resolve))
+  clearTimeout(grace)
+}
+
+/** @returns the port @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
+export function listenHttp(server: Server, { ip, port }: Endpoint, isDualStack: boolean): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const failed = (error: NodeJS.ErrnoException) => {
+      const address = showEndpoint({ ip, port })
+      if (error.code === 'EADDRINUSE')
+        reject(new BittorrentError('PORT_IN_USE', `another process listens on ${address}`, { address }))
+      else
+        reject(
+          new BittorrentError(
+            'LISTEN_FAILED',
+            `cannot listen on ${address}: ${error.message}`,
+            { address },
+            error
+          )
+        )
+    }
+    server.once('error', failed)
+    server.listen({ host: ip, port, ipv6Only: ip.includes(':') && !isDualStack }, () => {
+      server.off('error', failed)
+      resolve((server.address() as AddressInfo).port)
+    })
+  })
+}
+
+/** @throws BittorrentError ADDRESS_INVALID */
+export async function resolveEndpoint(text: string): Promise<Endpoint> {
+  const { host, port } = parseEndpoint(text)
+  try {
+    return { ip: canonicalIp((await lookup(host)).address), port }
+  } catch (error) {
+    throw new BittorrentError('ADDRESS_INVALID', `cannot resolve ${host}`, { address: host }, error)
+  }
+}

@@ -1,0 +1,174 @@
+// A relay for pkarr clients (github.com/pubky/pkarr specifies it): `GET` and `PUT` of the signed packet under a public key. Packets
+// are stored as the items that the Mainline node serves too, so both kinds of client see the same. It needs no token, because a packet's
+// signature says who may write it.
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { steadyMs } from '@halley/clock'
+import { Shares } from '@halley/network'
+import { HalleyError } from 'halley'
+import { canonicalIp, holderOf, showEndpoint } from '../addresses.ts'
+import type { BittorrentCounts } from '../counts.ts'
+import { closeHttp, createHttpServer, listenHttp, resolveEndpoint } from '../http.ts'
+import { type Item, type Items, targetOf } from '../items/item.ts'
+import { GETS, ITEMS_IN_FLIGHT, PUTS } from '../mainline/limits.ts'
+import { RateLimit } from '../rates.ts'
+import { itemOf, PAYLOAD_BYTES, packetOf, parsePublicKey, seqOf } from './packet.ts'
+
+export interface RelayOptions {
+  readonly items: Items
+  /** HOST:PORT. */
+  readonly listen: string
+  /** The copies that an acknowledged put has. */
+  readonly copies: number
+  readonly counts: BittorrentCounts
+}
+
+export interface Relay {
+  /** HOST:PORT, with the real port. */
+  readonly address: string
+  /** Takes no more requests, and gives open ones 5 s to finish. */
+  stop(): Promise<void>
+}
+
+interface Reply {
+  readonly status: number
+  readonly headers?: Readonly<Record<string, string>>
+  /** A packet, or why there is none. */
+  readonly body?: Buffer | string
+}
+
+const CORS = {
+  'access-control-allow-origin': '*',
+  'access-control-allow-methods': 'GET, PUT, OPTIONS',
+  'access-control-allow-headers': '*',
+  'access-control-expose-headers': 'Pkarr-Dht-Stored-Nodes'
+}
+
+/** The longest time that a cache may keep a packet, in seconds: as long as an item lives. */
+const MAX_AGE = 7_200
+
+/** The end of the year 9999, in milliseconds. An HTTP date cannot be later. */
+const LAST_DATE = 253_402_300_799_000
+
+const TOO_OFTEN: Reply = { status: 429, headers: { 'retry-after': '1' }, body: 'too many requests' }
+
+/** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
+export async function startRelay(options: RelayOptions): Promise<Relay> {
+  const { counts } = options
+  const requests = new Requests(options)
+  const respond = (
+    request: IncomingMessage,
+    response: ServerResponse,
+    { status, headers, body }: Reply
+  ): void => {
+    if (status >= 400 && status !== 404)
+      counts.add(status === 429 || status >= 500 ? 'pkarrBusy' : 'pkarrRefused')
+    const type = typeof body === 'string' ? { 'content-type': 'text/plain' } : {}
+    // The rest of a body that was refused is not read.
+    const closing = request.complete || request.method !== 'PUT' ? {} : { connection: 'close' }
+    response.writeHead(status, { ...CORS, ...type, ...closing, ...headers }).end(body)
+  }
+  const server = createHttpServer({ counts, busy: 'pkarrBusy' }, (request, response) =>
+    requests.answer(request).then(
+      (reply) => respond(request, response, reply),
+      (error: unknown) => {
+        if (request.socket.destroyed) return
+        if (!(error instanceof HalleyError)) counts.fault(error)
+        respond(request, response, {
+          status: 500,
+          body: error instanceof HalleyError ? error.message : 'internal error'
+        })
+      }
+    )
+  )
+  const endpoint = await resolveEndpoint(options.listen)
+  const port = await listenHttp(server, endpoint, true)
+  return { address: showEndpoint({ ...endpoint, port }), stop: () => closeHttp(server) }
+}
+
+class Requests {
+  readonly #options: RelayOptions
+  readonly #gets = new RateLimit(GETS, steadyMs())
+  readonly #puts = new RateLimit(PUTS, steadyMs())
+  readonly #inFlight = new Shares(ITEMS_IN_FLIGHT)
+  /** The packet that is being stored for each key. */
+  readonly #publishing = new Map<string, Item>()
+
+  constructor(options: RelayOptions) {
+    this.#options = options
+  }
+
+  async answer(request: IncomingMessage): Promise<Reply> {
+    const { method, url = '', socket } = request
+    if (method === 'OPTIONS') return { status: 204 }
+    if (method !== 'GET' && method !== 'HEAD' && method !== 'PUT')
+      return { status: 405, headers: { allow: 'GET, HEAD, PUT, OPTIONS' } }
+    const k = parsePublicKey(url.slice(1).split('?')[0] as string)
+    if (k === undefined) return { status: 400, body: 'the path is a public key in z-base-32' }
+    const ip = canonicalIp(socket.remoteAddress ?? '::')
+    if ((method === 'PUT' ? this.#puts : this.#gets).take(ip, steadyMs()) !== undefined) return TOO_OFTEN
+    const release = this.#inFlight.tryTake([holderOf(ip)])
+    if (release === undefined) return TOO_OFTEN
+    return (method === 'PUT' ? this.#put(k, request) : this.#get(k, request)).finally(release)
+  }
+
+  async #get(k: Buffer, { headers }: IncomingMessage): Promise<Reply> {
+    const { items, counts } = this.#options
+    const item = await items.get(targetOf({ k, v: k }))
+    const packet = item && packetOf(item)
+    counts.add('pkarrGets')
+    if (packet === undefined) return { status: 404, body: 'there is no packet' }
+    const modified = new Date(Math.min(Number(packet.timestamp / 1_000n), LAST_DATE)).toUTCString()
+    const caching = {
+      'cache-control': `public, max-age=${Math.min(packet.ttl, MAX_AGE)}`,
+      'last-modified': modified
+    }
+    if (Date.parse(modified) <= Date.parse(headers['if-modified-since'] ?? ''))
+      return { status: 304, headers: caching }
+    return {
+      status: 200,
+      headers: { ...caching, 'content-type': 'application/pkarr.org/relays#payload' },
+      body: packet.payload
+    }
+  }
+
+  async #put(k: Buffer, request: IncomingMessage): Promise<Reply> {
+    const { items, copies, counts } = this.#options
+    const payload = await bodyOf(request)
+    if (payload === undefined)
+      return { status: 413, body: `a signed packet has at most ${PAYLOAD_BYTES} bytes` }
+    const match = request.headers['if-match']?.replace(/^"(.*)"$/, '$1')
+    if (match !== undefined && !/^\d{1,20}$/.test(match))
+      return { status: 400, body: 'If-Match is a timestamp in microseconds' }
+    const item = itemOf(k, payload)
+    if (typeof item === 'string') return { status: 400, body: item }
+    const name = k.toString('hex')
+    const other = this.#publishing.get(name)
+    if (other !== undefined && (other.seq as number) > (item.seq as number)) return OUTDATED
+    if (other !== undefined && other.seq !== item.seq && match === undefined)
+      return { status: 428, body: 'another packet of this key is being published; send If-Match' }
+    this.#publishing.set(name, item)
+    const result = await items
+      .put(targetOf(item), item, match === undefined ? undefined : seqOf(BigInt(match)))
+      .finally(() => {
+        if (this.#publishing.get(name) === item) this.#publishing.delete(name)
+      })
+    if (result === 'sequenceOld') return OUTDATED
+    if (result === 'casMismatch')
+      return { status: 412, body: 'the stored packet has another timestamp than If-Match' }
+    if (result === 'refused') return { status: 500, body: 'another object has taken the key of this item' }
+    counts.add('pkarrPuts')
+    return { status: 204, headers: { 'pkarr-dht-stored-nodes': String(copies) } }
+  }
+}
+
+const OUTDATED: Reply = { status: 409, body: 'there is a more recent packet' }
+
+/** Undefined as soon as it is too large. */
+async function bodyOf(request: IncomingMessage): Promise<Buffer | undefined> {
+  let body = Buffer.alloc(0)
+  for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+    if (body.length + chunk.length > PAYLOAD_BYTES) return undefined
+    body = Buffer.concat([body, chunk])
+  }
+  return body
+}
