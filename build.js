@@ -50,7 +50,9 @@ const FILES = [
   'packages/bittorrent/src/items/item.aso.js',
   'packages/bittorrent/src/swarm/swarm.aso.js',
   'examples/greeting/greeting.aso.js',
-  'examples/lifetimes/lifetimes.aso.js'
+  'examples/lifetimes/lifetimes.aso.js',
+  // The objects and pages of `halley serve`.
+  ...['archive', 'rendezvous', 'telephone', 'topics', 'web-cache'].map((name) => `examples/${name}`)
 ]
 
 // In an installed package there is nothing to make. npm calls this there where a project links to it.
@@ -63,12 +65,17 @@ if (isPacked()) {
   for (const name of readdirSync(DIST, { recursive: true, encoding: 'utf8' }))
     if (/\.[jt]s$/.test(name)) importByPath(name.split(sep).join('/'))
   run('packages/cli/bin/bundle.js', join(DIST, 'program'), DIST)
-  for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true })
+  for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')
   cpSync(join(DIST, 'program/client.js'), join(DIST, 'client.js'))
 } else {
   writeEntries('..', 'ts')
   if (isInstalled()) await ensureNode()
+}
+
+/** @param {string} path */
+function isShipped(path) {
+  return !(path.startsWith(join(ROOT, 'examples')) && /\.(test\.ts|md)$/.test(path))
 }
 
 /** npm names the folder that it makes a package of. Other package managers install nothing but packages. */

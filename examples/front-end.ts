@@ -1,35 +1,11 @@
-// Code shared by the example applications' front ends: their options, a Halley node and an HTTP server that start and stop together,
-// instances of classes, and retries for transient errors.
+// Code shared by the example applications' front ends: addresses, instances of classes, and retries for transient errors. serving.ts starts
+// and stops them.
 import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
-import { createServer, IncomingMessage, type Server } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { networkInterfaces } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type ParseArgsConfig, parseArgs } from 'node:util'
-import {
-  type CreateNodeOptions,
-  createNode,
-  type HalleyError,
-  type HalleyNode,
-  type Remote,
-  type Storable,
-  type Watched
-} from 'halley-dht'
-
-const TEXT = { type: 'string' } as const
-const USUAL = {
-  listen: TEXT,
-  data: TEXT,
-  copies: TEXT,
-  bootstrap: { type: 'string' as const, multiple: true as const, default: [] as string[] }
-}
-const USAGE = 'usage: serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]'
-/** The idle timeout of a client. */
-const SILENCE_MS = 600_000
-/** Clients in Go, such as restic, close an idle connection after 90 s. A server that does so first may race with their next request. */
-const IDLE_MS = 120_000
-/** The grace period for open requests at shutdown. */
-const STOP_MS = 10_000
+import type { HalleyError, HalleyNode, Remote, Storable, Watched } from 'halley-dht'
 
 /** The interval and the timeout for polling the node's readiness. */
 const READY_MS = 200
@@ -151,65 +127,6 @@ export async function createGroups(node: HalleyNode, stopping: AbortSignal): Pro
   }
 }
 
-type Options = NonNullable<ParseArgsConfig['options']>
-type Values<T extends Options> = ReturnType<typeof parseArgs<{ options: T }>>['values']
-
-/**
- * Serves an application as the command line says.
- * @param name the program's name
- * @param attach makes the server answer requests. The signal is aborted when the program stops. What it returns is awaited before the
- * program says that it serves. `isFirst`: there was no --bootstrap
- * @param own the options that only this application has, as `parseArgs` takes them. `usage` shows them
- */
-export async function serve<T extends Options = Record<never, never>>(
-  name: string,
-  tuning: CreateNodeOptions['tuning'],
-  attach: (
-    node: HalleyNode,
-    server: Server,
-    stopping: AbortSignal,
-    given: Values<T> & { readonly isFirst: boolean }
-  ) => unknown,
-  own?: { readonly usage: string; readonly options: T }
-): Promise<void> {
-  const usage = [USAGE, own?.usage].join(' ')
-  const { listen, data, bootstrap, copies, ...given } = options(usage, own?.options)
-  const { address, family, port } = await addressOf(listen)
-  const node = await createNode({
-    ...(data === undefined ? {} : { data }),
-    ...(copies === undefined ? {} : { n: Number(copies) }),
-    ...(tuning === undefined ? {} : { tuning }),
-    bootstrap,
-    listen: [`/ip${family}/${address}/tcp/0`]
-  }).catch((error) => fail(error))
-  const server = createServer({ requestTimeout: 0, keepAliveTimeout: IDLE_MS, IncomingMessage: Upgradable })
-  const stopping = new AbortController()
-  const attached = attach(node, server, stopping.signal, {
-    ...(given as Values<T>),
-    isFirst: bootstrap.length === 0
-  })
-  server.setTimeout(SILENCE_MS)
-  const stop = async (status: number) => {
-    stopping.abort()
-    setTimeout(() => server.closeAllConnections(), STOP_MS).unref()
-    if (server.listening) await new Promise((resolve) => server.close(resolve))
-    await node.stop()
-    process.exit(status)
-  }
-  server.listen(port, address, async () => {
-    await attached
-    console.log(`${name}: http://${listen}/`)
-    console.log(`for other machines: --bootstrap ${node.addresses().join(' --bootstrap ')}`)
-    if (bootstrap.length === 0 && copies === undefined)
-      console.log('2 machines have to be up, since data are kept at 3; for a machine alone add --copies 1')
-  })
-  server.on('error', (error) => {
-    console.error(error.message)
-    void stop(1)
-  })
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void stop(0))
-}
-
 /** Reads `HOST:PORT` of the command line. Ends the program if it is invalid. */
 export async function addressOf(text: string) {
   const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(text) ?? []
@@ -217,28 +134,16 @@ export async function addressOf(text: string) {
   return { ...(await lookup(host).catch((error) => fail(error))), port: Number(port) }
 }
 
+/** The URL under which the client has reached this server, without a path. */
+export function originOf({ socket, headers }: IncomingMessage): string {
+  return `${'encrypted' in socket ? 'https' : 'http'}://${headers.host}`
+}
+
 /** The address at which others reach a server. For a wildcard address, this is the machine's first address that is not loopback. */
 export function reachable(address: string): string {
   if (address !== '::' && address !== '0.0.0.0') return address
   const all = Object.values(networkInterfaces()).flatMap((some) => some ?? [])
   return all.find(({ internal, family }) => !internal && family === 'IPv4')?.address ?? '127.0.0.1'
-}
-
-/**
- * A request that is an upgrade only if it opens a WebSocket. Some clients send `Upgrade: h2c` with each request, and Node.js would give
- * these no answer.
- */
-class Upgradable extends IncomingMessage {
-  declare private isAsked: boolean
-
-  // The parser sets this before it adds the headers, and reads it after them.
-  get upgrade(): boolean {
-    return this.isAsked && /^websocket$/i.test(this.headers.upgrade ?? '')
-  }
-
-  set upgrade(isAsked: boolean | null) {
-    this.isAsked = isAsked === true
-  }
 }
 
 /** Waits for the node to become ready, because most clients retry only a few times. @returns why it is still not ready, if so */
@@ -268,17 +173,6 @@ export async function retried<T>(act: () => Promise<T>, also?: string): Promise<
       if (attempt >= ATTEMPTS || !mayPass) throw error
       await delay(Math.min(100 * 2 ** attempt, LONGEST_PAUSE_MS) * (0.5 + Math.random() / 2))
     }
-  }
-}
-
-function options(usage: string, own: Options = {}) {
-  try {
-    const values = parseArgs({ options: { ...own, ...USUAL } }).values as Values<typeof USUAL>
-    const { listen, ...others } = values
-    if (listen === undefined) throw new Error('--listen is missing')
-    return { ...others, listen }
-  } catch (error) {
-    return fail(`${(error as Error).message}\n${usage}`, 2)
   }
 }
 

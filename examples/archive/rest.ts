@@ -8,7 +8,8 @@ import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
-import { HttpError } from '../front-end.ts'
+import type { Access } from '../access.ts'
+import { HttpError, originOf } from '../front-end.ts'
 import { type Archive, sizeOf, type Written } from './archive.ts'
 import type { Catalog, OpenRepository } from './catalog.ts'
 
@@ -38,11 +39,13 @@ interface RestRequest {
 export class Rest {
   readonly #archive: Archive
   readonly #catalog: Catalog
+  readonly #access: Access
   readonly #isAppendOnly: boolean
   readonly #secrets = new Map<string, Promise<string>>()
 
   /** @param isAppendOnly nothing but locks may be deleted */
-  constructor(archive: Archive, catalog: Catalog, isAppendOnly = false) {
+  constructor(archive: Archive, catalog: Catalog, access: Access, isAppendOnly = false) {
+    this.#access = access
     this.#catalog = catalog
     this.#archive = archive
     this.#isAppendOnly = isAppendOnly
@@ -77,6 +80,14 @@ export class Rest {
     if (headers['content-range'] !== undefined) throw new HttpError(400, 'a file has to be sent as a whole')
     if (headers.origin !== undefined && !headers.origin.endsWith(`://${headers.host}`))
       throw new HttpError(403, 'a web page from elsewhere sent this request')
+    const isRead = method === 'GET' || method === 'HEAD'
+    // A file for curl has no name that a prefix could cover.
+    if (!isRead || path !== '/')
+      this.#access.check(
+        headers,
+        isRead ? 'read' : 'write',
+        method === 'PUT' || FILE.test(path) ? '' : path.slice(1)
+      )
     const asked = { request, response, secret: await this.#secretOf(headers.authorization) }
     if (method === 'PUT') return this.#store(asked, path)
     const [, hash] = FILE.exec(path) ?? []
@@ -99,7 +110,7 @@ export class Rest {
     const isNamed = FILE.test(`/${wanted}`)
     const { hash, upload } = await this.#write(request, response, LARGEST, isNamed ? wanted : undefined)
     const isNew = await this.#catalog.keep(hash, secret, upload)
-    const url = `http://${request.headers.host}/${hash}`
+    const url = `${originOf(request)}/${hash}`
     response.writeHead(isNew ? 201 : 200, { location: url, 'content-type': 'text/plain' }).end(`${url}\n`)
   }
 

@@ -2,7 +2,8 @@
 //
 //   npx node examples/archive/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT] [--append-only]
 import { setFlagsFromString } from 'node:v8'
-import { createGroups, notReadyReasons, serve } from '../front-end.ts'
+import { createGroups, notReadyReasons } from '../front-end.ts'
+import { serve } from '../serving.ts'
 import { Archive } from './archive.ts'
 import { Catalog } from './catalog.ts'
 import { Rest } from './rest.ts'
@@ -29,7 +30,7 @@ await serve(
   (node, server, stopping, given) => {
     if (given.isFirst) void createGroups(node, stopping)
     const archive = new Archive(node)
-    const rest = new Rest(archive, new Catalog(node, archive), given['append-only'])
+    const rest = new Rest(archive, new Catalog(node, archive), given.access, given['append-only'])
     server.on('request', (request, response) => void rest.answer(request, response, notReadyReasons(node)))
     server.on('checkContinue', (...asked) => server.emit('request', ...asked))
   },

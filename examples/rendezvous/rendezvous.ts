@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { request as ask, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { HalleyError } from 'halley-dht'
+import type { Access } from '../access.ts'
 import { HttpError, retried } from '../front-end.ts'
 import type { Address, Datagrams } from './datagrams.ts'
 import type { Packet } from './trigger.aso.ts'
@@ -20,11 +21,13 @@ const ANSWER_MS = 10_000
 export class Rendezvous {
   readonly #triggers: Triggers
   readonly #datagrams: Datagrams
+  readonly #access: Access
   readonly #stopping: AbortSignal
   /** The controller that stops each forwarding to a program. */
   readonly #targets = new Map<string, AbortController>()
 
-  constructor(triggers: Triggers, datagrams: Datagrams, stopping: AbortSignal) {
+  constructor(triggers: Triggers, datagrams: Datagrams, access: Access, stopping: AbortSignal) {
+    this.#access = access
     this.#triggers = triggers
     this.#datagrams = datagrams
     this.#stopping = stopping
@@ -37,6 +40,7 @@ export class Rendezvous {
       if (response.headersSent || request.socket.destroyed) return void response.destroy()
       const { code, message } = error as HalleyError
       const status = error instanceof HttpError ? error.status : code === 'HANDLER_THREW' ? 403 : 503
+      if (error instanceof HttpError) response.setHeaders(new Map(Object.entries(error.headers)))
       if (status === 503) response.setHeader('retry-after', '5')
       response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${message}\n`)
     }
@@ -48,6 +52,8 @@ export class Rendezvous {
     const [, name = ''] = NAME.exec(pathname) ?? []
     if (name === '' || name.length > MAX_NAME)
       throw new HttpError(404, 'a name has letters, digits, -_.~ and /, and at most 200 of them')
+    const isSender = method === 'POST' || (method === 'PUT' && !searchParams.has('to'))
+    this.#access.check(headers, isSender ? 'read' : 'write', name)
     const [, credentials = ''] = /^Basic (\S+)$/i.exec(headers.authorization ?? '') ?? []
     const password = Buffer.from(credentials, 'base64')
       .toString()

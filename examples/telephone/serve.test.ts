@@ -5,7 +5,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { serveAlone } from '../../test/support/served.ts'
+import { serveAlone, serveGuarded } from '../../test/support/served.ts'
 import { until } from '../../test/support/wait.ts'
 import { Message, readMessage } from './message.ts'
 
@@ -235,4 +235,34 @@ test('with --redirect callers are told where the phones are', async (t) => {
   await bob.register()
   ann.ask('INVITE', 'sip:bob@home')
   assert.equal((await ann.gets(302)).get('Contact'), `<${bob.contact}>;q=1`)
+})
+
+test('with a list of users, only these register and call, with the passwords of the list', async (t) => {
+  const { url } = await serveGuarded(t, 'telephone', 'write ann:one\nread bob:two')
+  const register = async (name: string, password: string, status: number) => {
+    const phone = await Phone.udp(t, url, name)
+    const to: [string, string] = ['To', `<sip:${name}@home>`]
+    phone.ask('REGISTER', 'sip:home', to)
+    const challenge = (await phone.gets(401)).get('WWW-Authenticate')
+    phone.ask('REGISTER', 'sip:home', to, ['Authorization', proofOf(challenge, 'REGISTER', name, password)])
+    await phone.gets(status)
+    return phone
+  }
+  const [ann, bob, eve] = [
+    await register('ann', 'one', 200),
+    await register('bob', 'two', 401),
+    await register('eve', '', 401)
+  ]
+  await register('ann', 'guess', 401)
+  for (const user of ['eve:mine', 'ann:one'])
+    assert.equal(
+      (await fetch(url, { method: 'PUT', headers: { authorization: `Basic ${btoa(user)}` } })).status,
+      403
+    )
+  eve.ask('MESSAGE', 'sip:ann@home')
+  await eve.gets(407)
+  bob.ask('MESSAGE', 'sip:ann@home')
+  const challenge = (await bob.gets(407)).get('Proxy-Authenticate')
+  bob.ask('MESSAGE', 'sip:ann@home', ['Proxy-Authorization', proofOf(challenge, 'MESSAGE', 'bob', 'two')])
+  await ann.gets('MESSAGE')
 })

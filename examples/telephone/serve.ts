@@ -2,7 +2,7 @@
 //
 //   npx node examples/telephone/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT] [--redirect]
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { serve } from '../front-end.ts'
+import { serve } from '../serving.ts'
 import { Telephone } from './telephone.ts'
 import { digestOf, NAME, Users } from './users.ts'
 
@@ -14,8 +14,8 @@ const MAX_PASSWORD = 1_000
 await serve(
   'telephone',
   { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 10 },
-  (node, server, stopping, { redirect = false }) => {
-    const users = new Users(node)
+  (node, server, stopping, { redirect = false, access }) => {
+    const users = new Users(node, access)
     const telephone = new Telephone(node, users, server, stopping, redirect)
     server.on('request', (request, response) => {
       answer(users, request, response).catch((error: Error) => {
@@ -25,7 +25,7 @@ await serve(
     })
     return telephone.listening
   },
-  { usage: '[--redirect]', options: { redirect: { type: 'boolean' } } }
+  { lacks: 'tls', usage: '[--redirect]', options: { redirect: { type: 'boolean' } } }
 )
 
 /** Sets the password of a user. The body is the new password, if there is one already. */
@@ -37,6 +37,7 @@ async function answer(users: Users, request: IncomingMessage, response: ServerRe
     /^([^:]*):(.*)$/s.exec(Buffer.from(credentials, 'base64').toString()) ?? []
   if (!NAME.test(name) || password === '')
     return void end(400, 'a password is needed, and a name of letters, digits and -_.+*#')
+  if (!users.mayChoosePassword(name)) return void end(403, 'the operator sets the passwords')
   const former = digestOf(name, password)
   let next = ''
   for await (const chunk of request.setEncoding('utf8')) {

@@ -103,7 +103,7 @@ export class Telephone {
   async #register({ request, from, respond }: ServerTransaction): Promise<void> {
     const name = readUri(uriOf(request.get('To')))?.user
     if (name === undefined || !NAME.test(name)) throw new SipError(404, 'Not Found')
-    const user = await this.#users.read(name)
+    const user = await this.#users.readFor('write', name)
     if (user?.digest && !this.#users.isProven(request, 'Authorization', name, user))
       throw new SipError(401, 'Unauthorized', ['WWW-Authenticate', this.#users.challenge()])
 
@@ -183,7 +183,7 @@ export class Telephone {
   /** A caller who uses a registered user's name must authenticate. Guests may use names that have no password. */
   async #checkCaller(request: Message): Promise<void> {
     const name = readUri(uriOf(request.get('From')))?.user ?? ''
-    const user = await this.#users.read(name)
+    const user = await this.#users.readFor('read', name)
     if (user?.digest && !this.#users.isProven(request, 'Proxy-Authorization', name, user))
       throw new SipError(407, 'Proxy Authentication Required', [
         'Proxy-Authenticate',

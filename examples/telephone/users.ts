@@ -2,6 +2,7 @@
 import { createHash, createHmac, randomBytes } from 'node:crypto'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
+import { Access, type Right } from '../access.ts'
 import { retried, update } from '../front-end.ts'
 import type { Change, User } from './location.aso.ts'
 import { type Message, unquoted } from './message.ts'
@@ -18,11 +19,13 @@ const code = await readObject(new URL('./location.aso.ts', import.meta.url))
 
 export class Users {
   readonly #node: Pick<HalleyNode, 'get' | 'put'>
+  readonly #access: Access
   readonly #secret = randomBytes(16)
   /** The nonce count of each challenge, which detects replayed requests. */
   readonly #uses = new Map<string, number>()
 
-  constructor(node: Pick<HalleyNode, 'get' | 'put'>) {
+  constructor(node: Pick<HalleyNode, 'get' | 'put'>, access = new Access()) {
+    this.#access = access
     this.#node = node
   }
 
@@ -33,6 +36,19 @@ export class Users {
     // After a split of the network the sides are merged at the next write.
     const contacts = Object.assign({}, ...users.map((user) => user.contacts), value?.contacts)
     return value && { ...value, contacts }
+  }
+
+  /** The user, with the password that it takes to register (`write`) or to call (`read`) under the name. The operator's list comes first. */
+  async readFor(right: Right, name: string): Promise<User | undefined> {
+    const listed = this.#access.passwordOf(name)
+    // Nobody can answer the challenge, and nobody learns which names exist.
+    if (!this.#access.allows(name, right, name)) return { digest: this.#sign(`locked ${name}`), contacts: {} }
+    const user = await this.read(name)
+    return listed === undefined ? user : { digest: digestOf(name, listed), contacts: user?.contacts ?? {} }
+  }
+
+  mayChoosePassword(name: string): boolean {
+    return this.#access.passwordOf(name) === undefined && this.#access.allows(undefined, 'write', name)
   }
 
   /** @returns the phones of the user, or undefined if the former password is wrong */

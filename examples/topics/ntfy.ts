@@ -7,7 +7,9 @@ import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { parseDuration } from 'halley-dht'
 import { type WebSocket, WebSocketServer } from 'ws'
+import type { Access, Right } from '../access.ts'
 import { type Archive, sizeOf } from '../archive/archive.ts'
+import { HttpError, originOf } from '../front-end.ts'
 import { fileTypeOf, SNIFFED_BYTES } from './file-types.ts'
 import {
   ATTACH,
@@ -26,6 +28,7 @@ const TOPIC = '[-_A-Za-z0-9]{1,64}'
 const PATH = new RegExp(`^/(${TOPIC}(?:,${TOPIC})*)(?:/(${TOPIC})(/clear|/read)?)?$`)
 /** An uploaded file, with its extension. */
 const FILE = /^\/file\/([-_A-Za-z0-9]+\.\d{1,8}\.\d)(?:\.[A-Za-z0-9]{1,16})?$/
+const PUBLISH = /^(publish|send|trigger)$/
 const ID = /^[0-9a-z]{16}$/
 /** Message ids from a real ntfy server. ntfy sends all messages to a client that names an unknown id. */
 const FOREIGN_ID = /^[-_A-Za-z0-9]{12}$/
@@ -67,10 +70,12 @@ const FORMATS: Record<
 export class Ntfy {
   readonly #topics: Topics
   readonly #files: Archive
+  readonly #access: Access
   readonly #stopping: AbortSignal
   readonly #sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: LARGEST })
 
-  constructor(topics: Topics, files: Archive, stopping: AbortSignal) {
+  constructor(topics: Topics, files: Archive, access: Access, stopping: AbortSignal) {
+    this.#access = access
     this.#topics = topics
     this.#files = files
     this.#stopping = stopping
@@ -95,6 +100,7 @@ export class Ntfy {
       if (response.headersSent || request.socket.destroyed) return void request.socket.destroy()
       const { status, code, message } = toNtfyError(error)
       if (status >= 500) console.error(`${request.method} ${request.url}: ${message}`)
+      if (error instanceof HttpError) response.setHeaders(new Map(Object.entries(error.headers)))
       if (status === 429 || status === 503) response.setHeader('retry-after', '5')
       response.writeHead(status, { 'content-type': 'application/json' })
       response.end(`${JSON.stringify({ code, http: status, error: message })}\n`)
@@ -124,15 +130,23 @@ export class Ntfy {
     if (method === 'OPTIONS') {
       const allowed = {
         'access-control-allow-methods': 'GET, PUT, POST, DELETE',
-        'access-control-allow-headers': '*'
+        'access-control-allow-headers': '*, authorization'
       }
       return void response.writeHead(200, allowed).end()
+    }
+    // A browser's WebSocket or EventSource cannot send the header, so ntfy also takes it in the query.
+    const authorization =
+      request.headers.authorization ?? Buffer.from(parameters.get('auth'), 'base64url').toString()
+    const check = (right: Right, ...topics: readonly string[]) => {
+      for (const topic of topics) this.#access.check({ authorization }, right, topic)
     }
     const isPublished = method === 'POST' || method === 'PUT'
     if (path === '/' && isPublished) {
       const chunks: Buffer[] = []
       for await (const chunk of bodyOf(request, LARGEST_JSON, 41303)) chunks.push(chunk)
-      return this.#publish(response, ...Parameters.ofJson(Buffer.concat(chunks).toString()))
+      const [topic, ...message] = Parameters.ofJson(Buffer.concat(chunks).toString())
+      check('write', topic)
+      return this.#publish(response, topic, ...message)
     }
     if (path === '/v1/health') return send(response, { healthy: true })
     const [, file] = FILE.exec(path) ?? []
@@ -141,6 +155,7 @@ export class Ntfy {
     const topics = [...new Set(names.split(','))]
     const isOne = topics.length === 1
     if (path !== '/' && names === '') throw new NtfyError(404, 40401, 'page not found')
+    if (path !== '/') check(method === 'GET' && !PUBLISH.test(action ?? '') ? 'read' : 'write', ...topics)
     if (isOne && action !== undefined && method === (read === undefined ? 'DELETE' : 'PUT')) {
       const event = read === undefined ? 'message_delete' : 'message_clear'
       return this.#store(response, names, { event, sequence_id: action })
@@ -156,8 +171,7 @@ export class Ntfy {
       response.setHeader('content-type', 'text/html; charset=utf-8')
       return void response.end(await readFile(new URL('./index.html', import.meta.url)))
     }
-    if (isOne && /^(publish|send|trigger)$/.test(action))
-      return this.#publish(response, names, parameters, '')
+    if (isOne && PUBLISH.test(action)) return this.#publish(response, names, parameters, '')
     if (action === 'auth') return send(response, { success: true })
     if (topics.length > MAX_TOPICS) throw new NtfyError(400, 40009, `at most ${MAX_TOPICS} topics at once`)
     if (action === 'ws') return this.#socket(request, response, topics, parameters, head)
@@ -222,7 +236,7 @@ export class Ntfy {
     const { upload } = await this.#files.write(all(), FILE_MS)
     const { type, extension } = fileTypeOf(first)
     const [end = extension] = /\.[A-Za-z0-9]{1,16}$/.exec(name) ?? []
-    const url = `http://${request.headers.host}/file/${upload}${end}`
+    const url = `${originOf(request)}/file/${upload}${end}`
     return { name: name || `attachment${end}`, type, size: sizeOf(upload), expires, url }
   }
 
@@ -394,6 +408,7 @@ function textOf(message: Partial<Message>): string {
 
 function toNtfyError(error: unknown): NtfyError {
   if (error instanceof NtfyError) return error
+  if (error instanceof HttpError) return new NtfyError(error.status, 100 * error.status + 1, error.message)
   const { code = '', message } = error as { code?: string; message: string }
   if (code === 'BUDGET_EXCEEDED' || code === 'TOPIC_FULL')
     return new NtfyError(429, 42901, 'limit reached: too many requests')

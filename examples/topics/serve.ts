@@ -2,7 +2,8 @@
 //
 //   npx node examples/topics/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
 import { Archive } from '../archive/archive.ts'
-import { createGroups, notReadyReasons, serve } from '../front-end.ts'
+import { createGroups, notReadyReasons } from '../front-end.ts'
+import { serve } from '../serving.ts'
 import { Ntfy } from './ntfy.ts'
 import { Topics } from './topics.ts'
 
@@ -12,9 +13,9 @@ const CPU_MS = 20_000
 await serve(
   'topics',
   { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
-  (node, server, stopping, { isFirst }) => {
+  (node, server, stopping, { isFirst, access }) => {
     if (isFirst) void createGroups(node, stopping)
-    const ntfy = new Ntfy(new Topics(node), new Archive(node), stopping)
+    const ntfy = new Ntfy(new Topics(node), new Archive(node), access, stopping)
     server.on('request', (request, response) => void ntfy.answer(request, response, notReadyReasons(node)))
     server.on('upgrade', (request, socket, head) => {
       void ntfy.upgrade(request, socket, head, notReadyReasons(node))

@@ -6,7 +6,8 @@ import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { addressOf, fail, reachable, serve } from '../front-end.ts'
+import { addressOf, fail, reachable } from '../front-end.ts'
+import { serve } from '../serving.ts'
 import { Directory } from './directory.ts'
 import { serveDns } from './dns.ts'
 import { Pages } from './pages.ts'
@@ -64,6 +65,7 @@ await serve(
     await serveDns(listen, { names: [...sites.keys()], proxies, servers }, stopping).catch(fail)
   },
   {
+    lacks: 'users',
     usage: '--site NAME=URL... [--dns HOST:PORT] [--megabytes COUNT]',
     options: {
       site: { type: 'string', multiple: true },

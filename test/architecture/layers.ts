@@ -12,6 +12,7 @@ const NEIGHBOURS = new Set([
   '@halley/cli → @halley/gateway',
   '@halley/cli → @halley/bittorrent',
   '@halley/cli → @halley/console',
+  '@halley/cli → @halley/examples',
   '@halley/cli → @halley/testing',
   '@halley/console → @halley/client',
   '@halley/console → @halley/testing',

@@ -38,6 +38,11 @@ await build({
   platform: 'node',
   format: 'esm',
   target: 'node22.18',
+  // The applications import the package by its name, whose files in `dist` are written after the bundle.
+  alias: {
+    'halley-dht': join(CHECKOUT, 'packages/halley/src/index.ts'),
+    'halley-dht/object': join(CHECKOUT, 'packages/aso/src/index.ts')
+  },
   // These load a native library, a program or WebAssembly from their own packages.
   external: ['esbuild', 'lmdb', 'quickjs-emscripten', 'udx-native'],
   minifyWhitespace: true,

@@ -27,6 +27,7 @@ const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url))
 const BUILDER = fileURLToPath(new URL('./bundle.js', import.meta.url))
 const CONSOLE = fileURLToPath(new URL('../../console/bin/build.js', import.meta.url))
 const SOURCES = fileURLToPath(new URL('../src/main.ts', import.meta.url))
+const EXAMPLES = join(CHECKOUT, 'examples')
 
 /** Number of bundles that are kept. A running process may still load a file from an older one. */
 const KEPT = 4
@@ -88,8 +89,9 @@ function digestOfSources() {
     const entries = readdirSync(folder, { withFileTypes: true })
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
       const path = join(folder, entry.name)
+      if (entry.name === 'node_modules') continue
       if (entry.isDirectory()) walk(path)
-      else add(path)
+      else if (!folder.startsWith(EXAMPLES) || entry.name.endsWith('.ts')) add(path)
     }
   }
   const packages = join(CHECKOUT, 'packages')
@@ -98,6 +100,7 @@ function digestOfSources() {
     if (existsSync(sources)) walk(sources)
   }
   walk(join(CHECKOUT, 'sandbox', 'src'))
+  walk(EXAMPLES)
   for (const file of [BUILDER, CONSOLE, join(CHECKOUT, 'package-lock.json')]) add(file)
   return hash.digest('hex').slice(0, 32)
 }

@@ -113,6 +113,11 @@ export const CLI_ERRORS = {
     advice: 'Wait until the copies are repaired, and ask again. The message says what is missing.',
     retry: true
   },
+  APPLICATION_FAILED: {
+    means: 'the application of `halley serve` could not start',
+    advice: 'The message names the address or the file that is wrong.',
+    retry: false
+  },
   STOP_SLOW: {
     means: 'a node did not stop in time, and its process was ended',
     advice: 'No acknowledged write is lost. If it happens again, check whether the disk is slow.',

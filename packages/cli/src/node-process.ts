@@ -28,6 +28,18 @@ export interface NodeProcess extends CreateNodeOptions {
   /** How long the node keeps serving after a stop request, in milliseconds. */
   readonly drainMs?: number
   readonly bittorrent?: BittorrentOptions
+  readonly application?: HostedApplication
+}
+
+/** What `halley serve` runs on the node. */
+export interface HostedApplication {
+  readonly name: string
+  /** @param isFirst the node has no --bootstrap */
+  begin(
+    node: HalleyNode,
+    isFirst: boolean,
+    warn: (text: string) => void
+  ): Promise<{ readonly url: string; stop(): Promise<void> }>
 }
 
 /** How long a node keeps answering after it has left the ring, in milliseconds, so that `halley leave` sees the result. */
@@ -39,7 +51,7 @@ const STOP_MS = 20_000
 
 /** Runs until `stop` is requested. @throws HalleyError, GatewayError, CliError STOP_SLOW */
 export async function runNode(options: NodeProcess, stop: StopRequest, terminal: Terminal): Promise<void> {
-  const { gateway: http, json, logForm, drainMs, bittorrent, ...node } = options
+  const { gateway: http, json, logForm, drainMs, bittorrent, application, ...node } = options
   const log = (event: LogEvent): void => terminal.err(logLine(event, logForm))
   const logNow = (entry: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...entry })
   const warn = (event: string, warning: string): void =>
@@ -63,8 +75,12 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
           : await beginBittorrent(running, { ...bittorrent, folder: options.data, onFault })
       gateway.show(torrents?.metrics ?? [])
       if (torrents !== undefined) gateway.serveTracker(torrents.admin)
+      let served: Awaited<ReturnType<HostedApplication['begin']>> | undefined
       try {
-        announce(running, gateway, torrents, options, terminal)
+        served = await application?.begin(running, !node.bootstrap?.length, (text) =>
+          warn('application', text)
+        )
+        announce(running, gateway, torrents, served?.url, options, terminal)
         logNow(started(running, gateway, options))
         globalThis.setTimeout(settleMemory, SETTLED_MS).unref()
         const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
@@ -77,7 +93,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
         })
         if (why !== 'left') await running.drain(drainMs)
       } finally {
-        await inTime(torrents?.stop())
+        await Promise.all([inTime(served?.stop()), inTime(torrents?.stop())])
       }
     } finally {
       await inTime(gateway.stop())
@@ -96,6 +112,7 @@ function announce(
   node: HalleyNode,
   { url, adminUrl }: Gateway,
   torrents: Bittorrent | undefined,
+  application: string | undefined,
   options: NodeProcess,
   terminal: Terminal
 ): void {
@@ -113,6 +130,7 @@ function announce(
         addresses,
         http: url,
         httpAdmin: adminUrl,
+        application,
         data,
         ...bittorrent
       })
@@ -126,6 +144,7 @@ function announce(
     `node ${node.id} is up`,
     aligned([
       ...addresses.map((address, at) => [at === 0 ? 'listens on' : '', address] as const),
+      [options.application?.name ?? '', application],
       ['HTTP', url],
       ['operators', adminUrl],
       ['console', `${adminUrl ?? url}/console`],

@@ -38,6 +38,7 @@ import { addRepair } from './commands/repair.ts'
 import { addRestore } from './commands/restore.ts'
 import { addRing } from './commands/ring.ts'
 import { addRows } from './commands/rows.ts'
+import { addServe } from './commands/serve.ts'
 import { addSet } from './commands/set.ts'
 import { addKeygen, addSign } from './commands/sign.ts'
 import { addSource } from './commands/source.ts'
@@ -100,6 +101,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addTry(program, terminal)
   addDev(program, terminal)
   addStart(program, terminal)
+  addServe(program, terminal)
   addSet(program, terminal)
   addPut(program, terminal)
   addDeploy(program, terminal)

@@ -1,38 +1,18 @@
 // HTTPS: with a certificate that openssl makes for the test, and with one that replaces it while the gateway runs.
 import assert from 'node:assert/strict'
-import { execFileSync, spawnSync } from 'node:child_process'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
-import { join } from 'node:path'
 import { json, text } from 'node:stream/consumers'
-import test, { type TestContext } from 'node:test'
+import test from 'node:test'
 import { connect, type TLSSocket } from 'node:tls'
-import { temporaryFolder } from '../../../test/support/folder.ts'
+import { certify, EC, NO_OPENSSL as skip } from '../../../test/support/certificate.ts'
 import { until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { startGateway } from '../src/start.ts'
 import { FakeNode } from './fake-node.ts'
 import { bearer, connected, fileOf, served } from './served.ts'
-
-const skip = spawnSync('openssl', ['version']).status === 0 ? false : 'openssl is not installed'
-
-const EC = ['ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1']
-
-function certify(t: TestContext) {
-  const folder = temporaryFolder(t)
-  const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')]
-  const make = (name: string, kind = EC, days = 90) => {
-    const subject = ['-subj', `/CN=${name}`, '-addext', 'subjectAltName=IP:127.0.0.1']
-    const files = ['-keyout', key, '-out', cert, '-days', String(days)]
-    execFileSync('openssl', ['req', '-x509', '-nodes', '-newkey', ...kind, ...subject, ...files], {
-      stdio: 'pipe'
-    })
-  }
-  make('first')
-  return { cert, key, make }
-}
 
 async function nameAt(url: string, cert: string): Promise<string | undefined> {
   const [response] = await once(get(`${url}/healthz`, { ca: readFileSync(cert), agent: false }), 'response')

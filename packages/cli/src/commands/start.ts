@@ -1,6 +1,7 @@
 // halley start: runs a node in the foreground. This module defines and checks its flags; node-process.ts runs it.
 import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
 import { type Command, Option } from 'commander'
+import type { CreateNodeOptions } from 'halley'
 import {
   collectValues,
   type HostPort,
@@ -19,13 +20,14 @@ import {
 import { readSecret } from '../files.ts'
 import { millisArgument, readFlags, readLimits, withFlags } from '../flags.ts'
 import { LOG_FORMATS, type LogFormat } from '../log-line.ts'
+import type { HostedApplication } from '../node-process.ts'
 import { example, withJson } from '../options.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 import { readWebhooks, webhooksOption } from '../webhooks.ts'
 
 /** The flags of the process and of its HTTP interface. The node's own flags come from the option tables (../flags.ts). */
-interface StartCommand extends QuorumArguments, BittorrentArguments {
+export interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly data: string
   readonly http: HostPort
   readonly httpHost?: string[]
@@ -50,6 +52,21 @@ export function addStart(program: Command, terminal: Terminal): void {
   const command = program
     .command('start')
     .description('Start a node with its HTTP interface; Ctrl-C stops it.')
+    .action((options: StartCommand) => start(command, options, terminal))
+  withStartFlags(command)
+  example(
+    command,
+    'halley start',
+    'halley start --data /tmp/second --http 127.0.0.1:0 --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
+    'halley start --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/node7.example.org/tcp/4001',
+    'halley start --http 0.0.0.0:7070 --tokens tokens --secret-file secret --tls-cert cert.pem --tls-key key.pem',
+    'halley start --bittorrent 0.0.0.0:6881 --tracker 0.0.0.0:6969',
+    'halley start --placement ring --zone rack-7 --weight 2 --bootstrap /ip4/10.0.0.1/tcp/4001/p2p/12D3Koo…'
+  )
+}
+
+export function withStartFlags(command: Command): Command {
+  command
     .option('--data <folder>', 'folder for the identity and the objects of the node', './halley-data')
     .addOption(
       new Option(
@@ -110,25 +127,8 @@ export function addStart(program: Command, terminal: Terminal): void {
       (text) => (/^\s*0+\s*[a-z]*\s*$/i.test(text) ? 0 : millisArgument(text))
     )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
-    .action(async (options: StartCommand) => {
-      const fault =
-        quorumFault(options) ??
-        bittorrentFault(options) ??
-        tlsFault(options) ??
-        originFault(options) ??
-        secretFault(options)
-      if (fault !== undefined) command.error(`error: ${fault}`)
-      await start(options, terminal)
-    })
-  withJson(withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
-  example(
-    command,
-    'halley start',
-    'halley start --data /tmp/second --http 127.0.0.1:0 --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
-    'halley start --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/node7.example.org/tcp/4001',
-    'halley start --http 0.0.0.0:7070 --tokens tokens --secret-file secret --tls-cert cert.pem --tls-key key.pem',
-    'halley start --bittorrent 0.0.0.0:6881 --tracker 0.0.0.0:6969',
-    'halley start --placement ring --zone rack-7 --weight 2 --bootstrap /ip4/10.0.0.1/tcp/4001/p2p/12D3Koo…'
+  return withJson(
+    withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS }))
   )
 }
 
@@ -138,7 +138,23 @@ function secretFault({ secretOptional, secretFile }: StartCommand): string | und
     : undefined
 }
 
-async function start(options: StartCommand, terminal: Terminal): Promise<void> {
+/** @param application runs beside the node's HTTP interface, and has defaults for the node */
+export async function start(
+  command: Command,
+  options: StartCommand,
+  terminal: Terminal,
+  application?: HostedApplication & {
+    readonly listen: string[]
+    readonly tuning: CreateNodeOptions['tuning']
+  }
+): Promise<void> {
+  const fault =
+    quorumFault(options) ??
+    bittorrentFault(options) ??
+    tlsFault(options) ??
+    originFault(options) ??
+    secretFault(options)
+  if (fault !== undefined) command.error(`error: ${fault}`)
   const { data, http, secretFile, json = false } = options
   // This comes first, so that a Ctrl-C during the start stops the node as soon as it has started.
   const stop = stopRequest(options.lifeline ? process.stdin : undefined)
@@ -148,10 +164,11 @@ async function start(options: StartCommand, terminal: Terminal): Promise<void> {
     const chosen = {
       data,
       mdns: false,
+      ...definedOnly({ application, listen: application?.listen }),
       ...readFlags(NODE_OPTIONS, options),
       ...(await readWebhooks(options.webhooks)),
       limits: readLimits(options),
-      tuning: readFlags(TUNING_OPTIONS, options),
+      tuning: { ...application?.tuning, ...readFlags(TUNING_OPTIONS, options) },
       gateway: { ...http, ...gatewayOptions(options) },
       json,
       logForm: options.log ?? (json ? 'json' : 'text')
@@ -178,16 +195,19 @@ function originFault({ allowOrigin = [], tokens }: StartCommand): string | undef
     : undefined
 }
 
+export function tlsOf({ tlsCert: cert, tlsKey: key = cert }: StartCommand) {
+  return cert === undefined || key === undefined ? undefined : { cert, key }
+}
+
 function gatewayOptions(options: StartCommand) {
-  const { tokens, tlsCert: cert, tlsKey: key = cert } = options
   return definedOnly({
     names: options.httpHost,
     admin: options.httpAdmin,
     proxies: options.httpProxy,
     ...readFlags(HTTP_OPTIONS, options),
     origins: options.allowOrigin,
-    tokens,
-    tls: cert === undefined || key === undefined ? undefined : { cert, key }
+    tokens: options.tokens,
+    tls: tlsOf(options)
   })
 }
 

@@ -1,0 +1,104 @@
+// Lists of users: their file, and what each application lets strangers, readers and writers do.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { serveGuarded } from '../test/support/served.ts'
+import { until } from '../test/support/wait.ts'
+import { Access } from './access.ts'
+
+const USERS = 'write ann:one\nread bob:two\nwrite:cy cy:three\n'
+const basic = (user: string) => `Basic ${Buffer.from(user).toString('base64')}`
+
+type Case = readonly [user: string, method: string, path: string, status: number, body?: string]
+
+async function statusOf(url: string, [user, method, path, , body]: Case): Promise<number> {
+  const headers = user === '' ? {} : { authorization: basic(user) }
+  const answer = await fetch(url + path, { method, headers, body: body ?? null })
+  await answer.body?.cancel()
+  assert.equal(answer.headers.has('www-authenticate'), answer.status === 401)
+  return answer.status
+}
+
+async function check(url: string, cases: readonly Case[]): Promise<void> {
+  for (const one of cases) assert.equal(await statusOf(url, one), one[3], one.join(' '))
+}
+
+test('a file of users is read as editors save it, and a wrong line is named without its password', () => {
+  const text = '# who may\r\n\r\n  WRITE\tjürgen:a b:c # d  \r\nread:pub *\r\n'
+  for (const bytes of [
+    Buffer.from(text),
+    Buffer.from(`\ufeff${text}`),
+    Buffer.from(`\ufeff${text}`, 'utf16le')
+  ]) {
+    const access = new Access()
+    access.load(bytes)
+    access.check({ authorization: basic('jürgen:a b:c # d') }, 'write', 'any')
+    access.check({}, 'read', 'public')
+    assert.throws(() => access.check({}, 'read', 'private'), { status: 401 })
+    assert.throws(() => access.check({}, 'write', 'public'), { status: 401 })
+  }
+  for (const wrong of [
+    'ann:sesame',
+    'own ann:sesame',
+    'write ann sesame',
+    'write ann:',
+    'read a:b\nwrite a:sesame'
+  ])
+    assert.throws(() => new Access().load(Buffer.from(wrong)), /^Error: line \d (?!.*sesame)/)
+  const nobody = new Access()
+  nobody.load(new Uint8Array())
+  assert.throws(() => nobody.check({ authorization: basic(':') }, 'read', ''), { status: 401 })
+})
+
+test('the archive stores only for its writers, and follows changes of the file', async (t) => {
+  const { url, users, program } = await serveGuarded(t, 'archive', USERS)
+  await check(url, [
+    ['', 'GET', '/', 200],
+    ['', 'POST', '/a/?create=true', 401],
+    ['ann:guess', 'PUT', '/x', 401, 'x'],
+    ['bob:two', 'PUT', '/x', 403, 'x'],
+    ['cy:three', 'PUT', '/cy', 403, 'x'],
+    ['cy:three', 'POST', '/a/?create=true', 403],
+    ['cy:three', 'POST', '/cy/?create=true', 200],
+    ['ann:one', 'PUT', '/x', 201, 'x'],
+    ['', 'GET', `/${'0'.repeat(64)}`, 401],
+    ['bob:two', 'GET', `/${'0'.repeat(64)}`, 404]
+  ])
+  writeFileSync(users, 'wrong')
+  await until(() => program.err.includes('line 1 is not like'))
+  await check(url, [['ann:one', 'PUT', '/x', 200, 'x']])
+  writeFileSync(users, 'read ann:one')
+  await until(async () => (await statusOf(url, ['ann:one', 'PUT', '/x', 403, 'x'])) === 403)
+})
+
+test('topics take messages only from writers, in each way, and show them only to readers', async (t) => {
+  const { url } = await serveGuarded(t, 'topics', `${USERS}write:up *`)
+  const auth = Buffer.from(basic('bob:two')).toString('base64url')
+  await check(url, [
+    ['', 'POST', '/news', 401, 'x'],
+    ['', 'POST', '/', 401, '{"topic": "news"}'],
+    ['bob:two', 'GET', '/news/publish', 403],
+    ['bob:two', 'DELETE', '/news/some-id', 403],
+    ['bob:two', 'PUT', '/news/some-id/clear', 403],
+    ['ann:one', 'POST', '/news', 200, 'x'],
+    ['', 'POST', '/upAbc?up=1', 200, 'x'],
+    ['', 'GET', '/news/json?poll=1', 401],
+    ['', 'GET', '/news/auth', 401],
+    ['cy:three', 'GET', '/cy,news/json?poll=1', 403],
+    ['', 'GET', `/news/sse?poll=1&auth=${auth}`, 200],
+    ['', 'GET', '/v1/health', 200]
+  ])
+})
+
+test('only a writer takes a name of the rendezvous, and only a reader sends to it', async (t) => {
+  const { url } = await serveGuarded(t, 'rendezvous', USERS)
+  await check(url, [
+    ['eve:mine', 'GET', '/ann/builds', 401],
+    ['cy:three', 'GET', '/ann/builds', 403],
+    ['bob:two', 'PUT', '/ann/builds?to=udp:9', 403],
+    ['', 'PUT', '/ann/builds', 401],
+    ['', 'POST', '/ann/builds', 401, 'x'],
+    ['bob:two', 'POST', '/ann/builds', 404, 'x'],
+    ['ann:one', 'GET', '/ann/builds', 200]
+  ])
+})

@@ -1,0 +1,77 @@
+// Who may use an application. The operator lists that in the file of --users; without one, everybody may do everything.
+//
+//   write ann:PASSWORD          `write` includes `read`
+//   write:bob/ bob:PASSWORD     only the names that begin with this: repositories, topics and so on
+//   read *                      everybody, also without a password
+import { createHash } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
+import { decodeText } from '@halley/model'
+import { HttpError } from './front-end.ts'
+
+export type Right = 'read' | 'write'
+
+interface Grant {
+  readonly right: Right
+  readonly prefix: string
+}
+
+interface User {
+  readonly password: string
+  readonly grants: Grant[]
+}
+
+const LINE = /^(read|write)(?::(\S+))?\s+(?:\*|([^:\s]+):(.+))$/i
+
+export class Access {
+  #users = new Map<string, User>()
+  #everybody: readonly Grant[] = [{ right: 'write', prefix: '' }]
+
+  /** Replaces the list. @throws Error that names the wrong line, without quoting it */
+  load(bytes: Uint8Array): void {
+    const text = decodeText(bytes)
+    if (text === undefined) throw new Error('it is neither UTF-8 nor UTF-16')
+    const [users, everybody] = [new Map<string, User>(), [] as Grant[]]
+    for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
+      if (/^\s*(#|$)/.test(line)) continue
+      const [, right, prefix = '', name, password = ''] = LINE.exec(line.trim()) ?? []
+      if (right === undefined) throw new Error(`line ${at + 1} is not like "write NAME:PASSWORD" or "read *"`)
+      const user =
+        name === undefined ? { password, grants: everybody } : (users.get(name) ?? { password, grants: [] })
+      if (user.password !== password) throw new Error(`line ${at + 1} gives ${name} a second password`)
+      user.grants.push({ right: right.toLowerCase() as Right, prefix })
+      if (name !== undefined) users.set(name, user)
+    }
+    this.#users = users
+    this.#everybody = everybody
+  }
+
+  /** Undefined if the user is not listed. */
+  passwordOf(user: string): string | undefined {
+    return this.#users.get(user)?.password
+  }
+
+  /** @param user who has proven the password. Undefined: anybody */
+  allows(user: string | undefined, right: Right, name: string): boolean {
+    return [...this.#everybody, ...(this.#users.get(user ?? '')?.grants ?? [])].some(
+      (grant) => (grant.right === 'write' || right === 'read') && name.startsWith(grant.prefix)
+    )
+  }
+
+  /** Checks the user of HTTP's basic authentication. @throws HttpError 401, 403 */
+  check({ authorization = '' }: IncomingMessage['headers'], right: Right, name: string): void {
+    if (this.allows(undefined, right, name)) return
+    const [, credentials = ''] = /^Basic (\S+)$/i.exec(authorization) ?? []
+    const [user = '', password = ''] = Buffer.from(credentials, 'base64').toString().split(/:(.*)/s)
+    const listed = this.passwordOf(user)
+    // The time that it takes to compare hashes tells nothing about a password.
+    if (listed === undefined || hashOf(listed) !== hashOf(password))
+      throw new HttpError(401, 'this needs the name and the password of a user', {
+        'www-authenticate': 'Basic realm="halley", charset="UTF-8"'
+      })
+    if (!this.allows(user, right, name)) throw new HttpError(403, `${user} may not ${right} here`)
+  }
+}
+
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
+}

@@ -1,0 +1,209 @@
+// Runs an application's HTTP server on a node. Each serve.ts describes its application with `serve`. Run by itself, it gets a node with a
+// few options; `halley serve` loads it instead (applications.ts), and brings a node with all options of `halley start`.
+import { once } from 'node:events'
+import { readFileSync, unwatchFile, watchFile } from 'node:fs'
+import { createServer, IncomingMessage, type Server } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { type ParseArgsConfig, parseArgs } from 'node:util'
+import { type CreateNodeOptions, createNode, type HalleyNode } from 'halley-dht'
+import { Access } from './access.ts'
+import { addressOf, fail } from './front-end.ts'
+
+type Options = NonNullable<ParseArgsConfig['options']>
+type Values<T extends Options> = ReturnType<typeof parseArgs<{ options: T }>>['values']
+
+/** What an application gets besides its own options. */
+interface Setting {
+  /** There was no --bootstrap. */
+  readonly isFirst: boolean
+  readonly access: Access
+}
+
+/** Makes the server answer requests. The signal is aborted when the program stops. What it returns is awaited before the program says that it serves. */
+type Attach<T extends Options> = (
+  node: HalleyNode,
+  server: Server,
+  stopping: AbortSignal,
+  given: Values<T> & Setting
+) => unknown
+
+interface Own<T extends Options> {
+  /** The options that only this application has, as `parseArgs` takes them, and as its usage shows them. */
+  readonly options?: T
+  readonly usage?: string
+  /** What it has to refuse. */
+  readonly lacks?: 'tls' | 'users'
+}
+
+export interface Application extends Own<Options> {
+  readonly name: string
+  /** Defaults for its node. */
+  readonly tuning: CreateNodeOptions['tuning']
+  readonly attach: Attach<Options>
+}
+
+export interface Listening {
+  readonly host: string
+  readonly port: number
+  /** The values of the application's own options. */
+  readonly given: Values<Options>
+  readonly isFirst: boolean
+  /** Files, which are read again when they change. */
+  readonly users?: string | undefined
+  readonly tls?: { readonly cert: string; readonly key: string } | undefined
+  readonly warn: (text: string) => void
+}
+
+/** The idle timeout of a client. */
+const SILENCE_MS = 600_000
+/** Clients in Go, such as restic, close an idle connection after 90 s. A server that does so first may race with their next request. */
+const IDLE_MS = 120_000
+/** The grace period for open requests at shutdown. */
+const STOP_MS = 10_000
+/** How often files are checked for changes. */
+const WATCH_MS = 1_000
+
+/** Resolves when the application serves. @throws Error if a file is wrong, or the address is taken */
+export async function listen(
+  application: Application,
+  node: HalleyNode,
+  { host, port, given, isFirst, users, tls, warn }: Listening
+): Promise<{ readonly url: string; stop(): Promise<void> }> {
+  const stopping = new AbortController()
+  /** A change that cannot be used leaves everything as it was. */
+  const follow = (files: readonly string[], load: () => void): void => {
+    const attempt = (failed: (text: string) => void) => {
+      try {
+        load()
+      } catch (error) {
+        failed(`${[...new Set(files)].join(' and ')}: ${(error as Error).message}`)
+      }
+    }
+    attempt((text) => {
+      throw new Error(text)
+    })
+    const reload = () => attempt((text) => warn(`${text}; what was read before stays in use`))
+    for (const file of files) {
+      watchFile(file, { interval: WATCH_MS, persistent: false }, reload)
+      stopping.signal.addEventListener('abort', () => unwatchFile(file, reload))
+    }
+  }
+  const options = { requestTimeout: 0, keepAliveTimeout: IDLE_MS, IncomingMessage: Upgradable }
+  const secure = tls && createTlsServer(options)
+  const server: Server = secure ?? createServer(options)
+  const stop = async (): Promise<void> => {
+    stopping.abort()
+    setTimeout(() => server.closeAllConnections(), STOP_MS).unref()
+    if (server.listening) await new Promise((resolve) => server.close(resolve))
+  }
+  try {
+    const access = new Access()
+    if (users !== undefined) follow([users], () => access.load(readFileSync(users)))
+    if (tls !== undefined)
+      follow([tls.cert, tls.key], () =>
+        secure?.setSecureContext({ cert: readFileSync(tls.cert), key: readFileSync(tls.key) })
+      )
+    const attached = application.attach(node, server, stopping.signal, {
+      ...given,
+      isFirst,
+      access
+    } as Values<Options> & Setting)
+    await Promise.all([once(server.setTimeout(SILENCE_MS).listen(port, host), 'listening'), attached])
+  } catch (error) {
+    await stop()
+    throw error
+  }
+  server.on('error', (error) => warn(error.message))
+  const address = `${host.includes(':') ? `[${host}]` : host}:${(server.address() as AddressInfo).port}`
+  return { url: `${secure ? 'https' : 'http'}://${address}/`, stop }
+}
+
+/** What `serve` does with an application. */
+let take: (application: Application) => unknown = runAlone
+
+/** Describes an application, and runs it as the command line says, unless it is being loaded. */
+export async function serve<T extends Options = Record<never, never>>(
+  name: string,
+  tuning: Application['tuning'],
+  attach: Attach<T>,
+  own: Own<T> = {}
+): Promise<void> {
+  await take({ name, tuning, attach: attach as Attach<Options>, ...own })
+}
+
+/** The application that a serve.ts describes. It is not run. */
+export async function load(importModule: () => Promise<unknown>): Promise<Application> {
+  const { promise, resolve } = Promise.withResolvers<Application>()
+  take = resolve
+  await importModule()
+  return promise
+}
+
+const TEXT = { type: 'string' } as const
+const USUAL = {
+  listen: TEXT,
+  data: TEXT,
+  copies: TEXT,
+  bootstrap: { type: 'string' as const, multiple: true as const, default: [] as string[] }
+}
+const USAGE = 'usage: serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]'
+
+async function runAlone(application: Application): Promise<void> {
+  const { name, tuning } = application
+  const { listen: at, data, bootstrap, copies, ...given } = readOptions(application)
+  const { address: host, family, port } = await addressOf(at)
+  const node = await createNode({
+    ...(data === undefined ? {} : { data }),
+    ...(copies === undefined ? {} : { n: Number(copies) }),
+    ...(tuning === undefined ? {} : { tuning }),
+    bootstrap,
+    listen: [`/ip${family}/${host}/tcp/0`]
+  }).catch((error) => fail(error))
+  const isFirst = bootstrap.length === 0
+  const serving = await listen(application, node, { host, port, given, isFirst, warn: console.error }).catch(
+    async (error) => {
+      await node.stop()
+      return fail(error)
+    }
+  )
+  for (const signal of ['SIGINT', 'SIGTERM'])
+    process.once(signal, async () => {
+      await serving.stop()
+      await node.stop()
+      process.exit(0)
+    })
+  console.log(`${name}: http://${at}/`)
+  console.log(`for other machines: --bootstrap ${node.addresses().join(' --bootstrap ')}`)
+  if (isFirst && copies === undefined)
+    console.log('2 machines have to be up, since data are kept at 3; for a machine alone add --copies 1')
+}
+
+function readOptions({ options, usage = '' }: Application) {
+  try {
+    const { listen, ...others } = parseArgs({ options: { ...options, ...USUAL } }).values as Values<
+      typeof USUAL
+    >
+    if (listen === undefined) throw new Error('--listen is missing')
+    return { ...others, listen }
+  } catch (error) {
+    return fail(`${(error as Error).message}\n${USAGE} ${usage}`, 2)
+  }
+}
+
+/**
+ * A request that is an upgrade only if it opens a WebSocket. Some clients send `Upgrade: h2c` with each request, and Node.js would give
+ * these no answer.
+ */
+class Upgradable extends IncomingMessage {
+  declare private isAsked: boolean
+
+  // The parser sets this before it adds the headers, and reads it after them.
+  get upgrade(): boolean {
+    return this.isAsked && /^websocket$/i.test(this.headers.upgrade ?? '')
+  }
+
+  set upgrade(isAsked: boolean | null) {
+    this.isAsked = isAsked === true
+  }
+}

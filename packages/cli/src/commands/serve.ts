@@ -1,0 +1,84 @@
+// halley serve NAME: runs one of the applications in `examples` on a node that has all options of `halley start`.
+import { lookup } from 'node:dns/promises'
+import { parseArgs } from 'node:util'
+import { Argument, type Command } from 'commander'
+import { type HostPort, hostPortArgument } from '../arguments.ts'
+import { CliError } from '../errors.ts'
+import { example } from '../options.ts'
+import type { Terminal } from '../terminal.ts'
+import { type StartCommand, start, tlsOf, withStartFlags } from './start.ts'
+
+interface ServeCommand extends StartCommand {
+  readonly address: HostPort
+  readonly users?: string
+}
+
+const NAMES = ['archive', 'topics', 'telephone', 'web-cache', 'rendezvous']
+
+export function addServe(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('serve')
+    .description(
+      'Start a node with an application. It takes all options of halley start, and those of the application.'
+    )
+    .addArgument(
+      new Argument(
+        '<name>',
+        'archive (restic), topics (ntfy), telephone (SIP), web-cache or rendezvous'
+      ).choices(NAMES)
+    )
+    .allowUnknownOption()
+    .allowExcessArguments()
+  for (const option of withStartFlags(command).options) option.hideHelp(option.long !== '--json')
+  command
+    .requiredOption(
+      '--address <host:port>',
+      'where the application serves its clients; without --listen, other nodes reach this one at that host',
+      hostPortArgument
+    )
+    .option(
+      '--users <file>',
+      'who may use it: lines such as "write ann:PASSWORD" and "read *" (default: none, and everybody may)'
+    )
+    .action((name: string, options: ServeCommand) => serve(command, name, options, terminal))
+  example(
+    command,
+    'halley serve archive --address 127.0.0.1:8000 --n 1 --append-only',
+    'halley serve topics --address 10.0.0.1:443 --users users --secret-file secret --tls-cert cert.pem --tls-key key.pem',
+    'halley serve web-cache --address 10.0.0.1:80 --site www.example.org=http://10.0.0.9:8080'
+  )
+}
+
+async function serve(
+  command: Command,
+  name: string,
+  options: ServeCommand,
+  terminal: Terminal
+): Promise<void> {
+  const { listen, loadApplication } = await import('@halley/examples')
+  const application = await loadApplication(name)
+  const { address, users } = options
+  const tls = tlsOf(options)
+  if (application.lacks === 'tls' && tls !== undefined) command.error(`error: ${name} cannot use TLS`)
+  if (application.lacks === 'users' && users !== undefined) command.error(`error: ${name} has no users`)
+  let given: ReturnType<typeof parseArgs>['values']
+  try {
+    given = parseArgs({ args: command.args.slice(1), options: application.options ?? {} }).values
+  } catch (error) {
+    const own = application.usage === undefined ? '' : `, and ${application.usage}`
+    return command.error(
+      `error: ${(error as Error).message.split('. ')[0]}; ${name} takes the options of halley start${own}`
+    )
+  }
+  const failed = (error: Error): never => {
+    throw new CliError('APPLICATION_FAILED', `${name} cannot start: ${error.message}`, {}, error)
+  }
+  const { address: host, family } = await lookup(address.host).catch(failed)
+  await start(command, options, terminal, {
+    name,
+    listen: [`/ip${family}/${host}/tcp/0`],
+    tuning: application.tuning,
+    begin: (node, isFirst, warn) =>
+      listen(application, node, { host, port: address.port, given, isFirst, users, tls, warn }).catch(failed)
+  })
+}
