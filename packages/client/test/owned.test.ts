@@ -5,6 +5,7 @@ import { after, beforeEach, type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import {
   EMPTY_RECORD,
+  latestEntries,
   type Message,
   type ObjectRecord,
   ownedKey,
@@ -20,11 +21,11 @@ import {
   createClient,
   createSecret,
   createUser,
-  type OwnedKeys,
   ownedKeys,
   type User
 } from '../src/index.ts'
 import { sign } from '../src/owned/cryptography.ts'
+import { OwnedKeys } from '../src/owned/owned-keys.ts'
 
 const GUEST_BOOK = `export default {
   onValidate: ({ value }) => typeof value === 'string' && value.length <= 20
@@ -111,13 +112,20 @@ test('the owner writes, anybody reads and watches, and nobody else writes', asyn
     seq,
     entries: [],
     rules: {},
-    skipped: 0
+    skipped: 0,
+    forged: 0
   })
   assert.deepEqual((await watch.next()).value?.value, value)
   assert.deepEqual((await ownedKeys(honest.node).get(key)).value, value)
   assert.equal((await front.node.get(key)).found, false, 'the ordinary key of that name is another one')
   await owner.delete(key)
-  assert.deepEqual((await watch.next()).value, { found: false, entries: [], rules: {}, skipped: 0 })
+  assert.deepEqual((await watch.next()).value, {
+    found: false,
+    entries: [],
+    rules: {},
+    skipped: 0,
+    forged: 0
+  })
   await watch.return()
 })
 
@@ -345,6 +353,40 @@ test('guests that fill a key displace neither each other nor the owner', async (
   await assert.rejects(guest.add(key, 'x'.repeat(65_000)), { code: 'RECORD_FULL' })
   await owner.put(key, 'x'.repeat(65_000))
   assert.equal((await owner.get(key)).entries.length, 9)
+})
+
+test('homes that a flood has filled with different guests keep out neither the owner nor readers', async (t) => {
+  const [key, owner, reader] = [await newKey(), clientOf(t, ann), clientOf(t)]
+  await owner.share(key, { validator: 'export default { onValidate: () => true }' })
+  const { entries } = await settled(key)
+  const body = JSON.stringify('x'.repeat(65_000))
+  const flooded = async (first: number) => {
+    const names = Array.from({ length: 9 }, (_, at) => String(first + at))
+    const flood = await Promise.all(names.map((name) => entryOf(eve, key, { name, body })))
+    return ownedRecord(ownedKey(key), latestEntries([...entries, ...flood]))
+  }
+  const homes = [honest, liar, accomplice]
+  const records = await Promise.all(homes.map((_, at) => flooded(10 * at)))
+  const planted = homes.map(({ node }, at) =>
+    front.ask(node.id, { type: 'write', id: 0, key: ownedKey(key), record: records[at] as ObjectRecord })
+  )
+  await Promise.all(planted)
+  for (const record of records) {
+    answerReadsWith(record, homes)
+    assert.equal((await reader.get(key)).entries.length, 9)
+  }
+  await owner.put(key, 'still mine')
+  answerReadsWith(undefined)
+  assert.equal((await reader.get(key)).value, 'still mine')
+})
+
+test('a forged entry of a guest is left out and counted', async () => {
+  const key = await newKey()
+  const rules = await entryOf(ann, key, { kind: 'rules', body: JSON.stringify({ validator: GUEST_BOOK }) })
+  const forgery = { ...(await entryOf(eve, key, { name: 'a' })), author: bob.id }
+  const lying = new OwnedKeys({ ...front.node.owned, read: async () => [rules, forgery] }, {})
+  const { entries, forged, skipped } = await lying.get(key)
+  assert.deepEqual([entries, forged, skipped], [[], 1, 0])
 })
 
 test('nodes store a private value that they cannot read, and that nobody can claim', async (t) => {

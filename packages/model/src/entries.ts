@@ -41,6 +41,12 @@ const KINDS = ['value', 'encrypted', 'deleted', 'rules'] as const
 export const ENTRY_BODY_BYTES = 64 * 1024
 export const ENTRY_NAME_BYTES = 128
 
+/** Bytes for the entries of a key, besides its rules. Guests cannot take the members' room. Together they fit into one value of 1 MiB. */
+export const ENTRY_ROOM = { member: 320 * 1024, guest: 600 * 1024, stranger: 0 } as const
+
+/** An entry takes this much besides its name and body. */
+const ENTRY_OVERHEAD_BYTES = 256
+
 // Base64 has several spellings for the last character. Only one is allowed, or a third party could make variants of an entry.
 const PUBLIC_KEY = /^[\w-]{42}[AEIMQUYcgkosw048]$/
 const SIGNATURE = /^[\w-]{85}[AQgw]$/
@@ -130,4 +136,16 @@ export function rulesOf(entries: readonly SignedEntry[]): Rules {
 export function standingOf(key: string, rules: Rules, { author, name }: SignedEntry): Standing {
   if (author === ownerOf(key) || rules.writers?.includes(author)) return 'member'
   return rules.validator === undefined || name === '' || rules.banned?.includes(author) ? 'stranger' : 'guest'
+}
+
+export function bytesOfEntry({ name, body }: SignedEntry): number {
+  return ENTRY_OVERHEAD_BYTES + bytesOfText(name) + bytesOfText(body)
+}
+
+/** Whether some entry of a guest would not fit any more. Homes may then hold different ones, because each keeps those that came first. */
+export function isCrowded(key: string, entries: readonly SignedEntry[]): boolean {
+  const rules = rulesOf(entries)
+  const guests = entries.filter((entry) => standingOf(key, rules, entry) === 'guest')
+  const taken = guests.reduce((sum, entry) => sum + bytesOfEntry(entry), 0)
+  return taken + ENTRY_OVERHEAD_BYTES + ENTRY_NAME_BYTES + ENTRY_BODY_BYTES > ENTRY_ROOM.guest
 }

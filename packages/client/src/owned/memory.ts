@@ -1,6 +1,6 @@
 // Remembers the highest sequence numbers that the client has seen of each owned key, so that it notices when nodes step back: when they
 // answer with an older entry, or leave one out. Signatures cannot show that, because the older entry is authentic too.
-import { ownerOf, type SignedEntry, slotOf } from '@halley/model/entries'
+import { isCrowded, ownerOf, rulesOf, type SignedEntry, slotOf } from '@halley/model/entries'
 
 /** The part of `localStorage` that the client uses. */
 export interface Memory {
@@ -37,10 +37,14 @@ export class History {
   }
 }
 
-/** Whether the entries lack something that was seen before. */
+/** Whether the entries lack something that was seen before. Guests do not count in a crowded key, or a flood would make it unreadable. */
 export function isBehind(key: string, entries: readonly SignedEntry[], seen: Seen): boolean {
   const shown = seenIn(entries)
-  return stillDue(key, seen, shown).some(([slot, seq]) => (shown[slot] ?? 0) < seq)
+  const missing = stillDue(key, seen, shown).filter(([slot, seq]) => (shown[slot] ?? 0) < seq)
+  if (missing.length === 0) return false
+  const members = [ownerOf(key), ...(rulesOf(entries).writers ?? [])]
+  const isOfMember = (slot: string) => slot === 'rules' || members.includes(slot.split('/')[0])
+  return !isCrowded(key, entries) || missing.some(([slot]) => isOfMember(slot))
 }
 
 function seenIn(entries: readonly SignedEntry[]): Seen {

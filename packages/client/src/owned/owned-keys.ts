@@ -66,8 +66,10 @@ export interface OwnedResult<T = Value, E = Value> extends Partial<Omit<OwnedEnt
   /** The named entries, the earliest first. */
   readonly entries: readonly OwnedEntry<E>[]
   readonly rules: Rules
-  /** Entries of guests that were left out, because they could not be verified, decrypted or decoded. */
+  /** Entries of guests that were left out, because they could not be decrypted or decoded. */
   readonly skipped: number
+  /** Entries of guests that were left out, because their signature is invalid. Usually that means that the gateway lies. */
+  readonly forged: number
 }
 
 export interface OwnedChange<T = Value, E = Value> extends OwnedResult<T, E> {
@@ -80,7 +82,7 @@ export type OwnedWrite = Pick<OwnedEntry, 'name' | 'seq'>
 interface Verified {
   readonly entries: readonly SignedEntry[]
   readonly rules: Rules
-  readonly skipped: number
+  readonly forged: number
 }
 
 /** A writer's sequence number is not followed beyond this, so that no writer can use up the owner's. */
@@ -126,7 +128,7 @@ export class OwnedKeys {
   ): AsyncGenerator<OwnedChange<T, E>, void, void> {
     const cipher = await prepare(key, options)
     const { signal } = options
-    let last: OwnedResult<T, E> = { found: false, entries: [], rules: {}, skipped: 0 }
+    let last: OwnedResult<T, E> = { found: false, entries: [], rules: {}, skipped: 0, forged: 0 }
     for await (const { value = [], error } of this.#source.watch(key, { signal })) {
       let failure = error
       try {
@@ -249,22 +251,22 @@ export class OwnedKeys {
     )
   }
 
-  // Implementations of Ed25519 differ about degenerate keys. A guest must not make a key unreadable with one, so its entry is skipped.
+  // Implementations of Ed25519 differ about degenerate keys. A guest must not make a key unreadable with one, so its entry is left out.
   async #verify(key: string, answer: unknown): Promise<Verified> {
     const sent = parseEntries(key, answer)
-    if (sent === undefined) throw forged('the node has not sent a list of signed entries')
+    if (sent === undefined) throw forgery('the node has not sent a list of signed entries')
     const all = latestEntries(sent)
     const rules = rulesOf(all)
     const areValid = await Promise.all(all.map((entry) => this.#signatures.isValid(key, entry)))
     const entries = all.filter((entry, at) => {
       const standing = standingOf(key, rules, entry)
       if (standing === 'stranger')
-        throw forged(`the node has sent an entry of ${entry.author}, who may not write it`)
+        throw forgery(`the node has sent an entry of ${entry.author}, who may not write it`)
       if (!areValid[at] && standing === 'member')
-        throw forged(`the node has sent an entry that ${entry.author} has not signed`)
+        throw forgery(`the node has sent an entry that ${entry.author} has not signed`)
       return areValid[at]
     })
-    return { entries, rules, skipped: all.length - entries.length }
+    return { entries, rules, forged: all.length - entries.length }
   }
 }
 
@@ -306,7 +308,7 @@ function nextSeq(entry: Omit<UnsignedEntry, 'seq'>, seen: Seen): number {
 
 async function resultOf<T, E>(
   key: string,
-  { entries, rules, skipped }: Verified,
+  { entries, rules, forged }: Verified,
   cipher?: Cipher
 ): Promise<OwnedResult<T, E>> {
   const open = async <V>(entry: SignedEntry): Promise<OwnedEntry<V>> => {
@@ -324,7 +326,7 @@ async function resultOf<T, E>(
     entries.filter(({ name, kind }) => name !== '' && kind !== 'deleted').map(openOrSkip)
   )
   const named = opened.filter((entry) => entry !== undefined)
-  const rest = { entries: named, rules, skipped: skipped + opened.length - named.length }
+  const rest = { entries: named, rules, skipped: opened.length - named.length, forged }
   const latest = entries.findLast(({ name, kind }) => name === '' && kind !== 'rules')
   if (latest === undefined || latest.kind === 'deleted') return { found: false, ...rest }
   const { name: _, ...value } = await open<T>(latest)
@@ -350,6 +352,6 @@ async function decode(key: string, entry: SignedEntry, cipher: Cipher | undefine
   }
 }
 
-function forged(message: string): HalleyError {
+function forgery(message: string): HalleyError {
   return new HalleyError('SIGNATURE_INVALID', message)
 }

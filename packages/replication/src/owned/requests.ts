@@ -118,7 +118,7 @@ export class OwnedRequests {
         if (refusal !== undefined) return refuse(refusal)
         const [version] = joined.record.siblings
         const written = version === undefined ? { dots: [] } : { dots: [version.dot], value: version.state }
-        this.#write(key, joined.record, list, until, (failure) =>
+        this.#write(key, verifier.recordOfPut(key, joined, entries), list, until, (failure) =>
           answer(
             failure ? { ok: false, failure } : { ...this.#success(joined.record), op: 'put', ...written }
           )

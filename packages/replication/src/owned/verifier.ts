@@ -10,11 +10,12 @@
 // The cheap checks come first (form, size, standing), then signatures, then the owner's validator, and the first failure ends the work.
 // Results are cached, so a node checks an entry once, however many copies and gets carry it.
 import {
-  bytesOfText,
+  bytesOfEntry,
   decodeEntries,
   EMPTY_RECORD,
   ENTRY_BODY_BYTES,
   ENTRY_NAME_BYTES,
+  ENTRY_ROOM,
   type EncodedValue,
   type Failure,
   isOversized,
@@ -53,17 +54,11 @@ export type Work<T> = Generator<Question, T, string | undefined>
 
 export interface Joined {
   readonly record: ObjectRecord
-  /** The signatures of its entries. */
-  readonly kept: ReadonlySet<string>
+  /** Its entries, by their signatures. */
+  readonly kept: ReadonlyMap<string, SignedEntry>
   /** Why entries were dropped, by their signatures. All others that are not kept were superseded. */
   readonly dropped: ReadonlyMap<string, Failure>
 }
-
-/** Bytes for the entries of a key, besides its rules. Guests cannot take the members' room. Together they fit into one value of 1 MiB. */
-const ROOM = { member: 320 * 1024, guest: 600 * 1024, stranger: 0 }
-
-/** An entry takes this much besides its name and body. */
-const ENTRY_OVERHEAD_BYTES = 256
 
 /** The size of each cache. An item takes about 150 bytes. */
 const CACHED = 32_768
@@ -157,7 +152,7 @@ export class EntryVerifier {
     const kept = latestEntries(permitted.filter(({ signature }) => !dropped.has(signature)))
     return {
       record: this.#recordOf(key, kept),
-      kept: new Set(kept.map(({ signature }) => signature)),
+      kept: new Map(kept.map((entry) => [entry.signature, entry])),
       dropped
     }
   }
@@ -166,6 +161,22 @@ export class EntryVerifier {
   *settle(key: Key, record: ObjectRecord): Work<ObjectRecord> {
     const verified = yield* this.verify(key, record)
     return 'code' in verified ? (yield* this.join(key, record)).record : verified
+  }
+
+  /**
+   * What a put sends to the homes: the joined record without the entries of other guests. A home may have given their room to different
+   * ones, and must not refuse this put for that.
+   */
+  recordOfPut(key: Key, { kept }: Joined, put: readonly SignedEntry[]): ObjectRecord {
+    const entries = [...kept.values()]
+    const rules = rulesOf(entries)
+    const own = new Set(put.map(({ signature }) => signature))
+    return this.#recordOf(
+      key,
+      entries.filter(
+        (entry) => own.has(entry.signature) || standingOf(signedKey(key), rules, entry) === 'member'
+      )
+    )
   }
 
   /** The entries that a client has sent, if they are well formed and signed. */
@@ -239,12 +250,12 @@ export class EntryVerifier {
 
 /** The entries that do not fit when they are stored in this order. */
 function withoutRoom(key: Key, rules: Rules, entries: readonly SignedEntry[]): SignedEntry[] {
-  const left = { ...ROOM }
+  const left = { ...ENTRY_ROOM }
   const taken = new Map<string, number>()
   return entries.filter((entry) => {
     if (entry.kind === 'rules') return false
     const standing = standingOf(signedKey(key), rules, entry)
-    const bytes = ENTRY_OVERHEAD_BYTES + bytesOfText(entry.name) + bytesOfText(entry.body)
+    const bytes = bytesOfEntry(entry)
     const growth = Math.max(0, bytes - (taken.get(slotOf(entry)) ?? 0))
     if (growth > left[standing]) return true
     left[standing] -= growth
@@ -271,7 +282,7 @@ const OVERSIZED: Failure = {
 
 const FULL: Failure = {
   code: 'RECORD_FULL',
-  message: `the key has no room for the entry: its owner and writers have ${ROOM.member} bytes, and its guests ${ROOM.guest}`
+  message: `the key has no room for the entry: its owner and writers have ${ENTRY_ROOM.member} bytes, and its guests ${ENTRY_ROOM.guest}`
 }
 
 export const SUPERSEDED: Failure = {
