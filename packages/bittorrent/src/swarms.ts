@@ -80,6 +80,8 @@ export interface Offer {
 /** What the trackers need. */
 export interface TrackerSwarms extends Pick<Swarms, 'announce'> {
   offer(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): Offer | Promise<Offer>
+  /** Resolves when `offer` is as fresh as after an announcement. */
+  catchUp(): Promise<void>
   /** @param ip the address of the client that asks */
   scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]>
   /** The id that a peer has announced, if it is known. */

@@ -2,8 +2,9 @@
 // module because it loads the networking code, which other commands do not need.
 
 import { flushCompileCache } from 'node:module'
+import { PerformanceObserver } from 'node:perf_hooks'
 import { setTimeout } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
 import { wallMs } from '@halley/clock'
@@ -82,7 +83,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
         )
         announce(running, gateway, torrents, served?.url, options, terminal)
         logNow(started(running, gateway, options))
-        globalThis.setTimeout(settleMemory, SETTLED_MS).unref()
+        globalThis.setTimeout(settleMemory, SETTLED_MS, torrents !== undefined).unref()
         const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
         if (why === 'left') await setTimeout(LEFT_MS)
         if (!json) terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')
@@ -212,11 +213,28 @@ async function inTime(stopping: Promise<void> | undefined): Promise<void> {
 /** Time after which a started node has joined its network, in milliseconds. */
 const SETTLED_MS = 3_000
 
-function settleMemory(): void {
+function settleMemory(hasSwarms: boolean): void {
   freeStartMemory()
   // By default V8 lets the heap grow to four times what is live before it collects, and so multiplies every limit on memory. The flag is
   // set only now, because V8 rejects the saved code of modules once a flag differs.
   setFlagsFromString('--heap-growing-percent=100')
+  if (hasSwarms) limitYoungGeneration()
+}
+
+/** Both halves together. */
+const YOUNG_BYTES = 16 * 1_024 * 1_024
+
+// The requests that wait for a tracker's batch survive collections, so V8 would grow the young generation to 128 MB: more than a million
+// peers take. Its size cannot be set once the process runs, but its growth can be stopped.
+function limitYoungGeneration(): void {
+  let isLimited = false
+  new PerformanceObserver(() => {
+    const { space_size: bytes = 0 } =
+      getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space') ?? {}
+    if (isLimited === bytes >= YOUNG_BYTES) return
+    isLimited = !isLimited
+    setFlagsFromString(`--semi-space-growth-factor=${isLimited ? 1 : 2}`)
+  }).observe({ type: 'gc' })
 }
 
 // Starting takes twice the memory that the node needs later. V8 would keep it for hours, because it sees no need to collect it. So the

@@ -58,6 +58,8 @@ export class Ledger {
   readonly #stopTicking: () => void
 
   #next: { readonly changes: (() => void)[]; readonly done: PromiseWithResolvers<void> } | undefined
+  /** The end of the round, while its changes run. */
+  #changing: Promise<void> | undefined
   /** Set while a round runs or is scheduled. */
   #isBusy = false
   #roundAt = Number.NEGATIVE_INFINITY
@@ -68,7 +70,7 @@ export class Ledger {
   #isUnlisted = false
 
   #compaction: Generator<void, void> | undefined
-  #compacted = { at: Number.NEGATIVE_INFINITY, bytes: 0 }
+  #compactedAt: number
   /** Runs whose records a compaction has copied. */
   #copied: string[] = []
   #deleting: Promise<void> = Promise.resolve()
@@ -79,7 +81,7 @@ export class Ledger {
     this.#clock = clock
     this.#counts = counts
     this.now = clock()
-    this.#compacted.at = this.now
+    this.#compactedAt = this.now
     this.gateway = hash('sha256', node.id, 'buffer').readUInt32BE()
     RUNNING.set(node, (RUNNING.get(node) ?? new Set<string>()).add(this.#run))
     this.#runs = new SharedMap(node, 'logs', clock)
@@ -103,9 +105,14 @@ export class Ledger {
 
   /**
    * Calls `change` when the tables are up to date, and resolves when what it wrote is durable. After a failure, that may still take effect.
+   * A change may call this too: the inner change then runs at once, as part of the same round.
    * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
   commit(change?: () => void): Promise<void> {
+    if (this.#changing !== undefined) {
+      change?.()
+      return this.#changing
+    }
     this.#next ??= { changes: [], done: Promise.withResolvers() }
     if (change !== undefined) this.#next.changes.push(change)
     this.#schedule()
@@ -166,7 +173,7 @@ export class Ledger {
     this.#next = undefined
     this.#roundAt = steadyMs()
     try {
-      await this.#round(changes)
+      await this.#round(changes, done.promise)
       done.resolve()
       if (this.#compaction !== undefined) this.#poll()
     } catch (error) {
@@ -177,12 +184,13 @@ export class Ledger {
     if (this.#next !== undefined) this.#schedule()
   }
 
-  async #round(changes: readonly (() => void)[]): Promise<void> {
+  async #round(changes: readonly (() => void)[], done: Promise<void>): Promise<void> {
     this.now = this.#clock()
     await this.#read()
     // What a failed round has left is written first, so that changes do not pile up in memory while the network refuses them.
     await this.#flush()
     this.now = this.#clock()
+    this.#changing = done
     for (const change of changes) {
       try {
         change()
@@ -190,6 +198,7 @@ export class Ledger {
         this.#counts.fault(error)
       }
     }
+    this.#changing = undefined
     if (this.#isCompactionDue()) this.#compaction = this.#compact()
     if (this.#compaction?.next().done) this.#compaction = undefined
     await this.#flush()
@@ -273,28 +282,28 @@ export class Ledger {
   #isCompactionDue(): boolean {
     if (this.#compaction !== undefined || this.#copied.length > 0 || this.#isStopped) return false
     const { bytes } = this.#log
-    if (bytes > 2 * this.#compacted.bytes + limits.SLACK_BYTES) return true
-    return (bytes > 0 && this.now - this.#compacted.at > limits.COMPACT_MS) || this.#takenOver().length > 0
+    const needed = this.#tables.values().reduce((sum, { ours, layout }) => sum + ours * layout.recordBytes, 0)
+    if (bytes > 2 * needed + limits.SLACK_BYTES) return true
+    return (bytes > 0 && this.now - this.#compactedAt > limits.COMPACT_MS) || this.#takenOver().length > 0
   }
 
   /** Logs all records again that this gateway has to keep. Each round takes one step. */
   *#compact(): Generator<void, void> {
     const runs = this.#takenOver()
     this.#log.beginCompaction()
-    let [visited, bytes] = [0, 0]
+    let visited = 0
     for (const table of this.#tables.values()) {
       const { type, recordBytes } = table.layout
       for (let row = table.after(0); row !== 0; row = table.after(row)) {
         if (table.isOurs(row) && table.expiryOf(row) > this.seconds) {
           table.renew(row, this.seconds)
           this.#log.append(type, table.bytes, row, recordBytes)
-          bytes += recordBytes
         }
         if (++visited % limits.COMPACT_ROWS === 0) yield
       }
     }
     this.#log.endCompaction()
-    this.#compacted = { at: this.now, bytes }
+    this.#compactedAt = this.now
     this.#copied = runs
   }
 

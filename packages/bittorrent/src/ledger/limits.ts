@@ -18,7 +18,7 @@ export const PAGE_BYTES = 256 * 1_024
 /** Pages in one generation of a log: 16 GB at least. A head that claims more is damaged. */
 export const MAX_PAGES = 2 ** 20
 
-/** A log is compacted when it has grown by its compacted size, plus this. */
+/** A log is compacted when it has twice the size of the records that still count, plus this. */
 export const SLACK_BYTES = 8 * 1_024 * 1_024
 /** It is also compacted after this time, so that expired records leave it. */
 export const COMPACT_MS = 3_600_000

@@ -7,7 +7,7 @@ import { randomFillSync } from 'node:crypto'
 const FIRST_ROWS = 64
 
 export class Rows {
-  /** Both views are replaced when the table grows. */
+  /** Both views are replaced when the table grows, and the old ones are then empty. */
   bytes: Buffer
   words: Int32Array
   size = 0
@@ -108,6 +108,8 @@ export class Rows {
     const old = this.bytes
     this.bytes = Buffer.alloc(2 * old.length)
     this.bytes.set(old)
+    // This frees it now. Otherwise it would stay until the next full garbage collection.
+    ;(old.buffer as ArrayBuffer).transfer(0)
     this.words = new Int32Array(this.bytes.buffer)
     this.#buckets = new Int32Array(2 * this.#buckets.length)
     for (let row = this.rowBytes; row < this.end; row += this.rowBytes) this.#chain(row)

@@ -21,6 +21,8 @@ export class Table extends Rows {
   readonly layout: Layout
   /** Where a new record is assembled. */
   readonly draft: Buffer
+  /** How many records this gateway's log has to keep. */
+  ours = 0
   /** Where `expire` continues. */
   #checked = 0
 
@@ -42,12 +44,12 @@ export class Table extends Rows {
       let same = keyBytes
       while (same < recordBytes && source[at + same] === this.bytes[row + same]) same++
       // If two logs have the same record, both keep it. Otherwise each might rely on the other.
-      if (same === recordBytes && isOurs) this.bytes[row + recordBytes] = 1
+      if (same === recordBytes && isOurs) this.#mark(row, 1)
       if (same === recordBytes || source[at + same]! < this.bytes[row + same]!) return
       this.leaving(row)
     }
     copy(source, at + keyBytes, this.bytes, row + keyBytes, recordBytes - keyBytes)
-    this.bytes[row + recordBytes] = isOurs ? 1 : 0
+    this.#mark(row, isOurs ? 1 : 0)
     this.entered(row)
   }
 
@@ -67,8 +69,15 @@ export class Table extends Rows {
       if (row === 0) return
       if (this.expiryOf(row) > now) continue
       this.leaving(row)
+      this.#mark(row, 0)
       this.remove(row)
     }
+  }
+
+  #mark(row: number, isOurs: 0 | 1): void {
+    const at = row + this.layout.recordBytes
+    this.ours += isOurs - this.bytes[at]!
+    this.bytes[at] = isOurs
   }
 
   /** Called before a record is logged again, which happens at least hourly. It may postpone the expiry. */

@@ -69,6 +69,8 @@ export class Policy implements Rules {
     if (this.#waiting === undefined) {
       const waiting = Promise.withResolvers<void>()
       this.#waiting = waiting
+      // A caller may only want to know whether it has to wait.
+      waiting.promise.catch(() => {})
       setTimeout(() => {
         this.#waiting = undefined
         waiting.reject(

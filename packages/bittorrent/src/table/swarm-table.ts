@@ -58,9 +58,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   announce(infoHash: Uint8Array, member: Member, what: Announcement): Promise<void> {
     if (this.#peers.size >= MAX_PEERS_HELD && this.#find(infoHash, member) === 0)
-      return Promise.reject(
-        new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: MAX_PEERS_HELD })
-      )
+      throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: MAX_PEERS_HELD })
     return this.#ledger.commit(() => {
       const row = this.#find(infoHash, member)
       if (what.event !== 'stopped') this.#join(infoHash, row, what)
@@ -116,6 +114,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   peerIdOf(infoHash: Uint8Array, peer: PeerAddress): Uint8Array | undefined {
     const row = this.#find(infoHash, peer)
     return this.#peers.bytes[row + PEER.flags]! & FLAGS.HAS_ID ? this.#idOf(row) : undefined
+  }
+
+  catchUp(): Promise<void> {
+    return this.#ledger.commit()
   }
 
   async scrapeAll(hashes: readonly Uint8Array[]): Promise<SwarmCounts[]> {

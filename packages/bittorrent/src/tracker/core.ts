@@ -80,26 +80,44 @@ export class TrackerCore {
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
    */
   async announce(peer: Endpoint, asked: AnnounceRequest): Promise<Offer> {
-    const { ip } = peer
-    const { infoHash, event, isSeed, max = -1 } = asked
-    if (!isUnicast(ip) || (isLocal(ip) && !this.#options.acceptsLocal(ip)))
-      throw refused('address is private')
-    const leave = this.enter(ip)
+    const leave = this.admit(peer.ip)
     try {
-      const loading = this.rules.loading()
-      if (loading !== undefined) await loading
-      const lifetimeMs = Math.max(1_500 * this.rules.settings.interval, MIN_LIFETIME_MS)
-      await this.store(ip, asked, lifetimeMs, (what) =>
-        peer.port > 0 ? this.swarms.announce(infoHash, peer, what) : this.swarms.scrapeAll([infoHash], ip)
-      )
+      await this.rules.loading()
+      await this.#storePeer(peer, asked)
       this.counts.add('trackerAnnouncements')
-      const family = familyOf(ip)
-      const wanted = event === 'stopped' ? 0 : max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS)
-      const offer = this.swarms.offer(infoHash, peer, { max: wanted, family, seedsFirst: !isSeed })
-      return offer instanceof Promise ? await offer : offer
+      return await this.#offer(peer, asked)
     } finally {
       leave()
     }
+  }
+
+  /**
+   * The same for an admitted request, as part of a round of the ledger. The answer may be sent once that round is durable.
+   * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY
+   */
+  announceInRound(peer: Endpoint, asked: AnnounceRequest): Offer {
+    void this.#storePeer(peer, asked)
+    return this.#offer(peer, asked) as Offer
+  }
+
+  /** Admits an announcement from this address, as `enter` does. */
+  admit(ip: string): () => void {
+    if (!isUnicast(ip) || (isLocal(ip) && !this.#options.acceptsLocal(ip)))
+      throw refused('address is private')
+    return this.enter(ip)
+  }
+
+  #storePeer(peer: Endpoint, asked: AnnounceRequest): Promise<unknown> {
+    const { infoHash } = asked
+    const lifetimeMs = Math.max(1_500 * this.rules.settings.interval, MIN_LIFETIME_MS)
+    return this.store(peer.ip, asked, lifetimeMs, (what) =>
+      peer.port > 0 ? this.swarms.announce(infoHash, peer, what) : this.swarms.catchUp()
+    )
+  }
+
+  #offer(peer: Endpoint, { infoHash, event, isSeed, max = -1 }: AnnounceRequest): Offer | Promise<Offer> {
+    const wanted = event === 'stopped' ? 0 : max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS)
+    return this.swarms.offer(infoHash, peer, { max: wanted, family: familyOf(peer.ip), seedsFirst: !isSeed })
   }
 
   /**
@@ -121,7 +139,9 @@ export class TrackerCore {
     this.#keys.set(holderOf(ip), passkey as string)
     const bytes = [plausible(asked.uploaded), plausible(asked.downloaded)] as const
     const report = { key: passkey as string, infoHash, peerId, bytes, isStart: event === 'started' }
-    return Promise.all([written, this.#options.traffic?.report(report)])
+    const reported = this.#options.traffic?.report(report)
+    // Inside a round both are the round's own promise, whose failure is handled.
+    return reported === undefined || reported === written ? written : Promise.all([written, reported])
   }
 
   /**

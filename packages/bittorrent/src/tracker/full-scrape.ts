@@ -46,7 +46,7 @@ export class FullScrape {
   }
 
   async #build(): Promise<AllSwarms> {
-    await this.#table.scrapeAll([])
+    await this.#table.catchUp()
     const { index } = this.#table
     // Bencode sorts its keys. Grouped by their first byte, they can be sorted in steps.
     const groups = Array.from({ length: 256 }, (): string[] => [])

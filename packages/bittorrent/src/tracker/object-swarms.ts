@@ -46,6 +46,9 @@ export class ObjectSwarms implements TrackerSwarms {
     return { peers: Buffer.concat(peers.map((peer) => compactOf(peer))), counts }
   }
 
+  /** `offer` reads an object itself if the cache is stale. */
+  async catchUp(): Promise<void> {}
+
   async scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]> {
     const all: SwarmCounts[] = []
     for (const infoHash of hashes) all.push(await this.#swarms.scrape(infoHash, ip))

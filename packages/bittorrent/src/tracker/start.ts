@@ -53,7 +53,11 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
     throw new BittorrentError('ADDRESS_INVALID', 'a tracker needs an address', { address: '' })
   const core = new TrackerCore({ ...options, acceptsLocal: privatePeers(endpoints, steadyMs), now: steadyMs })
   const random = [randomBytes(16).toString('base64url')]
-  const tracker = new UdpTracker(core, new ConnectionIds(options.secrets ?? (() => random)))
+  const tracker = new UdpTracker(
+    core,
+    new ConnectionIds(options.secrets ?? (() => random)),
+    shared?.table === options.swarms ? shared.ledger : undefined
+  )
   const web = shared && new WebTracker(core, shared.table, shared.ledger)
   const fullScrape = shared && new FullScrape(shared.table, core.rules)
   const opened: Listening[] = []
@@ -133,9 +137,8 @@ async function listenTracker(tracker: UdpTracker, at: Endpoint, isDualStack: boo
     { address, port }: { readonly address: string; readonly port: number }
   ) => {
     // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer. Everything else uses the IPv4 address.
-    const answer = tracker.receive(packet, { ip: canonicalIp(address), port }, wallMs())
-    const send = (bytes: Buffer) => socket.send(bytes, { ip: address, port })
-    return answer instanceof Promise ? answer.then(send) : answer && send(answer)
+    const send = (answer: Buffer) => socket.send(answer, { ip: address, port })
+    tracker.receive(packet, { ip: canonicalIp(address), port, send }, wallMs())
   }
   const socket = await listenUdp(at, received, tracker.counts.fault, isDualStack)
   return socket

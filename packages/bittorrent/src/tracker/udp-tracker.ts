@@ -1,11 +1,12 @@
-// The UDP tracker (BEP 15): it takes a packet, and returns at most one packet as the answer. Without a valid connection id, which proves
+// The UDP tracker (BEP 15): it takes a packet, and sends at most one packet as the answer. Without a valid connection id, which proves
 // the client's address (connection-ids.ts), no answer is longer than its request. So an attacker gains nothing by forging the address of a
 // victim.
 import { type Endpoint, familyOf } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
+import type { Ledger } from '../ledger/ledger.ts'
 import type { Offer } from '../swarms.ts'
 import type { ConnectionIds } from './connection-ids.ts'
-import type { TrackerCore } from './core.ts'
+import type { AnnounceRequest, TrackerCore } from './core.ts'
 import { MAX_SCRAPES, MAX_UDP_PEERS_6, ROUND_TRIP_MS } from './limits.ts'
 import { parseUrl } from './url.ts'
 
@@ -23,73 +24,118 @@ const HASH_BYTES = 20
 /** This error is shorter than the shortest request that it answers, which is a scrape of one swarm with 36 bytes. */
 const BAD_ID = 'bad connection id'
 
+export interface Client extends Endpoint {
+  send(answer: Buffer): void
+}
+
+/** An announcement that waits for its round. */
+interface Waiting {
+  readonly packet: Buffer
+  answer: Buffer | undefined
+  readonly from: Client
+  readonly leave: () => void
+}
+
 export class UdpTracker {
   readonly #core: TrackerCore
   readonly #ids: ConnectionIds
+  readonly #ledger: Ledger | undefined
+  #waiting: Waiting[] | undefined
 
-  constructor(core: TrackerCore, ids: ConnectionIds) {
+  /** @param ledger if the core's swarms are its table */
+  constructor(core: TrackerCore, ids: ConnectionIds, ledger?: Ledger) {
     this.#core = core
     this.#ids = ids
+    this.#ledger = ledger
   }
 
   get counts(): BittorrentCounts {
     return this.#core.counts
   }
 
-  /** @param now milliseconds since 1970 @returns the answer, or a promise of it; undefined if the packet is not a valid request */
-  receive(packet: Buffer, from: Endpoint, now: number): Buffer | Promise<Buffer> | undefined {
-    const answer = this.#answer(packet, from, now)
-    if (answer === undefined) this.counts.add('trackerDropped')
-    return answer
+  /** @param now milliseconds since 1970 */
+  receive(packet: Buffer, from: Client, now: number): void {
+    const action = from.port === 0 ? undefined : actionOf(packet)
+    if (action === undefined) this.counts.add('trackerDropped')
+    else if (action === CONNECT)
+      from.send(Buffer.concat([headOf(CONNECT, transactionOf(packet)), this.#ids.make(from, now)]))
+    else this.#serve(action, packet, from, this.#ids.age(packet, from, now))
   }
 
-  #answer(packet: Buffer, from: Endpoint, now: number): Buffer | Promise<Buffer> | undefined {
-    if (packet.length < HEAD_BYTES || from.port === 0) return undefined
-    const action = packet.readUInt32BE(8)
-    const transaction = packet.readInt32BE(12)
-    if (action === CONNECT) {
-      if (packet.readBigUInt64BE(0) !== PROTOCOL) return undefined
-      return Buffer.concat([headOf(CONNECT, transaction), this.#ids.make(from, now)])
-    }
-    if (action !== ANNOUNCE && action !== SCRAPE) return undefined
-    if (packet.length < (action === ANNOUNCE ? ANNOUNCE_BYTES : HEAD_BYTES + HASH_BYTES)) return undefined
-    const age = this.#ids.age(packet, from, now)
+  #serve(action: number, packet: Buffer, from: Client, age: number | undefined): void {
     if (age === undefined) {
       this.counts.add('trackerStrangers')
-      return failed(transaction, BAD_ID)
+      from.send(failed(packet, BAD_ID))
+    } else if (action === ANNOUNCE && this.#ledger !== undefined && this.#core.rules.loading() === undefined)
+      this.#wait(this.#ledger, packet, from)
+    else
+      (action === ANNOUNCE ? this.#announce(packet, from, age) : this.#scrape(packet, from))
+        .catch((error: unknown) => failed(packet, this.#core.reasonOf(error)))
+        .then((answer) => from.send(answer))
+        .catch(this.counts.fault)
+  }
+
+  async #announce(packet: Buffer, from: Client, age: number): Promise<Buffer> {
+    const asked = requestOf(packet, from)
+    const rttMs = asked.event === 'started' && age <= ROUND_TRIP_MS ? age : undefined
+    return this.#announced(packet, await this.#core.announce(peerOf(packet, from), { ...asked, rttMs }))
+  }
+
+  // The announcements of a round are served in one pass. Under load, promises and a parsed request for each would outlive garbage
+  // collections, and cost more than the work itself.
+  #wait(ledger: Ledger, packet: Buffer, from: Client): void {
+    try {
+      const leave = this.#core.admit(from.ip)
+      this.#waiting ??= this.#nextRound(ledger)
+      this.#waiting.push({ packet, answer: undefined, from, leave })
+    } catch (error) {
+      from.send(failed(packet, this.#core.reasonOf(error)))
     }
-    const served =
-      action === ANNOUNCE ? this.#announce(packet, from, age) : this.#scrape(packet, from, transaction)
-    return served.then(
-      (result) =>
-        Buffer.isBuffer(result) ? result : announced(result, this.#core.rules.settings.interval, transaction),
-      (error: unknown) => failed(transaction, this.#core.reasonOf(error))
-    )
   }
 
-  // The address that the client gives for itself is ignored, because it has only proven the address that it sends from.
-  #announce(packet: Buffer, { ip }: Endpoint, age: number): Promise<Offer> {
-    const event = EVENTS[packet.readUInt32BE(80)]
-    const max = packet.readInt32BE(92)
-    return this.#core.announce(
-      { ip, port: packet.readUInt16BE(96) },
-      {
-        infoHash: packet.subarray(16, 36),
-        peerId: packet.subarray(36, 56),
-        downloaded: numberAt(packet, 56),
-        isSeed: numberAt(packet, 64) === 0,
-        uploaded: numberAt(packet, 72),
-        event,
-        key:
-          event === 'completed' && packet.readUInt32BE(88) !== 0 ? packet.toString('hex', 88, 92) : undefined,
-        max: familyOf(ip) === 4 ? max : Math.min(max, MAX_UDP_PEERS_6),
-        passkey: packet.length > ANNOUNCE_BYTES ? parseUrl(urlIn(packet)).passkey : undefined,
-        rttMs: event === 'started' && age <= ROUND_TRIP_MS ? age : undefined
+  #nextRound(ledger: Ledger): Waiting[] {
+    const all: Waiting[] = []
+    const serve = () => {
+      this.#waiting = undefined
+      for (const one of all) {
+        const { packet, from } = one
+        try {
+          one.answer = this.#announced(
+            packet,
+            this.#core.announceInRound(peerOf(packet, from), requestOf(packet, from))
+          )
+        } catch (error) {
+          one.answer = failed(packet, this.#core.reasonOf(error))
+        }
       }
-    )
+    }
+    const finish = (error?: unknown) => {
+      if (this.#waiting === all) this.#waiting = undefined
+      for (const { packet, answer, from, leave } of all) {
+        leave()
+        if (answer === undefined || error !== undefined) from.send(failed(packet, this.#core.reasonOf(error)))
+        else {
+          if (answer.readUInt32BE() === ANNOUNCE) this.counts.add('trackerAnnouncements')
+          from.send(answer)
+        }
+      }
+    }
+    ledger.commit(serve).then(finish, finish).catch(this.counts.fault)
+    return all
   }
 
-  async #scrape(packet: Buffer, { ip }: Endpoint, transaction: number): Promise<Buffer> {
+  #announced(request: Buffer, { peers, counts }: Offer): Buffer {
+    const packet = Buffer.allocUnsafe(20 + peers.length)
+    packet.writeUInt32BE(ANNOUNCE)
+    packet.writeInt32BE(transactionOf(request), 4)
+    packet.writeUInt32BE(this.#core.rules.settings.interval, 8)
+    packet.writeUInt32BE(capped(counts.leechers), 12)
+    packet.writeUInt32BE(capped(counts.seeds), 16)
+    packet.set(peers, 20)
+    return packet
+  }
+
+  async #scrape(packet: Buffer, { ip }: Endpoint): Promise<Buffer> {
     const count = Math.min(MAX_SCRAPES, Math.floor((packet.length - HEAD_BYTES) / HASH_BYTES))
     const hashes = Array.from({ length: count }, (_, at) => {
       const begin = HEAD_BYTES + at * HASH_BYTES
@@ -102,7 +148,41 @@ export class UdpTracker {
       body.writeUInt32BE(capped(completed), 12 * at + 4)
       body.writeUInt32BE(capped(leechers), 12 * at + 8)
     }
-    return Buffer.concat([headOf(SCRAPE, transaction), body])
+    return Buffer.concat([headOf(SCRAPE, transactionOf(packet)), body])
+  }
+}
+
+/** Undefined if the packet is not a valid request. */
+function actionOf(packet: Buffer): number | undefined {
+  if (packet.length < HEAD_BYTES) return undefined
+  const action = packet.readUInt32BE(8)
+  if (action === CONNECT) return packet.readBigUInt64BE(0) === PROTOCOL ? action : undefined
+  if (action === ANNOUNCE) return packet.length >= ANNOUNCE_BYTES ? action : undefined
+  return action === SCRAPE && packet.length >= HEAD_BYTES + HASH_BYTES ? action : undefined
+}
+
+function transactionOf(request: Buffer): number {
+  return request.readInt32BE(12)
+}
+
+/** The address that the client gives for itself is ignored, because it has only proven the address that it sends from. */
+function peerOf(packet: Buffer, { ip }: Endpoint): Endpoint {
+  return { ip, port: packet.readUInt16BE(96) }
+}
+
+function requestOf(packet: Buffer, { ip }: Endpoint): AnnounceRequest {
+  const event = EVENTS[packet.readUInt32BE(80)]
+  const max = packet.readInt32BE(92)
+  return {
+    infoHash: packet.subarray(16, 36),
+    peerId: packet.subarray(36, 56),
+    downloaded: numberAt(packet, 56),
+    isSeed: numberAt(packet, 64) === 0,
+    uploaded: numberAt(packet, 72),
+    event,
+    key: event === 'completed' && packet.readUInt32BE(88) !== 0 ? packet.toString('hex', 88, 92) : undefined,
+    max: familyOf(ip) === 4 ? max : Math.min(max, MAX_UDP_PEERS_6),
+    passkey: packet.length > ANNOUNCE_BYTES ? parseUrl(urlIn(packet)).passkey : undefined
   }
 }
 
@@ -123,17 +203,6 @@ function numberAt(packet: Buffer, at: number): number {
   return packet.readUInt32BE(at) * 2 ** 32 + packet.readUInt32BE(at + 4)
 }
 
-function announced({ peers, counts }: Offer, interval: number, transaction: number): Buffer {
-  const packet = Buffer.allocUnsafe(20 + peers.length)
-  packet.writeUInt32BE(ANNOUNCE)
-  packet.writeInt32BE(transaction, 4)
-  packet.writeUInt32BE(interval, 8)
-  packet.writeUInt32BE(capped(counts.leechers), 12)
-  packet.writeUInt32BE(capped(counts.seeds), 16)
-  packet.set(peers, 20)
-  return packet
-}
-
 /** The object of a swarm can claim any count, and BEP 15 has signed 32 bits for it. */
 function capped(count: number): number {
   return Math.min(count, 2 ** 31 - 1)
@@ -146,6 +215,6 @@ function headOf(action: number, transaction: number): Buffer {
   return head
 }
 
-function failed(transaction: number, reason: string): Buffer {
-  return Buffer.concat([headOf(FAILURE, transaction), Buffer.from(reason)])
+function failed(request: Buffer, reason: string): Buffer {
+  return Buffer.concat([headOf(FAILURE, transactionOf(request)), Buffer.from(reason)])
 }

@@ -10,6 +10,7 @@ import { ConnectionIds } from '../../src/tracker/connection-ids.ts'
 import { Proxies } from '../../src/tracker/proxies.ts'
 import { UdpTracker } from '../../src/tracker/udp-tracker.ts'
 import { parseUrl } from '../../src/tracker/url.ts'
+import { MemoryNetwork } from '../table/memory-network.ts'
 import { coreOver, recorded } from './recorded.ts'
 
 const NONE = () => false
@@ -17,6 +18,10 @@ const STILL = () => 0
 
 const FROM = { ip: '192.0.2.7', port: 6881 }
 const HASH = new Uint8Array(20).fill(3)
+
+function answerOf(tracker: UdpTracker, packet: Buffer, now: number): Promise<Buffer> {
+  return new Promise((send) => tracker.receive(packet, { ...FROM, send }, now))
+}
 
 function announcement(id: Uint8Array, { event = 0, max = -1, port = 7001 } = {}): Buffer {
   const packet = Buffer.alloc(98)
@@ -80,7 +85,7 @@ test('udp tracker: the key is read from the options of BEP 41, however they are 
   const ids = new ConnectionIds(() => ['secret'])
   const tracker = new UdpTracker(coreOver(recorded().swarms, { rules, rates: { address: 1_000 } }), ids)
   const ask = async (options: Uint8Array) =>
-    (await tracker.receive(Buffer.concat([announcement(ids.make(FROM, 0)), options]), FROM, 0)) as Buffer
+    answerOf(tracker, Buffer.concat([announcement(ids.make(FROM, 0)), options]), 0)
   const url = (text: string) => `\x02${String.fromCharCode(text.length)}${text}`
   for (const options of [
     url('/KEY/announce'),
@@ -133,8 +138,7 @@ test('udp tracker: no bytes make it fail, and no answer without a connection id 
     const packet = randomBytes(round % 130)
     if (round % 3 === 0 && packet.length >= 12) packet.writeUInt32BE(round % 5, 8)
     if (round % 7 === 0 && packet.length >= 8) packet.set(protocol)
-    const answer = tracker.receive(packet, FROM, round)
-    assert.ok(answer === undefined || (Buffer.isBuffer(answer) && answer.length <= packet.length))
+    tracker.receive(packet, { ...FROM, send: (answer) => assert.ok(answer.length <= packet.length) }, round)
   }
 })
 
@@ -143,7 +147,7 @@ test('udp tracker: passes on the event, the wanted number of peers, and the roun
   const ids = new ConnectionIds(() => ['secret'])
   const tracker = new UdpTracker(coreOver(swarms), ids)
   const id = ids.make(FROM, 1_000_000)
-  const ask = (more: object, at = 1_000_080) => tracker.receive(announcement(id, more), FROM, at)
+  const ask = (more: object, at = 1_000_080) => answerOf(tracker, announcement(id, more), at)
   await ask({ event: 2 })
   await ask({ event: 2, max: 1_000 }, 1_030_000)
   await ask({ event: 1, max: 0 })
@@ -169,6 +173,31 @@ test('udp tracker: passes on the event, the wanted number of peers, and the roun
       [5, false]
     ]
   )
+})
+
+test('udp tracker: the announcements of a round are answered only if it is durable, each by itself', async (t) => {
+  const network = new MemoryNetwork(t)
+  const { table, ledger } = network.gateway('a')
+  const rules = { ...OPEN, admits: (infoHash: Uint8Array) => infoHash[0] === HASH[0] }
+  const ids = new ConnectionIds(() => ['secret'])
+  const tracker = new UdpTracker(coreOver(recorded().swarms, { swarms: table, rules }), ids, ledger)
+  const round = () =>
+    Promise.all(
+      [7001, 7002, 7003].map(async (port) => {
+        const packet = announcement(ids.make(FROM, 0), { port })
+        packet.writeUInt32BE(port, 12)
+        if (port === 7002) packet[16] = 0
+        const answer = await answerOf(tracker, packet, 0)
+        assert.equal(answer.readUInt32BE(4), port)
+        return answer.readUInt32BE() === 1 ? answer.readUInt32BE(16) : answer.toString('latin1', 8)
+      })
+    )
+  for (const isOnlyWrite of [false, true]) {
+    network.fails = (_, isWrite) => isWrite || !isOnlyWrite
+    assert.deepEqual(await round(), Array(3).fill('not available, try again later'))
+  }
+  network.fails = () => false
+  assert.deepEqual(await round(), [2, 'unregistered torrent', 2])
 })
 
 test('tracker core: enforces the rules for private addresses and the rate limits', async () => {
