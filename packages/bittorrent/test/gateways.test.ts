@@ -1,11 +1,11 @@
-// Four real nodes, two of them gateways. They share swarms and policy, and keep working when a node is gone.
+// Two gateways on real sockets share swarms and policy. In the first test one node stores for both; in the second, nodes come and go.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createNode, type HalleyNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { until } from '../../../test/support/wait.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import { startBittorrent } from '../src/start.ts'
 import { SwarmKeeper } from '../src/swarm/keeper.ts'
 import { rawClient } from './mainline/clients.ts'
@@ -15,18 +15,21 @@ const hashOf = (byte: number) => Buffer.alloc(20, byte)
 const portsOf = (values: readonly Buffer[] = []) => values.map((value) => value.readUInt16BE(4)).sort()
 const offer = (name: string) => ({ offer_id: name, offer: { type: 'offer', sdp: `v=0 ${name} é` } })
 
+const start = (node: HalleyNode) =>
+  startBittorrent(node, { mainline: ['127.0.0.1:0'], tracker: '127.0.0.1:0' })
+
+/** The node under another id. */
+function alias(node: HalleyNode, id: string): HalleyNode {
+  return new Proxy(node, { get: (_, name) => (name === 'id' ? id : Reflect.get(node, name).bind(node)) })
+}
+
 test('gateways', async (t) => {
-  const nodes: HalleyNode[] = []
-  const start = (node: HalleyNode) =>
-    startBittorrent(node, { mainline: ['127.0.0.1:0'], tracker: '127.0.0.1:0' })
-  for (let count = 0; count < 4; count++)
-    nodes.push(await createNode({ workers: 1, bootstrap: nodes[0]?.addresses() ?? [] }))
-  let [here, there] = [await start(nodes[0]!), await start(nodes[1]!)]
+  const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
+  const [here, there] = [await start(node), await start(alias(node, 'there'))]
   t.after(async () => {
     await Promise.all([here.stop(), there.stop()])
-    await Promise.all(nodes.map((node) => node.stop()))
+    await node.stop()
   })
-  await until(() => nodes.every((node) => node.status().peers === 3), 'the nodes to meet')
   const announce = async (at: typeof here, hash: Buffer, port: number, more = '', prefix = '') =>
     (await httpGet(at.tracker!, prefix + announcePath(hash, port, more))).answer
   const reasonOf = (answer: ReadonlyMap<string, unknown>) =>
@@ -97,10 +100,12 @@ test('gateways', async (t) => {
       2,
       'nobody stops another peer'
     )
-    // The seed moves to the other gateway before its old socket closes.
+    for (const { id } of [a, b])
+      assert.match(String((await c.ask({ peer_id: id }))['failure reason']), /in use/, 'nor takes its place')
+    // The seed loses its network, and comes back at the other gateway.
+    a.socket.pause()
     const moved = await browser(t, there.tracker!, hash, 'ÿ')
-    await moved.ask({ left: 0 })
-    a.socket.close()
+    assert.equal((await moved.ask({ left: 0 })).complete, 1)
     b.socket.terminate()
     await until(
       () => here.metrics.find(({ name }) => name.endsWith('sockets'))?.read() === 0,
@@ -248,30 +253,44 @@ test('gateways', async (t) => {
   await t.test('a gateway that ran an earlier version keeps the peers of its objects', async (t) => {
     const hash = hashOf(9)
     const code = await readFile(new URL('released/swarm.aso.js', import.meta.url), 'utf8')
-    await new SwarmKeeper(nodes[0]!, { code }).announce(hash, { ip: '192.0.2.1', port: 7001 }, { seed: true })
-    const hasCopy = async (node: HalleyNode) =>
-      (await node.keys({ prefix: `bittorrent/4/${hash.toString('hex')}` })).keys.length > 0
-    const node = await until(async () =>
-      (await hasCopy(nodes[2]!)) ? nodes[2] : (await hasCopy(nodes[3]!)) && nodes[3]
-    )
-    const upgraded = await startBittorrent(node, { tracker: '127.0.0.1:0', folder: temporaryFolder(t) })
+    await new SwarmKeeper(node, { code }).announce(hash, { ip: '192.0.2.1', port: 7001 }, { seed: true })
+    const upgraded = await startBittorrent(alias(node, 'upgraded'), {
+      tracker: '127.0.0.1:0',
+      folder: temporaryFolder(t)
+    })
     t.after(() => upgraded.stop())
     await until(async () => (await announce(here, hash, 0)).get('complete') === 1, 'the seed to be copied')
   })
+})
 
-  await t.test('swarms and connection ids outlast a gateway and its node', async () => {
-    const hash = hashOf(8)
-    await using before = new UdpClient(here.tracker!)
-    const id = await before.connect()
-    await before.announce(id, hash, 7001)
-    await Promise.all([here.stop(), there.stop()])
-    await nodes[0]!.stop()
-    here = await start(nodes[2]!)
-    there = await start(nodes[1]!)
-    for (const gateway of [here, there]) {
-      await until(async () => (await announce(gateway, hash, 0)).get('incomplete') === 1, 'the peer')
-      await using after = new UdpClient(gateway.tracker!)
-      assert.deepEqual(portsOf([(await after.announce(id, hash, 0)).rest.subarray(12)]), [7001])
-    }
-  })
+test('gateways: swarms, keys and connection ids outlast their gateway and its node', async (t) => {
+  const nodes: HalleyNode[] = []
+  t.after(() => Promise.all(nodes.map((node) => node.stop())))
+  for (let count = 0; count < 3; count++)
+    nodes.push(await createNode({ workers: 1, bootstrap: nodes[0]?.addresses() ?? [] }))
+  await until(() => nodes.every((node) => node.status().peers === 2), 'the nodes to meet')
+  const [hash, url] = [hashOf(8), '/KEY']
+  const first = await start(nodes[0]!)
+  t.after(() => first.stop())
+  // On a busy machine, requests between real nodes can time out.
+  await eventually(() => first.admin.addKey({ key: 'KEY' }))
+  await until(() =>
+    eventually(async () =>
+      JSON.stringify((await nodes[1]!.get('halley:tracker/policy')).value).includes('secret')
+    )
+  )
+  await using before = new UdpClient(first.tracker!)
+  const id = await before.connect()
+  await until(async () => (await before.announce(id, hash, 7001, { uploaded: 5, url })).action === 1)
+  await first.stop()
+  await nodes[0]!.stop()
+  const second = await start(nodes[1]!)
+  t.after(() => second.stop())
+  await using after = new UdpClient(second.tracker!)
+  const { rest } = await until(async () => {
+    const answer = await after.announce(id, hash, 0)
+    return answer.action === 1 && answer
+  }, 'the connection id to be accepted')
+  assert.deepEqual(portsOf([rest.subarray(12)]), [7001])
+  assert.equal((await eventually(() => second.admin.showKey('KEY'))).uploaded, 5)
 })

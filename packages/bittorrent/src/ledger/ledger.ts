@@ -24,6 +24,7 @@ export type LedgerNode = LogNode & Pick<HalleyNode, 'id'>
 
 /** The type of records that are passed on, and belong to no table. */
 const MESSAGE = 0
+const READ_STEPS = 20
 
 /** The runs that are still being written, by node. A program may start several gateways on one node, which must not take over each other. */
 const RUNNING = new WeakMap<LedgerNode, Set<string>>()
@@ -157,7 +158,7 @@ export class Ledger {
 
   #poll(): void {
     // The failure is counted, and the next tick tries again.
-    if (this.#next === undefined && !this.#isStopped) this.commit().catch(() => {})
+    if (this.#next === undefined && !this.#isStopped) void this.commit()
   }
 
   #schedule(): void {
@@ -171,6 +172,8 @@ export class Ledger {
   async #begin(): Promise<void> {
     const { changes, done } = this.#next!
     this.#next = undefined
+    // A failure reaches everybody who waits for the round. If nobody does, it must not end the process.
+    done.promise.catch(() => {})
     this.#roundAt = steadyMs()
     try {
       await this.#round(changes, done.promise)
@@ -213,9 +216,11 @@ export class Ledger {
       return
     }
     const { promise, resolve } = Promise.withResolvers<void>()
-    const late = setTimeout(resolve, limits.READ_MS)
+    // Counted in steps, so that a pause of this process does not use it up.
+    let steps = 0
+    const late = setInterval(() => ++steps === READ_STEPS && resolve(), limits.READ_MS / READ_STEPS)
     await Promise.race([this.#readLogs().catch(() => this.#counts.add('logFailures')), promise])
-    clearTimeout(late)
+    clearInterval(late)
   }
 
   async #readLogs(): Promise<void> {

@@ -35,6 +35,8 @@ type Member = PeerAddress | { readonly browser: Uint8Array }
 
 /** Peers of the whole network, including those that have left and not yet expired: 92 bytes each. */
 const MAX_PEERS_HELD = 8_000_000
+/** Counts of completed downloads, one for each swarm and gateway: up to 140 bytes each. They outlive the peers, so a flood could pile them up. */
+const MAX_COMPLETION_COUNTS = 4_000_000
 /** Gateways count as equally near up to this round-trip time, in milliseconds. */
 const NEAR_MS = 5
 /** If a gateway is further away, the peers of an answer are chosen from this many times as many. */
@@ -93,10 +95,11 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     return { ids, counts: this.index.countsOf(swarm) }
   }
 
-  /** Whether a browser is in the swarm through another gateway. */
-  isElsewhere(infoHash: Uint8Array, browser: Uint8Array): boolean {
+  /** When a browser was last announced, if it is in the swarm through another gateway. */
+  announcedElsewhere(infoHash: Uint8Array, browser: Uint8Array): number | undefined {
     const row = this.#find(infoHash, { browser })
-    return this.#isPresent(row) && this.#gatewayOf(row) !== this.#ledger.gateway
+    const isElsewhere = this.#isPresent(row) && this.#gatewayOf(row) !== this.#ledger.gateway
+    return isElsewhere ? this.#peers.bytes.readUIntBE(row + PEER.at, 6) : undefined
   }
 
   peers(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): SwarmPeer[] {
@@ -232,7 +235,9 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     const { draft, bytes } = table
     draft.set(infoHash)
     draft.writeUInt32BE(this.#ledger.gateway, COMPLETION.gateway)
-    draft.writeUInt32BE(bytes.readUInt32BE(table.find(draft) + COMPLETION.count) + 1, COMPLETION.count)
+    const row = table.find(draft)
+    if (row === 0 && table.size >= MAX_COMPLETION_COUNTS) return
+    draft.writeUInt32BE(bytes.readUInt32BE(row + COMPLETION.count) + 1, COMPLETION.count)
     draft.writeUInt32BE(this.#ledger.seconds + COMPLETED_SECONDS, COMPLETION.expiry)
     this.#ledger.write(table)
   }

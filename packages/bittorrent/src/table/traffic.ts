@@ -7,6 +7,7 @@
 // with the higher number takes it back.
 import { hash } from 'node:crypto'
 import { LruMap } from '@halley/model'
+import { BittorrentError } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import { NEVER, Table } from '../ledger/table.ts'
 import { KEY_BYTES, keyBytes, keyText } from '../policy/keys.ts'
@@ -18,7 +19,8 @@ export interface Report {
   readonly key: string
   readonly infoHash: Uint8Array
   readonly peerId: Uint8Array
-  readonly bytes: Bytes
+  /** A total that is undefined stays as it was. */
+  readonly bytes: readonly [number | undefined, number | undefined]
   readonly isStart: boolean
 }
 
@@ -36,6 +38,8 @@ const CREDIT = {
 const SESSION_SECONDS = 3 * 86_400
 /** Within this time, a lower report was overtaken by a later one. After it, the client has restarted without saying so. */
 const OVERTAKEN_SECONDS = 60
+/** Sessions of the whole network: 80 bytes each. */
+const MAX_SESSIONS = 8_000_000
 /** Increases that can be taken back: about 300 bytes each. */
 const MAX_INCREASES = 50_000
 
@@ -64,26 +68,40 @@ export class Traffic {
 
   /** Resolves when the bytes are durable. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   report(report: Report): Promise<void> {
+    if (
+      this.#sessions.size >= MAX_SESSIONS &&
+      !isZero(each((way) => report.bytes[way] ?? 0)) &&
+      this.#find(report) === 0
+    )
+      throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: MAX_SESSIONS })
     return this.#ledger.commit(() => this.#report(report))
   }
 
-  #report({ key, infoHash, peerId, bytes: reported, isStart }: Report): void {
-    const { seconds, gateway } = this.#ledger
-    const { draft, bytes } = this.#sessions
+  /** The row of the report's session, or 0. Leaves its key in the draft. */
+  #find({ key, infoHash, peerId }: Report): number {
+    const { draft } = this.#sessions
     hash('sha256', Buffer.concat([infoHash, peerId, Buffer.from(key)]), 'buffer').copy(
       draft,
       0,
       0,
       SESSION.start
     )
-    const row = this.#sessions.find(draft)
-    if (row === 0 && isZero(reported)) return
+    return this.#sessions.find(draft)
+  }
+
+  #report(report: Report): void {
+    const { key, bytes: given, isStart } = report
+    const { seconds, gateway } = this.#ledger
+    const { draft, bytes } = this.#sessions
+    const row = this.#find(report)
     const last = increaseAt(bytes, row)
+    const reported = each((way) => given[way] ?? last.to[way])
+    if (row === 0 && isZero(reported)) return
     const isLower = reported[0] < last.to[0] || reported[1] < last.to[1]
     const isRestart =
       isLower && (isStart || seconds - bytes.readUInt32BE(row + SESSION.at) > OVERTAKEN_SECONDS)
     const start = last.start + (isRestart ? 1 : 0)
-    const from: Bytes = isRestart ? [0, 0] : last.to
+    const from: Bytes = each((way) => (isRestart && given[way] !== undefined ? 0 : last.to[way]))
     const to = each((way) => Math.max(from[way], reported[way]))
     draft.writeUInt32BE(start, SESSION.start)
     writeBytes(to, draft, SESSION.to)

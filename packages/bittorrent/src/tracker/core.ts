@@ -232,9 +232,9 @@ export function isTransient(error: unknown): boolean {
   )
 }
 
-/** A counter that has overflowed or is negative is not credited. */
-function plausible(bytes = 0): number {
-  return bytes > 0 && bytes <= MAX_REPORTED_BYTES ? Math.floor(bytes) : 0
+/** Undefined for a counter that is missing, has overflowed or is negative. */
+function plausible(bytes = Number.NaN): number | undefined {
+  return bytes >= 0 && bytes <= MAX_REPORTED_BYTES ? Math.abs(Math.floor(bytes)) : undefined
 }
 
 /** The words by which clients and their scripts recognize a torrent that was removed. */

@@ -39,8 +39,8 @@ export function parseAnnounce(query: string): HttpAnnouncement {
     key: key?.toLowerCase(),
     event,
     isSeed: left === undefined ? undefined : left === 0n,
-    uploaded: Number(last('uploaded')),
-    downloaded: Number(last('downloaded')),
+    uploaded: Number(last('uploaded') || undefined),
+    downloaded: Number(last('downloaded') || undefined),
     max: max === undefined ? undefined : Number(max)
   }
 }

@@ -66,6 +66,9 @@ export const WEB = {
   unreadBytes: 1_024 * 1_024,
   /** A client that has not answered a ping by the next one is disconnected. Proxies close a silent connection after a minute. */
   pingMs: 30_000,
+  /** When another connection wants its peer id, a client has 3 s to answer a ping. */
+  probePolls: 30,
+  pollMs: 100,
   /** An older offer or answer is dropped: WebTorrent gives up on an offer after 50 s. */
   signalMs: 60_000
 } as const

@@ -5,8 +5,10 @@
 //             ◄─answer──           ◄────────────────────           ◄─answer──
 //
 // A browser stays in its swarms until its WebSocket closes, even if it does not announce itself again, as some clients do not.
+// Browsers learn each other's peer ids. So another connection gets an id only if its holder does not answer a ping, as after a change of network.
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
+import { setTimeout } from 'node:timers/promises'
 import { every } from '@halley/clock'
 import { Shares } from '@halley/network'
 import { type WebSocket, WebSocketServer } from 'ws'
@@ -25,14 +27,20 @@ interface Connection {
   readonly passkey: string | undefined
   /** Its places: an info-hash and a peer id, as 40 characters. A client may use another peer id for each torrent. */
   readonly places: Set<string>
+  /** The places that it waits for. */
+  readonly claims: Map<string, Promise<void>>
   isAlive: boolean
+  /** Set while it has to prove that it is alive. */
+  probe?: Promise<boolean> | undefined
   /** The cost of its refused messages since the last ping. */
   refused: number
 }
 
-/** A message between gateways has the time, the place of its receiver, and the text for it. */
+/** A message between gateways has the time, the place of its receiver, and the text for it. Without a text it asks for a probe. */
 const TIME_BYTES = 6
 const PLACE_BYTES = 40
+
+const IN_USE = 'peer_id is in use by another connection'
 
 export class WebTracker {
   readonly #core: TrackerCore
@@ -73,7 +81,15 @@ export class WebTracker {
     if (release === undefined) throw new BittorrentError('SWARM_BUSY', 'too many WebSockets')
     tcp.once('close', release)
     this.#server.handleUpgrade(request, tcp, head, (socket) => {
-      const connection: Connection = { socket, ip, passkey, places: new Set(), isAlive: true, refused: 0 }
+      const connection: Connection = {
+        socket,
+        ip,
+        passkey,
+        places: new Set(),
+        claims: new Map(),
+        isAlive: true,
+        refused: 0
+      }
       if (this.#connections.add(connection).size === 1)
         this.#ledger.listen((message) => this.#receive(message))
       socket.on('message', (data) => this.#serve(connection, String(data)).catch(this.#core.counts.fault))
@@ -148,16 +164,23 @@ export class WebTracker {
   }
 
   async #announce(connection: Connection, request: WebRequest & { type: 'announce' }): Promise<void> {
-    const { ip, passkey, places } = connection
+    const { ip, passkey, places, claims } = connection
     const { infoHash, peerId, event, isSeed, offers } = request
     const place = placeOf(infoHash, peerId)
+    if (event !== 'stopped' && !places.has(place) && !claims.has(place)) {
+      this.#core.check(passkey, infoHash)
+      claims.set(
+        place,
+        this.#claim(infoHash, peerId).finally(() => claims.delete(place))
+      )
+    }
+    // Later announcements wait too, and so keep their order.
+    await claims.get(place)
     if (!this.#connections.has(connection)) return
     if (!places.has(place) && places.size >= WEB.swarms)
       throw refused(`at most ${WEB.swarms} torrents on one connection`)
     await this.#core.store(ip, { ...request, passkey }, WEB.lifetimeMs, (what) => {
-      // Peers learn each other's ids, and must not be able to stop each other.
       if (event === 'stopped' && !places.has(place)) return this.#ledger.commit()
-      // A browser that has lost its network comes back before its old socket is found dead.
       this.#places.get(place)?.places.delete(place)
       if (event === 'stopped') this.#places.delete(place)
       else {
@@ -176,6 +199,43 @@ export class WebTracker {
       JSON.stringify({ action: 'announce', info_hash: infoHash.toString('latin1'), ...answer })
     )
     await Promise.all(ids.map((to, at) => this.#signal(request, to, 'offer', offers[at] as Signal)))
+  }
+
+  /** Resolves if no live connection has this peer id. @throws BittorrentError TRACKER_REFUSED */
+  async #claim(infoHash: Buffer, peerId: Buffer): Promise<void> {
+    const holder = this.#places.get(placeOf(infoHash, peerId))
+    if (holder !== undefined && (await this.#probe(holder))) throw refused(IN_USE)
+    await this.#forward(infoHash, peerId, '')
+    // If the holder is alive, its gateway announces it again. If it is dead, it leaves. A gateway that has crashed does neither.
+    const before = this.#table.announcedElsewhere(infoHash, peerId)
+    for (let polls = 0; before !== undefined && polls < 2 * WEB.probePolls; polls++) {
+      await setTimeout(WEB.pollMs)
+      const now = this.#table.announcedElsewhere(infoHash, peerId)
+      if (now === undefined) return
+      if (now !== before) throw refused(IN_USE)
+    }
+  }
+
+  /** Whether a connection answers a ping. If not, it is closed. */
+  #probe(connection: Connection): Promise<boolean> {
+    const probe = async () => {
+      connection.isAlive = false
+      connection.socket.ping()
+      // Time is counted in polls, so that a pause of this process does not pass for the client's.
+      for (
+        let polls = 0;
+        polls < WEB.probePolls && !connection.isAlive && this.#connections.has(connection);
+        polls++
+      )
+        await setTimeout(WEB.pollMs)
+      connection.probe = undefined
+      if (connection.isAlive && this.#connections.has(connection)) return true
+      connection.socket.terminate()
+      this.#close(connection)
+      return false
+    }
+    connection.probe ??= probe()
+    return connection.probe
   }
 
   // The peer id is not compared with the connection's, because some versions of libtorrent answer with another one.
@@ -204,10 +264,15 @@ export class WebTracker {
     const text = JSON.stringify({ action: 'announce', ...sender, offer_id: offerId, [type]: { type, sdp } })
     const receiver = this.#places.get(placeOf(infoHash, to))
     this.#core.counts.add('trackerSignals')
-    if (receiver !== undefined && !this.#table.isElsewhere(infoHash, to))
-      return void this.#send(receiver, text)
+    if (receiver === undefined || this.#table.announcedElsewhere(infoHash, to) !== undefined)
+      return this.#forward(infoHash, to, text)
+    return void this.#send(receiver, text)
+  }
+
+  /** Sends a text to a browser, if that is at another gateway. */
+  #forward(infoHash: Buffer, to: Buffer, text: string): Promise<void> {
     return this.#ledger.commit(() => {
-      if (!this.#table.isElsewhere(infoHash, to)) return
+      if (this.#table.announcedElsewhere(infoHash, to) === undefined) return
       const message = Buffer.concat([Buffer.alloc(TIME_BYTES), infoHash, to, Buffer.from(text)])
       message.writeUIntBE(this.#ledger.now, 0, TIME_BYTES)
       this.#ledger.send(message)
@@ -216,9 +281,14 @@ export class WebTracker {
 
   #receive(message: Buffer): void {
     const end = TIME_BYTES + PLACE_BYTES
-    const receiver = this.#places.get(message.toString('latin1', TIME_BYTES, end))
-    if (receiver !== undefined && this.#ledger.now - message.readUIntBE(0, TIME_BYTES) < WEB.signalMs)
-      this.#send(receiver, message.toString('utf8', end))
+    const place = message.toString('latin1', TIME_BYTES, end)
+    const receiver = this.#places.get(place)
+    if (receiver === undefined || this.#ledger.now - message.readUIntBE(0, TIME_BYTES) > WEB.signalMs) return
+    if (message.length > end) this.#send(receiver, message.toString('utf8', end))
+    else
+      void this.#probe(receiver).then(
+        (isAlive) => isAlive && this.#update(place, { lifetimeMs: WEB.lifetimeMs })
+      )
   }
 
   #send({ socket }: Connection, text: string): void {
@@ -246,6 +316,7 @@ export class WebTracker {
 
   #ping(): void {
     for (const connection of this.#connections) {
+      if (connection.probe !== undefined) continue
       if (connection.isAlive) connection.socket.ping()
       else connection.socket.terminate()
       connection.isAlive = false

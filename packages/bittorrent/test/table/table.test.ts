@@ -227,6 +227,16 @@ test('traffic: only increases count, at whichever gateway and however often they
   await report(b, 7, { id: 2 })
   await expect(1_037, 'a restart, and a second client')
   network.now += 120_000
+  await b.traffic.report({
+    key: 'KEY',
+    infoHash: HASH,
+    peerId: Buffer.alloc(20, 1),
+    bytes: [undefined, undefined],
+    isStart: false
+  })
+  await report(a, 30)
+  await expect(1_037, 'a report without totals')
+  network.now += 120_000
   await report(a, 3)
   await expect(1_040, 'a restart that the client does not announce')
 })
