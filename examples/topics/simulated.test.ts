@@ -102,9 +102,7 @@ test('during a split only the larger side publishes, and readers on the smaller 
   const readers = [await read(t, here!, 'all'), await read(t, there!, 'all')]
   network.partition(network.nodes.slice(0, 2))
   for (const text of numbers(0, 50)) await here!.publish('news', text)
-  await assert.rejects(network.nodes[2]!.classes.call('ntfy-topic', 'news', 'after', ['']), {
-    code: 'NO_MAJORITY'
-  })
+  await assert.rejects(read(t, there!, 'all'), { code: 'NO_MAJORITY' })
   network.heal()
   await network.advance('20s')
   for (const { texts } of readers) assert.deepEqual(texts, ['before', ...numbers(0, 50)])

@@ -55,6 +55,8 @@ export class Topics {
     const topic = await this.#open(name)
     let position: string | undefined
     for await (const { value: recent, error } of this.#topics.watch<Entry[]>(name, 'recent', signal)) {
+      // A reader that has begun waits for the network. A new one is better told to try another machine.
+      if (error !== undefined && position === undefined) throw error
       if (error !== undefined) continue
       const after = position ?? (await startOf(topic, since, recent))
       const isCovered = (recent[0]?.id ?? '') <= after

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { appendFile, cp, mkdir, readdir, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import test, { type TestContext } from 'node:test'
@@ -67,8 +67,15 @@ test('the bundle is small, and is built again only when a source has changed', a
   await appendFile(join(checkout, 'packages/cli/src/main.ts'), '\nprocess.stdout.write("changed")\n')
   assert.match(help().stdout.toString(), /changed/)
   assert.equal((await readdir(builds)).length, 2)
-  for (const build of await readdir(builds))
-    assert.ok((await readdir(join(builds, build))).length < 150, 'few files')
+  for (const build of await readdir(builds)) {
+    // Only `halley serve` loads the modules of an application.
+    const isApplication = (file: string) => {
+      const map = join(builds, build, file.replace(/(\.map)?$/, '.map'))
+      return existsSync(map) && JSON.parse(readFileSync(map, 'utf8')).sources[0]?.includes('/examples/')
+    }
+    const files = (await readdir(join(builds, build))).filter((file) => !isApplication(file))
+    assert.ok(files.length < 150, `few files: ${files.length}`)
+  }
 })
 
 test('a program that cannot be bundled runs from its sources, and says why', async (t) => {
@@ -105,6 +112,7 @@ async function copiedCheckout(t: TestContext): Promise<string> {
       join(checkout, 'packages', name),
       join(modules, name === 'halley' ? name : `@halley/${name}`)
     )
-  await symlink(join(checkout, 'sandbox'), join(modules, '@halley/sandbox'))
+  for (const name of ['sandbox', 'examples'])
+    await symlink(join(checkout, name), join(modules, '@halley', name))
   return checkout
 }
