@@ -1,118 +1,82 @@
-// A UDP gateway for unmodified programs: forwards their datagrams to names, and brings the replies back.
-import { randomBytes } from 'node:crypto'
-import { createSocket, type Socket } from 'node:dgram'
-import { once } from 'node:events'
-import { isIPv6 } from 'node:net'
+// The listener's side of UDP: delivers packets to an unmodified program, from a socket for each caller, and forwards its answers.
+import { randomUUID } from 'node:crypto'
+import { LRUCache } from 'lru-cache'
+import { type Address, ALIVE_MS, Link, type Links, socketFor } from './links.ts'
+import { ID_BYTES, LARGEST, Sessions } from './sessions.ts'
 import type { Packet } from './trigger.aso.ts'
 import type { Triggers } from './triggers.ts'
 
-/** A session's idle timeout. */
-const SILENCE_MS = 300_000
-const SESSIONS = 1_000
-const PORTS = 100
-/** A datagram that repeats this often within a second is assumed to be in a forwarding loop. */
+/** The ports of callers to which one listener keeps links. */
+const CALLERS = 1_000
+/** A datagram that begins so many sessions within a second is assumed to be in a forwarding loop. */
 const REPETITIONS = 50
-
-export interface Address {
-  readonly address: string
-  readonly port: number
-}
-
-/** A program with which datagrams are exchanged. */
-interface Session {
-  readonly give: (data: Uint8Array) => void
-  readonly end: () => void
-  timer?: NodeJS.Timeout
-}
 
 export class Datagrams {
   readonly #triggers: Triggers
-  readonly #stopping: AbortSignal
-  readonly #sessions = new Map<string, Session>()
-  readonly #counts = new Map<string, number>()
-  #ports = 0
+  readonly #links: Links
+  readonly #sessions = new Sessions()
+  readonly #counts = new LRUCache<string, number>({ max: 1_000, ttl: 1_000, noUpdateTTL: true })
 
-  constructor(triggers: Triggers, stopping: AbortSignal) {
+  constructor(triggers: Triggers, links: Links) {
     this.#triggers = triggers
-    this.#stopping = stopping
-    const counting = setInterval(() => this.#counts.clear(), 1_000)
-    stopping.addEventListener('abort', () => {
-      clearInterval(counting)
-      for (const { end } of this.#sessions.values()) end()
-    })
+    this.#links = links
   }
 
-  /** Opens a port: what programs send there goes to the name, and the answers come back to them. @returns the port */
-  async open(name: string, { address, port }: Address): Promise<number> {
-    if (this.#ports >= PORTS) throw new Error(`this machine opens at most ${PORTS} ports`)
-    this.#ports++
-    const socket = socketFor(address)
-    this.#stopping.addEventListener('abort', () => socket.close())
-    socket.on('message', (data, from) => {
-      this.#exchange(`${name}\n${from.address}\n${from.port}`, data, () => {
+  /** Returns a function that delivers packets to a program, until the signal is aborted. */
+  to(program: Address, signal: AbortSignal): (packet: Packet) => void {
+    const listener = randomUUID()
+    const dispose = (link: Link) => link.close()
+    const links = new LRUCache<string, Link>({
+      max: CALLERS,
+      ttl: 10 * ALIVE_MS,
+      ttlAutopurge: true,
+      updateAgeOnGet: true,
+      dispose
+    })
+    signal.addEventListener('abort', () => {
+      links.clear()
+      this.#sessions.endAll(listener)
+    })
+
+    /** @param caller the id of its link */
+    const give = (data: Uint8Array, from?: string, id = '', caller = '') => {
+      const key = `${listener} ${from} ${id}`
+      if (!this.#sessions.has(key) && this.#isRepeated(data, program)) return
+      this.#sessions.give(key, data, () => {
         const ended = new AbortController()
-        const reply = `reply/${randomBytes(16).toString('base64url')}`
-        const listening = this.#triggers.listen(reply, '', ended.signal)
-        const bring = async () => {
-          for await (const answer of await listening) socket.send(answer.data, from.port, from.address)
-        }
-        bring().catch((error) => console.error(`answers to ${from.address}: ${error.message}`))
-        // An answer that arrives before anybody listens for it is lost. If listening fails, `bring` reports that.
-        const ready = Promise.allSettled([listening])
+        const socket = socketFor(program.address, ended.signal).on('message', (answer) => {
+          this.#sessions.answered(key)
+          if (from === undefined || answer.length > LARGEST) return
+          const link = links.peek(caller)
+          if (link?.reached) link.send(Buffer.from(id, 'hex'), answer)
+          else this.#triggers.cast(from, { data: answer, id })
+        })
         return {
-          give: (given) => void ready.then(() => this.#send(name, { data: given, from: reply })),
+          give: (given) => socket.send(given, program.port, program.address),
           end: () => ended.abort()
         }
       })
-    })
-    socket.bind(port, address)
-    await once(socket, 'listening')
-    return socket.address().port
-  }
-
-  /** Delivers a packet to a local program, and forwards its replies to the sender. */
-  deliver({ data, from }: Packet, to: Address): void {
-    const count = `${to.address}\n${to.port}\n${Buffer.from(data).toString('latin1')}`
-    const repetitions = (this.#counts.get(count) ?? 0) + 1
-    this.#counts.set(count, repetitions)
-    if (repetitions > REPETITIONS) return
-    this.#exchange(`${from}\n${to.address}\n${to.port}`, data, () => {
-      const socket = socketFor(to.address)
-      socket.on('message', (answer) => {
-        if (from !== undefined) this.#send(from, { data: answer })
-      })
-      return { give: (given) => socket.send(given, to.port, to.address), end: () => socket.close() }
-    })
-  }
-
-  #exchange(key: string, data: Uint8Array, begin: () => Session): void {
-    let session = this.#sessions.get(key)
-    if (session === undefined) {
-      if (this.#sessions.size >= SESSIONS) {
-        // Logged at most once a second, because the counts are reset that often.
-        if (!this.#counts.has('full')) console.error(`datagrams are dropped: there are ${SESSIONS} sessions`)
-        return void this.#counts.set('full', 1)
-      }
-      session = begin()
-      this.#sessions.set(key, session)
     }
-    const { end } = session
-    clearTimeout(session.timer)
-    session.timer = setTimeout(() => {
-      this.#sessions.delete(key)
-      end()
-    }, SILENCE_MS)
-    session.timer.unref()
-    session.give(data)
+
+    return ({ data, type, from, id, offer }) => {
+      if (signal.aborted) return
+      // The sender of a request waits for a receipt, not for the program's answer.
+      if (type !== undefined) return give(data)
+      if (offer === undefined || id !== undefined) return give(data, from, id, offer?.id)
+      const receive = (body: Buffer) =>
+        give(body.subarray(ID_BYTES), from, body.toString('hex', 0, ID_BYTES), offer.id)
+      const link = links.get(offer.id) ?? new Link(this.#links, receive, offer.key)
+      links.set(offer.id, link)
+      link.greet(offer)
+      if (link.reached === 0 && from !== undefined)
+        this.#triggers.cast(from, { data, id: offer.id, offer: link.offer() })
+    }
   }
 
-  /** Errors are ignored, because UDP programs tolerate loss. */
-  #send(name: string, packet: Packet): void {
-    this.#triggers.send(name, { ...packet, data: new Uint8Array(packet.data) }).catch(() => {})
+  #isRepeated(data: Uint8Array, { address, port }: Address): boolean {
+    const key = `${address} ${port} ${Buffer.from(data).toString('latin1')}`
+    const count = (this.#counts.get(key) ?? 0) + 1
+    this.#counts.set(key, count)
+    return count > REPETITIONS
   }
-}
-
-function socketFor(address: string): Socket {
-  // Without this, an error of one datagram would end the program.
-  return createSocket(isIPv6(address) ? 'udp6' : 'udp4').on('error', () => {})
 }

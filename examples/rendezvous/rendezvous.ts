@@ -1,35 +1,41 @@
 // The rendezvous HTTP front end. Anybody can send to a name, and the packet reaches whoever listens to it, wherever they currently are.
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { request as ask, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { HalleyError } from 'halley-dht'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { HalleyError, HalleyNode } from 'halley-dht'
 import type { Access } from '../access.ts'
-import { HttpError, retried } from '../front-end.ts'
-import type { Address, Datagrams } from './datagrams.ts'
+import { HttpError } from '../front-end.ts'
+import { Datagrams } from './datagrams.ts'
+import { Inbox } from './inbox.ts'
+import type { Address, Links } from './links.ts'
+import { Ports } from './ports.ts'
 import type { Packet } from './trigger.aso.ts'
-import type { Triggers } from './triggers.ts'
+import { Triggers } from './triggers.ts'
+import { packetOf, post, Webhooks } from './webhooks.ts'
 
 const NAME = /^\/((?:[-\w.~]+\/)*[-\w.~]+)$/
 const MAX_NAME = 200
-/** Bytes of a body. */
-const LARGEST = 16_000
 const TARGETS = 1_000
-/** The maximum number of names that a request may pass through. */
-const HOPS = 8
-const HOPS_HEADER = 'rendezvous-hops'
-const ANSWER_MS = 10_000
+/** Requests that one program may be asked at once. */
+const POSTS = 100
 
 export class Rendezvous {
   readonly #triggers: Triggers
+  readonly #ports: Ports
   readonly #datagrams: Datagrams
+  readonly #webhooks: Webhooks
   readonly #access: Access
   readonly #stopping: AbortSignal
-  /** The controller that stops each forwarding to a program. */
-  readonly #targets = new Map<string, AbortController>()
+  /** The controller that stops each forwarding to a program, and the hash of the password that began it. */
+  readonly #targets = new Map<string, { ended: AbortController; owner: string }>()
 
-  constructor(triggers: Triggers, datagrams: Datagrams, access: Access, stopping: AbortSignal) {
+  constructor(node: Pick<HalleyNode, 'get' | 'put'>, links: Links, access: Access, stopping: AbortSignal) {
+    this.#triggers = new Triggers(node)
+    const inbox = new Inbox(this.#triggers, stopping)
+    this.#ports = new Ports(this.#triggers, inbox, links, stopping)
+    this.#datagrams = new Datagrams(this.#triggers, links)
+    this.#webhooks = new Webhooks(this.#triggers, inbox)
     this.#access = access
-    this.#triggers = triggers
-    this.#datagrams = datagrams
     this.#stopping = stopping
   }
 
@@ -52,63 +58,77 @@ export class Rendezvous {
     const [, name = ''] = NAME.exec(pathname) ?? []
     if (name === '' || name.length > MAX_NAME)
       throw new HttpError(404, 'a name has letters, digits, -_.~ and /, and at most 200 of them')
-    const isSender = method === 'POST' || (method === 'PUT' && !searchParams.has('to'))
+    const [to, port] = [searchParams.get('to'), searchParams.get('port')]
+    const isSender =
+      method === 'POST' || (to === null && (method === 'PUT' || (method === 'DELETE' && port !== null)))
     this.#access.check(headers, isSender ? 'read' : 'write', name)
     const [, credentials = ''] = /^Basic (\S+)$/i.exec(headers.authorization ?? '') ?? []
     const password = Buffer.from(credentials, 'base64')
       .toString()
       .replace(/^[^:]*:/, '')
-    if (method === 'POST') return this.#send(name, request, response)
+    if (method === 'POST') {
+      const packet = await packetOf(request, name, !this.#access.allows(undefined, 'read', name))
+      const reached = await this.#webhooks.send(name, packet)
+      return void response.writeHead(202, { 'content-type': 'text/plain' }).end(`sent to ${reached}\n`)
+    }
     if (method === 'GET') return this.#stream(name, password, response)
     if (method !== 'PUT' && method !== 'DELETE') throw new HttpError(405, 'GET, POST, PUT or DELETE')
 
-    const to = searchParams.get('to')
-    const [, protocol, port = '', path = '/'] = /^(udp|http):(\d{1,5})(\/.*)?$/.exec(to ?? '') ?? []
-    if (to !== null && protocol === undefined) throw new HttpError(400, 'to=udp:PORT, or to=http:PORT/PATH')
     // Packets are forwarded only to the requester's own address, so that nobody can aim them at others.
-    if (socket.remoteAddress === undefined) throw new HttpError(400, 'the connection is gone')
-    const target = { address: socket.remoteAddress, port: Number(port) }
-    const key = `${name} ${target.address} ${to}`
-    if (method === 'DELETE') {
-      this.#targets.get(key)?.abort()
-      this.#targets.delete(key)
+    const address = socket.remoteAddress
+    if (address === undefined) throw new HttpError(400, 'the connection is gone')
+    const owner = createHash('sha256').update(password).digest('hex')
+    const opener = `${address} ${owner}`
+    if (to === null && method === 'PUT') {
+      const own = { address: socket.localAddress!, port: Number(port) === 0 ? 0 : portOf(port!) }
+      return void response.end(`${await this.#ports.open(name, opener, own)}\n`)
+    }
+    if (to === null) {
+      const isRemoved =
+        port === null
+          ? await this.#triggers.remove(name, password)
+          : this.#ports.close(name, { opener, port: portOf(port) })
+      if (!isRemoved)
+        throw new HttpError(
+          404,
+          `there is no such ${port === null ? 'name that can be removed' : 'port of yours'}`
+        )
+      if (port === null) this.#ports.close(name)
       return void response.end('removed\n')
     }
-    if (protocol === undefined) {
-      const own = { address: socket.localAddress!, port: Number(searchParams.get('port') ?? 0) }
-      return void response.end(`${await this.#datagrams.open(name, own)}\n`)
+
+    const [, protocol, number = '', path = '/'] = /^(udp|http):(\d+)(\/[!-~]*)?$/.exec(to) ?? []
+    if (protocol === undefined) throw new HttpError(400, 'to=udp:PORT, or to=http:PORT/PATH')
+    const program = { address, port: portOf(number) }
+    const key = `${name} ${address} ${to}`
+    const present = this.#targets.get(key)
+    if (method === 'DELETE') {
+      if (present !== undefined && present.owner !== owner)
+        throw new HttpError(403, 'only the owner may remove this')
+      present?.ended.abort()
+      return void response.end('removed\n')
     }
-    if (this.#targets.size >= TARGETS && !this.#targets.has(key))
+    if (this.#targets.size >= TARGETS && present === undefined)
       throw new HttpError(503, 'too many names lead through this machine')
     const ended = new AbortController()
     const signal = AbortSignal.any([ended.signal, this.#stopping])
     const packets = await this.#triggers.listen(name, password, signal)
-    this.#targets.get(key)?.abort()
-    this.#targets.set(key, ended)
-    const deliver = async () => {
-      for await (const packet of packets)
-        if (protocol === 'udp') this.#datagrams.deliver(packet, target)
-        else await post(packet, target, path).catch((error) => console.error(`${key}: ${error.message}`))
-    }
-    deliver().catch((error) => console.error(`${key}: ${error.message}`))
+    this.#targets.get(key)?.ended.abort()
+    this.#targets.set(key, { ended, owner })
+    ended.signal.addEventListener('abort', () => this.#targets.delete(key))
+    const deliver = protocol === 'udp' ? this.#datagrams.to(program, signal) : poster(program, path)
+    this.#forward(packets, deliver)
+      .catch((error) => console.error(`${key}: ${error.message}`))
+      .finally(() => ended.abort())
     response.end('added\n')
   }
 
-  async #send(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const hops = Number(request.headers[HOPS_HEADER] ?? 0) + 1
-    if (!(hops <= HOPS)) throw new HttpError(508, 'these names lead to each other')
-    const chunks: Buffer[] = []
-    let size = 0
-    for await (const chunk of request.iterator({ destroyOnReturn: false })) {
-      chunks.push(chunk)
-      size += chunk.length
-      if (size > LARGEST) throw new HttpError(413, `at most ${LARGEST} bytes`)
-    }
-    const type = request.headers['content-type'] ?? 'application/octet-stream'
-    const packet = { data: new Uint8Array(Buffer.concat(chunks)), type, hops }
-    const reached = await retried(() => this.#triggers.send(name, packet))
-    if (reached === 0) throw new HttpError(404, 'nobody listens to this name')
-    response.writeHead(202, { 'content-type': 'text/plain' }).end(`sent to ${reached}\n`)
+  /** Takes the next packets while earlier ones are being delivered, because the name's object has room for only a few. */
+  async #forward(packets: AsyncIterable<Packet>, deliver: (packet: Packet) => unknown): Promise<void> {
+    for await (const packet of packets)
+      this.#webhooks
+        .confirm(packet, () => deliver(packet))
+        .catch((error) => console.error(`no receipt: ${error.message}`))
   }
 
   /** Streams packets to a client, one per line. */
@@ -117,24 +137,39 @@ export class Rendezvous {
     response.on('close', () => gone.abort())
     const signal = AbortSignal.any([gone.signal, this.#stopping])
     const packets = await this.#triggers.listen(name, password, signal)
-    response.writeHead(200, { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-cache' })
+    response.writeHead(200, {
+      'content-type': 'text/plain; charset=utf-8',
+      'cache-control': 'no-cache',
+      connection: 'close'
+    })
     response.flushHeaders()
-    for await (const { data } of packets)
-      if (!response.write(Buffer.concat([data, Buffer.from('\n')]))) await once(response, 'drain', { signal })
+    for await (const packet of packets) {
+      if (isOnlyOffer(packet)) continue
+      await this.#webhooks.confirm(packet, async () => {
+        if (!response.write(Buffer.concat([packet.data, Buffer.from('\n')])))
+          await once(response, 'drain', { signal })
+      })
+    }
     response.end()
   }
 }
 
-/** Posts a packet to an HTTP server. */
-async function post(
-  { data, type, hops = 0 }: Packet,
-  { address, port }: Address,
-  path: string
-): Promise<void> {
-  const headers = { 'content-type': type ?? 'application/octet-stream', [HOPS_HEADER]: hops }
-  const asking = ask({ host: address, port, path, method: 'POST', headers, timeout: ANSWER_MS })
-  asking.on('timeout', () => asking.destroy(new Error('the program does not answer')))
-  const [answer] = (await once(asking.end(data), 'response')) as [IncomingMessage]
-  answer.resume()
-  if (answer.statusCode! >= 400) throw new Error(`the program answered ${answer.statusCode}`)
+function poster(program: Address, path: string): (packet: Packet) => Promise<void> {
+  let posts = 0
+  return async (packet) => {
+    if (isOnlyOffer(packet)) return
+    if (posts >= POSTS) throw new Error('the program does not keep up')
+    posts++
+    await post(packet, program, path).finally(() => posts--)
+  }
+}
+
+function isOnlyOffer({ offer, id }: Packet): boolean {
+  return offer !== undefined && id === undefined
+}
+
+function portOf(text: string): number {
+  if (!/^\d+$/.test(text) || Number(text) < 1 || Number(text) > 65_535)
+    throw new HttpError(400, 'a port is a number from 1 to 65535')
+  return Number(text)
 }

@@ -1,10 +1,11 @@
 // Starts a Halley node with the rendezvous front end.
 //
 //   npx node examples/rendezvous/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
 import { serve } from '../serving.ts'
-import { Datagrams } from './datagrams.ts'
+import { Links } from './links.ts'
 import { Rendezvous } from './rendezvous.ts'
-import { Triggers } from './triggers.ts'
 
 /** Milliseconds of CPU a minute for one name, and for all. */
 const CPU_MS = 30_000
@@ -12,9 +13,11 @@ const CPU_MS = 30_000
 await serve(
   'rendezvous',
   { objectCpuMs: CPU_MS, ownerCpuMs: CPU_MS },
-  (node, server, stopping, { access }) => {
-    const triggers = new Triggers(node)
-    const rendezvous = new Rendezvous(triggers, new Datagrams(triggers, stopping), access, stopping)
+  async (node, server, stopping, { access }) => {
+    const links = new Links()
+    const rendezvous = new Rendezvous(node, links, access, stopping)
     server.on('request', (request, response) => void rendezvous.answer(request, response))
+    await once(server, 'listening')
+    await links.bind(server.address() as AddressInfo, stopping)
   }
 )

@@ -42,7 +42,7 @@ test('a packet reaches all that listen at any node, and continues to the longest
   await network.advance('30s')
   heard.length = 0
   const sender = all[network.nodes.findIndex(({ id }) => id !== coordinator)]!
-  assert.ok((await sender.send('printer/hall', packet('again'))) > 0)
+  assert.ok(Number(await sender.send('printer/hall', packet('again'))) > 0)
   await network.advance('1s')
   assert.ok(heard.length > 0 && heard.every((text) => text.endsWith('again')), heard.join())
   ended.abort()

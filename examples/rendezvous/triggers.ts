@@ -4,23 +4,32 @@ import { createPrivateKey, type KeyObject, randomBytes, scryptSync, sign } from 
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
+import { LRUCache } from 'lru-cache'
 import { isTransient, retried } from '../front-end.ts'
 import type { Packet, Request } from './trigger.aso.ts'
 
 /** The long-poll timeout. It is short so that a node that takes over the object soon learns of the listener. */
 const WAIT_MS = 5_000
 const PAUSE_MS = 200
-/** Names that are remembered. */
+/** Names whose prefix is remembered, and for how long: a longer one may get a listener. */
 const NAMES = 10_000
+const FOUND_MS = 400
+/** Packets that nobody waits for and that may be on their way at once. More are dropped, as a router would. */
+const CASTS = 64
 /** The bytes before the seed of an Ed25519 key in PKCS #8. */
 const KEY_START = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 const code = await readObject(new URL('./trigger.aso.ts', import.meta.url))
 
+/** The number of listeners that a packet went to; or that one has no room for it; or that the name was removed since. */
+type Sent = number | 'full' | 'removed'
+type Polled = Packet[] | 'removed'
+
 export class Triggers {
   readonly #node: Pick<HalleyNode, 'get' | 'put'>
   /** Cache: for each requested name, the prefix that had listeners. */
-  readonly #found = new Map<string, string>()
+  readonly #found = new LRUCache<string, string>({ max: NAMES, ttl: FOUND_MS })
+  #casts = 0
 
   constructor(node: Pick<HalleyNode, 'get' | 'put'>) {
     this.#node = node
@@ -28,30 +37,38 @@ export class Triggers {
 
   /**
    * Sends a packet to all that listen to the name, or else to its longest prefix that has listeners: `a/b/c`, `a/b`, `a`.
-   * @returns the number of listeners
+   * @param since when the sender's port was opened
    */
-  async send(name: string, packet: Packet): Promise<number> {
+  async send(name: string, packet: Packet, since?: number): Promise<Sent> {
     const known = this.#found.get(name)
     if (known !== undefined) {
-      const reached = await this.#give(known, packet)
-      if (reached > 0) return reached
+      const sent = await this.#give(known, packet, since)
+      if (sent !== 0) return sent
       this.#found.delete(name)
     }
     for (let end = name.length; end > 0; end = name.lastIndexOf('/', end - 1)) {
       const beginning = name.slice(0, end)
-      const reached = await this.#give(beginning, packet)
-      if (reached === 0) continue
-      if (this.#found.size >= NAMES) this.#found.clear()
-      this.#found.set(name, beginning)
-      return reached
+      const sent = await this.#give(beginning, packet, end === name.length ? since : undefined)
+      if (sent === 0) continue
+      if (end < name.length) this.#found.set(name, beginning)
+      return sent
     }
     return 0
+  }
+
+  /** Sends a packet that may be lost. */
+  cast(name: string, packet: Packet): void {
+    if (this.#casts >= CASTS) return
+    this.#casts++
+    this.send(name, { ...packet, data: new Uint8Array(packet.data) })
+      .catch(reportUnlessTransient)
+      .finally(() => this.#casts--)
   }
 
   /**
    * Listens to a name.
    * @param password of the owner, who is the first to listen. Empty: everybody may
-   * @returns the packets that come from now on, until the signal is aborted
+   * @returns the packets that come from now on, until the signal is aborted or the name is removed
    * @throws HalleyError HANDLER_THREW if somebody else owns the name
    */
   async listen(
@@ -59,42 +76,63 @@ export class Triggers {
     password: string,
     signal: AbortSignal
   ): Promise<AsyncGenerator<Packet, void, void>> {
-    const owner = password === '' ? undefined : keyOf(name, password)
+    const owner = keyOf(name, password)
     const listen = randomBytes(12).toString('base64url')
     /** Fetches pending packets, or waits for some. */
-    const poll = async (wait?: number): Promise<Packet[]> => {
-      const at = Date.now()
-      const signed = Buffer.from(`${pathOf(name)} ${listen} ${at}`)
-      const signature = new Uint8Array(owner === undefined ? [] : sign(null, signed, owner))
-      const payload: Request = { listen, at, signature }
-      const options = { payload, ...(wait && { wait }) }
-      const { found, value } = await this.#node.get<Packet[], Request>(pathOf(name), options)
+    const poll = async (more: { since?: number }, wait?: number): Promise<Polled> => {
+      const { found, value } = await this.#ask(name, owner, listen, more, wait)
       if (found) return value ?? []
       await this.#make(name, owner)
-      return poll(wait)
+      return poll(more, wait)
     }
-    const first = await retried(poll)
-    return this.#packets(first, () => poll(WAIT_MS), signal)
+    const first = await retried(() => poll({}))
+    const since = Date.now()
+    const leave = () => void this.#ask(name, owner, listen, { end: 'listener' }).catch(reportUnlessTransient)
+    if (signal.aborted) leave()
+    signal.addEventListener('abort', leave)
+    return this.#packets(first, () => poll({ since }, WAIT_MS), signal)
   }
 
-  async *#packets(first: Packet[], poll: () => Promise<Packet[]>, signal: AbortSignal) {
-    yield* first
-    while (!signal.aborted) {
-      try {
-        yield* await poll()
-      } catch (error) {
-        const { code: cause } = error as HalleyError
-        if (cause === 'STOPPING') return
-        if (cause === 'NO_REPLY') continue
-        if (!isTransient(error as HalleyError)) throw error
-        await delay(PAUSE_MS)
-      }
+  /**
+   * Ends all listeners and ports of a name, at all machines.
+   * @returns false if there is no such name, or if it has the code of a version that could not do this
+   * @throws HalleyError HANDLER_THREW if somebody else owns the name
+   */
+  async remove(name: string, password: string): Promise<boolean> {
+    const owner = keyOf(name, password)
+    return (await retried(() => this.#ask(name, owner, '', { end: 'name' }))).value === 'removed'
+  }
+
+  async *#packets(first: Polled, poll: () => Promise<Polled>, signal: AbortSignal) {
+    for (let packets = first; packets !== 'removed' && !signal.aborted; ) {
+      yield* packets
+      if (signal.aborted) return
+      packets = await poll().catch(async (error: HalleyError) => {
+        if (error.code === 'STOPPING') return 'removed' as const
+        if (error.code === 'NO_REPLY') return []
+        if (!isTransient(error)) throw error
+        return delay(PAUSE_MS, [])
+      })
     }
   }
 
-  async #give(name: string, packet: Packet): Promise<number> {
-    const { value } = await this.#node.get<number, Request>(pathOf(name), { payload: { packet } })
-    return value ?? 0
+  #ask(
+    name: string,
+    owner: KeyObject | undefined,
+    listen: string,
+    more: { since?: number; end?: 'listener' | 'name' },
+    wait?: number
+  ) {
+    const at = Date.now()
+    const signed = Buffer.from(`${pathOf(name)} ${listen} ${at}`)
+    const signature = new Uint8Array(owner === undefined ? [] : sign(null, signed, owner))
+    const payload: Request = { listen, at, signature, ...more }
+    return this.#node.get<Polled, Request>(pathOf(name), { payload, ...(wait && { wait }) })
+  }
+
+  async #give(name: string, packet: Packet, since?: number): Promise<Sent> {
+    const payload = { packet, ...(since && { since }) }
+    return (await this.#node.get<Sent, Request>(pathOf(name), { payload })).value ?? 0
   }
 
   async #make(name: string, owner?: KeyObject): Promise<void> {
@@ -106,12 +144,18 @@ export class Triggers {
   }
 }
 
+/** For what is repeated, or may be lost, anyway. */
+export function reportUnlessTransient(error: HalleyError): void {
+  if (!isTransient(error) && error.code !== 'STOPPING') console.error(error.message)
+}
+
 function pathOf(name: string): string {
   return `rendezvous/${name}`
 }
 
 /** The key that belongs to a name and a password. */
-function keyOf(name: string, password: string): KeyObject {
+function keyOf(name: string, password: string): KeyObject | undefined {
+  if (password === '') return undefined
   const seed = scryptSync(password, `halley ${name}`, 32)
   return createPrivateKey({ key: Buffer.concat([KEY_START, seed]), format: 'der', type: 'pkcs8' })
 }

@@ -1,0 +1,152 @@
+// Direct paths between machines, so that datagrams need not pass through a name's object. The two ends exchange offers through the object
+// and greet each other at the offered addresses, which succeeds if one of them can reach the other. A path lasts while the offers continue.
+//
+// A frame has the receiver's id, the sender's id and a counter, 6 bytes each, and then its kind and body under AES-GCM with the offer's key.
+import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
+import { createSocket, type Socket } from 'node:dgram'
+import { once } from 'node:events'
+import { type AddressInfo, isIP, isIPv6 } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import type { Offer } from './trigger.aso.ts'
+
+export interface Address {
+  readonly address: string
+  readonly port: number
+}
+
+/** A path is given up after so long without a greeting. */
+export const ALIVE_MS = 3_000
+/** Whoever writes an offer chooses its addresses, so that greetings have to be few and small. */
+const ADDRESSES = 4
+/** Room for the datagrams that arrive while the process is busy. The system may grant less. */
+const RECEIVED = 4_000_000
+const [ID, HEAD, TAG] = [6, 18, 16]
+/** After the three greetings, each end knows that the other one hears it. */
+const [HELLO, WELCOME, THANKS, DATA] = [0, 1, 2, 3]
+
+/** The socket that all links of this machine share. */
+export class Links {
+  readonly ends = new Map<string, Link>()
+  #socket!: Socket
+
+  /** Takes the port of the HTTP server, which an operator can open in a firewall, or any other if that is taken. */
+  async bind({ address, port }: Address, stopping: AbortSignal): Promise<void> {
+    const socket = socketFor(address, stopping)
+    socket.on(
+      'message',
+      (frame, from) => from.port > 0 && this.ends.get(frame.toString('hex', 0, ID))?.take(frame, from)
+    )
+    this.#socket = socket
+    await once(socket.bind(port, address), 'listening').catch(() =>
+      once(socket.bind(0, address), 'listening')
+    )
+  }
+
+  get reach(): Pick<Offer, 'addresses' | 'port'> {
+    const { address, port } = this.#socket.address() as AddressInfo
+    if (address !== '::' && address !== '0.0.0.0') return { addresses: [address], port }
+    const all = Object.values(networkInterfaces()).flatMap((some) => some ?? [])
+    const outer = all.filter(({ internal, family }) => !internal && family === 'IPv4')
+    return { addresses: [...outer.map((one) => one.address), '127.0.0.1'].slice(0, ADDRESSES), port }
+  }
+
+  send(frame: Buffer, { address, port }: Address): void {
+    const isMapped = this.#socket.address().family === 'IPv6' && !isIPv6(address)
+    this.#socket.send(frame, port, isMapped ? `::ffff:${address}` : address)
+  }
+}
+
+/** One end. A port's end has a path to each listener of its name. */
+export class Link {
+  readonly #id = randomBytes(ID).toString('hex')
+  readonly #links: Links
+  readonly #key: Uint8Array
+  readonly #receive: (body: Buffer) => void
+  readonly #paths = new Map<string, Address & { readonly until: number; readonly count: number }>()
+  #count = 0
+
+  constructor(
+    links: Links,
+    receive: (body: Buffer) => void,
+    key: Uint8Array = new Uint8Array(randomBytes(32))
+  ) {
+    this.#links = links
+    this.#receive = receive
+    this.#key = key
+    links.ends.set(this.#id, this)
+  }
+
+  offer(): Offer {
+    return { id: this.#id, key: this.#key, ...this.#links.reach }
+  }
+
+  /** The number of other ends that it reaches. */
+  get reached(): number {
+    for (const [id, { until }] of this.#paths) if (until < performance.now()) this.#paths.delete(id)
+    return this.#paths.size
+  }
+
+  greet({ id, addresses, port }: Offer): void {
+    const path = this.reached > 0 ? this.#paths.get(id) : undefined
+    const offered = addresses.slice(0, ADDRESSES).filter((address) => isIP(address))
+    for (const to of path ? [path] : offered.map((address) => ({ address, port }))) this.#send(HELLO, id, to)
+  }
+
+  /** Sends to all ends that it reaches. */
+  send(...body: readonly Uint8Array[]): void {
+    for (const [id, path] of this.#paths) this.#send(DATA, id, path, body)
+  }
+
+  /** Frames that are not authentic are dropped. */
+  take(frame: Buffer, from: Address): void {
+    let text: Buffer
+    try {
+      const decipher = createDecipheriv('aes-256-gcm', this.#key, frame.subarray(ID, HEAD), {
+        authTagLength: TAG
+      })
+      decipher.setAAD(frame.subarray(0, ID)).setAuthTag(frame.subarray(-TAG))
+      text = decipher.update(frame.subarray(HEAD, -TAG))
+      decipher.final()
+    } catch {
+      return
+    }
+    if (text[0] === DATA) return void this.#receive(text.subarray(1))
+    const [id, count] = [frame.toString('hex', ID, 2 * ID), frame.readUIntBE(2 * ID, ID)]
+    // A replayed greeting must not turn a path elsewhere.
+    if (count <= (this.#paths.get(id)?.count ?? 0)) return
+    if (text[0] !== HELLO)
+      this.#paths.set(id, {
+        address: from.address,
+        port: from.port,
+        until: performance.now() + ALIVE_MS,
+        count
+      })
+    if (text[0] !== THANKS) this.#send(text[0] === HELLO ? WELCOME : THANKS, id, from)
+  }
+
+  close(): void {
+    this.#links.ends.delete(this.#id)
+    this.#paths.clear()
+  }
+
+  #send(kind: number, id: string, to: Address, body: readonly Uint8Array[] = []): void {
+    const head = Buffer.alloc(HEAD)
+    head.write(id, 0, ID, 'hex')
+    head.write(this.#id, ID, 'hex')
+    head.writeUIntBE(++this.#count, 2 * ID, ID)
+    const cipher = createCipheriv('aes-256-gcm', this.#key, head.subarray(ID)).setAAD(head.subarray(0, ID))
+    const sealed = [
+      cipher.update(Buffer.concat([Uint8Array.of(kind), ...body])),
+      cipher.final(),
+      cipher.getAuthTag()
+    ]
+    this.#links.send(Buffer.concat([head, ...sealed]), to)
+  }
+}
+
+/** @param signal closes it */
+export function socketFor(address: string, signal: AbortSignal): Socket {
+  const socket = createSocket({ type: isIPv6(address) ? 'udp6' : 'udp4', recvBufferSize: RECEIVED, signal })
+  // Without this, an error of one datagram would end the program.
+  return socket.on('error', () => {})
+}

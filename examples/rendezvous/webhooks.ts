@@ -1,0 +1,132 @@
+// HTTP requests to a name. Nothing stores them, so the sender is told of success only after each listener has sent a receipt.
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { request as ask, type IncomingMessage } from 'node:http'
+import { setTimeout as delay } from 'node:timers/promises'
+import { HttpError, retried } from '../front-end.ts'
+import type { Inbox } from './inbox.ts'
+import type { Address } from './links.ts'
+import { LARGEST } from './sessions.ts'
+import type { Packet } from './trigger.aso.ts'
+import type { Triggers } from './triggers.ts'
+
+/** The maximum number of names that a request may pass through. */
+const HOPS = 8
+const HOPS_HEADER = 'rendezvous-hops'
+/** Bytes of the headers and the query. */
+const LARGEST_HEAD = 8_000
+/** These concern one connection, or are set anew. */
+const OWN_HEADERS =
+  /^(?:connection|content-length|content-type|expect|host|keep-alive|proxy-.*|rendezvous-.*|te|trailer|transfer-encoding|upgrade)$/i
+/** For a program to answer, and for all receipts to come. */
+const ANSWER_MS = 10_000
+const RECEIPTS_MS = 15_000
+/** The longest pause before a packet is offered again to a listener that had no room. */
+const PAUSE_MS = 100
+
+export class Webhooks {
+  readonly #triggers: Triggers
+  readonly #inbox: Inbox
+
+  constructor(triggers: Triggers, inbox: Inbox) {
+    this.#triggers = triggers
+    this.#inbox = inbox
+  }
+
+  /** @returns the number of listeners @throws HttpError unless all of them have the packet */
+  async send(name: string, request: Packet): Promise<number> {
+    const id = randomUUID()
+    const packet = { ...request, id, from: await this.#inbox.name() }
+    const late = AbortSignal.timeout(RECEIPTS_MS)
+    const receipts: string[] = []
+    let wake = () => {}
+    late.addEventListener('abort', () => wake())
+    this.#inbox.waiting.set(id, ({ data }) => {
+      receipts.push(Buffer.from(data).toString())
+      wake()
+    })
+    try {
+      const send = () => retried(() => this.#triggers.send(name, packet))
+      let sent = await send()
+      for (; typeof sent !== 'number'; sent = await send()) {
+        if (late.aborted) throw new HttpError(503, 'a listener does not keep up')
+        await delay(Math.random() * PAUSE_MS)
+      }
+      if (sent === 0) throw new HttpError(404, 'nobody listens to this name')
+      while (receipts.length < sent && !late.aborted) await new Promise<void>((resolve) => (wake = resolve))
+      const failure = receipts.find((receipt) => receipt !== '')
+      if (failure !== undefined) throw new HttpError(502, failure)
+      if (receipts.length < sent)
+        throw new HttpError(503, `only ${receipts.length} of ${sent} listeners have confirmed it`)
+      return sent
+    } finally {
+      this.#inbox.waiting.delete(id)
+    }
+  }
+
+  /** Delivers a packet, and tells its sender how that went, if it waits for that. A receipt is empty, or names the failure. */
+  async confirm({ type, from, id }: Packet, deliver: () => unknown): Promise<void> {
+    const failure = await Promise.resolve()
+      .then(deliver)
+      .then(
+        () => '',
+        (error: Error) => error.message || 'the program cannot be reached'
+      )
+    if (type === undefined || from === undefined || id === undefined)
+      return failure === '' ? undefined : console.error(failure)
+    const receipt = { data: new TextEncoder().encode(failure), type: 'text/plain', id }
+    const late = AbortSignal.timeout(RECEIPTS_MS)
+    while ((await retried(() => this.#triggers.send(from, receipt))) === 'full' && !late.aborted)
+      await delay(Math.random() * PAUSE_MS)
+  }
+}
+
+/** @param isOwnLogin the request's `Authorization` is meant for this machine, not for the listeners @throws HttpError */
+export async function packetOf(request: IncomingMessage, name: string, isOwnLogin: boolean): Promise<Packet> {
+  const hops = Number(request.headers[HOPS_HEADER] ?? 0) + 1
+  if (!(hops <= HOPS)) throw new HttpError(508, 'these names lead to each other')
+  const isPassed = (header: string) =>
+    !OWN_HEADERS.test(header) && !(isOwnLogin && /^authorization$/i.test(header))
+  const headers = [
+    ...request.rawHeaders.filter((_, at, all) => isPassed(all[at - (at % 2)]!)),
+    'rendezvous-name',
+    name
+  ]
+  const [, query = ''] = request.url!.split(/\?(.*)/s)
+  if (headers.join().length + query.length > LARGEST_HEAD)
+    throw new HttpError(431, `at most ${LARGEST_HEAD} bytes of headers and query`)
+  const chunks: Buffer[] = []
+  let size = 0
+  for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+    chunks.push(chunk)
+    size += chunk.length
+    if (size > LARGEST) throw new HttpError(413, `at most ${LARGEST} bytes`)
+  }
+  const type = request.headers['content-type'] ?? 'application/octet-stream'
+  return { data: new Uint8Array(Buffer.concat(chunks)), type, hops, headers, query }
+}
+
+/** Posts a packet to an HTTP server. @throws Error unless that answers with success */
+export async function post(
+  { data, type, hops = 0, headers = [], query = '' }: Packet,
+  { address, port }: Address,
+  path: string
+): Promise<void> {
+  const target = query === '' ? path : `${path}${path.includes('?') ? '&' : '?'}${query}`
+  const asking = ask({
+    host: address,
+    port,
+    path: target,
+    method: 'POST',
+    agent: false,
+    signal: AbortSignal.timeout(ANSWER_MS)
+  })
+  for (let at = 0; at < headers.length; at += 2) asking.appendHeader(headers[at]!, headers[at + 1]!)
+  asking.setHeader('content-type', type ?? 'application/octet-stream').setHeader(HOPS_HEADER, hops)
+  // The sender is a stranger, and the error would name the listener's address.
+  const [answer] = (await once(asking.end(data), 'response').catch(({ code }) => {
+    throw new Error(`the program does not answer (${code})`)
+  })) as [IncomingMessage]
+  asking.destroy()
+  if (answer.statusCode! >= 300) throw new Error(`the program answered ${answer.statusCode}`)
+}
