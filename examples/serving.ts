@@ -33,7 +33,7 @@ interface Own<T extends Options> {
   readonly options?: T
   readonly usage?: string
   /** What it has to refuse. */
-  readonly lacks?: 'tls' | 'users'
+  readonly lacks?: 'users'
 }
 
 export interface Application extends Own<Options> {

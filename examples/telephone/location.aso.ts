@@ -47,6 +47,12 @@ export default {
         if (!isLate) this.contacts[name] = { ...contact, until: now + contact.until }
       }
     removeOld(this.contacts, now)
+    // A phone that loses power comes back at another port, and must not be kept out by its own former registrations.
+    const earlier = Object.entries(this.contacts).filter(
+      ([name]) => !('contacts' in change && name in change.contacts)
+    )
+    earlier.sort(([, a], [, b]) => a.until - b.until)
+    for (const [name] of earlier) if (Object.keys(this.contacts).length > CONTACTS) delete this.contacts[name]
     const contacts = Object.values(this.contacts)
     if (contacts.length > CONTACTS) throw new Error(`a user has at most ${CONTACTS} telephones`)
     if (contacts.length > 0) comet.setTimer('end', { at: Math.max(...contacts.map(({ until }) => until)) })

@@ -132,13 +132,24 @@ test('malformed requests get the status that SIP specifies', () => {
 })
 
 test('addresses', () => {
-  for (const [text, user, host, port, isTcp] of [
-    ['sip:bob@10.0.0.1', 'bob', '10.0.0.1', undefined, false],
-    ['SIP:b%6Fb:secret@Home.Example:5070;transport=TCP;lr?x=y', 'bob', 'home.example', 5070, true],
-    ['sip:[2001:DB8::1]:5060', '', '2001:db8::1', 5060, false],
-    ['tel:+358-(9)1234;phone-context=x', '+35891234', '', undefined, false]
-  ] as const)
-    assert.deepEqual(readUri(text), { user, host, port, isTcp }, text)
-  for (const text of ['', 'bob', 'sips:bob@home', 'http://home', 'sip:a@b@c', 'sip:%zz@home', 'sip:bob@'])
+  for (const [text, ...parts] of [
+    ['sip:bob@10.0.0.1', 'bob', '10.0.0.1', undefined, 'UDP', false, false],
+    [
+      'SIP:b%6Fb:secret@Home.Example:5070;transport=TCP;lr?x=y',
+      'bob',
+      'home.example',
+      5070,
+      'TCP',
+      false,
+      true
+    ],
+    ['sip:[2001:DB8::1]:5060', '', '2001:db8::1', 5060, 'UDP', false, false],
+    ['sips:bob@home.;transport=tcp;lr=on', 'bob', 'home', undefined, 'TLS', true, true],
+    ['tel:+358-(9)1234;phone-context=x', '+35891234', '', undefined, 'UDP', false, false]
+  ] as const) {
+    const { user, host, port, protocol, isSecure, isLoose } = readUri(text)!
+    assert.deepEqual([user, host, port, protocol, isSecure, isLoose], parts, text)
+  }
+  for (const text of ['', 'bob', 'http://home', 'sip:a@b@c', 'sip:%zz@home', 'sip:bob@'])
     assert.equal(readUri(text), undefined, text)
 })

@@ -17,9 +17,12 @@ const SHORT: Record<string, string> = {
 /** Headers of which one line may have several values. */
 const LISTS = /^(?:contact|record-route|route|via|require|proxy-require)$/
 const NEEDED = ['Via', 'From', 'To', 'Call-ID', 'CSeq']
+/** With two of these, the proxy might check one and the phone show the other. */
+const SINGLE = ['From', 'To', 'Call-ID', 'CSeq', 'Content-Length', 'Max-Forwards']
 const TOKEN = "[-.!%*_+`'~A-Za-z0-9]+"
-const REQUEST = new RegExp(`^(${TOKEN}) (\\S+) (SIP/\\d+\\.\\d+)$`)
-const RESPONSE = /^SIP\/2\.0 ([1-6]\d\d) ?(.*)$/
+const REQUEST = new RegExp(`^(${TOKEN}) (\\S+) (SIP/\\d+\\.\\d+)$`, 'i')
+const RESPONSE = /^SIP\/2\.0 ([1-6]\d\d) ?(.*)$/i
+const VIA = /^SIP\s*\/\s*[\d.]+\s*\/\s*\w+\s+(\[[^\]]*\]|[^\s:;]+)(?:\s*:\s*(\d{1,5}))?/i
 const PARAMETER = new RegExp(`;\\s*(${TOKEN})(?:\\s*=\\s*("(?:[^"\\\\]|\\\\.)*"|[^; \\t]*))?`, 'g')
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it looks for
 const CONTROL = /[\0-\x08\x0a-\x1f\x7f]/
@@ -83,9 +86,14 @@ export class Message {
   /** Creates a response to this request. @param tag the responder's tag, used unless the request already has one */
   answer(status: number, reason: string, tag: string): Message {
     const to = this.get('To')
-    const headers = this.#headers.filter(([name]) =>
-      /^(?:via|from|call-id|cseq|timestamp)$/.test(longName(name))
-    )
+    const headers = [
+      ...this.all('Via').map((via) => ['Via', via] as const),
+      ...['From', 'Call-ID', 'CSeq', 'Timestamp'].flatMap((name) =>
+        this.all(name)
+          .slice(0, 1)
+          .map((value) => [name, value] as const)
+      )
+    ]
     const isTagged = status === 100 || parametersOf(to).has('tag')
     return new Message({ method: this.method, status, uri: reason }, [
       ...headers,
@@ -142,7 +150,7 @@ export function readMessage(
   if (lines.length > MAX_HEADERS) throw new Error('there are too many headers')
 
   const faults: [number, string][] = []
-  if (code === undefined && version !== 'SIP/2.0') faults.push([505, 'Version Not Supported'])
+  if (code === undefined && version?.toUpperCase() !== 'SIP/2.0') faults.push([505, 'Version Not Supported'])
   const headers = lines.flatMap((line) => {
     const [, name = '', text = ''] = HEADER.exec(line) ?? []
     const value = trimmed(text)
@@ -151,7 +159,10 @@ export function readMessage(
       faults.push([400, `Bad Header ${name}`.trim()])
     return (values ?? []).map((one) => [name, one] as const)
   })
-  const first = (name: string) => headers.find(([present]) => longName(present) === name.toLowerCase())?.[1]
+  const byName = Map.groupBy(headers, ([name]) => longName(name))
+  const first = (name: string) => byName.get(name.toLowerCase())?.[0]?.[1]
+  for (const name of SINGLE)
+    if (byName.get(name.toLowerCase())?.[1] !== undefined) faults.push([400, `Repeated ${name}`])
   for (const name of NEEDED) if (!first(name)) faults.push([400, `Missing ${name}`])
   const [, counted = ''] = /^\d{1,10}[ \t]+(\S+)$/.exec(first('CSeq') ?? '') ?? []
   if (counted === '' || (code === undefined && counted !== method)) faults.push([400, 'Bad CSeq'])
@@ -171,11 +182,17 @@ export function readMessage(
   return { message, length }
 }
 
+export type Protocol = 'UDP' | 'TCP' | 'TLS'
+
 export interface Uri {
   readonly user: string
   readonly host: string
   readonly port: number | undefined
-  readonly isTcp: boolean
+  readonly protocol: Protocol
+  /** `sips:`, which asks for TLS at every hop. */
+  readonly isSecure: boolean
+  /** `;lr`. A proxy without it expects its own URI in the request line (RFC 2543). */
+  readonly isLoose: boolean
 }
 
 /**
@@ -184,21 +201,42 @@ export interface Uri {
  */
 export function readUri(text: string): Uri | undefined {
   const number = /^tel:(\+?[-.()\d*#]+)(?:;.*)?$/i.exec(text)?.[1]
-  if (number !== undefined)
-    return { user: number.replaceAll(/[-.()]/g, ''), host: '', port: undefined, isTcp: false }
-  const parts = /^sip:(?:([^@]*)@)?(\[[\d:a-f.]+\]|[-\w.]+)(?::(\d{1,5}))?((?:;[^?]*)?)(?:\?.*)?$/i.exec(text)
+  const plain = { host: '', port: undefined, protocol: 'UDP', isSecure: false, isLoose: false } as const
+  if (number !== undefined) return { ...plain, user: number.replaceAll(/[-.()]/g, '') }
+  const parts = /^sip(s?):(?:([^@]*)@)?(\[[\d:a-f.]+\]|[-\w.]+)(?::(\d{1,5}))?((?:;[^?]*)?)(?:\?.*)?$/i.exec(
+    text
+  )
   if (parts === null) return undefined
-  const [, userinfo = '', host = '', port, parameters = ''] = parts
+  const [, secure, userinfo = '', host = '', port, parameters = ''] = parts
+  const transport = /;transport=(tcp|tls)(?:;|$)/i.exec(parameters)?.[1]?.toUpperCase() ?? 'UDP'
   try {
     return {
-      user: decodeURIComponent(userinfo.split(/[:;]/)[0]!),
-      host: host.replaceAll(/^\[|\]$/g, '').toLowerCase(),
+      user: decodeURIComponent(asUtf8(userinfo.split(/[:;]/)[0]!)),
+      host: host.replaceAll(/^\[|\]$|\.$/g, '').toLowerCase(),
       port: port === undefined ? undefined : Number(port),
-      isTcp: /;transport=tcp(?:;|$)/i.test(parameters)
+      protocol: secure ? 'TLS' : (transport as Protocol),
+      isSecure: secure !== '',
+      isLoose: /;lr(?:[;=]|$)/i.test(parameters)
     }
   } catch {
     return undefined
   }
+}
+
+/** The port that a URI or a Via names, or else its protocol's usual one. */
+export function portOf({ port, protocol }: Pick<Uri, 'port' | 'protocol'>): number {
+  return port ?? (protocol === 'TLS' ? 5061 : 5060)
+}
+
+/** Where the sender of a Via says that it listens. */
+export function sentBy(via: string): Pick<Uri, 'host' | 'port'> {
+  const [, host = '', port] = VIA.exec(via) ?? []
+  return { host: host.toLowerCase(), port: port === undefined ? undefined : Number(port) }
+}
+
+/** Messages are read as Latin-1, but their names are in UTF-8. */
+export function asUtf8(text: string): string {
+  return Buffer.from(text, 'latin1').toString()
 }
 
 /** The URI in a header such as `Bob <sip:bob@10.0.0.1>;tag=7`. */

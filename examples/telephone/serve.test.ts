@@ -3,9 +3,15 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { serveAlone, serveGuarded } from '../../test/support/served.ts'
+import { setTimeout as pause } from 'node:timers/promises'
+import { connect as connectTls } from 'node:tls'
+import { certify, NO_OPENSSL } from '../../test/support/certificate.ts'
+import { temporaryFolder } from '../../test/support/folder.ts'
+import { freePort, Programs } from '../../test/support/program.ts'
+import { serveAlone, serveGuarded, startServed } from '../../test/support/served.ts'
 import { until } from '../../test/support/wait.ts'
 import { Message, readMessage } from './message.ts'
 
@@ -41,10 +47,12 @@ class Phone {
     return phone
   }
 
-  static async tcp(t: TestContext, url: string, name: string): Promise<Phone> {
+  /** @param ca makes it use TLS, and trust this */
+  static async tcp(t: TestContext, url: string, name: string, ca?: Buffer): Promise<Phone> {
     const phone = new Phone(name)
-    const socket = connect(Number(new URL(url).port), '127.0.0.1')
-    await once(socket, 'connect')
+    const to = { host: '127.0.0.1', port: Number(new URL(url).port) }
+    const socket = ca ? connectTls({ ...to, ca }) : connect(to)
+    await once(socket, ca ? 'secureConnect' : 'connect')
     t.after(() => socket.destroy())
     socket.on('data', (bytes: Buffer) => {
       for (let read = readMessage(bytes, false); read; read = readMessage(bytes, false)) {
@@ -52,7 +60,7 @@ class Phone {
         bytes = bytes.subarray(read.length)
       }
     })
-    phone.contact = `sip:${name}@127.0.0.1:9;transport=tcp`
+    phone.contact = `sip:${name}@127.0.0.1:9;transport=${ca ? 'tls' : 'tcp'}`
     phone.send = (message) => socket.write(message instanceof Message ? message.toBytes() : message)
     return phone
   }
@@ -81,6 +89,10 @@ class Phone {
       () => `${what} at ${this.name}, which got ${kinds()}`
     )
     return this.#got.splice(kinds().indexOf(what), 1)[0]!
+  }
+
+  has(method: string): boolean {
+    return this.#got.some((message) => message.status === undefined && message.method === method)
   }
 
   answer(request: Message, status: number): void {
@@ -198,6 +210,9 @@ test('requests that are wrong or not allowed get the answer of SIP', async (t) =
   const { host } = new URL(url)
   const bob = 'sip:bob@home'
   for (const [status, method, uri, ...headers] of [
+    [420, 'REGISTER', 'sip:home', ['Require', 'magic']],
+    [400, 'INVITE', bob, ['Max-Forwards', '1e1']],
+    [400, 'INVITE', bob, ['From', '<sip:eve@home>;tag=1\r\nFrom: <sip:boss@home>;tag=1']],
     [404, 'INVITE', bob],
     [416, 'INVITE', 'sips:bob@home'],
     [420, 'INVITE', bob, ['Proxy-Require', 'magic']],
@@ -265,4 +280,124 @@ test('with a list of users, only these register and call, with the passwords of 
   const challenge = (await bob.gets(407)).get('Proxy-Authenticate')
   bob.ask('MESSAGE', 'sip:ann@home', ['Proxy-Authorization', proofOf(challenge, 'MESSAGE', 'bob', 'two')])
   await ann.gets('MESSAGE')
+})
+
+/** The caller hangs up, and so does the callee: both follow the route that the proxies have recorded. */
+async function hangUp(caller: Phone, callee: Phone, invite: Message, answered: Message) {
+  const routes = answered.all('Record-Route').toReversed()
+  const call: [string, string] = ['Call-ID', invite.get('Call-ID')]
+  caller.ask('BYE', callee.contact, call, ['To', answered.get('To')], ['Route', routes.join(', ')])
+  assert.deepEqual((await callee.gets('BYE')).all('Route'), [])
+  callee.ask(
+    'BYE',
+    caller.contact,
+    call,
+    ['To', answered.get('From')],
+    ['Route', invite.all('Record-Route').join(', ')]
+  )
+  await caller.gets('BYE')
+  return routes.map((route) => /transport=(\w+)/.exec(route)?.[1] ?? 'udp')
+}
+
+test('a call between two machines and two protocols may ring for long, and survives a restart', async (t) => {
+  const programs = new Programs()
+  t.after(() => programs.stop('SIGTERM'))
+  const [here, there] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
+  const { bootstrap } = await startServed(programs, 'telephone', here)
+  const second = ['--data', temporaryFolder(t), ...bootstrap]
+  const { program } = await startServed(programs, 'telephone', there, ...second)
+  const [ann, bob] = [
+    await Phone.udp(t, `http://${here}`, 'ann'),
+    await Phone.tcp(t, `http://${there}`, 'bob')
+  ]
+  // Her router hides her, so that only the machine at which she registers can reach her.
+  const cat = await Phone.udp(t, `http://${there}`, 'cat')
+  await Promise.all([bob.register(), cat.register(['Contact', '<sip:cat@127.0.0.1:9>'])])
+  ann.ask('INVITE', 'sip:bob@home', ['Route', '<sip:proxy.invalid;lr>'])
+  const invite = await bob.gets('INVITE')
+  bob.answer(invite, 180)
+  await ann.gets(180)
+  // Longer than a connection may take to open.
+  await pause(3_500)
+  bob.answer(invite, 200)
+  const protocols = await hangUp(ann, bob, invite, await ann.gets(200))
+  assert.deepEqual(protocols, ['udp', 'tcp', 'tcp'])
+
+  await program.stop('SIGTERM')
+  await startServed(programs, 'telephone', there, ...second)
+  await until(async () => {
+    ann.ask('MESSAGE', 'sip:cat@home')
+    await pause(500)
+    return cat.has('MESSAGE')
+  }, 'a message through a flow from before the restart')
+})
+
+test('over TLS, a sips: call reaches only the phones that have TLS too', { skip: NO_OPENSSL }, async (t) => {
+  const { cert, key } = certify(t)
+  const tls = ['--tls-cert', cert, '--tls-key', key, '--name', 'Localhost']
+  const { url } = await serveGuarded(t, 'telephone', 'write *', ...tls)
+  const ca = readFileSync(cert)
+  const [ann, bob] = [await Phone.tcp(t, url, 'ann', ca), await Phone.tcp(t, url, 'bob', ca)]
+  const [desk, cat] = [await Phone.udp(t, url, 'bob'), await Phone.tcp(t, url, 'cat')]
+  for (const phone of [bob, desk, cat]) await phone.register()
+  ann.ask('INVITE', 'sips:bob@home')
+  const invite = await bob.gets('INVITE')
+  assert.match(invite.get('Record-Route'), /@localhost:/)
+  bob.answer(invite, 200)
+  assert.deepEqual(await hangUp(ann, bob, invite, await ann.gets(200)), ['tls', 'tls'])
+  ann.ask('INVITE', 'sips:cat@home')
+  await ann.gets(480)
+  assert.equal(desk.has('INVITE'), false)
+  await assert.rejects(
+    fetch(url.replace('https', 'http'), { method: 'PUT' }),
+    'a password is not taken without TLS'
+  )
+})
+
+test('phones that register in the same instant all succeed, as old and odd ones do', async (t) => {
+  const names = Array.from({ length: 100 }, (_, at) => `phone${at}`)
+  const { url } = await serveGuarded(
+    t,
+    'telephone',
+    `write *\n${[...names, 'zoë'].map((name) => `write ${name}:pw`).join('\n')}`
+  )
+  const challenged = async (phone: Phone) => {
+    phone.ask('REGISTER', 'sip:home', ['To', `<sip:${phone.name}@home>`])
+    return (await phone.gets(401)).get('WWW-Authenticate')
+  }
+  const phones = await Promise.all(names.map((name) => Phone.tcp(t, url, name)))
+  await Promise.all(
+    phones.map(async (phone) =>
+      phone.register(['Authorization', proofOf(await challenged(phone), 'REGISTER', phone.name, 'pw')])
+    )
+  )
+
+  const zoe = await Phone.udp(t, url, Buffer.from('zoë').toString('latin1'))
+  const [, nonce] = /nonce="([^"]+)"/.exec(await challenged(zoe))!
+  const response = md5(`${md5('zoë:halley:pw')}:${nonce}:${md5('REGISTER:sip:home')}`)
+  const withoutQop = `Digest username="${zoe.name}", realm="halley", nonce="${nonce}", uri="sip:home", response="${response}"`
+  await zoe.register(['Authorization', withoutQop])
+  zoe.ask('REGISTER', 'sip:home', ['To', `<sip:${zoe.name}@home>`], ['Authorization', withoutQop])
+  assert.match((await zoe.gets(401)).get('WWW-Authenticate'), /stale=true/)
+
+  // It sends from one port and listens at another, and its Via has all the spaces that the grammar allows.
+  const [ear, mouth] = [await Phone.udp(t, url, 'bob'), await Phone.udp(t, url, 'bob')]
+  const via = `SIP / 2.0 / UDP 127.0.0.1 : ${ear.contact.split(':').at(-1)} ; branch = z9hG4bKodd`
+  mouth.ask(
+    'REGISTER',
+    'sip:home',
+    ['To', '<sip:bob@home>'],
+    ['Via', via],
+    ['Contact', `<${ear.contact}?Subject=x>`]
+  )
+  await ear.gets(200)
+  const theirs = 'Digest realm="elsewhere", username="x"'
+  mouth.ask('MESSAGE', 'sip:bob@home', ['Proxy-Authorization', theirs])
+  const message = await ear.gets('MESSAGE')
+  assert.deepEqual([message.uri, message.get('Proxy-Authorization')], [ear.contact, theirs])
+  ear.answer(message, 503)
+  await mouth.gets(500)
+  // A tag does not get a caller past the password.
+  zoe.ask('MESSAGE', `sip:bob@${new URL(url).host}`, ['To', '<sip:bob@home>;tag=1'])
+  await zoe.gets(407)
 })

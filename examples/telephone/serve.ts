@@ -1,7 +1,8 @@
 // Starts a Halley node with a SIP registrar and proxy. Users set their passwords through its HTTP server.
 //
-//   npx node examples/telephone/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT] [--redirect]
+//   npx node examples/telephone/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT] [--name HOST] [--redirect]
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { isIP } from 'node:net'
 import { serve } from '../serving.ts'
 import { Telephone } from './telephone.ts'
 import { digestOf, NAME, Users } from './users.ts'
@@ -14,9 +15,11 @@ const MAX_PASSWORD = 1_000
 await serve(
   'telephone',
   { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 10 },
-  (node, server, stopping, { redirect = false, access }) => {
+  (node, server, stopping, { name: host, redirect, access }) => {
+    if (host !== undefined && !isIP(host) && !/^[a-z\d][-a-z\d.]*$/i.test(host))
+      throw new Error('--name is a host name or an address, without a port')
     const users = new Users(node, access)
-    const telephone = new Telephone(node, users, server, stopping, redirect)
+    const telephone = new Telephone(node, users, server, stopping, { host, redirect })
     server.on('request', (request, response) => {
       answer(users, request, response).catch((error: Error) => {
         console.error(`${request.method} ${request.url}: ${error.message}`)
@@ -25,7 +28,10 @@ await serve(
     })
     return telephone.listening
   },
-  { lacks: 'tls', usage: '[--redirect]', options: { redirect: { type: 'boolean' } } }
+  {
+    usage: '[--name HOST] [--redirect]',
+    options: { name: { type: 'string' }, redirect: { type: 'boolean' } }
+  }
 )
 
 /** Sets the password of a user. The body is the new password, if there is one already. */

@@ -45,3 +45,12 @@ test('registrations end, and a late request changes nothing', async () => {
   assert.equal((await users.change('bob', { digest: 'new', former: 'old' })) !== undefined, true)
   assert.equal(await users.change('bob', { digest: 'guess', former: 'guess' }), undefined)
 })
+
+test('a phone that keeps coming back at new ports pushes out its oldest registrations', async () => {
+  await using network = await createTestNetwork()
+  const users = new Users(network.nodes[0]!)
+  for (let time = 0; time < 20; time++)
+    await users.change('ann', { contacts: { [time]: contact(`${time}`, 600_000 + time) } })
+  const contacts = Object.keys((await users.change('ann', { contacts: { new: contact('new', 60_000) } }))!)
+  assert.deepEqual([contacts.length, contacts[0], contacts.at(-1)], [20, '1', 'new'])
+})

@@ -2,20 +2,36 @@
 // response.
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
-import { type Message, parametersOf } from './message.ts'
+import { type Message, parametersOf, portOf, sentBy } from './message.ts'
 import { type Party, Sockets } from './sockets.ts'
 
 const RESEND_MS = 500
 const MAX_RESEND_MS = 4_000
 /** The transaction timeout. A finished transaction is also forgotten after this time. */
 const TIMEOUT_MS = 32_000
-/** How long a phone may ring. */
-const RINGING_MS = 180_000
+/** How long a phone may ring without a further response. Timer C has to be above three minutes. */
+const RINGING_MS = 185_000
+
+export type Header = readonly [name: string, value: string]
+
+/** An error response from the proxy itself. */
+export class SipError extends Error {
+  readonly status: number
+  readonly headers: readonly Header[]
+
+  constructor(status: number, reason: string, ...headers: Header[]) {
+    super(reason)
+    this.status = status
+    this.headers = headers
+  }
+}
 
 /** A request that came in. */
 export interface ServerTransaction {
   readonly request: Message
   readonly from: Party
+  /** Whether the sender wants responses at the port from which it sent, as those behind a router do (RFC 3581). */
+  readonly isSymmetric: boolean
   readonly respond: (response: Message) => void
   /** Whether the caller has cancelled the request. */
   isCancelled?: boolean
@@ -33,9 +49,14 @@ export class Transactions {
   readonly #tag = randomBytes(6).toString('hex')
 
   /** @param handle called once for each request. An ACK has no response */
-  constructor(server: Server, stopping: AbortSignal, handle: (asked: ServerTransaction) => void) {
+  constructor(
+    server: Server,
+    stopping: AbortSignal,
+    host: string | undefined,
+    handle: (asked: ServerTransaction) => void
+  ) {
     this.#handle = handle
-    this.sockets = new Sockets(server, stopping, (message, from) => {
+    this.sockets = new Sockets(server, stopping, host, (message, from) => {
       if (message.status === undefined) this.#receive(message, from)
       else this.#sent.get(`${message.method} ${parametersOf(message.get('Via')).get('branch')}`)?.(message)
     })
@@ -49,7 +70,9 @@ export class Transactions {
   #receive(request: Message, from: Party): void {
     const [via = '', ...others] = request.all('Via')
     const call = [request.get('Call-ID'), Number.parseInt(request.get('CSeq'), 10)].join('\n')
-    const key = (method: string, through = via) => [method, call, through].join('\n')
+    const [parameters, sender] = [parametersOf(via), sentBy(via)]
+    const branch = [parameters.get('branch'), sender.host, sender.port].join(' ')
+    const key = (method: string, through = branch) => [method, call, through].join('\n')
     const again = this.#serverTransactions.get(key(request.method))
     if (again !== undefined) return again.last && again.respond(again.last)
 
@@ -59,25 +82,27 @@ export class Transactions {
     const isRefused = (invited?.last?.status ?? 0) >= 300
     if (request.method === 'ACK' && isRefused) return void this.#serverTransactions.delete(key('refused', ''))
 
-    const port = /^\S+\s+(?:\[[^\]]*\]|[^\s:;]+):(\d+)/.exec(via)?.[1] ?? 5060
-    const isAsked = parametersOf(via).has('rport')
-    const back = from.protocol === 'TCP' || isAsked ? from : { ...from, port: Number(port) }
-    const seen = isAsked ? via.replace(/;\s*rport(?=;|$)/i, `;rport=${from.port}`) : via
-    request.set('Via', `${seen};received=${from.address}`, ...others)
+    const isSymmetric = parameters.has('rport')
+    const listening = { ...from, port: portOf({ ...from, port: sender.port }) }
+    const back = () =>
+      (from.protocol === 'UDP' ? isSymmetric : this.sockets.isOpen(from)) ? from : listening
+    const seen = `;received=${from.address}${isSymmetric ? `;rport=${from.port}` : ''}`
+    request.set('Via', via.replaceAll(/;\s*(?:rport|received)(?:\s*=[^;]*)?(?=;|$)/gi, '') + seen, ...others)
     const asked: ServerTransaction & { last?: Message } = {
       request,
       from,
+      isSymmetric,
       respond: (response) => {
         const isFirst = (asked.last?.status ?? 0) < 200
         asked.last = response
-        this.#send(response, back)
+        this.#send(response, back())
         if (!isFirst || response.status! < 200) return
         forget(this.#serverTransactions, key(request.method))
         if (request.method !== 'INVITE' || response.status! < 300) return
         this.#serverTransactions.set(key('refused', ''), asked)
         forget(this.#serverTransactions, key('refused', ''))
         const isOver = () => !this.#serverTransactions.has(key('refused', ''))
-        if (from.protocol === 'UDP') repeat(() => this.#send(response, back), isOver)
+        if (from.protocol === 'UDP') repeat(() => this.#send(response, back()), isOver)
       }
     }
     if (request.method === 'ACK') return this.#handle(asked)
@@ -108,25 +133,39 @@ export class Transactions {
     let phase: 'asking' | 'ringing' | 'over' = 'asking'
     let isCancelled = false
 
+    const wait = (ms: number) => {
+      clearTimeout(patience)
+      patience = setTimeout(giveUp, ms)
+    }
     const take = (response: Message) => {
       if (phase === 'over') return
+      const wasAsking = phase === 'asking'
       phase = response.status! >= 200 ? 'over' : 'ringing'
-      clearTimeout(patience)
-      if (phase === 'over') forget(this.#sent, key)
-      else patience = setTimeout(giveUp, isInvite ? RINGING_MS : TIMEOUT_MS)
-      if (phase === 'ringing' && isCancelled) cancel()
+      if (phase === 'over') {
+        clearTimeout(patience)
+        forget(this.#sent, key)
+      } else if (isInvite && !isCancelled) wait(RINGING_MS)
+      else if (isInvite && wasAsking) sendCancel()
       answered(response)
     }
     const fail = (status: number, reason: string) => take(received(this.answer(request, status, reason)))
-    const cancel = () => {
-      isCancelled = true
-      if (phase !== 'ringing' || !isInvite) return
+    const sendCancel = () => {
       const message = request.follow('CANCEL', request.get('To'))
+      let isAnswered = to.protocol !== 'UDP'
+      this.#sent.set(`CANCEL ${branch}`, () => (isAnswered = true))
+      forget(this.#sent, `CANCEL ${branch}`)
       repeat(
         () => this.#send(message, to),
-        () => phase === 'over' || to.protocol === 'TCP'
+        () => phase === 'over' || isAnswered
       )
       this.#send(message, to)
+      // A phone that has died since it rang sends no 487.
+      wait(TIMEOUT_MS)
+    }
+    /** A CANCEL may be sent only after a provisional response (section 9.1). */
+    const cancel = () => {
+      if (isInvite && phase === 'ringing' && !isCancelled) sendCancel()
+      isCancelled = true
     }
     const giveUp = () => {
       cancel()

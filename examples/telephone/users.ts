@@ -5,7 +5,8 @@ import { readObject } from 'halley-dht/object'
 import { Access, type Right } from '../access.ts'
 import { retried, update } from '../front-end.ts'
 import type { Change, User } from './location.aso.ts'
-import { type Message, unquoted } from './message.ts'
+import { asUtf8, type Message, unquoted } from './message.ts'
+import { SipError } from './transactions.ts'
 
 /** Part of each stored password, so it never changes. */
 const REALM = 'halley'
@@ -39,7 +40,7 @@ export class Users {
   }
 
   /** The user, with the password that it takes to register (`write`) or to call (`read`) under the name. The operator's list comes first. */
-  async readFor(right: Right, name: string): Promise<User | undefined> {
+  async #readFor(right: Right, name: string): Promise<User | undefined> {
     const listed = this.#access.passwordOf(name)
     // Nobody can answer the challenge, and nobody learns which names exist.
     if (!this.#access.allows(name, right, name)) return { digest: this.#sign(`locked ${name}`), contacts: {} }
@@ -61,39 +62,59 @@ export class Users {
     }
   }
 
-  /** The value of `WWW-Authenticate` or `Proxy-Authenticate`. */
-  challenge(): string {
-    const time = `${Date.now()}`
-    return `Digest realm="${REALM}", nonce="${time}.${this.#sign(time)}", qop="auth", algorithm=MD5`
+  /**
+   * Checks that a request may register, or else call, under a name (RFC 3261, section 22).
+   * @throws SipError with a challenge
+   */
+  async authenticate(request: Message, name: string): Promise<User | undefined> {
+    const isRegister = request.method === 'REGISTER'
+    const user = await this.#readFor(isRegister ? 'write' : 'read', name)
+    if (!user?.digest) return user
+    const proofs = request.all(isRegister ? 'Authorization' : 'Proxy-Authorization').map(fieldsOf)
+    const right = proofs.filter(({ realm, username = '', nonce, uri, qop, nc, cnonce, response = '' }) => {
+      // Phones that follow RFC 2543 send no qop.
+      const parts = [user.digest, nonce, ...(qop ? [nc, cnonce, qop] : []), md5(`${request.method}:${uri}`)]
+      return (
+        realm === REALM && username.split('@')[0] === name && response.toLowerCase() === md5(parts.join(':'))
+      )
+    })
+    if (right.some((proof) => this.#use(proof))) return user
+    const nonce = `${Date.now()}-${randomBytes(8).toString('hex')}`
+    // Without `stale`, a phone whose nonce is old or from another machine would take its password for wrong, and give up.
+    const stale = right.length > 0 ? ', stale=true' : ''
+    const challenge = `Digest realm="${REALM}", nonce="${nonce}.${this.#sign(nonce)}", qop="auth", algorithm=MD5${stale}`
+    throw isRegister
+      ? new SipError(401, 'Unauthorized', ['WWW-Authenticate', challenge])
+      : new SipError(407, 'Proxy Authentication Required', ['Proxy-Authenticate', challenge])
   }
 
-  /** Whether the request proves the password of the user. @param header `Authorization` or `Proxy-Authorization` */
-  isProven(request: Message, header: string, name: string, { digest }: User): boolean {
-    for (const value of request.all(header)) {
-      const fields = Object.fromEntries(
-        Array.from(value.matchAll(/([a-z]+)\s*=\s*("(?:[^"\\]|\\.)*"|[^\s,]+)/gi), ([, field, text]) => [
-          field!.toLowerCase(),
-          unquoted(text!)
-        ])
-      )
-      const { username = '', nonce = '', uri, qop, nc = '', cnonce, response } = fields
-      const [time = '', signature] = nonce.split('.')
-      if (fields.realm !== REALM || username.split('@')[0] !== name || signature !== this.#sign(time))
-        continue
-      const count = Number.parseInt(nc, 16)
-      const isFresh = Date.now() - Number(time) < CHALLENGE_MS && count > (this.#uses.get(nonce) ?? 0)
-      const what = md5(`${request.method}:${uri}`)
-      if (!isFresh || response !== md5([digest, nonce, nc, cnonce, qop, what].join(':'))) continue
-      this.#uses.set(nonce, count)
-      setTimeout(() => this.#uses.delete(nonce), CHALLENGE_MS).unref()
-      return true
-    }
-    return false
+  /** Whoever gets a proof could guess the password from it. Those for other proxies pass on. */
+  removeProofs(request: Message): void {
+    for (const header of ['Authorization', 'Proxy-Authorization'])
+      request.set(header, ...request.all(header).filter((value) => fieldsOf(value).realm !== REALM))
+  }
+
+  /** Whether the nonce is ours, recent, and has not been used with this count. */
+  #use({ nonce = '', qop, nc = '' }: Fields): boolean {
+    const [text = '', signature] = nonce.split('.')
+    const count = qop ? Number.parseInt(nc, 16) : 1
+    const isRecent = signature === this.#sign(text) && Date.now() - Number.parseInt(text, 10) < CHALLENGE_MS
+    if (!isRecent || !(count > (this.#uses.get(nonce) ?? 0))) return false
+    this.#uses.set(nonce, count)
+    setTimeout(() => this.#uses.delete(nonce), CHALLENGE_MS).unref()
+    return true
   }
 
   #sign(text: string): string {
     return createHmac('sha256', this.#secret).update(text).digest('hex').slice(0, 32)
   }
+}
+
+type Fields = Partial<Record<string, string>>
+
+function fieldsOf(credentials: string): Fields {
+  const fields = asUtf8(credentials).matchAll(/\b([a-z]+)\s*=\s*("(?:[^"\\]|\\.)*"|[^\s,]+)/gi)
+  return Object.fromEntries(Array.from(fields, ([, name, text]) => [name!.toLowerCase(), unquoted(text!)]))
 }
 
 export function digestOf(name: string, password: string): string {

@@ -42,7 +42,6 @@ test('what an application cannot do, or cannot read, is refused with the reason'
       2,
       /Unknown option '--append-only'; topics takes the options of halley start/
     ],
-    [['telephone', '--tls-cert', 'cert.pem'], 2, /telephone cannot use TLS/],
     [['topics', '--users', join(folder, 'absent')], 1, /topics cannot start: .*absent: ENOENT/]
   ] as const) {
     const result = await running(t, ['serve', ...words, ...node]).result()

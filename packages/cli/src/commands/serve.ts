@@ -59,7 +59,6 @@ async function serve(
   const application = await loadApplication(name)
   const { address, users } = options
   const tls = tlsOf(options)
-  if (application.lacks === 'tls' && tls !== undefined) command.error(`error: ${name} cannot use TLS`)
   if (application.lacks === 'users' && users !== undefined) command.error(`error: ${name} has no users`)
   let given: ReturnType<typeof parseArgs>['values']
   try {

@@ -1,0 +1,56 @@
+// The registrar (RFC 3261, section 10): records where the phones of a user are.
+import { type Flows, needsFlow } from './flows.ts'
+import type { User } from './location.aso.ts'
+import { parametersOf, readUri, uriOf } from './message.ts'
+import { LONGEST_LEASE } from './sockets.ts'
+import { type Header, type ServerTransaction, SipError } from './transactions.ts'
+import { NAME, type Users } from './users.ts'
+
+/** The default lifetime of a registration, in seconds. */
+const USUAL_LEASE = 3_600
+const MAX_ADDRESS = 300
+
+/** @param node the id of this node @returns the headers of the response @throws SipError */
+export async function register(
+  asked: ServerTransaction,
+  users: Users,
+  flows: Flows,
+  node: string
+): Promise<Header[]> {
+  const { request, from } = asked
+  const name = readUri(uriOf(request.get('To')))?.user
+  if (name === undefined || !NAME.test(name)) throw new SipError(404, 'Not Found')
+  const user = await users.authenticate(request, name)
+
+  const values = request.all('Contact')
+  const lease = request.get('Expires')
+  const by = { node, call: request.get('Call-ID'), sequence: Number.parseInt(request.get('CSeq'), 10) }
+  const contacts: User['contacts'] = {}
+  for (const value of values) {
+    const uri = uriOf(value)
+    const parameters = parametersOf(value)
+    if (value === '*' && /^0+$/.test(lease) && values.length === 1) {
+      for (const [key, contact] of Object.entries(user?.contacts ?? {}))
+        contacts[key] = { ...contact, ...by, until: 0 }
+      break
+    }
+    if (!readUri(uri)?.host || uri.length > MAX_ADDRESS) throw new SipError(400, 'Bad Contact')
+    const seconds = /^\d+$/.exec(parameters.get('expires') ?? lease)?.[0] ?? USUAL_LEASE
+    const instance = /^<urn:.{1,100}>$/.exec(parameters.get('+sip.instance') ?? '')?.[0]
+    contacts[instance ?? uri] = {
+      uri,
+      ...(needsFlow(uri, asked) ? { flow: flows.to(from) } : {}),
+      ...by,
+      preference: Number(parameters.get('q') ?? 1) || 0,
+      until: Math.min(Number(seconds), LONGEST_LEASE) * 1_000
+    }
+  }
+  const present = values.length === 0 ? user?.contacts : await users.change(name, { contacts })
+  const headers: Header[] = [['Date', new Date().toUTCString()]]
+  for (const [key, { uri, until }] of Object.entries(present ?? {})) {
+    const left = Math.ceil((until - Date.now()) / 1_000)
+    const instance = key === uri ? '' : `;+sip.instance="${key}"`
+    if (left > 0) headers.push(['Contact', `<${uri}>;expires=${left}${instance}`])
+  }
+  return headers
+}

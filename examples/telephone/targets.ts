@@ -1,0 +1,119 @@
+// Decides where a request goes (RFC 3261, sections 16.4 and 16.5): along its route, or to the phones of a user.
+import { lookup } from 'node:dns/promises'
+import type { HalleyNode } from 'halley-dht'
+import { endOf, type Flows } from './flows.ts'
+import type { Contact } from './location.aso.ts'
+import { type Message, parametersOf, portOf, readUri, type Uri, uriOf } from './message.ts'
+import { nameOf, type Party } from './sockets.ts'
+import { type ServerTransaction, SipError } from './transactions.ts'
+import type { Users } from './users.ts'
+
+/** Where a request goes. */
+export interface Target {
+  readonly uri: string
+  readonly party: Party
+  /** The node through which the phone is reached. */
+  readonly route?: string
+  /** The phone is reached through this node. */
+  readonly isFlow?: boolean
+}
+
+export class Targets {
+  readonly #node: Pick<HalleyNode, 'peers'>
+  readonly #users: Users
+  readonly #flows: Flows
+  readonly #isRedirecting: boolean
+
+  /** @param isRedirecting whether to redirect callers to the phones instead of proxying the call */
+  constructor(node: Pick<HalleyNode, 'peers'>, users: Users, flows: Flows, isRedirecting: boolean) {
+    this.#node = node
+    this.#users = users
+    this.#flows = flows
+    this.#isRedirecting = isRedirecting
+  }
+
+  /** The targets of the first group ring first. @throws SipError */
+  async of({ request, from }: ServerTransaction): Promise<Target[][]> {
+    const own = this.#flows.take(request)
+    const uri = readUri(request.uri)
+    if (uri === undefined) throw new SipError(416, 'Unsupported URI Scheme')
+    const signed = own.filter((route) => this.#flows.isSigned(route, request))
+    // Of two routes, the first faces the sender and the second the receiver (RFC 5658).
+    const last = own.at(-1)
+    const end = last && endOf(last)
+    const isOutward = end !== undefined && (signed.length > 1 || nameOf(end) !== nameOf(from))
+    if (isOutward && (signed.includes(last!) || (await this.#isRegistered(last!, request))))
+      return [[{ uri: request.uri, party: end, isFlow: true }]]
+
+    const [route] = request.all('Route')
+    const isInCall = parametersOf(request.get('To')).has('tag')
+    if (route === undefined && (!isInCall || this.#flows.isOwn(uri))) return this.#phonesOf(uri.user, request)
+    // Do not act as an open relay.
+    const next = route === undefined ? uri : readUri(uriOf(route))
+    if (next === undefined || !(signed.length > 0 || (await this.#isKnown(request, from, uri))))
+      throw new SipError(403, 'Forbidden')
+    const party = await partyAt(next)
+    if (party === undefined) throw new SipError(480, 'Temporarily Unavailable')
+    const isByName = route === undefined && this.#flows.isOwn({ ...uri, host: party.address })
+    return isByName ? this.#phonesOf(uri.user, request) : [[{ uri: request.uri, party }]]
+  }
+
+  async #phonesOf(name: string, request: Message): Promise<Target[][]> {
+    // An ACK cannot be challenged. Guests may call under names that have no password.
+    const caller = request.method !== 'ACK' && this.#users.authenticate(request, userOf(request, 'From'))
+    const [user] = await Promise.all([this.#users.read(name), caller])
+    const all = Object.values(user?.contacts ?? {}).filter(({ until }) => until > Date.now())
+    if (all.length === 0 && !user?.digest) throw new SipError(404, 'Not Found')
+    if (all.length > 0 && this.#isRedirecting && request.method === 'INVITE') {
+      const contacts = all.map(({ uri, preference }) => ['Contact', `<${uri}>;q=${preference}`] as const)
+      throw new SipError(302, 'Moved Temporarily', ...contacts)
+    }
+    const groups = [...Map.groupBy(all, ({ preference }) => preference)].sort(([a], [b]) => b - a)
+    const targets = groups.map(([, group]) => Promise.all(group.map((contact) => this.#targetOf(contact))))
+    return (await Promise.all(targets)).map((group) => group.filter((target) => target !== undefined))
+  }
+
+  async #targetOf({ uri: written, flow = '', node }: Contact): Promise<Target | undefined> {
+    // A request line has no place for the headers of a URI.
+    const uri = written.replace(/\?[^@]*$/, '')
+    const through = readUri(flow)
+    const end = through && this.#flows.isOwn(through) ? endOf(through) : undefined
+    if (end !== undefined) return { uri, party: end, isFlow: true }
+    // Without the node at which it registered, the phone may still answer at its own address.
+    const isUp = through && this.#node.peers().some(({ id, connected }) => id === node && connected)
+    const party = await partyAt(isUp ? through : readUri(uri)!)
+    return party && { uri, party, ...(isUp && { route: flow }) }
+  }
+
+  /** A flow from before a restart has lost its signature, but the receiver's registration vouches for it. */
+  async #isRegistered({ user }: Uri, request: Message): Promise<boolean> {
+    return (await this.#contactsOf(request, 'To')).some(({ flow = '' }) => readUri(flow)?.user === user)
+  }
+
+  /** Whether the sender or the receiver in a call is a phone that has registered. */
+  async #isKnown(request: Message, from: Party, uri: Uri): Promise<boolean> {
+    const isAt = (host: string, port: number) => (contact: Contact) => {
+      const at = readUri(contact.uri)
+      return at?.host === host && portOf(at) === port
+    }
+    return (
+      (await this.#contactsOf(request, 'From')).some(isAt(from.address, from.port)) ||
+      (await this.#contactsOf(request, 'To')).some(isAt(uri.host, portOf(uri)))
+    )
+  }
+
+  async #contactsOf(request: Message, header: 'From' | 'To'): Promise<Contact[]> {
+    return Object.values((await this.#users.read(userOf(request, header)))?.contacts ?? {})
+  }
+}
+
+function userOf(request: Message, header: 'From' | 'To'): string {
+  return readUri(uriOf(request.get(header)))?.user ?? ''
+}
+
+/** Undefined if the host has no address. */
+async function partyAt(uri: Uri): Promise<Party | undefined> {
+  const { host, protocol } = uri
+  const found = await lookup(host, { order: 'ipv4first' }).catch(() => undefined)
+  return found?.address ? { protocol, host, address: found.address, port: portOf(uri) } : undefined
+}
