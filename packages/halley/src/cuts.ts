@@ -27,6 +27,8 @@ type Step = (OutboxQuery & { kind: 'step' })['step']
 /** If this node fails while it takes a cut, timers and sends wait this long. A group elects a new leader in less. */
 const PAUSE_MS = 5_000
 
+const ATTEMPTS = 3
+
 const LONGEST_LEASE_MS = 3_600_000
 
 export function isCutId(id: unknown): id is string {
@@ -51,7 +53,8 @@ export async function askFor<Kind extends OutboxResult['kind']>(
 export async function takeCut(
   ask: AskOutbox,
   groupCount: () => Promise<number>,
-  { id: given, isImport = false, leaseMs }: CutOptions
+  { id: given, isImport = false, leaseMs }: CutOptions,
+  attempts = ATTEMPTS
 ): Promise<Cut> {
   if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > LONGEST_LEASE_MS)
     throw new HalleyError('REQUEST_INVALID', `"leaseMs" has to be from 0 to ${LONGEST_LEASE_MS}`)
@@ -75,5 +78,8 @@ export async function takeCut(
   await stepAll(isImport ? 'importing' : 'paused', isImport ? leaseMs : PAUSE_MS)
   if (isImport) return { id, isIntact: true }
   await stepAll('marked', PAUSE_MS)
-  return { id, isIntact: await stepAll('kept', leaseMs) }
+  if (await stepAll('kept', leaseMs)) return { id, isIntact: true }
+  // The pause of some group has run out while another was slow.
+  await stepAll('kept', 0)
+  return attempts > 1 ? takeCut(ask, groupCount, { leaseMs }, attempts - 1) : { id, isIntact: false }
 }

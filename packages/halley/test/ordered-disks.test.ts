@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { until } from '../../../test/support/wait.ts'
-import { saveCopy } from '../src/index.ts'
+import { type ExportedSend, readCopies, readSends, saveCopy } from '../src/index.ts'
 import { damage, IMPATIENT, Nodes, PRECIOUS } from './ordered-nodes.ts'
 
 /** Saves the folder of a node that runs. The returned function puts that in place of the folder, once the node has stopped. */
@@ -120,6 +120,42 @@ test('a node on its backup resumes a webhook with the same id, and still sends m
   await nodes.at('a').ordered.recover()
   await until(async () => (await notes()).length > 1)
   assert.deepEqual([await notes(), ids.size], [['before', 200], 1])
+})
+
+test('copies that are taken at different moments have the objects and the outboxes of their cut', async () => {
+  await using nodes = new Nodes()
+  await nodes.start('abc')
+  await nodes.found()
+  const { ordered } = nodes.at('a')
+  const code = `export default {
+    balance: 10,
+    onUpdate(to) { this.balance--; comet.rows.put('' + this.balance, to); comet.send(to).deposit() },
+    onMessage() { this.balance++ }
+  }`
+  const keys = [...'uvwxyz']
+  for (const key of keys) await ordered.deploy(key, { code })
+  const transfer = () => Promise.all(keys.map((key) => ordered.put(key, { value: 'u', update: true })))
+  // The pause of an import keeps the first messages in their outboxes.
+  const pause = await ordered.cut({ isImport: true, leaseMs: 600_000 })
+  await transfer()
+  const { id, isIntact } = await ordered.cut({ leaseMs: 600_000 })
+  assert.ok(isIntact)
+  await ordered.cut({ id: pause.id, isImport: true, leaseMs: 0 })
+  const folders: string[] = []
+  for (const name of 'abc') {
+    await transfer()
+    await nodes.whole()
+    folders.push(nodes.folderOf(`${name}-saved`))
+    await saveCopy(folders.at(-1) as string, Readable.from(nodes.at(name).copy()))
+  }
+  const objects = await Readable.from(readCopies(folders, keys, id)).toArray()
+  assert.deepEqual(
+    objects.map(({ versions, rows }) => [versions[0].value, rows]),
+    keys.map(() => [{ balance: 9 }, [{ key: '9', value: 'u' }]])
+  )
+  const pages = await Readable.from(readSends(folders, id)).toArray()
+  const sends: ExportedSend[] = pages.flatMap(({ sends, flaw }) => sends ?? assert.fail(flaw))
+  assert.deepEqual(sends.map(({ from }) => from).sort(), keys)
 })
 
 test('a damaged log costs its seat, and nothing else', async () => {

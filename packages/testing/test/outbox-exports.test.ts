@@ -153,6 +153,25 @@ test('an export says so if its cut has ended, and the cut leaves nothing behind 
   assert.equal((await node.ordered.cut({ id, isImport: true, leaseMs: 0 })).isIntact, false)
 })
 
+test('a cut is given up for four later ones, and for an event that replaces too much', async () => {
+  await using network = await createTestNetwork({ nodes: 1, n: 1, story: false })
+  const { ordered } = network.nodes[0] as TestNode
+  const code = `export default {
+    onUpdate([from, to, size]) { const text = 'x'.repeat(size); while (from < to) comet.rows.put('' + from++, text) }
+  }`
+  await ordered.deploy('large', { code })
+  const fill = (...value: number[]) => ordered.put('large', { value, update: true })
+  for (let from = 0; from < 60; from += 15) await fill(from, from + 15, 60_000)
+  const ids: string[] = []
+  for (let at = 1; at <= 5; at++) ids.push((await ordered.cut({ leaseMs: at * 60_000 })).id)
+  const intact = () =>
+    Promise.all(ids.map(async (id) => (await ordered.cut({ id, leaseMs: 60_000 })).isIntact))
+  assert.deepEqual(await intact(), [false, true, true, true, true])
+  await fill(0, 60, 1)
+  assert.ok(!(await intact()).includes(true))
+  assert.equal((await ordered.rows('large')).count, 60)
+})
+
 test('an imported send is checked like one that a handler sends', async () => {
   await using world = await busyBank()
   const { sends } = await exported(world.node, async () => {})
