@@ -89,7 +89,7 @@ test('the console of a tracker shows its swarms', { skip: NO_BROWSER, timeout: 5
   const node = running(t, ['start', '--json', '--workers', '1', '--n', '1', '--r', '1', '--w', '1', ...words])
   const { http, bittorrent } = JSON.parse(await node.says('"started"'))
   const page = await openConsole(t, http)
-  await page.getByRole('link', { name: 'Tracker' }).click()
+  await page.getByRole('link', { name: 'Tracker', exact: true }).click()
   await page.getByText('No swarm has peers.').waitFor()
   for (const [at, hash] of [...'abb'].entries())
     await fetch(
