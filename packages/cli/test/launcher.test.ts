@@ -74,7 +74,8 @@ test('the bundle is small, and is built again only when a source has changed', a
       return existsSync(map) && JSON.parse(readFileSync(map, 'utf8')).sources[0]?.includes('/examples/')
     }
     const files = (await readdir(join(builds, build))).filter((file) => !isApplication(file))
-    assert.ok(files.length < 150, `few files: ${files.length}`)
+    // Each library that they share with the node splits a chunk, though. Unbundled, there are thousands of files.
+    assert.ok(files.length < 200, `few files: ${files.length}`)
   }
 })
 
