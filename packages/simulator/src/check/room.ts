@@ -103,7 +103,9 @@ function replacedRemotely(
   for (const sibling of read.flatMap(({ siblings }) => siblings)) {
     const { dot } = sibling
     if (knows(before.context, dot) || !supersedes(record, dot)) continue
-    if (!read.some((one) => supersedes(one, dot))) found.set(nameOf('', dot), sibling)
+    // After a vector is pruned, a tombstone that it had superseded counts again.
+    if (sibling.kind === 'tombstone' || !read.some((one) => supersedes(one, dot)))
+      found.set(nameOf('', dot), sibling)
   }
   return [...found.values()]
 }
