@@ -55,7 +55,7 @@ export interface CoordinatorInit extends PermissionLink {
 /** The share of the capacity for peers' requests that one peer may use. */
 const SHARE_OF_ONE_PEER = 0.75
 
-/** Writes that are remembered, so that a duplicated message is noticed. */
+/** Requests that may write and are remembered, so that a duplicated message is noticed. */
 const WRITES_REMEMBERED = 1_000
 
 export class Coordinator {
@@ -108,12 +108,13 @@ export class Coordinator {
     const { proofs, declines, nextTurn, objects, took, now } = this.#init
     const caller = proofs.prove(request, message.caller)
     if ('code' in caller) return this.#reply(from, id, { ok: false, failure: caller })
-    if (request.op !== 'get' && this.#isDuplicate(from, id)) return
+    const mayWrite = request.op !== 'get' || via === undefined
+    if (mayWrite && this.#isDuplicate(from, id)) return
     const turn = nextTurn()
     const failure = callerMismatch(caller, from) ?? declines() ?? this.#admit(turn, from)
     if (failure !== undefined) return this.#reply(from, id, { ok: false, failure })
     this.#requesters.set(turn, { peer: from, rpc: id, knows })
-    if (request.op !== 'get' || via === undefined) {
+    if (mayWrite) {
       if ('alone' in request) took('one-replica')
       return this.#beginForPeer(turn, request, caller)
     }
@@ -132,7 +133,7 @@ export class Coordinator {
     }
   }
 
-  // If a write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.
+  // If a request that may write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.
   #isDuplicate(from: NodeId, id: MessageId): boolean {
     const name = `${from} ${id}`
     const isDuplicate = this.#recentWrites.get(name) === true
