@@ -69,6 +69,8 @@ await build({
   format: 'esm',
   target: 'es2022',
   minify: true,
+  // Node prints the whole line in which an uncaught error was thrown.
+  lineLimit: 160,
   logLevel: 'error'
 })
 

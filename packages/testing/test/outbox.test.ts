@@ -530,6 +530,18 @@ test('an operator cancels a webhook that is in flight, and its sender is told on
   assert.equal(requests.length, 3)
 })
 
+test('a repeated cancel leaves the answers to the first one, and those that only wait for their turn', async () => {
+  const { webhooks } = shop(() => new Promise(() => {}))
+  await using world = await start({ webhooks, nodes: 1, n: 1 })
+  const { ordered } = world.node
+  const { id } = await ordered.cut({ isImport: true, leaseMs: 60_000 })
+  for (let left = 5; left > 0; left--) await world.call('a', 'hook', 'shop', {}, 50)
+  assert.equal(await ordered.cancel('peer/a'), 250)
+  assert.equal(await ordered.cancel('peer/a', { force: true }), 0)
+  await ordered.cut({ id, isImport: true, leaseMs: 0 })
+  assert.deepEqual(codesOf(await world.settled('a')), Array(250).fill('SEND_CANCELLED'))
+})
+
 test('a message without an answer is cancelled only by force, and the others keep their order', async () => {
   await using world = await start()
   const { node } = world

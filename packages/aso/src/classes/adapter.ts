@@ -31,7 +31,7 @@ export function adapt(Class, name, methods, clearable) {
   for (const [method, classes] of Object.entries(senders)) {
     if (!methods[method]) throw new TypeError(name + '.senders names ' + method + ', which is not a public method')
     if (!Array.isArray(classes) || classes.some((one) => typeof one !== 'string'))
-      throw new TypeError(name + '.senders.' + method + ' must be an array of the names of classes')
+      throw new TypeError(name + '.senders.' + method + ' must be an array of the names of classes, such as ["account"], or ["*"] for all ordered objects')
     if (!ordered) throw new TypeError(name + ' has senders, but only ordered classes take messages')
     received[method] = methods[method]
     delete methods[method]

@@ -45,7 +45,6 @@ import type { Backlog } from '../outbox/format.ts'
 import { Inbox, recordedIn } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import type { MailEvent, MailParts } from '../outbox/parts.ts'
-import type { Entry } from '../outbox/pending.ts'
 import { pageOfSends } from '../outbox/saved.ts'
 import { allVoters, nodeOf } from '../raft/members.ts'
 import { Cuts, NO_CUTS, viewAt } from './cuts.ts'
@@ -460,12 +459,7 @@ export class Service {
       case 'resend':
         return this.#outbox.restore(query.sends, () => log.last.index + 1) ?? { kind: 'count', count: 0 }
       case 'cancel': {
-        const { pending } = this.#outbox
-        const isSafe = ({ envelope }: Entry): boolean => envelope.kind === 'webhook' || envelope.isAnswered
-        const entries = pending
-          .of(query.key)
-          .filter((entry) => query.withMessages || isSafe(entry))
-          .filter((entry) => query.id === undefined || pending.idOf(entry) === query.id)
+        const entries = this.#outbox.cancellable(query)
         this.#outbox.cancel(entries, 'an operator has cancelled it; it may have arrived before')
         return { kind: 'count', count: entries.length }
       }

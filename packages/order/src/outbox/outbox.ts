@@ -29,6 +29,7 @@ import {
 import type { Change } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
 import { groupOf } from '../groups/group-of.ts'
+import type { OutboxQuery } from '../notes.ts'
 import {
   type Answer,
   type Delivered,
@@ -130,6 +131,20 @@ export class Outbox {
       for (const { entry } of added) this.#enqueue(entry)
     })
     return undefined
+  }
+
+  /**
+   * What an operator's query cancels. An answer is given up only if its onAnswer has failed. The query may be repeated, so it never
+   * matches the answers that it has caused itself. @throws Damaged
+   */
+  cancellable({ key, id, withMessages }: OutboxQuery & { kind: 'cancel' }): Entry[] {
+    const { pending } = this
+    return pending.of(key).filter((entry) => {
+      const { kind, isAnswered, attempts } = entry.envelope
+      if (id !== undefined && pending.idOf(entry) !== id) return false
+      if (isAnswered) return attempts > 0 && pending.answerOf(entry).error?.code !== 'SEND_CANCELLED'
+      return kind === 'webhook' || withMessages
+    })
   }
 
   /** Gives up these sends. The sender's onAnswer learns of each, unless it is the one that waits. */
