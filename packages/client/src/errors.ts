@@ -43,7 +43,7 @@ export const CLIENT_ERRORS = {
   STEPPED_BACK: {
     means:
       'the nodes show an earlier state of an owned key than this client has seen: they lie, or have lost copies, or are cut off',
-    advice: 'Try again later, or ask another node.',
+    advice: 'Try again later, or ask another node. To accept the earlier state, call `owned.forget(key)`.',
     retry: true
   }
 } as const

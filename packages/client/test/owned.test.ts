@@ -159,16 +159,10 @@ test('neither the ordinary API nor a peer’s request gets around the signatures
   await assert.rejects(front.node.set(stored, 'evil'), { code: 'REQUEST_INVALID' })
   await assert.rejects(front.node.delete(stored), { code: 'REQUEST_INVALID' })
   await assert.rejects(front.node.import(stored, [{ value: 'evil' }]), { code: 'SIGNATURE_INVALID' })
-  const request = { op: 'delete', key: stored, context: (await settled(key)).record.context } as const
-  const answer = await liar.ask(honest.node.id, {
-    type: 'request',
-    id: 0,
-    request,
-    caller: { id: liar.node.id }
-  })
-  assert.ok(
-    answer.type === 'response' && !answer.response.ok && answer.response.failure.code === 'SIGNATURE_INVALID'
-  )
+  const { record } = await settled(key)
+  const request = { op: 'delete', key: stored, context: record.context } as const
+  await liar.ask(honest.node.id, { type: 'request', id: 0, request, caller: { id: liar.node.id } })
+  assert.deepEqual(await copyAtHonest(key), record)
   assert.equal((await clientOf(t).get(key, { everyHome: true })).value, 'mine')
 })
 
@@ -338,8 +332,7 @@ test('a validator that is impure, endless or broken accepts nothing', async (t) 
     ["onValidate: async () => !(await comet.get('x'))", /not available/],
     ['onValidate() { for (;;); }', /instructions/],
     ["onValidate: () => 'yes'", /did not return true/],
-    ['accept: true', /did not return true/],
-    ['(', /./]
+    ['accept: true', /did not return true/]
   ] as const) {
     await owner.share(key, { validator: `export default { ${handler} }` })
     await assert.rejects(guest.add(key, 1), { code: 'REFUSED', message })
@@ -378,6 +371,36 @@ test('homes that a flood has filled with different guests keep out neither the o
   await owner.put(key, 'still mine')
   answerReadsWith(undefined)
   assert.equal((await reader.get(key)).value, 'still mine')
+})
+
+test('new rules may excuse a writer’s missing entry, but not an older one, until the client forgets', async () => {
+  const key = await newKey()
+  const rules = (seq: number) =>
+    entryOf(ann, key, { seq, kind: 'rules', body: JSON.stringify({ writers: [bob.id] }) })
+  const [older, newer] = [await entryOf(bob, key, { seq: 1 }), await entryOf(bob, key, { seq: 2 })]
+  let shown = [await rules(1), newer]
+  const reader = new OwnedKeys({ ...front.node.owned, read: async () => shown }, {})
+  await reader.get(key)
+  for (const seq of [2, 3]) {
+    shown = [await rules(seq), older]
+    await assert.rejects(reader.get(key), { code: 'STEPPED_BACK' })
+    shown = [await rules(seq)]
+    assert.equal((await reader.get(key)).found, false)
+    assert.equal((await reader.get(key)).found, false)
+  }
+  shown = [await rules(3), older]
+  await assert.rejects(reader.get(key), { code: 'STEPPED_BACK' })
+  reader.forget(key)
+  assert.equal((await reader.get(key)).seq, 1)
+})
+
+test('a ban outweighs the list of writers, and a validator has to be source code', async (t) => {
+  const [key, owner] = [await newKey(), clientOf(t, ann)]
+  await owner.share(key, { writers: [bob.id], banned: [bob.id] })
+  await assert.rejects(clientOf(t, bob).put(key, 1), { code: 'NOT_A_WRITER' })
+  await assert.rejects(owner.share(key, { validator: 'export default { (' }), { code: 'CODE_INVALID' })
+  for (const validator of ['', () => true])
+    await assert.rejects(owner.share(key, { validator: validator as string }), { code: 'REQUEST_INVALID' })
 })
 
 test('a forged entry of a guest is left out and counted', async () => {

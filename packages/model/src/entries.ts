@@ -28,7 +28,7 @@ export interface Rules {
   readonly writers?: readonly string[]
   /** A module with `onValidate`. Any other user is a guest, and may write the named entries that it accepts. */
   readonly validator?: string
-  /** These users are no guests. */
+  /** These users may write nothing, even if they are among the writers. */
   readonly banned?: readonly string[]
 }
 
@@ -133,9 +133,15 @@ export function rulesOf(entries: readonly SignedEntry[]): Rules {
   return (latest && parseRules(latest.body)) ?? {}
 }
 
-export function standingOf(key: string, rules: Rules, { author, name }: SignedEntry): Standing {
-  if (author === ownerOf(key) || rules.writers?.includes(author)) return 'member'
-  return rules.validator === undefined || name === '' || rules.banned?.includes(author) ? 'stranger' : 'guest'
+export function standingOf(
+  key: string,
+  rules: Rules,
+  { author, name }: Pick<SignedEntry, 'author' | 'name'>
+): Standing {
+  if (author === ownerOf(key)) return 'member'
+  if (rules.banned?.includes(author)) return 'stranger'
+  if (rules.writers?.includes(author)) return 'member'
+  return rules.validator === undefined || name === '' ? 'stranger' : 'guest'
 }
 
 export function bytesOfEntry({ name, body }: SignedEntry): number {

@@ -108,7 +108,7 @@ export const NODE_OPTIONS = {
   allowExport: {
     flag: '--allow-export <id>',
     type: 'list',
-    default: 'with a secret or on loopback all nodes, otherwise none',
+    default: 'none; with a secret or on loopback all nodes may, whatever is listed',
     text: 'id of a node that may list and read all copies of this one, as exports and the upgrades of classes need; * for all'
   },
   placement: {

@@ -171,11 +171,18 @@ export class OwnedKeys {
     return this.#write(key, { signal }, async ({ author }) => {
       const body = JSON.stringify(rules)
       if (author !== ownerOf(key)) throw new HalleyError('NOT_A_WRITER', 'only the owner can share a key')
-      if (parseRules(body) !== undefined) return { kind: 'rules', body }
+      // JSON has silently dropped a validator that is a function.
+      const isWhole = typeof rules?.validator !== 'function' && rules?.validator !== ''
+      if (isWhole && parseRules(body) !== undefined) return { kind: 'rules', body }
       const message =
         'rules have `writers` and `banned`, which are lists of user ids, and `validator`, which is source code'
       throw new HalleyError('REQUEST_INVALID', message)
     })
+  }
+
+  /** Forgets what was seen of the key, so that its next answer cannot be `STEPPED_BACK`. */
+  forget(key: string): void {
+    this.#history.forget(key)
   }
 
   #write(
@@ -301,7 +308,7 @@ function nextSeq(entry: Omit<UnsignedEntry, 'seq'>, seen: Seen): number {
         'SUPERSEDED',
         `${slot.slice(0, -1)} has used up the sequence numbers; the owner has to revoke that writer`
       )
-    next = Math.max(next, seq + 1)
+    next = Math.max(next, (slot === slotOf(entry) ? Math.abs(seq) : seq) + 1)
   }
   return next
 }
@@ -334,21 +341,22 @@ async function resultOf<T, E>(
 }
 
 async function decode(key: string, entry: SignedEntry, cipher: Cipher | undefined): Promise<Value> {
+  const what = entry.name === '' ? 'the value' : `the entry ${JSON.stringify(entry.name)}`
   let json = entry.body
   if (entry.kind === 'encrypted') {
     if (cipher === undefined)
-      throw new HalleyError('DECRYPTION_FAILED', 'the value is encrypted; pass its `secret`')
+      throw new HalleyError('DECRYPTION_FAILED', `${what} is encrypted; pass its \`secret\``)
     json = await cipher.decrypt(key, entry).catch(() => {
-      throw new HalleyError(
-        'DECRYPTION_FAILED',
-        `${entry.author} has encrypted the value with another secret`
-      )
+      throw new HalleyError('DECRYPTION_FAILED', `${entry.author} has encrypted ${what} with another secret`)
     })
   }
   try {
     return fromJson(JSON.parse(json))
   } catch {
-    throw new HalleyError('VALUE_INVALID', `${entry.author} has signed something that is not a value`)
+    throw new HalleyError(
+      'VALUE_INVALID',
+      `${entry.author} has signed ${what} with a body that is not a value in JSON`
+    )
   }
 }
 

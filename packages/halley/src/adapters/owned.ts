@@ -41,6 +41,9 @@ async function verdictOf(sandbox: Sandbox, { key, source, entry }: Question): Pr
     // Keys cost nothing, so all validators together get the share of one object.
     fairness: 'owned keys'
   })
+  // For the rules themselves, the question is only whether the validator loads.
+  if (entry.kind === 'rules')
+    return !outcome.ok && outcome.error.code === 'CODE_INVALID' ? { refusal: outcome.error.message } : {}
   if (outcome.ok) return outcome.reply === true ? {} : { refusal: 'onValidate did not return true' }
   const { code, message } = outcome.error
   const isFault = NOT_THE_HANDLERS_FAULT.has(code) || code === 'WALL_CLOCK_EXCEEDED'

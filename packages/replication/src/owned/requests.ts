@@ -112,7 +112,7 @@ export class OwnedRequests {
     const entries = verifier.authenticate(key, value ?? restored?.siblings[0]?.state ?? new Uint8Array(0))
     if ('code' in entries) return refuse(entries)
     this.#read(key, { everyone: false, maybeNew: true, narrow: true }, answer, ({ record, list }) =>
-      verifier.run(verifier.join(key, record, entries), (joined) => {
+      verifier.run(verifier.joinPut(key, record, entries), (joined) => {
         if ('code' in joined) return refuse(joined)
         const refusal = refusalOf(entries, joined, restored !== undefined)
         if (refusal !== undefined) return refuse(refusal)

@@ -157,7 +157,18 @@ export class EntryVerifier {
     }
   }
 
-  /** The same for a record with at most one version, which is usual, without decoding it. */
+  /** A join with a client's entries. Rules whose validator does not load are refused first, because they would remove all guests' entries. */
+  *joinPut(key: Key, record: ObjectRecord, put: readonly SignedEntry[]): Work<Joined | Failure> {
+    for (const entry of put) {
+      const { validator: source } = rulesOf([entry])
+      const refusal = source === undefined ? undefined : yield { key, source, entry }
+      if (refusal !== undefined)
+        return { code: 'CODE_INVALID', message: `the validator does not load: ${refusal}` }
+    }
+    return yield* this.join(key, record, put)
+  }
+
+  /** A join of a record with at most one version, which is usual, without decoding it. */
   *settle(key: Key, record: ObjectRecord): Work<ObjectRecord> {
     const verified = yield* this.verify(key, record)
     return 'code' in verified ? (yield* this.join(key, record)).record : verified
@@ -266,7 +277,8 @@ function withoutRoom(key: Key, rules: Rules, entries: readonly SignedEntry[]): S
 
 const MALFORMED: Failure = {
   code: 'SIGNATURE_INVALID',
-  message: 'an owned key holds nothing but a list of signed entries, and this is not one'
+  message:
+    'an owned key takes a list of one or more entries, each with author, name, seq (from 1), kind, body (valid rules, if it is `rules`) and signature; see "Format" in docs/owned.md'
 }
 
 const FORGED: Failure = {

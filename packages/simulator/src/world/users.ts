@@ -44,6 +44,6 @@ export function signEntry(
 }
 
 /** The source of a simulated validator is a word, and it refuses the entries that contain it. */
-export function verdictOf(validator: string, { body }: SignedEntry): Verdict {
-  return body.includes(validator) ? { refusal: `no ${validator}` } : {}
+export function verdictOf(validator: string, { kind, body }: SignedEntry): Verdict {
+  return kind !== 'rules' && body.includes(validator) ? { refusal: `no ${validator}` } : {}
 }
