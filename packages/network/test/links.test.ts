@@ -1,5 +1,6 @@
 // Two streams that are opened at the same moment. Fake streams play each order of events, which a real network shows only sometimes.
 import assert from 'node:assert/strict'
+import { getEventListeners } from 'node:events'
 import { describe, it } from 'node:test'
 import {
   type Connection,
@@ -52,7 +53,7 @@ const asStream = (stream: PaperStream) => stream as unknown as Stream
 const tick = () => new Promise((resolve) => setImmediate(resolve))
 
 /** Links of a node to one peer; every opened stream waits in `opening` for the test to hand it over. */
-async function paperLinks(weWin: boolean) {
+async function paperLinks(weWin: boolean, lane?: ConstructorParameters<typeof Links>[5]) {
   const [low, high] = [await createIdentity(), await createIdentity()].map(({ id }) => id).sort() as [
     string,
     string
@@ -70,7 +71,8 @@ async function paperLinks(weWin: boolean) {
     tuned({}),
     recorder,
     () => {},
-    async () => {}
+    async () => {},
+    lane
   )
   return {
     peer,
@@ -82,6 +84,24 @@ async function paperLinks(weWin: boolean) {
 }
 
 describe('two streams at once', () => {
+  it('a winner for large frames has no listener before it is read, since libp2p would give its bytes to that one', async () => {
+    const { opening, accept, send, recorder } = await paperLinks(true, {
+      protocol: 'large',
+      onUnsupported() {}
+    })
+    send('one')
+    await tick()
+    const [winner, loser] = [new PaperStream(), new PaperStream()]
+    accept(loser)
+    opening[0]!(winner)
+    await tick()
+    assert.deepEqual(getEventListeners(winner, 'message'), [])
+    loser.end()
+    await tick()
+    winner.message('two')
+    assert.equal(recorder.frames.length, 1)
+  })
+
   it('the stream that we open stays when the accepted one ends, and no third one is opened', async () => {
     const { opening, accept, send } = await paperLinks(true)
     send('one')

@@ -146,7 +146,6 @@ export class Link {
   /** Takes over a stream, which this node (`ours`) or the peer has opened. */
   adopt(stream: Stream, ours: boolean): void {
     stream.addEventListener('drain', () => this.#scheduleFlush())
-    if (this.#owner.isLowPriority) stream.addEventListener('message', () => this.#owner.onProgress(this.peer))
     const newcomer = { stream, ours, unwritten: new Uint8ArrayList() }
     if (this.#retired !== undefined && this.#retired === this.#current)
       return this.#settle(newcomer, this.#retired, newcomer)
@@ -248,6 +247,8 @@ export class Link {
 
   async #readToEnd(channel: Channel): Promise<void> {
     const { stream } = channel
+    // Not earlier: a stream keeps what arrives only while it has no listener at all.
+    if (this.#owner.isLowPriority) stream.addEventListener('message', () => this.#owner.onProgress(this.peer))
     try {
       await readFrames(stream, this.#owner.maxFrameBytes, (frame) => this.#onFrame(channel, frame))
       endWriting(channel)
