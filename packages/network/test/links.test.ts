@@ -90,6 +90,8 @@ describe('two streams at once', () => {
       onUnsupported() {}
     })
     send('one')
+    // Large frames wait for one more turn.
+    await tick()
     await tick()
     const [winner, loser] = [new PaperStream(), new PaperStream()]
     accept(loser)
