@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { ModelError, PLAIN_VALUE_BYTES, TRACKER_PREFIX } from '@halley/model'
 import { type GetResult, HalleyError, type HalleyNode } from 'halley'
+import { whileSlow } from '../busy.ts'
 import { NEVER } from '../ledger/table.ts'
 import { inParallel, Serial, type SharedMap, valuesOf } from '../shared-map.ts'
 import { type Entry, ShardFormat } from './shard.ts'
@@ -94,10 +95,12 @@ export class SharedList {
     if (!this.isUpToDate) this.#named?.watching.abort()
     const edition = { id, shards: Array(SHARDS).fill(undefined), watching: new AbortController() }
     this.#named = edition
-    for (let index = 0; index < SHARDS; index++)
-      void watch(this.#context, this.#keyOf(id, index), edition.watching.signal, (state) => {
+    // A watch begins with a read. All at once would be 30 MB for a million names, and other requests would time out.
+    void inParallel(edition.shards.keys(), (index) =>
+      watch(this.#context, this.#keyOf(id, index), edition.watching.signal, (state) => {
         if (state.found || id === FIRST) this.#take(edition, index, valuesOf(state))
       })
+    )
   }
 
   stop(): void {
@@ -117,7 +120,7 @@ export class SharedList {
     await inParallel(changed, ({ index, names }) =>
       this.#writes[index]!.run(async () => {
         const key = this.#keyOf(edition.id, index)
-        const read = await node.get(key)
+        const read = await whileSlow(() => node.get(key))
         const before = valuesOf(read).reduce<Buffer>(
           (shard, value) => format.merge(shard, value),
           edition.shards[index] ?? EMPTY
@@ -128,34 +131,38 @@ export class SharedList {
           return { name, until, at: Math.max(now(), found < 0 ? 0 : format.entryAt(before, found).at + 1) }
         })
         const value = this.#checked(format.merge(before, format.of(entries)))
-        await node.put(key, { value, context: read.context })
+        await whileSlow(() => node.put(key, { value, context: read.context }))
         this.#take(edition, index, [value])
       })
     )
   }
 
-  /** Resolves when the list has exactly these names, durably and here. If it fails, the list is unchanged. @param names joined */
+  /** Resolves when the list has exactly these names, durably and here. If it fails, the list is the old one or the new one. @param names joined */
   async replace(names: Buffer): Promise<void> {
     const { node, policy, now, onFailure } = this.#context
     const id = randomBytes(8).toString('hex')
     const at = now()
     const shards = await this.#split(names)
+    const values: Buffer[] = []
     // A shard that is left behind only wastes space.
     const discard = (edition: string) =>
       inParallel(shards, ({ index }) => node.delete(this.#keyOf(edition, index))).catch(onFailure)
     try {
       await inParallel(shards, ({ index, names }) => {
         const value = this.#checked(this.#format.of(names().map((name) => ({ name, at, until: NEVER }))))
-        return node.put(this.#keyOf(id, index), { value })
+        values[index] = value
+        return whileSlow(() => node.put(this.#keyOf(id, index), { value }))
       })
-      await policy.read()
+      await whileSlow(() => policy.read())
     } catch (error) {
       await discard(id)
       throw error
     }
     const before = policy.get(this.#name)
-    await policy.write({ [this.#name]: id })
-    await this.#load()
+    await whileSlow(() => policy.write({ [this.#name]: id }))
+    this.follow()
+    if (this.#named?.id === id)
+      for (const [index, value] of values.entries()) this.#take(this.#named, index, [value])
     if (typeof before === 'string') await discard(before)
   }
 
@@ -165,7 +172,7 @@ export class SharedList {
     const edition = this.#named as Edition
     await inParallel(edition.shards.keys(), async (index) => {
       if (edition.shards[index] !== undefined) return
-      const read = await this.#context.node.get(this.#keyOf(edition.id, index))
+      const read = await whileSlow(() => this.#context.node.get(this.#keyOf(edition.id, index)))
       if (read.found || edition.id === FIRST) this.#take(edition, index, valuesOf(read))
       else
         throw new HalleyError(
@@ -215,24 +222,32 @@ export class SharedList {
   }
 }
 
-/** Passes on each state of an object, until the signal aborts. */
-export async function watch(
+/** Passes on each state of an object, until the signal aborts. Resolves when the first read has ended, and never rejects. */
+export function watch(
   { node, onFailure }: Pick<ListContext, 'node' | 'onFailure'>,
   key: string,
   signal: AbortSignal,
   onState: (state: GetResult) => void
 ): Promise<void> {
-  while (!signal.aborted) {
-    try {
-      for await (const state of node.watch(key, { signal }))
-        if (state.error === undefined) onState(state)
-        else onFailure()
-    } catch {
-      onFailure()
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const follow = async () => {
+    while (!signal.aborted) {
+      try {
+        for await (const state of node.watch(key, { signal })) {
+          if (state.error === undefined) onState(state)
+          else onFailure()
+          resolve()
+        }
+      } catch {
+        onFailure()
+      }
+      resolve()
+      // A node that has too many watchers ends a new watch.
+      await setTimeout(RETRY_MS, undefined, { ref: false })
     }
-    // A node that has too many watchers ends a new watch.
-    await setTimeout(RETRY_MS, undefined, { ref: false })
   }
+  void follow().then(resolve)
+  return promise
 }
 
 /** Lists may have names that differ only in their last bytes, so all bytes count (FNV-1a). */
