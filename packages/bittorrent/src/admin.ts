@@ -144,6 +144,8 @@ export class TrackerAdmin {
     const { policy, now } = this.#parts
     if (ttl !== undefined && typeof ttl !== 'string')
       throw invalid('"ttl" has to be a duration, such as "30d"')
+    if (/^(?:announce|scrape)$/i.test(String(key)))
+      throw invalid(`in a URL, "${key}" would not be read as a key`)
     const until = ttl === undefined ? NEVER : Math.ceil((now() + parseDuration(ttl)) / 1_000)
     await policy.lists.keys.change(keyBytes(checkKey(key)), until)
     return this.#viewOf(key as string)

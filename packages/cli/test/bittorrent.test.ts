@@ -114,6 +114,11 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   await writeFile(list, `${b} Amélie\n${a.slice(1)}\n`, 'latin1')
   const refused = await halley('tracker', 'allow', '--file', list, '--replace')
   assert.match(`${refused.code} ${refused.err}`, /^1 .*list.txt: line 2 .*nothing was changed/)
+  await writeFile(join(folder, 'empty'), '')
+  assert.match(
+    (await halley('tracker', 'allow', '--file', join(folder, 'empty'), '--replace')).err,
+    /--allow-empty/
+  )
   assert.deepEqual((await tracker('list', 'allow')).split('\n').sort(), [...many, a])
   assert.equal(await tracker('deny', '--file', list, '--skip-invalid'), 'the deny list has 1 torrent')
   for (const wrong of [['deny', `${a},${b}`], ['deny'], ['set'], ['set', '--private', 'maybe']])

@@ -7,7 +7,7 @@ const MAX_HASHES = 2_000_000
 
 /** A hash of version 2 has 64 digits, of which clients announce the first 40 (BEP 52). */
 const HASH = /^["']?([\da-f]{40})(?:[\da-f]{24})?(?![\da-f])/i
-const MAGNET = /[?&]xt(?:\.\d+)?=urn(?::|%3A)(?:btih(?::|%3A)|btmh(?::|%3A)1220)(\w+)/gi
+const MAGNET = /(?:[?&]|&amp;)xt(?:\.\d+)?=urn(?::|%3A)(?:btih(?::|%3A)|btmh(?::|%3A)1220)(\w+)/gi
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567'
 
 /** Collects the info-hashes of a list, line by line. */
@@ -52,7 +52,8 @@ export class HashList {
 /** The magnet link of a hybrid torrent has two. */
 function hashesIn(line: string): string[] {
   if (!/^["']?magnet:/i.test(line)) return HASH.exec(line)?.slice(1) ?? []
-  return [...line.matchAll(MAGNET)].flatMap(([, text = '']) =>
+  const [link = ''] = line.split(/\s/, 1)
+  return [...link.matchAll(MAGNET)].flatMap(([, text = '']) =>
     /^[a-z2-7]{32}$/i.test(text) ? fromBase32(text) : (HASH.exec(text)?.[1] ?? [])
   )
 }

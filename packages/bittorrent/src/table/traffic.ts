@@ -2,6 +2,7 @@
 //
 // A client reports totals since it started a torrent (BEP 3). So its last report is kept, as a session, and only the increase is credited.
 // A session is named by key, torrent and peer id, and not by the address: clients send the same report by IPv4 and by IPv6.
+// One of these channels may lag behind the other, even across a restart. So the last report of each channel is kept too, in the same form.
 //
 // Two gateways may credit the same increase, at the same moment or on both sides of a partition. When they read each other's logs, the one
 // with the higher number takes it back.
@@ -22,9 +23,11 @@ export interface Report {
   /** A total that is undefined stays as it was. */
   readonly bytes: readonly [number | undefined, number | undefined]
   readonly isStart: boolean
+  /** Reports of the same channel arrive in order. */
+  readonly channel: 4 | 6
 }
 
-/** Offsets in a session. `start` counts how often the client's totals began again, and the report raised them `from` … `to`. */
+/** Offsets in a session. `start` counts how often the client's totals began again, last `at`. The report raised them `from` … `to`. */
 const SESSION = { start: 20, to: 24, from: 40, at: 56, gateway: 60, expiry: 64 } as const
 /** Offsets in what one gateway has credited to a key. `changes` sums all changes, so it also grows when bytes are taken back. */
 const CREDIT = {
@@ -38,7 +41,7 @@ const CREDIT = {
 const SESSION_SECONDS = 3 * 86_400
 /** Within this time, a lower report was overtaken by a later one. After it, the client has restarted without saying so. */
 const OVERTAKEN_SECONDS = 60
-/** Sessions of the whole network: 80 bytes each. */
+/** Sessions and channels of the whole network: 80 bytes each. */
 const MAX_SESSIONS = 8_000_000
 /** Increases that can be taken back: about 300 bytes each. */
 const MAX_INCREASES = 50_000
@@ -68,52 +71,64 @@ export class Traffic {
 
   /** Resolves when the bytes are durable. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   report(report: Report): Promise<void> {
-    if (
-      this.#sessions.size >= MAX_SESSIONS &&
-      !isZero(each((way) => report.bytes[way] ?? 0)) &&
-      this.#find(report) === 0
-    )
+    if (this.#sessions.size >= MAX_SESSIONS && this.#find(report, report.channel) === 0)
       throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: MAX_SESSIONS })
     return this.#ledger.commit(() => this.#report(report))
   }
 
-  /** The row of the report's session, or 0. Leaves its key in the draft. */
-  #find({ key, infoHash, peerId }: Report): number {
+  /** The row of the report's session, or of one of its channels, or 0. Leaves its key in the draft. */
+  #find({ key, infoHash, peerId }: Report, channel?: number): number {
     const { draft } = this.#sessions
-    hash('sha256', Buffer.concat([infoHash, peerId, Buffer.from(key)]), 'buffer').copy(
-      draft,
-      0,
-      0,
-      SESSION.start
-    )
+    const name = Buffer.concat([infoHash, peerId, Buffer.from(`${key} ${channel}`)])
+    hash('sha256', name, 'buffer').copy(draft, 0, 0, SESSION.start)
     return this.#sessions.find(draft)
   }
 
-  #report(report: Report): void {
-    const { key, bytes: given, isStart } = report
-    const { seconds, gateway } = this.#ledger
-    const { draft, bytes } = this.#sessions
-    const row = this.#find(report)
-    const last = increaseAt(bytes, row)
-    const reported = each((way) => given[way] ?? last.to[way])
-    if (row === 0 && isZero(reported)) return
-    const isLower = reported[0] < last.to[0] || reported[1] < last.to[1]
-    const isRestart =
-      isLower && (isStart || seconds - bytes.readUInt32BE(row + SESSION.at) > OVERTAKEN_SECONDS)
-    const start = last.start + (isRestart ? 1 : 0)
-    const from: Bytes = each((way) => (isRestart && given[way] !== undefined ? 0 : last.to[way]))
-    const to = each((way) => Math.max(from[way], reported[way]))
+  #read(report: Report, channel?: number): (Increase & { at: number; isSilent: boolean }) | undefined {
+    const row = this.#find(report, channel)
+    if (row === 0) return undefined
+    const { bytes } = this.#sessions
+    const reportedAt = this.#sessions.expiryOf(row) - SESSION_SECONDS
+    const isSilent = this.#ledger.seconds - reportedAt > OVERTAKEN_SECONDS
+    return { ...increaseAt(bytes, row), at: bytes.readUInt32BE(row + SESSION.at), isSilent }
+  }
+
+  #write(report: Report, channel: number | undefined, { start, from, to }: Increase, at: number): void {
+    const { draft } = this.#sessions
+    this.#find(report, channel)
     draft.writeUInt32BE(start, SESSION.start)
     writeBytes(to, draft, SESSION.to)
     writeBytes(from, draft, SESSION.from)
-    draft.writeUInt32BE(seconds, SESSION.at)
-    draft.writeUInt32BE(gateway, SESSION.gateway)
-    draft.writeUInt32BE(seconds + SESSION_SECONDS, SESSION.expiry)
+    draft.writeUInt32BE(at, SESSION.at)
+    draft.writeUInt32BE(this.#ledger.gateway, SESSION.gateway)
+    draft.writeUInt32BE(this.#ledger.seconds + SESSION_SECONDS, SESSION.expiry)
     this.#ledger.write(this.#sessions)
+  }
+
+  #report(report: Report): void {
+    const { key, bytes: given, isStart, channel } = report
+    const { seconds } = this.#ledger
+    const session = this.#read(report)
+    const last = session ?? { start: 0, to: [0, 0] as const, at: seconds, isSilent: false }
+    const own = this.#read(report, channel)
+    const reported = each((way) => given[way] ?? last.to[way])
+    const isBelow = ({ to }: { to: Bytes }) => reported[0] < to[0] || reported[1] < to[1]
+    const isBehind = own !== undefined && own.start < last.start
+    // This channel still reports the totals from before the restart.
+    if (isBehind && !isStart && !isBelow(own) && seconds - last.at <= OVERTAKEN_SECONDS) return
+    const hasRestartedHere = own !== undefined && !isBehind && isBelow(own) && (isStart || own.isSilent)
+    const isRestart = hasRestartedHere || (last.isSilent && isBelow(last))
+    const start = last.start + (isRestart ? 1 : 0)
+    const at = isRestart ? seconds : last.at
+    const from = each((way) => (isRestart && given[way] !== undefined ? 0 : last.to[way]))
+    const to = each((way) => Math.max(from[way], reported[way]))
+    this.#write(report, channel, { start, from: reported, to: reported }, at)
+    if (session === undefined && isZero(reported)) return
+    this.#write(report, undefined, { start, from, to }, at)
     const increase = each((way) => to[way] - from[way])
     if (isZero(increase)) return
     // Increases that follow each other here are one range, all of which the other side of a partition may credit too.
-    const name = draft.toString('latin1', 0, SESSION.start)
+    const name = this.#sessions.draft.toString('latin1', 0, SESSION.start)
     const before = this.#credited.get(name)
     const isJoined = before?.start === start && before.to[0] === from[0] && before.to[1] === from[1]
     this.#credited.set(name, { key, start, from: isJoined ? before.from : from, to })

@@ -138,7 +138,14 @@ export class TrackerCore {
     if (!isKeyed || peerId === undefined) return written
     this.#keys.set(holderOf(ip), passkey as string)
     const bytes = [plausible(asked.uploaded), plausible(asked.downloaded)] as const
-    const report = { key: passkey as string, infoHash, peerId, bytes, isStart: event === 'started' }
+    const report = {
+      key: passkey as string,
+      infoHash,
+      peerId,
+      bytes,
+      isStart: event === 'started',
+      channel: familyOf(ip)
+    }
     const reported = this.#options.traffic?.report(report)
     // Inside a round both are the round's own promise, whose failure is handled.
     return reported === undefined || reported === written ? written : Promise.all([written, reported])

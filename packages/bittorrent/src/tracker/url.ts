@@ -11,8 +11,11 @@ export interface TrackerUrl {
 }
 
 const ACTION = /^(announce|scrape)(?:\.[a-z]+)?$/i
-// Some clients append their parameters with a second question mark.
-const PARAMETER = /(?:^|&)(?:passkey|authkey|torrent_pass|pid|pk)=([^&?]+)/
+// In the order of precedence: Gazelle's links have the passkey as `torrent_pass`, beside an `authkey`. Some clients append their parameters
+// with a second question mark.
+const PARAMETERS = ['passkey', 'torrent_pass', 'pid', 'pk', 'authkey'].map(
+  (name) => new RegExp(`(?:^|&)${name}=([^&?]+)`)
+)
 
 /** @param url path and query */
 export function parseUrl(url: string): TrackerUrl {
@@ -24,7 +27,7 @@ export function parseUrl(url: string): TrackerUrl {
   const inPath = at < 0 ? segments.at(-1) : (segments[at + 1] ?? segments[at - 1])
   return {
     action,
-    passkey: PARAMETER.exec(query)?.[1] ?? inPath,
+    passkey: PARAMETERS.find((one) => one.test(query))?.exec(query)?.[1] ?? inPath,
     query: query.replace('?info_hash=', '&info_hash=')
   }
 }

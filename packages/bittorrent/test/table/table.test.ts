@@ -26,13 +26,18 @@ const times = <T>(length: number, make: (at: number) => T) =>
 const countsAt = async ({ table }: { table: SwarmTable }) =>
   Object.values((await table.scrapeAll([HASH]))[0]!)
 const logsIn = ({ values }: MemoryNetwork) => [...values.keys()].filter((key) => /log\/\w+$/.test(key))
-const report = ({ traffic }: { traffic: Traffic }, uploaded: number, { isStart = false, id = 1 } = {}) =>
+const report = (
+  { traffic }: { traffic: Traffic },
+  uploaded: number,
+  { isStart = false, id = 1, channel = 4 as 4 | 6 } = {}
+) =>
   traffic.report({
     key: 'KEY',
     infoHash: HASH,
     peerId: Buffer.alloc(20, id),
     bytes: [uploaded, 2 * uploaded],
-    isStart
+    isStart,
+    channel
   })
 
 test('rows: behave like a set', () => {
@@ -232,13 +237,36 @@ test('traffic: only increases count, at whichever gateway and however often they
     infoHash: HASH,
     peerId: Buffer.alloc(20, 1),
     bytes: [undefined, undefined],
-    isStart: false
+    isStart: false,
+    channel: 4
   })
   await report(a, 30)
   await expect(1_037, 'a report without totals')
   network.now += 120_000
   await report(a, 3)
   await expect(1_040, 'a restart that the client does not announce')
+})
+
+test('traffic: a client whose reports by IPv6 lag behind those by IPv4 is credited once', async (t) => {
+  const network = new MemoryNetwork(t)
+  const gateways = { 4: network.gateway('a'), 6: network.gateway('b') }
+  let credited = 0
+  // Each report is its family, `s` if it is a start, and its total.
+  for (const [id, [reports, bytes]] of (
+    [
+      ['4s0 6s0 4:300 4s0 6:300 6s0 4:50 6:50', 350],
+      ['4s0 4:200 6s0 4:300 6:300', 300],
+      ['4s0 6s0 4:90 6:90 6s0 6:20 4s0 4:20', 110]
+    ] as const
+  ).entries()) {
+    for (const one of reports.split(' ')) {
+      const channel = Number(one[0]) as 4 | 6
+      await report(gateways[channel], Number(one.slice(2)), { isStart: one[1] === 's', id, channel })
+    }
+    credited += bytes
+    await gateways[4].ledger.commit()
+    assert.equal(gateways[4].traffic.of('KEY')[0], credited, reports)
+  }
 })
 
 test('table: after a partition, the peers and bytes of both sides are kept, and a departure holds', async (t) => {

@@ -62,6 +62,7 @@ test('urls: the key is found in the spellings of other trackers', () => {
     '/tracker.php/KEY/announce',
     '/announce.php?passkey=KEY&info_hash=x',
     '/announce.php?passkey=KEY?info_hash=x',
+    '/announce?authkey=OTHER&torrent_pass=KEY',
     '/forum/announce?info_hash=x&authkey=KEY',
     'http://tracker.example/KEY/announce'
   ]) {
@@ -116,7 +117,7 @@ test('lists: a line is an info-hash with a comment, or a magnet link; any other 
     `"${hex}";Sintel`,
     `${hex}.torrent`,
     hex + 'ab'.repeat(12),
-    `magnet:?dn=a&xt=urn:btih:${hex}&tr=x`,
+    `magnet:?dn=a&amp;xt=urn:btih:${hex}&tr=x # replaces magnet:?xt=urn:btih:${'b'.repeat(40)}`,
     'magnet:?xt=urn:btih:BCW2LJ5GDA5K4HQJ3AY56Z2I2VTASWQQ',
     `magnet:?xt=urn:btmh:1220${hex}${'ab'.repeat(12)}`
   ])

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { get } from 'node:http'
 import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { createTestNetwork, type TestNetwork } from '@halley/testing'
 import { decode } from '../../src/bencode.ts'
@@ -283,6 +284,13 @@ test('trackers: a client behind a trusted proxy has its own address', async (t) 
     announced.map(({ ip }) => ip),
     ['203.0.113.9', '2001:db8::7']
   )
+})
+
+test('trackers: a client that closes its side after the request gets its answer', async (t) => {
+  const at = await tracked(t)
+  const socket = connect(Number(at.split(':')[1]), '127.0.0.1')
+  socket.end(`GET ${announcePath(HASH, 7001)} HTTP/1.1\r\nHost: tracker\r\n\r\n`)
+  assert.match(await text(socket), /8:intervali1800e/)
 })
 
 test('trackers: bytes that are not HTTP end only their connection', async (t) => {

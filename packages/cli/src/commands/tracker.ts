@@ -120,6 +120,7 @@ interface ChangeOptions extends NodeOptions {
   readonly replace?: boolean
   readonly remove?: boolean
   readonly skipInvalid?: boolean
+  readonly allowEmpty?: boolean
 }
 
 function addChange(
@@ -137,6 +138,7 @@ function addChange(
       'list with an info-hash at the start of each line, as opentracker reads it; - for standard input'
     )
     .option('--replace', 'the list has only these torrents afterwards')
+    .option('--allow-empty', 'with --replace: accept a file without any info-hash')
     .option('--remove', 'remove these torrents from the list')
     .option('--skip-invalid', 'skip other lines of the file, as opentracker does, instead of refusing it')
     .action(async (torrents: string[], options: ChangeOptions) => {
@@ -153,6 +155,11 @@ function addChange(
       if (file !== undefined) await readList(file, read)
       if (read.skipped > 0) terminal.err(`halley: skipped ${plural(read.skipped, 'invalid line')}`)
       const text = Buffer.concat([typed.bytes, read.bytes]).toString('hex').replace(/.{40}/g, '$&\n')
+      // A failed download or export must not lift every takedown, or end every swarm.
+      if (replace && text === '' && !options.allowEmpty) {
+        const message = `${inputName(file as string)} has no info-hash, so nothing was changed; --allow-empty empties the list`
+        throw new CliError('FILE_INVALID', message, { file })
+      }
       const body = { [replace ? 'hashes' : remove ? 'remove' : 'add']: text }
       const answer = await request(options, {
         method: replace ? 'PUT' : 'POST',

@@ -216,7 +216,9 @@ export function trackerRoutes(control: () => TrackerControl | undefined): Route[
     route('PUT', 'lists/:list', REPLACE, (tracker, call, list) =>
       tracker.replaceList(
         list,
-        call.body?.type === 'code' ? call.body.text : json(call, '{"hashes": []}').hashes
+        call.body?.type === 'code'
+          ? call.body.text
+          : readProperties(call, 'the body is empty; to empty the list, send {"hashes": []} as JSON').hashes
       )
     ),
     route('POST', 'lists/:list', CHANGE, (tracker, call, list) =>
