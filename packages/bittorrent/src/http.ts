@@ -49,6 +49,8 @@ export function createHttpServer(options: HttpServerOptions, listener: RequestLi
     listener
   )
   server.timeout = STALLED_MS
+  // Otherwise Node.js drops the answer to a client that closes its side after the request.
+  Object.assign(server, { httpAllowHalfOpen: true })
   const open = new Shares(connections)
   server.on('connection', (socket) => {
     const { remoteAddress: ip } = socket

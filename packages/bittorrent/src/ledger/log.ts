@@ -12,7 +12,7 @@ import { inParallel, valuesOf } from '../shared-map.ts'
 import { MAX_PAGES, PAGE_BYTES, TAIL_BYTES } from './limits.ts'
 import { copy } from './rows.ts'
 
-export type LogNode = Pick<HalleyNode, 'get' | 'put' | 'set' | 'delete' | 'coordinates'>
+export type LogNode = Pick<HalleyNode, 'get' | 'put' | 'delete' | 'coordinates'>
 
 interface Head {
   /** Grows with each write. A write that failed may still appear, as a sibling. */
@@ -35,6 +35,8 @@ interface Page {
 }
 
 const FRAME_BYTES = 3
+/** The context of a key after a write that failed, and may have left a version. */
+const UNKNOWN = Symbol()
 
 export class LogWriter {
   /** Bytes that were appended in this generation. */
@@ -47,6 +49,8 @@ export class LogWriter {
   readonly #tail = Buffer.alloc(PAGE_BYTES)
   #tailBytes = 0
   readonly #unwritten = new Set<Page>()
+  /** Of the last write of each key. */
+  readonly #contexts = new Map<string, string | typeof UNKNOWN>()
 
   constructor(node: LogNode, run: string) {
     this.#node = node
@@ -92,14 +96,22 @@ export class LogWriter {
     this.isDirty = false
   }
 
+  // A put with a context is enough for a single writer. `set` would fail for seconds while nodes disagree on who coordinates the key.
   async #store(key: string, part: Head | Page): Promise<void> {
-    const value = part as unknown as Value
+    const known = this.#contexts.get(key)
+    const context = known === UNKNOWN ? await this.#readContext(key) : known
+    this.#contexts.set(key, UNKNOWN)
+    const result = await this.#node.put(key, { value: part as unknown as Value, ...(context && { context }) })
+    if (result.concurrent === undefined) this.#contexts.set(key, result.context)
+  }
+
+  async #readContext(key: string): Promise<string | undefined> {
     try {
-      await this.#node.set(key, value)
+      return (await this.#node.get(key)).context
     } catch (error) {
-      if (!(error instanceof HalleyError && error.code === 'READ_QUORUM_UNMET')) throw error
       // The small side of a partition cannot confirm that a key is unused. It can add a version, and readers take the latest one.
-      await this.#node.put(key, { value })
+      if (error instanceof HalleyError && error.code === 'READ_QUORUM_UNMET') return undefined
+      throw error
     }
   }
 

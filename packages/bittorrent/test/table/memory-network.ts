@@ -33,16 +33,15 @@ export class MemoryNetwork {
     const check = (isWrite: boolean, key: string) => {
       if (isDead || this.fails(id, isWrite, key)) throw new HalleyError('NO_REPLICA', 'planted')
     }
-    const set = async (key: string, value: Value) => {
-      check(true, key)
-      this.values.set(key, structuredClone(value))
-    }
     const node = {
       id,
-      set,
-      // Concurrent puts of the list of logs would be siblings, which readers merge.
-      put: (key: string, { value }: { value: object }) =>
-        set(key, { ...(this.values.get(key) as object), ...value }),
+      put: async (key: string, { value }: { value: object }) => {
+        check(true, key)
+        // Concurrent puts of the list of logs would be siblings, which readers merge.
+        const siblings = key.endsWith('/logs') ? (this.values.get(key) as object) : {}
+        this.values.set(key, structuredClone({ ...siblings, ...value }))
+        return { context: '' }
+      },
       get: async (key: string) => {
         check(false, key)
         return { found: this.values.has(key), value: this.values.get(key) }

@@ -322,3 +322,19 @@ test('browsers: one that stays connected does not expire, and one of a crashed g
   a.crash()
   assert.deepEqual(await after(5), [0, 0, 0])
 })
+
+test('table: announcements continue while any other node is paused, and leave no siblings', async (t) => {
+  const network = await createTestNetwork({ nodes: 4 })
+  const gateway = tablesOn(t, network.nodes[0]!, () => network.time)
+  t.after(() => network.close())
+  await gateway.table.announce(HASH, peer(0), {})
+  for (const [at, node] of network.nodes.slice(1).entries()) {
+    node.pause(20_000)
+    for (let count = 1; count <= 3; count++) await gateway.table.announce(HASH, peer(3 * at + count), {})
+    await network.advance('1m')
+  }
+  await gateway.table.announce(HASH, peer(0), {})
+  assert.deepEqual(await countsAt(tablesOn(t, network.nodes[1]!, () => network.time)), [0, 10, 0])
+  const [run] = Object.keys((await network.nodes[1]!.get('halley:tracker/logs')).value as object)
+  assert.equal((await network.nodes[1]!.get(`halley:tracker/log/${run}`)).siblings, undefined)
+})

@@ -288,6 +288,8 @@ test('trackers: a client behind a trusted proxy has its own address', async (t) 
 
 test('trackers: a client that closes its side after the request gets its answer', async (t) => {
   const at = await tracked(t)
+  // The next round then has to wait, so that the end of the request arrives before the answer is ready.
+  await httpGet(at, announcePath(HASH, 7002))
   const socket = connect(Number(at.split(':')[1]), '127.0.0.1')
   socket.end(`GET ${announcePath(HASH, 7001)} HTTP/1.1\r\nHost: tracker\r\n\r\n`)
   assert.match(await text(socket), /8:intervali1800e/)
