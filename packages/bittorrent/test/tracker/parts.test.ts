@@ -10,6 +10,7 @@ import { ConnectionIds } from '../../src/tracker/connection-ids.ts'
 import { Proxies } from '../../src/tracker/proxies.ts'
 import { UdpTracker } from '../../src/tracker/udp-tracker.ts'
 import { parseUrl } from '../../src/tracker/url.ts'
+import { parseJson, parseRequest } from '../../src/tracker/web-messages.ts'
 import { MemoryNetwork } from '../table/memory-network.ts'
 import { coreOver, recorded } from './recorded.ts'
 
@@ -100,6 +101,39 @@ test('udp tracker: the key is read from the options of BEP 41, however they are 
     seed: 41,
     numRuns: 500
   })
+})
+
+test('web messages: any JSON is a request, or is refused with a reason', () => {
+  const field = fc.oneof(
+    fc.jsonValue({ maxDepth: 2 }),
+    fc.constant('h'.repeat(20)),
+    fc.constant({ sdp: 'v=0' })
+  )
+  const id = fc.oneof(field, { arbitrary: fc.constant('h'.repeat(20)), weight: 5 })
+  const offers = fc.oneof(field, fc.array(fc.oneof(field, fc.record({ offer: field, offer_id: field }))))
+  const fields = {
+    info_hash: id,
+    peer_id: id,
+    to_peer_id: id,
+    offers,
+    answer: field,
+    offer_id: field,
+    left: field,
+    event: field
+  }
+  const message = fc.record(
+    { action: fc.constantFrom('announce', 'scrape'), ...fields },
+    { requiredKeys: ['action', 'info_hash', 'peer_id'] }
+  )
+  const outcomes = new Set<unknown>()
+  for (const json of fc.sample(message, { seed: 1, numRuns: 1_000 })) {
+    try {
+      outcomes.add(parseRequest(parseJson(JSON.stringify(json))).type)
+    } catch (error) {
+      outcomes.add((error as { code?: string }).code ?? error)
+    }
+  }
+  assert.deepEqual(outcomes, new Set(['announce', 'answer', 'scrape', 'TRACKER_REFUSED']))
 })
 
 test('lists: a line is an info-hash with a comment, or a magnet link; any other is reported', () => {
