@@ -179,6 +179,9 @@ test('an always-writable object is told that it has no rows', async () => {
 test('an object pays for the rows that it touches, not for those that it has', async () => {
   await using world = await start()
   const { network, a, run } = world
+  // Deployed code has no budget to pay from.
+  await a.ordered.delete('shelf')
+  await a.ordered.put('shelf', { code: shelf('') })
   const priceOf = async (call: Value[]) => {
     await network.advance('10m')
     await run(call)
