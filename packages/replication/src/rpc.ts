@@ -167,7 +167,7 @@ export interface RemoteWriter {
   /** The copy is durable there. */
   stored(): void
   /** The node refused the copy, was lost, or is too slow. The copy may be there nevertheless. */
-  failed(): void
+  failed(failure?: Failure): void
 }
 
 /** A copy that is sent to another node. With a hint, that node keeps it for the home that the hint names. */
@@ -223,7 +223,10 @@ export class RemoteCopies {
     const rpcDeadline = this.#rpcDeadline(until) + extraTimeFor(copy.record)
     this.#rpcs.ask(to, rpcDeadline, (id) => ({ type: 'write', id, ...copy, ...this.#flags }), {
       ...this.#flags,
-      answered: (answer) => (answer.type === 'stored' ? writer.stored() : writer.failed()),
+      answered: (answer) =>
+        answer.type === 'stored'
+          ? writer.stored()
+          : writer.failed(answer.type === 'failed' ? answer.failure : undefined),
       unanswered: () => writer.failed()
     })
   }

@@ -9,7 +9,7 @@
 // After the handoff the copy itself stays here as a leftover, until it is garbage-collected (repair/leftovers.ts).
 //
 // Homes that never come back. Once the overlay no longer counts such a node among the key's homes, the copy goes to the current homes.
-// Otherwise it would stay where no reader looks.
+// Otherwise it would stay where no reader looks. The same happens if the node is back, but refuses the copy as that of a former home.
 //
 // Copies older than the grace time, for which tombstones are kept. The object may have been deleted and its tombstone purged, so a handoff
 // could bring it back. The hint is dropped instead, and the homes are asked what they know before they get the copy (repair/vouching.ts).
@@ -207,23 +207,24 @@ export class Handoff {
 
   /** The home is down. Copies of keys that it is no longer a home of go to the current homes. */
   #findOtherHomes(home: NodeId, now: Millis): void {
-    const { preferences, options, self, throttle } = this.#init
-    for (const delivery of this.#hints.deliver(home))
-      this.#waiting.push(() =>
-        preferences.find(delivery.key, now, (list) =>
-          this.#read(delivery, (record) => {
-            const homes = list.slice(0, (ownQuorum(record) ?? options.quorum).n)
-            if (homes.includes(home)) {
-              this.#hints.failed(delivery)
-              throttle.ended()
-            } else {
-              const others = homes.filter((node) => node !== self)
-              this.#send(others, delivery, record, 'hintsRehomed')
-            }
-          })
-        )
-      )
+    for (const delivery of this.#hints.deliver(home)) this.#waiting.push(() => this.#rehome(delivery, now))
     this.advance()
+  }
+
+  #rehome(delivery: Delivery, now: Millis): void {
+    const { preferences, options, self, throttle } = this.#init
+    preferences.find(delivery.key, now, (list) =>
+      this.#read(delivery, (record) => {
+        const homes = list.slice(0, (ownQuorum(record) ?? options.quorum).n)
+        if (homes.includes(delivery.home)) {
+          this.#hints.failed(delivery)
+          throttle.ended()
+        } else {
+          const others = homes.filter((node) => node !== self)
+          this.#send(others, delivery, record, 'hintsRehomed')
+        }
+      })
+    )
   }
 
   /** Reads the kept copy. One that is older than the grace time is given up, unless it is kept for every home. */
@@ -261,7 +262,11 @@ export class Handoff {
     for (const node of recipients) {
       this.#init.remote.write(node, { key, record }, Number.POSITIVE_INFINITY, {
         stored: () => answered(true),
-        failed: () => answered(false)
+        failed: (failure) => {
+          const isFormerHome = reason === 'hintsDelivered' && failure?.code === 'NOT_A_HOME'
+          if (isFormerHome) this.#rehome(delivery, this.#init.now())
+          else answered(false)
+        }
       })
     }
   }
