@@ -13,6 +13,7 @@ import {
   type OwnerMark,
   type Sibling
 } from '@halley/model'
+import { PLENTY } from '../plan/draw/open.ts'
 import type { Checker, Violation } from './story.ts'
 import { knows, nameOf, supersedes, VersionAuthors } from './versions.ts'
 
@@ -24,9 +25,6 @@ const FULL_FOR_MS = 10_000
 
 /** Stands for all owners together. */
 const ALL: OwnerMark = -1
-
-/** A quota that no run reaches. */
-const PLENTY = 100_000_000
 
 export const room: Checker = ({ only }, { world: { node: options } }) => {
   if (Math.min(options.storageBytes, options.ownerStorageBytes) > PLENTY) return []

@@ -9,6 +9,7 @@ import { withLargeValues, withOddKeys } from './extremes.ts'
 import { drawFaults, drawRestores, drawRingSteps } from './faults.ts'
 import { withNat } from './nat.ts'
 import { withOlderPeers } from './older-peers.ts'
+import { withPeerRules } from './open.ts'
 import { withRetries } from './retries.ts'
 import { withSleep } from './sleep.ts'
 import { withUsers } from './users.ts'
@@ -23,6 +24,7 @@ export interface DrawOptions {
 /** The variations that some plans get at the end, in this order, by the name of their random stream. */
 const VARIATIONS = {
   crowds: withCrowds,
+  open: withPeerRules,
   nat: withNat,
   counting: withCounting,
   'large values': withLargeValues,
