@@ -236,7 +236,7 @@ const REPLICATION: readonly Mutation[] = [
   {
     what: 'never moves the copies that it keeps for a dead home',
     file: 'replication/src/hints/handoff.ts',
-    find: 'if (homes.includes(home)) {',
+    find: 'if (homes.includes(delivery.home)) {',
     replace: 'if (homes.length > 0) {'
   },
   {
