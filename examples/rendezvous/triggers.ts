@@ -16,6 +16,8 @@ const NAMES = 10_000
 const FOUND_MS = 400
 /** Packets that nobody waits for and that may be on their way at once. More are dropped, as a router would. */
 const CASTS = 64
+/** Such drops are logged once in this time. */
+const QUIET_MS = 60_000
 /** The bytes before the seed of an Ed25519 key in PKCS #8. */
 const KEY_START = Buffer.from('302e020100300506032b657004220420', 'hex')
 
@@ -30,6 +32,7 @@ export class Triggers {
   /** Cache: for each requested name, the prefix that had listeners. */
   readonly #found = new LRUCache<string, string>({ max: NAMES, ttl: FOUND_MS })
   #casts = 0
+  #quietUntil = 0
 
   constructor(node: Pick<HalleyNode, 'get' | 'put'>) {
     this.#node = node
@@ -58,7 +61,13 @@ export class Triggers {
 
   /** Sends a packet that may be lost. */
   cast(name: string, packet: Packet): void {
-    if (this.#casts >= CASTS) return
+    if (this.#casts >= CASTS) {
+      if (performance.now() < this.#quietUntil) return
+      this.#quietUntil = performance.now() + QUIET_MS
+      return console.error(
+        `datagrams for ${name} are dropped: there is no direct link, and ${CASTS} are on their way`
+      )
+    }
     this.#casts++
     this.send(name, { ...packet, data: new Uint8Array(packet.data) })
       .catch(reportUnlessTransient)

@@ -2,7 +2,7 @@
 // together. "Room" means space under a quota.
 //
 // A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more room than the versions it replaces.
-// Deleting is always possible, and copies that other coordinators have written are always accepted. The checker computes the sizes from the
+// Deleting is always possible, and nodes with a secret accept all copies of other coordinators. The checker computes the sizes from the
 // stores in the trace. budgets.ts checks that a refused put has written nothing.
 import {
   bytesByOwner,
