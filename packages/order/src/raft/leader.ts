@@ -12,6 +12,7 @@
 // (CockroachDB calls this quiescence). It rests once all followers have answered a heartbeat that says so. Any request rouses it.
 import type { Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
+import type { OrderCounts } from '../options.ts'
 import type { Log } from './log.ts'
 import { allVoters, isVoter, type Members, reachedByMajority, type Seat } from './members.ts'
 import type { Checkpoint, Entry, MessageOf, Pace, RaftMessage } from './messages.ts'
@@ -39,6 +40,9 @@ export interface LeaderInit {
   readonly isCurrent: () => boolean
   readonly committed: (index: number) => void
   readonly stepDown: () => void
+  readonly counts: OrderCounts
+  /** An assertion has failed. `what` completes "the member was about to". */
+  readonly broken: (what: string) => void
 }
 
 /** What the leader knows of another seat. */
@@ -224,6 +228,7 @@ export class Leader {
 
   /** Changes the voters by joint consensus (section 4.3). The members must be settled, and the new ones must be followers. */
   reconfigure(voters: readonly Seat[]): void {
+    if (!this.isSettled) return this.#init.broken('change the members before the last change is committed')
     const { voters: outgoing, isForming } = this.members
     this.append([], { voters, outgoing, ...(isForming ? { isForming } : {}) })
   }
@@ -285,7 +290,9 @@ export class Leader {
 
   receive(from: Seat, message: MessageOf<'appended' | 'mismatch' | 'installed'>): void {
     const follower = this.followers.get(from)
-    if (follower === undefined || follower.isLost || message.round > this.#round) return
+    if (follower === undefined || follower.isLost) return
+    const isAhead = message.type === 'appended' && message.index > this.#log.last.index
+    if (isAhead || message.round > this.#round) return this.#init.counts.add('malformedNotes')
     if (message.type === 'mismatch') this.#mismatch(from, follower, message)
     else if (message.type === 'installed') this.#installed(from, follower, message)
     else this.#appended(follower, message.index)
@@ -332,7 +339,6 @@ export class Leader {
 
   #appended(follower: Follower, index: number): void {
     const { mode, match } = follower
-    if (index > this.#log.last.index) return
     if (index > match) {
       follower.match = index
       follower.matchRound = this.#round
@@ -442,6 +448,8 @@ export class Leader {
       seat === own ? this.#durable : this.#of(seat).match
     )
     if (index > this.#commit && index >= this.#first) {
+      if (this.#log.termAt(index) !== this.term)
+        return this.#init.broken(`commit entry ${index} of another term by counting its copies`)
       this.#commit = index
       committed(index)
     }

@@ -7,9 +7,14 @@
 //      └────────────────── a later term, or a leader ◄──────┴─ or no majority ◄──┘
 //
 // Every vote and answer from here leaves only when the term, the vote and the entries before it are durable.
+//
+// Assertions guard what no input may cause: a second vote in a term, a term or commit index that falls, a commit index beyond the log, and
+// the loss of a committed entry. A step that fails one is reported and not taken. A message that no correct member sends is dropped and
+// counted before it gets that far, so a failed assertion always means a bug in this node.
 import type { Millis, Prng } from '@halley/model'
 import type { Journal, Ticket } from '../disk/journal.ts'
 import { type GroupKeys, VOTE } from '../disk/layout.ts'
+import type { OrderCounts } from '../options.ts'
 import { Leader, type RaftTimes } from './leader.ts'
 import type { Log } from './log.ts'
 import { allVoters, isMajority, isVoter, type Seat } from './members.ts'
@@ -31,6 +36,9 @@ export interface RaftInit {
   readonly leaderChanged: () => void
   /** A checkpoint is durable. */
   readonly applied: () => void
+  readonly counts: OrderCounts
+  /** An assertion has failed. */
+  readonly broken?: (message: string) => void
 }
 
 /** Committed entries that may wait for the next heartbeat's checkpoint. */
@@ -147,6 +155,7 @@ export class Raft {
   }
 
   receive(from: Seat, message: RaftMessage): void {
+    if (this.#isMalformed(from, message)) return this.#init.counts.add('malformedNotes')
     if (message.type === 'rouse' || message.type === 'vote' || message.type === 'campaign') this.#endRest()
     if (message.type === 'rouse') return
     if (message.type === 'vote') return this.#vote(from, message)
@@ -168,6 +177,36 @@ export class Raft {
     this.#init.journal.after(Math.max(this.#voteTicket, this.log.ticket), then)
   }
 
+  /** Whether the message contradicts itself, or what this member knows for certain. */
+  #isMalformed(from: Seat, message: RaftMessage): boolean {
+    if (from === this.seat) return true
+    if (message.type === 'vote') return message.last.term > message.term
+    if (message.type !== 'append' && message.type !== 'snapshot') return false
+    const first = message.type === 'append' ? message.previous : message.checkpoint
+    const entries = message.type === 'append' ? message.entries : []
+    // A deposed leader may have entries that were overwritten since.
+    const isCurrent = message.term >= this.#term
+    let { index, term } = first
+    if (isCurrent && this.#contradictsCommitted(index, term)) return true
+    for (const entry of entries) {
+      if (entry.term < term || (isCurrent && this.#contradictsCommitted(++index, entry.term))) return true
+      term = entry.term
+    }
+    const isSecondLeader = message.term === this.#term && (this.#leaderSeat ?? from) !== from
+    return term > message.term || isSecondLeader
+  }
+
+  /** Term 0 stands for an entry that the sender has dropped. */
+  #contradictsCommitted(index: number, term: number): boolean {
+    return index <= this.#commit && term > 0 && (this.log.termAt(index) ?? term) !== term
+  }
+
+  /** Reports a failed assertion. The caller does not take its step. */
+  #broken(what: string): false {
+    this.#init.broken?.(`the Raft member ${this.seat}, in term ${this.#term}, was about to ${what}`)
+    return false
+  }
+
   /** A roused leader answers at once, so a follower counts as having missed one heartbeat already. */
   #endRest(): void {
     const { now, times, touched } = this.#init
@@ -186,7 +225,7 @@ export class Raft {
   // ── elections ──
 
   #campaign(ballot: Ballot): void {
-    if (ballot !== 'pre') this.#storeVote(this.#term + 1, this.seat)
+    if (ballot !== 'pre' && !this.#storeVote(this.#term + 1, this.seat)) return
     this.#setLeader(undefined)
     this.#postponeElection()
     const election = { ballot, granted: new Set<Seat>() }
@@ -206,7 +245,7 @@ export class Raft {
       ballot === 'pre' ? term > this.#term : term === this.#term && (this.#votedFor ?? from) === from
     const isGranted = isFree && !isBehind(last, this.log.last)
     if (isGranted && ballot !== 'pre') {
-      this.#storeVote(term, from)
+      if (!this.#storeVote(term, from)) return
       this.#postponeElection()
     }
     // Of two members that start at the same time, one yields. Otherwise they would split the votes.
@@ -234,6 +273,7 @@ export class Raft {
       commit: this.#commit,
       isCurrent: () => this.#leader === leader,
       committed: (index) => this.#committed(index),
+      broken: (what) => this.#broken(what),
       stepDown: () => this.stepDown()
     })
     this.#leader = leader
@@ -246,11 +286,15 @@ export class Raft {
     this.#electionAt = from + times.electionMs * (1 + 0.4 * prng.next())
   }
 
-  #storeVote(term: number, votedFor: Seat | undefined): void {
+  #storeVote(term: number, votedFor: Seat | undefined): boolean {
     const { journal, keys } = this.#init
+    if (term < this.#term) return this.#broken(`go back to term ${term}`)
+    if (term === this.#term && this.#votedFor !== undefined && votedFor !== this.#votedFor)
+      return this.#broken(`vote for ${votedFor} after ${this.#votedFor}`)
     this.#term = term
     this.#votedFor = votedFor
     this.#voteTicket = journal.write([[keys.vote, VOTE.encode({ term, votedFor })]])
+    return true
   }
 
   #setLeader(seat: Seat | undefined): void {
@@ -262,8 +306,6 @@ export class Raft {
   // ── following ──
 
   #follow(from: Seat, message: MessageOf<'append' | 'snapshot'>): void {
-    // A term has one leader, so only a faulty node can send this.
-    if (this.#leader !== undefined) return
     this.#election = undefined
     const { now, times } = this.#init
     this.#heardAt = now() + (message.type === 'append' && message.pace === 'resting' ? times.restMs : 0)
@@ -283,6 +325,7 @@ export class Raft {
     let { index } = previous
     for (const entry of entries) {
       if (!this.#has({ index: index + 1, term: entry.term })) {
+        if (!this.#mayTruncate(index)) return
         log.truncate(index)
         if (this.#isOverfull) break
         log.append(entry)
@@ -290,8 +333,13 @@ export class Raft {
       index++
     }
     this.#shared = shared
-    this.#committed(Math.min(commit, index))
+    const committed = Math.min(commit, index)
+    if (committed > this.#commit) this.#committed(committed)
     this.#answer(from, { type: 'appended', index, round }, pace === 'idle')
+  }
+
+  #mayTruncate(after: number): boolean {
+    return after >= this.#commit || this.#broken(`remove the committed entry ${this.#commit}`)
   }
 
   get #isOverfull(): boolean {
@@ -317,8 +365,9 @@ export class Raft {
     if (after === incoming.upTo && !log.isWritingState) {
       const upTo = log.replace(after, pairs, isLast)
       if (upTo === undefined) {
+        if (!this.#mayTruncate(index)) return
         log.restart(checkpoint)
-        this.#commit = index
+        this.#committed(index)
         this.#incoming = undefined
         return this.#answer(from, { type: 'appended', index, round })
       }
@@ -335,7 +384,11 @@ export class Raft {
   // ── applying ──
 
   #committed(index: number): void {
-    if (index <= this.#commit) return
+    const last = this.log.last.index
+    if (index < this.#commit || index > last)
+      return void this.#broken(
+        `move its commit index from ${this.#commit} to ${index}, with a log up to ${last}`
+      )
     this.#commit = index
     const applied = this.log.checkpoint.index
     if (index - applied >= UNAPPLIED_ENTRIES || this.log.bytesBetween(applied, index) >= UNAPPLIED_BYTES)

@@ -757,6 +757,40 @@ const LEASES: readonly Mutation[] = [
 ]
 
 /** These are looked for in ordered worlds. */
+/** The textbook faults. Each also fails a test of packages/order (../raft-faults.test.ts). */
+export const RAFT: readonly Mutation[] = [
+  {
+    what: 'votes for a shorter log',
+    file: 'order/src/raft/raft.ts',
+    find: 'isFree && !isBehind(last, this.log.last)',
+    replace: 'isFree'
+  },
+  {
+    what: 'acknowledges entries before they are durable',
+    file: 'order/src/raft/raft.ts',
+    find: 'this.whenDurable(() => this.#init.send(to, message, mayWait))',
+    replace: 'this.#init.send(to, message, mayWait)'
+  },
+  {
+    what: 'commits beyond the matched index',
+    file: 'order/src/raft/raft.ts',
+    find: 'Math.min(commit, index)',
+    replace: 'Math.min(commit, log.last.index)'
+  },
+  {
+    what: 'votes twice in a term',
+    file: 'order/src/raft/raft.ts',
+    find: ' && (this.#votedFor ?? from) === from',
+    replace: ''
+  },
+  {
+    what: 'sends its vote before it is durable',
+    file: 'order/src/raft/raft.ts',
+    find: 'this.whenDurable(() => this.#init.send(from, answer))',
+    replace: 'this.#init.send(from, answer)'
+  }
+]
+
 const ORDERED: readonly Mutation[] = [
   {
     what: 'keeps its vote in a group although it has lost its disk',
@@ -866,6 +900,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...BUDGETS,
   ...CALLS,
   ...LEASES,
+  ...RAFT,
   ...ORDERED,
   ...OUTBOX
 ]

@@ -1,6 +1,6 @@
 // A thread that loads one source file with a planted fault, and runs seeds until one fails, or runs a kept plan.
-import { registerHooks } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
+import { plant } from './plant.ts'
 import type { Mutation } from './table.ts'
 
 /** What the thread has to do: the fault, and a range of seeds or the text of a plan. */
@@ -19,16 +19,9 @@ export interface Verdict {
 }
 
 const task = workerData as Task
-const { file, find, replace, family = file.startsWith('order/') ? 'o' : '' } = task.mutation
+const { file, family = file.startsWith('order/') ? 'o' : '' } = task.mutation
 
-registerHooks({
-  load(url, context, nextLoad) {
-    const loaded = nextLoad(url, context)
-    if (!url.endsWith(`/packages/${file}`)) return loaded
-    const source = String(loaded.source)
-    return { ...loaded, source: source.replace(find, () => replace) }
-  }
-})
+plant(task.mutation)
 
 const { runPlan, runSeed } = await import('../../src/run/run.ts')
 const { readPlan } = await import('../../src/plan/plan-text.ts')
