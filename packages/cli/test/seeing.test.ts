@@ -166,3 +166,13 @@ test('repair --all --wait ends when no object lacks a copy, and shows the progre
   assert.equal(code, 0)
   assert.deepEqual(out.split('\n').slice(1), ['12 objects lack a copy', '0 objects lack a copy'])
 })
+
+test('a node without ordered objects approves no stop while other nodes have them', async (t) => {
+  const gate = (otherForms: number) => {
+    const others = [{ version: '0.2.0', forms: otherForms, nodes: 2 }]
+    const programs = { version: '0.2.0', forms: 11, readByAll: 11, others }
+    return answered(t, ['health', '--before-stop'], { status: { programs } })
+  }
+  assert.match((await gate(20)).err, /cannot see their groups.*STOP_UNSAFE/)
+  assert.equal((await gate(11)).code, 0)
+})

@@ -46,6 +46,27 @@ test('the summary names the worst state, and who is missing', () => {
   )
   assert.match(
     judged('A b c', { state: 'lost' }).summary,
-    /has no majority \(down or behind: B, C\).*halley recover/
+    /has no majority \(down or behind: B, C\)\. Bring .* back.*Only if .*halley recover.*can lose/
+  )
+})
+
+test('a downgraded member does not count, although its node is up and its leader has not noticed', () => {
+  const group: GroupView = { group: 0, state: 'serving', members: members('A B C'), revision: 5, era: 0 }
+  const { beforeStop } = judgeGroups([group], () => false, { n: 3, lacksGroups: (node) => node === 'C' })
+  assert.match(
+    beforeStop ?? '',
+    /would lose its majority.*downgraded to a version without ordered objects: C/
+  )
+})
+
+test('no node may be stopped while a leader is silent: only it knows who has caught up', () => {
+  assert.match(judged('a B C D E', { leader: 'A' }).beforeStop ?? '', /electing a leader/)
+})
+
+test('a group with fewer than N members lacks one', () => {
+  const group: GroupView = { group: 0, state: 'serving', members: members('A B'), revision: 5, era: 0 }
+  assert.match(
+    judgeGroups([group], () => false, { n: 3, lacksGroups: () => false }).summary,
+    /lacks a member/
   )
 })

@@ -87,13 +87,13 @@ export const FAILURES = {
     means:
       'the group of an ordered object has no leader with a majority that the node can reach; details: group, allowed (milliseconds), and `outcome` if the request may still take effect',
     advice:
-      'Retry with the same `Idempotency-Key`, at any node. `halley health` names the members that are down. If most of them are gone for good, see `halley recover`.',
+      'Retry with the same `Idempotency-Key`, at any node. `halley health` names the members that are down: start them, and the group continues by itself.',
     retry: true
   },
   FOUNDER_UNREACHABLE: {
     means:
-      'the cluster has no groups for ordered objects yet, and the node that would create them is down, or is unknown because the cluster began with an earlier version',
-    advice: 'Start that node. If it is gone or unknown, run `halley recover` once, at any one node.',
+      'the cluster has no groups for ordered objects yet, and too few nodes are up or upgraded to create them',
+    advice: 'Start or upgrade the other nodes, and retry. `halley status` shows their versions.',
     retry: true
   },
   ORDERED_UNSUPPORTED: {

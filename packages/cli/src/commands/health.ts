@@ -1,7 +1,8 @@
 // halley health: reports whether objects are under-replicated, and whether it is safe to stop one more node.
+import { FORMS } from '@halley/model'
 import type { Command } from 'commander'
-import type { HealthView } from 'halley'
-import { ask } from '../ask.ts'
+import type { HealthView, ProgramsView } from 'halley'
+import { ask, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
 import { aligned } from '../print.ts'
@@ -18,13 +19,26 @@ export function addHealth(program: Command, terminal: Terminal): void {
     .option('--before-stop', 'fail unless another node may be stopped now')
     .action(async ({ json, beforeStop, ...target }: HealthOptions) => {
       const { body } = await ask(target, { method: 'GET', path: '/v1/health' })
-      const health = body as unknown as HealthView
-      const { beforeStop: reasons } = health
+      const answer = body as unknown as HealthView
+      const reasons = [...answer.beforeStop, ...(answer.groups === undefined ? await blindness(target) : [])]
+      const health = { ...answer, beforeStop: reasons }
       if (beforeStop && reasons.length > 0)
         throw new CliError('STOP_UNSAFE', `stop no other node now: ${reasons.join('; ')}`, { reasons })
-      terminal.out(json ? JSON.stringify(body) : show(health))
+      terminal.out(json ? JSON.stringify(health) : show(health))
     })
   example(withNode(command), 'halley health', 'until halley health --before-stop; do sleep 5; done')
+}
+
+/** A node that predates ordered objects would approve a stop that costs the groups of newer nodes their majority. */
+async function blindness(target: Target): Promise<string[]> {
+  const { body } = await ask(target, { method: 'GET', path: '/v1/status' })
+  const { forms = 0, others = [] } = (body.programs ?? {}) as Partial<ProgramsView>
+  const isBlind = forms < FORMS.ordered && others.some((other) => (other.forms ?? 0) >= FORMS.ordered)
+  return isBlind
+    ? [
+        'this node runs a version without ordered objects, and cannot see their groups: ask a node that runs the newer version'
+      ]
+    : []
 }
 
 function show({ summary, beforeStop, warnings }: HealthView): string {

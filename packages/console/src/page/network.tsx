@@ -243,14 +243,18 @@ interface HealthProps {
 function Health({ health, isRing, error, members, quorum }: HealthProps) {
   if (health === undefined) return <Problem error={error} />
   const { summary, copies, warnings, beforeStop, groups = [] } = health
-  const isServing = groups.every(({ state }: Group) => state === 'serving')
+  const isServing = groups.every(
+    ({ state, members }: Group) => state === 'serving' && members.every((one) => one.state === 'current')
+  )
+  const hasMajorities = groups.every(({ state }: Group) => state !== 'lost')
   const isComplete = copies.short.every((count: number) => count === 0) && copies.unknown === 0 && isServing
   const down = members.filter(({ isUp }) => !isUp).length
   const sentence = isComplete ? 'All copies are where they belong.' : `${capital(summary)}.`
   return (
     <section class={isComplete ? 'health good' : 'health'} aria-label="Health">
       <p class="sentence">{sentence}</p>
-      {!isComplete && (
+      {/* The summary says what to do about a lost majority, which the nodes cannot repair. */}
+      {!isComplete && hasMajorities && (
         <p>
           {copies.unknown > 0 || down > 0
             ? `Restart the nodes that are down. ${isRing ? FOR_GOOD_IN_RING : FOR_GOOD}`
@@ -264,7 +268,8 @@ function Health({ health, isRing, error, members, quorum }: HealthProps) {
       </ul>
       <p class="quiet">
         {plural(members.length - down, 'node')} up{down > 0 && `, ${down} down`}.{' '}
-        {quorum.n === 1 ? 'One copy' : `${quorum.n} copies`} of each object, unless it chooses.{' '}
+        {quorum.n === 1 ? 'One copy' : `${quorum.n} copies`} of each object, unless an always-writable one
+        chooses.{' '}
         {beforeStop.length === 0
           ? 'Another node may be stopped now.'
           : `Stop no other node now: ${withShortIds(beforeStop.join('; '))}.`}

@@ -13,29 +13,50 @@ export interface GroupsVerdict {
 /** The maximum number of nodes in a sentence. */
 const MAX_NAMED = 3
 
+/** What this node knows besides the survey. */
+export interface Cluster {
+  /** How many members a group should have. */
+  readonly n: number
+  /** Whether the node runs a version without ordered objects. It is up then, but its seats are silent. */
+  readonly lacksGroups: (node: string) => boolean
+}
+
 /** @param isDown this node may have noticed a stop sooner than a group's leader */
-export function judgeGroups(groups: readonly GroupView[], isDown: (node: string) => boolean): GroupsVerdict {
-  const isHealthy = ({ node, state }: GroupMember): boolean => state === 'current' && !isDown(node)
+export function judgeGroups(
+  groups: readonly GroupView[],
+  isDown: (node: string) => boolean,
+  { n, lacksGroups }: Cluster = { n: 1, lacksGroups: () => false }
+): GroupsVerdict {
+  const isHealthy = ({ node, state }: GroupMember): boolean =>
+    state === 'current' && !isDown(node) && !lacksGroups(node)
+  const everybody = ({ members, outgoing = [] }: GroupView): GroupMember[] => [...members, ...outgoing]
   const spareMembers = (members: readonly GroupMember[]): number =>
     members.filter(isHealthy).length - (Math.floor(members.length / 2) + 1)
   const phrase = (found: readonly GroupView[], one: string, many: string): string =>
     `${found.length} of the ${groups.length} groups of ordered objects ${found.length === 1 ? one : many}`
 
-  const absent = new Set(
-    groups.flatMap(({ members }) => members.filter((one) => !isHealthy(one)).map(({ node }) => node))
-  )
-  const absentText = absent.size === 0 ? '' : ` (down or behind: ${named([...absent])})`
+  const absent = new Set(groups.flatMap(everybody).flatMap((one) => (isHealthy(one) ? [] : one.node)))
+  const absentText =
+    named(
+      'down or behind',
+      [...absent].filter((node) => !lacksGroups(node))
+    ) + named('downgraded to a version without ordered objects', [...absent].filter(lacksGroups))
   const lost = groups.filter(({ state }) => state === 'lost')
-  const waiting = groups.filter(({ state }) => state === 'electing' || state === 'forming')
-  const incomplete = groups.filter(({ members }) => !members.every(isHealthy))
+  // Only a leader knows which members have caught up. Followers still name it for a moment after it has gone.
+  const waiting = groups.filter(
+    (group) =>
+      group.state === 'electing' ||
+      group.state === 'forming' ||
+      everybody(group).some((one) => one.node === group.leader && !isHealthy(one))
+  )
+  const incomplete = groups.filter(({ members }) => members.length < n || !members.every(isHealthy))
   // While its membership changes, a group needs a majority of its former members (`outgoing`) as well.
   const withoutSpare = groups.filter(
     ({ members, outgoing = members }) => Math.min(spareMembers(members), spareMembers(outgoing)) < 1
   )
 
   let warning: string | undefined
-  if (lost.length > 0)
-    warning = `${phrase(lost, 'has', 'have')} no majority${absentText}. If those nodes are gone for good, see "halley recover"`
+  if (lost.length > 0) warning = `${phrase(lost, 'has', 'have')} no majority${absentText}. ${LOST_REMEDY}`
   else if (waiting.length > 0)
     warning = `${phrase(waiting, 'is', 'are')} still electing a leader or gathering members${absentText}`
   else if (incomplete.length > 0) warning = `${phrase(incomplete, 'lacks', 'lack')} a member${absentText}`
@@ -51,7 +72,12 @@ export function judgeGroups(groups: readonly GroupView[], isDown: (node: string)
   }
 }
 
-function named(nodes: readonly string[]): string {
+/** No node can tell whether another one will return, so the operator has to. */
+const LOST_REMEDY =
+  'Bring the missing nodes back, and the groups continue by themselves. Only if their data is gone for good, see "halley recover", which can lose acknowledged writes'
+
+function named(what: string, nodes: readonly string[]): string {
+  if (nodes.length === 0) return ''
   const more = nodes.length > MAX_NAMED ? ` and ${nodes.length - MAX_NAMED} more` : ''
-  return `${nodes.slice(0, MAX_NAMED).join(', ')}${more}`
+  return ` (${what}: ${nodes.slice(0, MAX_NAMED).join(', ')}${more})`
 }
