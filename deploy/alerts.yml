@@ -15,7 +15,7 @@ groups:
           summary: '{{ $labels.instance }} does not answer. Start it again.'
 
       - alert: HalleyRequestsFail
-        expr: sum by (code) (rate(halley_http_errors_total{code=~".*_QUORUM_UNMET|NO_REPLICA|NO_MAJORITY|FOUNDER_UNREACHABLE|TIMEOUT|STORAGE_FAILED|INTERNAL"}[1m])) > 0
+        expr: sum by (code) (rate(halley_http_errors_total{code=~".*_QUORUM_UNMET|NO_REPLICA|NO_MAJORITY|FOUNDER_UNREACHABLE|CLASS_UNAVAILABLE|TIMEOUT|STORAGE_FAILED|INTERNAL"}[1m])) > 0
         for: 30s
         annotations:
           summary: 'Requests fail with {{ $labels.code }}. See "halley peers" and the logs.'
@@ -24,7 +24,30 @@ groups:
         expr: max(halley_objects_short) > 0
         for: 15m
         annotations:
-          summary: '{{ $value }} objects have fewer copies than they should, and the repair does not end. See "halley health".'
+          summary: '{{ $value }} always-writable objects have fewer copies than they should, and the repair does not end. See "halley health".'
+
+      - alert: HalleyMajorityLost
+        expr: max(halley_groups{state="lost"}) > 0
+        for: 1m
+        annotations:
+          summary: '{{ $value }} groups of ordered objects have no majority. Bring back the nodes that "halley health" names.'
+
+      - alert: HalleyGroupsLeaderless
+        expr: max(halley_groups_leaderless or halley_groups{state=~"electing|forming"}) > 0 unless max(halley_groups{state="lost"}) > 0
+        for: 2m
+        annotations:
+          summary: '{{ $value }} groups of ordered objects have no leader that serves. See "halley groups".'
+
+      - alert: HalleyStorageNearlyFull
+        expr: halley_storage_used_ratio > 0.9
+        for: 5m
+        annotations:
+          summary: 'Objects take {{ $value | humanizePercentage }} of the allowed storage at {{ $labels.instance }}. Delete some, or raise --storage.'
+
+      - alert: HalleyStorageRefuses
+        expr: increase(halley_storage_full_total[5m]) > 0 or increase(halley_owners_full_total[5m]) > 0
+        annotations:
+          summary: '{{ $labels.instance }} refuses writes at a storage limit. Delete objects, or raise --storage or --owner-storage.'
 
       - alert: HalleyDiskRefuses
         expr: increase(halley_stores_refused_total[5m]) > 0
@@ -38,18 +61,18 @@ groups:
           summary: 'The disk of {{ $labels.instance }} is nearly full, or will be in a day.'
 
       - alert: HalleyDiskDamaged
-        expr: increase(halley_copies_damaged_total[1h]) > 0
+        expr: increase(halley_copies_damaged_total[1h]) > 0 or increase(halley_seats_lost_total[1h]) > 0
         annotations:
-          summary: '{{ $labels.instance }} has found damaged copies. Replace its disk.'
+          summary: '{{ $labels.instance }} has found damaged data. Replace its disk.'
 
       - alert: HalleySlow
-        expr: histogram_quantile(0.99, sum by (le, instance) (rate(halley_http_request_duration_seconds_bucket{route="/v1/objects/:key"}[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (le, instance) (rate(halley_http_request_duration_seconds_bucket{route=~"/v1/(objects|ordered|owned)/:key|/v1/classes/:class/:id/:method"}[5m]))) > 0.5
         for: 5m
         annotations:
           summary: 'One request in a hundred takes {{ $value | humanizeDuration }} at {{ $labels.instance }}. The dashboard shows which part is slow.'
 
       - alert: HalleyOverloaded
-        expr: rate(halley_busy_clients_total[5m]) + rate(halley_sandbox_busy_total[5m]) > 0
+        expr: rate(halley_busy_clients_total[5m]) + rate(halley_sandbox_busy_total[5m]) > 0 or sum without (code) (rate(halley_http_errors_total{code="BUSY"}[5m])) > 0
         for: 5m
         annotations:
           summary: '{{ $labels.instance }} refuses requests, because it has too many. Add nodes.'
@@ -64,6 +87,17 @@ groups:
         expr: halley_outbox_oldest_seconds > 900
         annotations:
           summary: 'A message or a webhook has waited for {{ $value | humanizeDuration }} at {{ $labels.instance }}. Check the destinations.'
+
+      - alert: HalleySendsFailed
+        expr: increase(halley_sends_failed_total[15m]) > 0
+        annotations:
+          summary: 'Messages or webhooks have failed for good at {{ $labels.instance }}. "halley inspect KEY --ordered" shows those of an object.'
+
+      - alert: HalleyTimersFail
+        expr: increase(halley_ticks_failed_total[10m]) > 0 or increase(halley_ticks_put_off_total[10m]) > 0
+        for: 15m
+        annotations:
+          summary: 'Timers keep failing, or cannot run, at {{ $labels.instance }}. See "halley status" and "halley logs KEY".'
 
       - alert: HalleyClockWrong
         expr: halley_clock_ahead_seconds != 0

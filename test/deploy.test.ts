@@ -4,6 +4,8 @@ import { spawnSync } from 'node:child_process'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { startGateway } from '@halley/gateway'
+import { createNode } from 'halley'
 import { createProgram } from '../packages/cli/src/program.ts'
 import { temporaryFolder } from './support/folder.ts'
 
@@ -11,6 +13,10 @@ const FOLDER = join(import.meta.dirname, '../deploy')
 const [unit, compose, container] = ['halley.service', 'compose.yaml', 'Dockerfile'].map((name) =>
   readFileSync(join(FOLDER, name), 'utf8')
 ) as [string, string, string]
+const [alerts, alertTests, dashboard] = ['alerts.yml', 'alerts.test.yml', 'dashboard.json'].map((name) =>
+  readFileSync(join(FOLDER, name), 'utf8')
+) as [string, string, string]
+const queries = alerts + dashboard.replaceAll('\\"', '"')
 
 describe('deploy', () => {
   it('gives all packages the version of the whole', () => {
@@ -58,21 +64,47 @@ describe('deploy', () => {
     told(...tool, '--file', join(FOLDER, 'compose.yaml'), 'config', '--quiet')
   })
 
-  it('has alerts of which each fires once', (t) => {
+  it('has alerts that fire as their tests say', (t) => {
     if (!isThere('promtool')) return t.skip('promtool is not installed')
     told('promtool', 'test', 'rules', join(FOLDER, 'alerts.test.yml'))
   })
 
-  it('has alerts and a dashboard of metrics that exist', () => {
-    const known = readFileSync(join(FOLDER, '../docs/metrics.md'), 'utf8')
-    const texts = ['alerts.yml', 'dashboard.json'].map((name) => readFileSync(join(FOLDER, name), 'utf8'))
-    const used = texts.join().match(/\b(?:halley|nodejs|process)_[a-z0-9_]+/g) ?? []
-    assert.ok(used.length > 20)
-    for (const name of new Set(used))
-      assert.ok(
-        known.includes(`\`${name.replace(/_(?:bucket|count)$/, '')}`),
-        `docs/metrics.md has no ${name}`
-      )
+  it('has a test for each alert', () => {
+    const tested = new Set(alertTests.match(/(?<=alertname=")\w+/g))
+    assert.deepEqual([...tested].sort(), alerts.match(/(?<=- alert: )\w+/g)?.sort())
+  })
+
+  it('has alerts and a dashboard of metrics and label values that a node exposes', async (t) => {
+    const data = temporaryFolder(t)
+    const node = await createNode({ data, workers: 0, n: 1, r: 1, w: 1 })
+    const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+    try {
+      // A route gets its series with its first answer, whatever that is.
+      for (const path of ['objects/k', 'ordered/k', 'owned/k'])
+        await (await fetch(`${gateway.url}/v1/${path}`)).text()
+      await (await fetch(`${gateway.url}/v1/classes/c/i/m`, { method: 'POST' })).text()
+      const exposed = await (await fetch(`${gateway.url}/metrics`)).text()
+      const errors = readFileSync(join(FOLDER, '../docs/errors.md'), 'utf8').match(/(?<=<a id=")\w+/g) ?? []
+      const used = [...queries.matchAll(/\b((?:halley|nodejs|process)_\w+)(?:\{(.*?)\})?/g)]
+      assert.ok(used.length > 40)
+      for (const [, name, matchers = ''] of used) {
+        const series = exposed.split('\n').filter((line) => line.split(/[ {]/)[0] === name)
+        assert.notEqual(series.length, 0, `no node exposes ${name}`)
+        for (const [, label, pattern = ''] of matchers.matchAll(/(\w+)=~?"(.*?)"/g)) {
+          const values =
+            label === 'code' ? errors : (series.join().match(RegExp(`(?<=${label}=")[^"]*`, 'g')) ?? [])
+          // Each alternative that is not in parentheses has to match by itself.
+          for (const alternative of pattern.split(/\|(?![^(]*\))/))
+            assert.ok(
+              values.some((value) => RegExp(`^${alternative}$`).test(value)),
+              `${name} has no ${label} ${alternative}`
+            )
+        }
+      }
+    } finally {
+      await gateway.stop()
+      await node.stop()
+    }
   })
 
   it('has a valid Dockerfile', (t) => {

@@ -157,8 +157,8 @@ export interface HalleyNode {
   timings(): readonly Timing[]
   /** Whether objects lack copies, and whether another node may be stopped: counted now, together with the other nodes. */
   health(): Promise<HealthView>
-  /** Whether a load balancer should send requests to this node. */
-  readiness(): Readiness
+  /** Whether a load balancer should send requests to this node. With `ordered`, at least half of the groups must serve as well. */
+  readiness(options?: { readonly ordered?: boolean }): Readiness
   /**
    * Prepares a stop: from now on `readiness` reports that the node is not ready, but requests are still served. Resolves when load
    * balancers have had time to notice: after `ms`, or by default after 10 s if `readiness` was called in the last minute, and otherwise at
@@ -311,20 +311,32 @@ export interface Status {
   readonly copies?: CopiesView
   /** Absent if the database is in memory. */
   readonly disk?: DiskView
-  /** How many copies this node stores, including those of deleted objects. */
+  /** How many copies of always-writable objects this node stores, including those of deleted ones. */
   readonly records: number
   readonly uptimeMs: number
   /** Requests and operations in progress, and hints: copies that this node keeps for nodes that are down. */
   readonly load: Readonly<Record<string, number>>
   /** The current use of budgets and storage. */
   readonly budgets: BudgetsView
+  /** The groups of ordered objects. Absent if this node knows of none. */
+  readonly groups?: GroupsView
   /** The messages and webhooks that wait in the groups which this node leads, and the age of the oldest. */
   readonly outbox?: { readonly sends: number; readonly oldestMs: number }
   /** Counted since the start. */
   readonly counters: Readonly<Record<string, number>>
 }
 
-/** How many copies objects have. With up to 64 nodes, all objects are counted; otherwise only those of which this node has a copy. */
+/** How many groups are in each state. */
+export type GroupCounts = Readonly<Record<GroupView['state'], number>>
+
+export interface GroupsView {
+  /** Of all groups. The node asks their members when a node has come or gone, and every few seconds while a group does not serve. */
+  readonly states: GroupCounts
+  /** The groups for which this node has data but hears from no leader. */
+  readonly leaderless: number
+}
+
+/** How many copies always-writable objects have. With up to 64 nodes, all objects are counted; otherwise only those of which this node has a copy. */
 export interface CopiesView {
   /** Includes objects that were deleted in the last few days. */
   readonly objects: number

@@ -207,7 +207,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       counters,
       quorum: settings.quorum,
       copies: new Copies(requests, health.refusals, feed),
-      groups: () => requests.survey('order.survey', feed)
+      groups: () => requests.survey('order.survey', feed),
+      groupsInBackground: () => requests.surveyInBackground(feed)
     })
   )
   const running: HalleyNode = new RunningNode({
@@ -296,7 +297,7 @@ const SEATS_DROPPED = {
   message: 'this node gave up its seats in the groups of ordered objects, and joins them as a newcomer',
   cause: 'the data folder is a backup or a copy, so it may have forgotten votes and writes',
   remedy:
-    'If the other members are gone too, run "halley recover". To move a stopped node and keep its seats, start it with --moved the first time'
+    'The other members fill it again. Only if most of them are gone for good, see "halley recover", which can lose acknowledged writes. To move a stopped node and keep its seats, start it with --moved the first time'
 } as const
 
 async function startSandbox({ workers }: CreateNodeOptions, limits: ObjectLimits): Promise<Sandbox> {

@@ -66,6 +66,8 @@ export const TROUBLE: ReadonlySet<string> = new Set<CounterName>([
   'replicasAbsent',
   'readQuorumsUnmet',
   'writeQuorumsUnmet',
+  'orderedRefusals',
+  'sendsFailed',
   'busyClients',
   'busyPeers',
   'busyTurns',
@@ -85,6 +87,7 @@ export const TROUBLE: ReadonlySet<string> = new Set<CounterName>([
   'storageFull',
   'loadsRefused',
   'copiesDamaged',
+  'seatsLost',
   'localsDropped',
   'membershipsRefused',
   'addressBookFailures',
@@ -97,6 +100,7 @@ export const TROUBLE: ReadonlySet<string> = new Set<CounterName>([
   'sandboxFaults',
   'overWallClock',
   'malformedMessages',
+  'malformedNotes',
   'protocolFaults',
   'gossipForeign'
 ])

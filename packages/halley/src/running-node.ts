@@ -183,6 +183,7 @@ export class RunningNode implements HalleyNode {
     const { inFlight, leftovers } = node.copies.comparisons
     const coordinates = this.coordinates()
     const disk = health.disk.space
+    const { groups } = health
     const cluster = network.cluster?.()
     const audience = this.#parts.audience.names
     const reach = network.reach?.()
@@ -209,6 +210,7 @@ export class RunningNode implements HalleyNode {
       uptimeMs: Math.round(steadyMs() - this.#startedAt),
       load: { ...node.load, background: inFlight, leftovers, watchers: node.watchers },
       budgets: node.budgets(steadyNow()),
+      ...(groups === undefined ? {} : { groups }),
       outbox: node.backlog,
       counters: { ...counters.all(), ...node.counts }
     }
@@ -218,8 +220,8 @@ export class RunningNode implements HalleyNode {
     return this.#parts.health.view()
   }
 
-  readiness(): Readiness {
-    return this.#parts.health.readiness()
+  readiness({ ordered = false } = {}): Readiness {
+    return this.#parts.health.readiness(ordered)
   }
 
   drain(ms?: number): Promise<void> {

@@ -60,9 +60,12 @@ export const NODE_COUNTS = {
 
 export type NodeCount = keyof typeof NODE_COUNTS
 
-/** The counters of all parts. Those of a part that this node does not have are 0. */
+/** The counters of all parts, added up. Those of a part that this node does not have are 0. */
 export function countsOf(
   ...parts: readonly ({ readonly counts: { all(): Readonly<Record<string, number>> } } | undefined)[]
 ): Readonly<Record<NodeCount, number>> {
-  return Object.assign(new Counts(NODE_COUNTS).all(), ...parts.map((part) => part?.counts.all()))
+  const sums = new Counts(NODE_COUNTS)
+  for (const part of parts)
+    for (const [name, count] of Object.entries(part?.counts.all() ?? {})) sums.add(name as NodeCount, count)
+  return sums.all()
 }

@@ -309,6 +309,11 @@ export class Node {
     return earliest(...this.#coresWithDeadlines.map((core) => core.deadline()))
   }
 
+  /** Whether the other node is known to run a version that can be no member of a group. */
+  lacksGroups(node: NodeId): boolean {
+    return this.#forms.lacks(node, GROUP_FORM)
+  }
+
   /** Whether this node considers the other one down. */
   isDown(node: NodeId): boolean {
     return this.peers.liveness.isDown(node)
@@ -370,6 +375,7 @@ export class Node {
         this.#watchers,
         this.#replication,
         this.#objects,
+        this.#ordered,
         this.#ordered.order
       ],
       ...[liveness, coordinates, this.membership]

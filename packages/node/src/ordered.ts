@@ -5,6 +5,8 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
+  Counts,
+  type Failure,
   FORMS,
   type Key,
   type Millis,
@@ -14,7 +16,7 @@ import {
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
 import { Order, type OrderDisk, type OrderedEvent } from '@halley/order'
-import type { Replication } from '@halley/replication'
+import { REPLICATION_COUNTS, type Replication } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import { GROUP_FORM, type PeerForms } from './older-peers.ts'
@@ -53,10 +55,16 @@ const ABANDONED: ClientResponse = {
   failure: { code: 'TIMEOUT', message: 'the client waits no longer; a write may or may not have been made' }
 }
 
+const { storesRefused, storageFull, ownersFull, ticksBegun, ticksPutOff } = REPLICATION_COUNTS
+
 export class Ordered {
+  /** What replication counts for always-writable objects. The node reports the sums. */
+  readonly counts = new Counts({ storesRefused, storageFull, ownersFull, ticksBegun, ticksPutOff })
   readonly order: Order
   readonly #init: OrderedInit
   readonly #events = new TransitMap<number, OrderedEvent>()
+  /** The turns of ticks that have committed nothing so far. */
+  readonly #uncommittedTicks = new Set<number>()
   /** For each request that waits, the function that cancels it. */
   readonly #requests = new TransitMap<number, () => void>()
 
@@ -77,6 +85,10 @@ export class Ordered {
       run: (event) => {
         const turn = nextTurn()
         this.#events.set(turn, event)
+        if (event.request.op === 'tick') {
+          this.counts.add('ticksBegun')
+          this.#uncommittedTicks.add(turn)
+        }
         objects.arrive(turn, event.request, event.caller, now())
       }
     })
@@ -111,6 +123,7 @@ export class Ordered {
       case 'order.written':
         return order.written()
       case 'order.unwritten':
+        this.counts.add('storesRefused')
         return order.unwritten()
       case 'order.posted':
       case 'order.class':
@@ -156,6 +169,8 @@ export class Ordered {
         return true
       case 'commit': {
         const written = event.commit(effect.commit)
+        if ('code' in written) this.#countRefusal(written)
+        else this.#uncommittedTicks.delete(turn)
         if ('code' in written) objects.uncommitted(turn, written)
         else objects.committed(turn, written.record, written.dots)
         return true
@@ -166,11 +181,17 @@ export class Ordered {
       case 'respond':
       case 'ended':
         this.#events.delete(turn)
+        if (this.#uncommittedTicks.delete(turn)) this.counts.add('ticksPutOff')
         event.end(effect.type === 'respond' ? effect.response : undefined)
         return true
       default:
         return false
     }
+  }
+
+  #countRefusal({ code, details }: Failure): void {
+    if (code !== 'STORAGE_EXCEEDED') return
+    this.counts.add(details?.allowed === this.#init.options.storageBytes ? 'storageFull' : 'ownersFull')
   }
 }
 

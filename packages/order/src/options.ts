@@ -44,7 +44,8 @@ export const ORDER_DEFAULTS: OrderTuning = {
 export const ORDER_COUNTS = {
   orderedChanges: 'changes of ordered objects that this node has committed as the leader of their group',
   orderedRepeats: 'retries of ordered requests that were answered from the receipt of an earlier attempt',
-  orderedRefusals: 'ordered requests of this node’s clients that found no leader with a majority in time',
+  orderedRefusals:
+    'ordered requests and calls of this node’s clients that no leader answered in time. `halley groups` shows whether a group lacks its majority; if none does, the leaders are overloaded',
   messagesDelivered:
     'messages of objects in the groups that this node leads which their receivers have taken',
   webhookAttempts: 'HTTP requests that this node has made for webhooks',

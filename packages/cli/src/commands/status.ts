@@ -27,6 +27,8 @@ interface Status {
   /** Absent if the node runs an earlier version. */
   readonly warnings?: readonly string[]
   readonly records: number
+  readonly groups?: NodeStatus['groups']
+  readonly outbox?: NodeStatus['outbox']
   readonly uptimeMs: number
   readonly load: Readonly<Record<string, number>>
   readonly budgets: BudgetsView
@@ -63,6 +65,8 @@ function show(
     coordinates,
     warnings = [],
     records,
+    groups,
+    outbox,
     uptimeMs,
     load,
     budgets,
@@ -84,7 +88,9 @@ function show(
     ['placement', `${placement}, N=${quorum.n} R=${quorum.r} W=${quorum.w} for objects without their own`],
     ['peers', `${peers} connected`],
     ['coordinates', showCoordinates(coordinates)],
-    ['records', grouped(records)],
+    ['records', `${grouped(records)}${groups === undefined ? '' : ' of always-writable objects'}`],
+    ...(groups === undefined ? [] : list('groups', 'not surveyed yet', groups.states)),
+    ['outboxes', showOutbox(outbox)],
     [
       'handlers',
       `used ${percent((counters.shareMicros ?? 0) / 1_000 / Math.max(1, uptimeMs))} of a core since the start`
@@ -176,6 +182,11 @@ function showBudgets(budgets: Status['budgets']): (readonly [string, string])[] 
     ['', `${grouped(storedBytes)} bytes are stored, ${percent(storageUsed)} of the allowed storage`],
     ['', `without storage left: ${plural(ownersFull, 'owner')}`]
   ]
+}
+
+function showOutbox(outbox: Status['outbox']): string | undefined {
+  if (outbox === undefined || outbox.sends === 0) return undefined
+  return `${plural(outbox.sends, 'send waits', 'sends wait')} in the groups that this node leads, the oldest for ${showDuration(outbox.oldestMs)}`
 }
 
 function percent(share: number): string {

@@ -38,6 +38,7 @@ export function createMetrics(node: HalleyNode, hour: LastHour): Metrics {
   for (const [name, help] of Object.entries(COUNTERS) as [CounterName, string][])
     external.counter(`halley_${snakeCase(name)}_total`, help, () => status.counters[name] ?? 0)
   addStatus(external, () => status)
+  addGroups(external, () => status)
   addHints(external, node)
   if (node.ring() !== undefined) addRing(external, node)
   addTimings(registry, node)
@@ -159,10 +160,10 @@ function addStatus(external: MetricFactory, read: () => ReturnType<HalleyNode['s
     'nodes and connections that this node refused to relay, because of `--relay` or because it cannot be dialled itself',
     () => read().reach?.relaying.refused ?? 0
   )
-  external.gauge('halley_records', 'records stored at this node', () => read().records)
+  external.gauge('halley_records', 'copies of always-writable objects at this node', () => read().records)
   external.gauge(
     'halley_objects_short',
-    'objects that have fewer copies than they should, as counted last. All nodes count the same objects, so take the maximum',
+    'always-writable objects that have fewer copies than they should, as counted last. All nodes count the same objects, so take the maximum',
     () => read().copies?.short.reduce((sum, count) => sum + count, 0) ?? 0
   )
   external.gauge(
@@ -236,11 +237,25 @@ function addStatus(external: MetricFactory, read: () => ReturnType<HalleyNode['s
   )
 }
 
+function addGroups(external: MetricFactory, read: () => ReturnType<HalleyNode['status']>): void {
+  external.gauges(
+    'halley_groups',
+    'groups of ordered objects as this node sees them: serving, forming, electing, or lost (no majority answers). All nodes count the same groups, so take the maximum',
+    'state',
+    () => read().groups?.states ?? { serving: 0, forming: 0, electing: 0, lost: 0 }
+  )
+  external.gauge(
+    'halley_groups_leaderless',
+    'groups for which this node has data but hears from no leader',
+    () => read().groups?.leaderless ?? 0
+  )
+}
+
 function addTimings(registry: Registry, node: HalleyNode): void {
   addHistogram(
     registry,
     'halley_part_duration_seconds',
-    'time that a part of requests took: a commit to the disk, the answer of another node (peer) to a read, a write or a request, the run of a handler',
+    'time that a part of requests took: a commit to the disk, the answer of another node (peer) to a read, a write or a request for an always-writable object, the run of a handler',
     TIMING_BOUNDS,
     () => node.timings().map(({ part, operation, ...rest }) => ({ labels: { part, operation }, ...rest }))
   )

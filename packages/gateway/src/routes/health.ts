@@ -15,8 +15,9 @@ const ALIVE: RouteDescription = {
 }
 
 const READY: RouteDescription = {
-  does: 'Says whether a load balancer should send requests to this node: enough nodes are up for its quorums, its disk accepts writes, and it is not about to stop or to leave.',
+  does: 'Says whether a load balancer should send requests to this node: enough nodes are up for the quorums of always-writable objects, its disk accepts writes, and it is not about to stop or to leave.',
   right: 'none',
+  query: { ordered: '`true`: at least half of the groups of ordered objects must serve as well' },
   statuses: { 200: 'yes', 503: 'no' },
   answer: { ready: '`true` or `false`', reasons: 'why not, a sentence each' },
   example: 'http://127.0.0.1:7070/readyz'
@@ -36,7 +37,7 @@ const HELLO: RouteDescription = {
 }
 
 const COPIES: RouteDescription = {
-  does: 'Counts the copies of all objects, together with the other nodes, and says whether another node may be stopped. With more than 64 nodes, only the objects of which this node has a copy are counted.',
+  does: 'Counts the copies of all always-writable objects and the members of all groups, together with the other nodes, and says whether another node may be stopped. With more than 64 nodes, only the objects of which this node has a copy are counted.',
   right: 'monitor',
   statuses: { 200: 'always' },
   answer: {
@@ -61,8 +62,11 @@ export function healthRoutes(node: HalleyNode, warnings: Warnings): Route[] {
       method: 'GET',
       path: '/readyz',
       about: READY,
-      answer: () => {
-        const readiness = node.readiness()
+      answer: (call) => {
+        // Other parameters are ignored, because some probes add their own.
+        const readiness = node.readiness({
+          ordered: new URLSearchParams(call.query).get('ordered') === 'true'
+        })
         return { status: readiness.ready ? 200 : 503, body: readiness }
       }
     },

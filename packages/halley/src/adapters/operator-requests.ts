@@ -67,6 +67,7 @@ export class OperatorRequests {
   readonly #counts = new Pending<CopyCount>()
   readonly #exports = new Pending<Collected>()
   readonly #surveys = new Pending<readonly GroupView[]>()
+  #backgroundSurvey: Promise<unknown> | undefined
   readonly #listings = new Pending<Page | Failure>()
   readonly #rows = new Pending<RowsPage | Failure>()
   readonly #outboxes = new Pending<OutboxResult | Failure>()
@@ -96,11 +97,20 @@ export class OperatorRequests {
   }
 
   /** The state of the groups of ordered objects; for `order.recover`, their state before the recovery. */
-  survey(
+  async survey(
     type: 'order.survey' | 'order.recover',
     feed: (input: Input) => void
   ): Promise<readonly GroupView[]> {
+    // The core would let this survey join the running one, whose answers are older than the operator's question.
+    await this.#backgroundSurvey
     return this.#surveys.ask((id) => feed({ type, id }))
+  }
+
+  /** A survey that the node makes for its own metrics. */
+  surveyInBackground(feed: (input: Input) => void): Promise<readonly GroupView[]> {
+    const survey = this.#surveys.ask((id) => feed({ type: 'order.survey', id }))
+    this.#backgroundSurvey = survey
+    return survey
   }
 
   list(group: number, listing: Listing, feed: (input: Input) => void): Promise<Page | Failure> {

@@ -43,6 +43,8 @@ export interface Snapshot {
   readonly copies: CopiesView | undefined
   /** The groups of ordered objects for which this node has data but hears from no leader. */
   readonly leaderless?: number
+  /** The groups that did not serve at the last survey, whoever their members are. */
+  readonly unavailable?: number
   /** Whether the cluster has ordered objects, and admits nodes without a secret. */
   readonly isExposed?: boolean
 }
@@ -73,7 +75,8 @@ const FAILED_REQUESTS = [
   'readQuorumsUnmet',
   'writeQuorumsUnmet',
   'replicasAbsent',
-  'requestsTimedOut'
+  'requestsTimedOut',
+  'orderedRefusals'
 ] as const
 const MOVED_COPIES = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
 
@@ -198,20 +201,21 @@ export class EventMonitor {
     })
   }
 
-  #checkGroups({ leaderless = 0, isExposed = false }: Snapshot, now: Millis): void {
-    this.#track('groups', leaderless > 0, STARTUP_MS, now, {
+  #checkGroups({ leaderless = 0, unavailable = 0, isExposed = false }: Snapshot, now: Millis): void {
+    const groups = Math.max(leaderless, unavailable)
+    this.#track('groups', groups > 0, STARTUP_MS, now, {
       begins: () => ({
         level: 'error',
         event: 'groups-leaderless',
         message: 'this node hears no leader in some groups of ordered objects',
         remedy:
-          '"halley health" names the members that are down. Start them; if they are gone for good, see "halley recover"',
-        details: { groups: leaderless }
+          '"halley health" names the members that are down. Start them: the groups then continue by themselves',
+        details: { groups }
       }),
       ends: (ms) => ({
         level: 'info',
         event: 'groups-led',
-        message: `all groups of this node have leaders again, after ${showDuration(ms)}`
+        message: `all groups have leaders again, after ${showDuration(ms)}`
       })
     })
     this.#track('exposed', isExposed, 0, now, {

@@ -6,7 +6,7 @@ import type { Millis, Quorum } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { GroupView, Node } from '@halley/node'
 import { steadyNow } from '../adapters/clock.ts'
-import type { CopiesView, HealthView, Readiness } from '../api.ts'
+import type { CopiesView, GroupsView, HealthView, Readiness } from '../api.ts'
 import type { Counters } from '../counters.ts'
 import { HalleyError } from '../errors.ts'
 import { isLoopback } from '../options.ts'
@@ -21,6 +21,7 @@ import {
   type UntimedEvent
 } from './event-monitor.ts'
 import { judgeGroups } from './groups.ts'
+import { GroupsMonitor } from './groups-monitor.ts'
 import { Refusals } from './refusals.ts'
 
 const CHECK_MS = 2_000
@@ -43,6 +44,7 @@ interface MonitoredNode {
   readonly copies: Copies
   /** Fetches the state of the Raft groups of ordered objects. */
   readonly groups: () => Promise<readonly GroupView[]>
+  readonly groupsInBackground: () => Promise<readonly GroupView[]>
 }
 
 export class Health {
@@ -57,6 +59,7 @@ export class Health {
   readonly #lost = new Set<string>()
   #monitored: MonitoredNode | undefined
   readonly #countSchedule = new CountTimes()
+  readonly #groups = new GroupsMonitor()
   #isDraining = false
   /** When readiness was last checked. */
   #probedAt = Number.NEGATIVE_INFINITY
@@ -108,18 +111,33 @@ export class Health {
     return this.#monitored?.copies.last
   }
 
+  /** Undefined if this node knows of no groups. */
+  get groups(): GroupsView | undefined {
+    const node = this.#monitored?.node
+    return node?.groups === undefined
+      ? undefined
+      : { states: this.#groups.counts, leaderless: node.leaderless }
+  }
+
   /** Counts the copies of all objects now, and the members of all groups. */
   async view(): Promise<HealthView> {
     const monitored = this.#monitored as MonitoredNode
-    const [copies, groups] = await Promise.all([monitored.copies.check(), monitored.groups()])
+    const { node, quorum } = monitored
+    const [copies, groups] = await Promise.all([monitored.copies.check(), this.#survey(monitored.groups)])
     const verdict =
-      groups.length === 0 ? undefined : judgeGroups(groups, (node) => monitored.node.isDown(node))
+      groups.length === 0
+        ? undefined
+        : judgeGroups(groups, (id) => node.isDown(id), {
+            n: quorum.n,
+            lacksGroups: (id) => node.lacksGroups(id)
+          })
     const snapshot = this.#snapshotOf(monitored)
     const text = copiesText(copies)
     const reasons = [
       isFullyReplicated(copies) ? undefined : text,
       quorumShortage(snapshot) ?? quorumShortageWithoutOne(snapshot),
       verdict?.beforeStop,
+      this.#isDraining ? 'this node is about to stop' : undefined,
       snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
       diskRefusal(snapshot)
     ]
@@ -145,8 +163,11 @@ export class Health {
 
   // ── for load balancers ──
 
-  /** Whether a load balancer should send requests to this node. */
-  readiness(): Readiness {
+  /**
+   * Whether a load balancer should send requests to this node. Groups count only on demand: all nodes see a lost majority, and without
+   * any node the always-writable objects would be unavailable too.
+   */
+  readiness(ordered: boolean): Readiness {
     this.#probedAt = steadyNow()
     const monitored = this.#monitored as MonitoredNode
     const snapshot = this.#snapshotOf(monitored)
@@ -156,7 +177,10 @@ export class Health {
       snapshot.isLeaving ? 'the node is leaving the ring' : undefined,
       quorumShortage(snapshot),
       mismatch === undefined ? undefined : `the node does not fit into its cluster: ${mismatch}`,
-      diskRefusal(snapshot)
+      diskRefusal(snapshot),
+      ordered && this.#groups.unavailable > this.#groups.counts.serving
+        ? 'most groups of ordered objects have no leader that this node reaches'
+        : undefined
     ].filter((reason) => reason !== undefined)
     return { ready: reasons.length === 0, reasons }
   }
@@ -172,19 +196,23 @@ export class Health {
 
   #check(monitored: MonitoredNode): void {
     const now = steadyNow()
-    this.#monitor.check(this.#snapshotOf(monitored), now)
+    const snapshot = this.#snapshotOf(monitored)
+    this.#monitor.check(snapshot, now)
+    if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now))
+      this.#survey(monitored.groupsInBackground).catch(unlessStopping)
     void this.disk.tryAgain(now)
-    if (this.#countSchedule.isDue(now, this.disk.copiesWritten)) void this.#count(monitored)
+    if (this.#countSchedule.isDue(now, this.disk.copiesWritten)) this.#count(monitored).catch(unlessStopping)
+  }
+
+  async #survey(ask: MonitoredNode['groups']): Promise<readonly GroupView[]> {
+    const groups = await ask()
+    this.#groups.surveyed(groups)
+    return groups
   }
 
   async #count({ copies, network }: MonitoredNode): Promise<void> {
     this.#countSchedule.begun(this.disk.copiesWritten)
-    try {
-      this.#countSchedule.ended(await copies.check(), steadyNow(), network.peers().length)
-    } catch (error) {
-      // The node is stopping.
-      if (!(error instanceof HalleyError)) throw error
-    }
+    this.#countSchedule.ended(await copies.check(), steadyNow(), network.peers().length)
   }
 
   #snapshotOf({ node, network, counters, quorum, copies }: MonitoredNode): Snapshot {
@@ -207,9 +235,15 @@ export class Health {
       counters: { ...counters.all(), ...node.counts },
       copies: copies.last,
       leaderless: node.leaderless,
+      unavailable: this.#groups.unavailable,
       isExposed: node.groups !== undefined && isOpen(network)
     }
   }
+}
+
+/** Requests of a node that is stopping fail with a HalleyError. */
+function unlessStopping(error: unknown): void {
+  if (!(error instanceof HalleyError)) throw error
 }
 
 /** Whether any node beyond this machine may join. */
