@@ -6,13 +6,17 @@
 //   3. Commits wait. The write-ahead log is checkpointed into the old database, and closed. The copy gets the last values, and
 //      is renamed to replace the old file.
 //
+// LMDB trusts its files, and a damaged page crashes the process. So all pages of the original are checked before it is copied, and all
+// pages of the copy before it is opened. That check reads the files without LMDB. The copy replaces the original only if it has taken a
+// commit, and has as many entries.
+//
 // The process may crash at any time. Before the rename the old file has everything, and after it the copy has. A copy that was never
 // renamed is removed at the next start.
 
-import { renameSync, statfsSync } from 'node:fs'
+import { renameSync, statfsSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, StorageError } from './errors.ts'
-import { removeFile, removeHidden, renameFile } from './folder/files.ts'
+import { PRIVATE_FILE, removeFile, removeHidden, renameFile } from './folder/files.ts'
 import { isCopied, stampFile } from './folder/stamp.ts'
 import { noteFormat } from './format.ts'
 import {
@@ -22,6 +26,7 @@ import {
   COMPACTION_SPARE_BYTES,
   MAP_BYTES
 } from './limits.ts'
+import { checkInBackground } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
 import { closeLog } from './log/recovery.ts'
 import { type Change, SPACES } from './port.ts'
@@ -31,6 +36,9 @@ import { toText } from './sorted-map.ts'
 const FINAL_KEYS = 1_000
 /** If the copy does not catch up in this many rounds, it never will. */
 const ROUNDS = 20
+
+/** Room for LMDB's table of 126 readers. */
+const LOCK_BYTES = 16 * 1024
 
 const BUSY = 'clients write too much at present; try it again at a quieter time'
 
@@ -52,8 +60,15 @@ export async function removeDraft(file: string): Promise<void> {
 export async function compactFile(file: string, open: () => Promise<LmdbEngine>): Promise<void> {
   const engine = await open()
   try {
-    await engine.copyTo(draftPath(file))
-    if (!isCopied(engine, file)) await stampDraft(draftPath(file))
+    const copy = await checkedCopy(engine)
+    try {
+      // The copy replaces the original, so the next start must not mistake it for a restored backup (folder/stamp.ts).
+      if (!isCopied(engine, file)) await stampFile(copy, draftPath(file))
+      compareCounts(engine, copy)
+    } finally {
+      await copy.close()
+    }
+    await removeFile(`${draftPath(file)}-lock`)
   } catch (error) {
     await removeDraft(file)
     const message = `cannot compact ${file}: ${messageOf(error)}; make room, or start without --compact`
@@ -65,15 +80,34 @@ export async function compactFile(file: string, open: () => Promise<LmdbEngine>)
   await renameFile(draftPath(file), file)
 }
 
-/** The copy (the draft) replaces the original, so the next start must not mistake it for a restored backup (folder/stamp.ts). */
-async function stampDraft(draft: string): Promise<void> {
-  const copy = await openLmdbEngine(draft, MAP_BYTES)
+/** Makes the copy (the draft), checks it, and opens it. */
+async function checkedCopy(original: LmdbEngine): Promise<LmdbEngine> {
+  const { file } = original
+  const draft = draftPath(file)
+  const snapshot = original.snapshot()
+  await checkInBackground(file).finally(() => snapshot.close())
+  await original.copyTo(draft)
+  await checkInBackground(draft).catch((error: unknown) => {
+    throw new Error('the copy is damaged, and the database is as it was; check the disk', { cause: error })
+  })
+  // LMDB maps its lock file into memory. If a full disk has no room for a page of it, the process ends with SIGBUS.
+  writeFileSync(`${draft}-lock`, new Uint8Array(LOCK_BYTES), { mode: PRIVATE_FILE })
+  const copy = await openLmdbEngine(draft, MAP_BYTES, { name: file })
   try {
-    await stampFile(copy, draft)
-  } finally {
+    await copy.notes.set('compacted', 'yes')
+    return copy
+  } catch (error) {
     await copy.close()
+    throw error
   }
-  await removeFile(`${draft}-lock`)
+}
+
+function compareCounts(original: LmdbEngine, copy: LmdbEngine): void {
+  for (const space of SPACES) {
+    const [expected, found] = [original.count(space), copy.count(space)]
+    if (found !== expected)
+      throw refused(`its copy has ${found} entries in '${space}' instead of ${expected}`)
+  }
 }
 
 export class Compaction {
@@ -116,15 +150,13 @@ export class Compaction {
 
   /** Steps 1 and 2. @throws StorageError COMPACTION_REFUSED, DISK_FULL, WRITE_FAILED */
   async copy(): Promise<void> {
-    const draft = draftPath(this.#file)
     await removeDraft(this.#file)
     try {
-      await this.source.copyTo(draft)
+      this.#copy = await checkedCopy(this.source)
     } catch (error) {
       const message = `cannot copy ${this.#file} to compact it: ${messageOf(error)}`
       throw new StorageError('COMPACTION_REFUSED', message, {}, error)
     }
-    this.#copy = await openLmdbEngine(draft, MAP_BYTES, { name: this.#file })
     for (let round = 0; this.#changed.size > FINAL_KEYS; round++) {
       if (round === ROUNDS) throw refused(BUSY)
       await this.#catchUp(this.#copy)
@@ -135,6 +167,7 @@ export class Compaction {
   async complete(): Promise<LmdbEngine> {
     const copy = this.#copy as LmdbEngine
     await this.#catchUp(copy)
+    compareCounts(this.source, copy)
     await closeLog(copy)
     await noteFormat(copy)
     await stampFile(copy, draftPath(this.#file))

@@ -1,7 +1,7 @@
 // Compaction, when a folder is opened and while it is used: the file shrinks, and nothing else changes.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { existsSync, readdirSync, renameSync, statSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, renameSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { promisify } from 'node:util'
@@ -186,6 +186,84 @@ describe('compaction of a storage in use', { skip: process.platform === 'win32' 
       assert.equal(scanned(again, 'record'), KEPT.join(' '))
       await again.close()
     }))
+})
+
+describe('the first commit to a compacted copy may free many pages', () => {
+  const MANY = Array.from({ length: 6_000 }, (_, at) => `m${10_000 + at}`)
+  const SOME = MANY.filter((_, at) => at % 20 === 0)
+  const putAll = (keys: readonly string[], letter: string) => keys.map((key) => put(key, letter.repeat(500)))
+
+  /** Its last write is only in the log, and changes 300 pages. */
+  async function changed(folder: string): Promise<Storage> {
+    const storage = await openLmdbStorage({ folder, owner: 'us' })
+    await storage.write(putAll(MANY, 'a'))
+    await withLog(storage, folder)
+    await storage.write(putAll(SOME, 'b'))
+    return storage
+  }
+
+  async function checkAndClose(storage: Storage): Promise<void> {
+    const letters = MANY.map((key) => text(storage.read('record', bytes(key)))?.[0]).join('')
+    await storage.close()
+    assert.equal(letters, `b${'a'.repeat(19)}`.repeat(SOME.length))
+  }
+
+  it('in use', { skip: process.platform === 'win32' }, () =>
+    withFolder(async (folder) => {
+      const storage = await changed(folder)
+      await storage.compact()
+      await checkAndClose(storage)
+    })
+  )
+
+  it('at the start, in a copy of the folder of a node that has crashed', () =>
+    withFolder(async (temporary) => {
+      const storage = await changed(join(temporary, 'running'))
+      const folder = asKilled(join(temporary, 'running'), 'killed')
+      await storage.close()
+      await checkAndClose(await openLmdbStorage({ folder, owner: 'us', compact: true }))
+      await checkAndClose(await openLmdbStorage({ folder, owner: 'us' }))
+    }))
+
+  it('in a folder that an earlier version has compacted without a commit', () =>
+    withFolder(async (temporary) => {
+      const storage = await changed(join(temporary, 'running'))
+      const folder = asKilled(join(temporary, 'running'), 'killed')
+      await storage.close()
+      const [file, copy] = [join(folder, 'halley.mdb'), join(temporary, 'copy.mdb')]
+      const engine = await openLmdbEngine(file)
+      await engine.copyTo(copy)
+      await engine.close()
+      renameSync(copy, file)
+      await checkAndClose(await openLmdbStorage({ folder, owner: 'us' }))
+    }))
+})
+
+describe('a bad copy does not replace the database', { skip: process.platform === 'win32' }, () => {
+  const spoilers = {
+    'the copy is damaged': (file: string) => truncateSync(file, 16 * 1024),
+    'entries in': (file: string, older: string) => cpSync(older, file)
+  }
+  for (const [reason, spoil] of Object.entries(spoilers))
+    it(reason, () =>
+      withFolder(async (folder) => {
+        const older = join(folder, 'older.mdb')
+        const base = await openLmdbEngine(join(folder, 'halley.mdb'))
+        await base.copyTo(older)
+        const copyTo = (file: string) => base.copyTo(file).then(() => spoil(file, older))
+        const engine = await createLoggedEngine({ ...base, copyTo }, logOf(folder))
+        const storage = createStorage(engine, '00112233445566aa')
+        try {
+          await writeAndRemove(storage)
+          await assert.rejects(storage.compact(), { code: 'COMPACTION_REFUSED', message: new RegExp(reason) })
+          assert.equal(scanned(storage, 'record'), KEPT.join(' '))
+          assert.ok(!existsSync(join(folder, 'halley.mdb.new')))
+          await storage.write([put('a', '1')])
+        } finally {
+          await storage.close()
+        }
+      })
+    )
 })
 
 /**

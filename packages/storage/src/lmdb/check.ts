@@ -13,6 +13,7 @@
 //   tree head    8,8 branch pages   16,8 leaf pages   24,8 overflow pages   32,8 entries   40,8 root
 //   overflow     20,4 how many pages
 import { accessSync, closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
+import { setImmediate } from 'node:timers/promises'
 import { REMEDY, StorageError } from '../errors.ts'
 import { fileError } from '../folder/files.ts'
 
@@ -24,14 +25,28 @@ const WALK_BYTES = 256 * 1024 * 1024
  * @param walk whether to check all pages of a large file, too
  */
 export function checkDatabaseFile(file: string, walk: boolean): void {
+  for (const _ of checkPages(file, walk));
+}
+
+/** Pages that are checked without a pause, which takes about a millisecond. */
+const PAGES_AT_ONCE = 256
+
+/** Checks all pages while the node keeps serving. If the database is in use, a snapshot has to keep its pages from being reused. */
+export async function checkInBackground(file: string): Promise<void> {
+  let pages = 0
+  for (const _ of checkPages(file, true)) if (++pages % PAGES_AT_ONCE === 0) await setImmediate()
+}
+
+/** Yields after each page. */
+function* checkPages(file: string, walk: boolean): Generator<void> {
   const descriptor = openForReading(file)
   try {
-    const { size } = fstatSync(descriptor)
     const { pageSize, lastPage, transaction, trees } = readNewestMeta(file, descriptor)
+    const { size } = fstatSync(descriptor)
     const pages = Math.floor(size / pageSize)
     // A file that is too short may still be complete: LMDB does not always write free pages at the end. Checking all pages decides.
     if (walk || size <= WALK_BYTES || pages <= lastPage) {
-      walkTrees({ descriptor, pageSize, pages, transaction }, trees)
+      yield* walkTrees({ descriptor, pageSize, pages, transaction }, trees)
     }
   } catch (error) {
     if (!(error instanceof BadPage)) throw error
@@ -146,15 +161,15 @@ class BadPage extends Error {
 }
 
 /** Checks all pages of all trees. Throws BadPage at the first one that is wrong. */
-function walkTrees(file: PagedFile, roots: readonly Tree[]): void {
+function* walkTrees(file: PagedFile, roots: readonly Tree[]): Generator<void> {
   const waiting = [...roots]
   for (let tree = waiting.pop(); tree !== undefined; tree = waiting.pop()) {
-    for (const sub of walkTree(file, tree)) waiting.push(sub)
+    for (const sub of yield* walkTree(file, tree)) waiting.push(sub)
   }
 }
 
 /** Checks one tree, and returns the heads of the trees in its leaves. */
-function walkTree(file: PagedFile, tree: Tree): Tree[] {
+function* walkTree(file: PagedFile, tree: Tree): Generator<void, Tree[]> {
   const subTrees: Tree[] = []
   const open = tree.root === NO_PAGE ? [] : [tree.root]
   let [branches, leaves, overflow, entries] = [0n, 0n, 0n, 0n]
@@ -178,6 +193,7 @@ function walkTree(file: PagedFile, tree: Tree): Tree[] {
       if ((kind & SUB_TREE) !== 0) subTrees.push(readTree(page, data, true))
       else if ((kind & BIG_DATA) !== 0) overflow += checkOverflow(file, page, data)
     }
+    yield
   }
   const counted =
     branches === tree.branchPages && leaves === tree.leafPages && overflow === tree.overflowPages
