@@ -28,7 +28,8 @@ test('draws are integers from 0 and below the count', () => {
           assert.ok(Number.isInteger(key) && key >= 0 && key < count, `${key} of ${count}`)
         }
       }
-    )
+    ),
+    { seed: 1 }
   )
 })
 

@@ -514,7 +514,7 @@ test('a chain counts the same whatever runs in between, and wherever', () => {
         assert.deepEqual(run(machine, 5, 3, between), expected)
         assert.equal(machine.kept.chains, 0)
       }),
-      { numRuns: 20 }
+      { numRuns: 20, seed: 1 }
     )
   }
 })

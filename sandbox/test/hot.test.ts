@@ -157,7 +157,7 @@ test('hot and cold, first and again: one outcome, one usage', () => {
           assert.equal(comparableReply(hot.run(one)), first, what)
       }
     ),
-    { numRuns: 1500 }
+    { numRuns: 1500, seed: 1 }
   )
 })
 

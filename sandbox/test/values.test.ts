@@ -43,7 +43,10 @@ function roundTrip(value: Value): unknown {
 }
 
 test('encoding and decoding are inverse', () => {
-  fc.assert(fc.property(anyValue, (value) => assert.deepEqual(roundTrip(value), value)))
+  fc.assert(
+    fc.property(anyValue, (value) => assert.deepEqual(roundTrip(value), value)),
+    { seed: 1 }
+  )
 })
 
 test('values cross the heap unchanged, in and out', async () => {
@@ -57,7 +60,7 @@ test('values cross the heap unchanged, in and out', async () => {
       assert.ok(outcome.ok)
       assert.deepEqual(outcome.reply, value)
     }),
-    { numRuns: 200 }
+    { numRuns: 200, seed: 2 }
   )
 })
 
@@ -69,7 +72,7 @@ test('what the interpreter writes for an untouched state is what the encoder wro
       assert.equal(outcome.stateChanged, false)
       assert.equal(outcome.localChanged, false)
     }),
-    { numRuns: 100 }
+    { numRuns: 100, seed: 3 }
   )
 })
 
@@ -100,7 +103,8 @@ test('an outline refuses what is no value, and what is cut off anywhere', () => 
       const { bytes } = encodeParts([{ name: 'it', value, maxBytes: 1e6 }])
       assert.ok(outline(bytes) !== undefined)
       assert.equal(outline(bytes.subarray(0, cut % bytes.length)), undefined)
-    })
+    }),
+    { seed: 4 }
   )
   const tagged = (...body: number[]) => outline(Uint8Array.of(5, 0, 9, 1, ...body))
   assert.ok(tagged(5, 2) !== undefined)

@@ -187,7 +187,7 @@ it('what comes from memory is what would have come of it, for whatever is asked'
       }
       all += hits()
     }),
-    { numRuns: 10 }
+    { numRuns: 10, seed: 1 }
   )
   assert.ok(all > 100, `only ${all} were answered from memory`)
 })

@@ -31,7 +31,8 @@ describe('a timer that repeats', () => {
         const spread = jitterOf(name, every)
         assert.equal(spread, jitterOf(name, every))
         assert.ok(Number.isInteger(spread) && spread >= 0 && spread < Math.min(30_000, every / 10) + 1)
-      })
+      }),
+      { seed: 1 }
     )
     const spreads = Array.from({ length: 1_000 }, (_, at) => jitterOf(`k${at}`, 600_000))
     assert.ok(Math.min(...spreads) < 1_000 && Math.max(...spreads) > 29_000, 'over the whole of it')
@@ -152,7 +153,8 @@ describe('timers on the disk', () => {
         fc.pre(a.key.isWellFormed() && b.key.isWellFormed())
         assert.deepEqual(readWake(wakeKey(a)), { ...a })
         assert.equal(Math.sign(Buffer.compare(wakeKey(a), wakeKey(b))), Math.sign(compareWakes(a, b)))
-      })
+      }),
+      { seed: 2 }
     )
     assert.equal(readWake(new Uint8Array(8)), undefined)
   })

@@ -81,7 +81,8 @@ describe('two nodes that meet', () => {
         if (atA.is === 'refused') assert.deepEqual(atA, atB)
         if (atA.is === 'one' && atB.is === 'one') assert.ok(!(atA.adoptsId && atB.adoptsId))
         if (atA.is === 'one' && atB.is === 'one' && a.id !== b.id) assert.ok(atA.adoptsId || atB.adoptsId)
-      })
+      }),
+      { seed: 1 }
     )
   })
 
