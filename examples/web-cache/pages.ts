@@ -20,8 +20,8 @@ const VARIANTS = 16
 /** How long a client waits for the network to find a page, and for another proxy to fetch it. */
 const FIND_MS = 2_000
 export const FETCH_MS = 5_000
-/** How long a client waits for a purge. */
-const PURGE_MS = 5_000
+/** How long a client waits for a purge, by default. */
+export const PURGE_MS = 5_000
 /** After a failure the network is left alone for this long. */
 const REST_MS = 5_000
 
@@ -47,6 +47,7 @@ export class Pages {
   readonly #node: Store
   readonly #shelves: Shelves
   readonly #stopping: AbortSignal
+  readonly #purgeMs: number
   /** The variants of each page, the latest first, by path. */
   readonly #copies = new LRUCache<string, readonly Copy[]>({
     maxSize: REMEMBERED_BYTES,
@@ -70,11 +71,12 @@ export class Pages {
   #writes = 0
   #restUntil = 0
 
-  constructor(site: string, node: Store, shelves: Shelves, stopping: AbortSignal) {
+  constructor(site: string, node: Store, shelves: Shelves, stopping: AbortSignal, purgeMs = PURGE_MS) {
     this.#site = site
     this.#node = node
     this.#shelves = shelves
     this.#stopping = stopping
+    this.#purgeMs = purgeMs
     void this.#watchPurges()
     void this.#watchChanges()
   }
@@ -140,7 +142,7 @@ export class Pages {
     const isSeen = ({ all, paths }: Purges): boolean => Math.max(all, paths[path] ?? 0) > count
     let isAwaited = true
     try {
-      await inTime(PURGE_MS, async () => {
+      await inTime(this.#purgeMs, async () => {
         await update(this.#node, `web-cache/purges/${this.#site}`, purgesCode!, { path })
         while (isAwaited && !isSeen(this.#purges)) await delay(5, undefined, { signal: this.#stopping })
       })

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
 import { WebSocket, WebSocketServer } from 'ws'
 import { serveAlone } from '../../test/support/served.ts'
-import { until } from '../../test/support/wait.ts'
+import { LIMIT_MS, until } from '../../test/support/wait.ts'
 
 interface Answer {
   readonly status: number
@@ -26,7 +26,9 @@ async function start(t: TestContext, answer: (request: IncomingMessage, response
   await once(site, 'listening')
   t.after(() => site.close().closeAllConnections())
   const { port } = site.address() as AddressInfo
-  const url = await serveAlone(t, 'web-cache', '--site', `www.example=http://127.0.0.1:${port}`)
+  // On a busy machine, a purge may take longer than the default allows.
+  const patient = ['--purge-seconds', `${LIMIT_MS / 1_000}`]
+  const url = await serveAlone(t, 'web-cache', '--site', `www.example=http://127.0.0.1:${port}`, ...patient)
   const ask = async (path: string, headers = {}, method = 'GET'): Promise<Answer> => {
     const asking = request(url + path, { method, headers: { host: 'www.example', ...headers } }).end()
     const [response] = (await once(asking, 'response')) as [IncomingMessage]
@@ -114,15 +116,8 @@ test('a purge makes the next client get a new page, and so does a change through
     ['GET', '/caf%C3%A9?q=1', 'edition 7'],
     ['PURGE', '/caf%c3%a9', 'purged\n'],
     ['GET', '/caf%C3%A9?q=1', 'edition 8']
-  ] as const) {
-    let text = ''
-    // On a busy machine, a purge may be too late, and has to be repeated.
-    await until(async () => {
-      text = (await ask(path, {}, method)).text
-      return !text.startsWith('the purge may not have reached')
-    }, 'a purge in time')
-    assert.equal(text, expected, `${method} ${path}`)
-  }
+  ] as const)
+    assert.equal((await ask(path, {}, method)).text, expected, `${method} ${path}`)
 })
 
 test('what is not for everybody is never shown to others', async (t) => {

@@ -1,7 +1,7 @@
 // Starts a Halley node with a caching proxy for web sites, and a DNS server that names the nearest proxies.
 //
 //   npx node examples/web-cache/serve.ts --listen HOST:PORT --site NAME=URL... [--dns HOST:PORT] [--megabytes COUNT]
-//     [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
+//     [--purge-seconds COUNT] [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -10,7 +10,7 @@ import { addressOf, fail, reachable } from '../front-end.ts'
 import { serve } from '../serving.ts'
 import { Directory } from './directory.ts'
 import { serveDns } from './dns.ts'
-import { Pages } from './pages.ts'
+import { Pages, PURGE_MS } from './pages.ts'
 import { LEAST_BYTES, Shelves } from './shelves.ts'
 import { refuse, Site } from './site.ts'
 import { fail as answerError, WebCache } from './web-cache.ts'
@@ -22,15 +22,18 @@ const MEGABYTES = '2000'
 await serve(
   'web-cache',
   { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
-  async (node, server, stopping, { site = [], dns, megabytes = MEGABYTES }) => {
+  async (node, server, stopping, { site = [], dns, megabytes = MEGABYTES, 'purge-seconds': seconds }) => {
     if (site.length === 0) fail('--site is missing: which web site is served?', 2)
     const bytes = Number(megabytes) * 1e6
     if (!(bytes >= LEAST_BYTES && Number.isFinite(bytes)))
       fail(`--megabytes ${megabytes}: this is not a number of at least ${Math.ceil(LEAST_BYTES / 1e6)}`, 2)
+    const purgeMs = seconds === undefined ? PURGE_MS : Number(seconds) * 1_000
+    if (!(purgeMs > 0 && purgeMs <= 3_600_000))
+      fail(`--purge-seconds ${seconds}: this is not a number above 0 and up to 3600`, 2)
     const shelves = new Shelves(node, bytes)
     const sites = new Map(
       site.map(siteOf).map((site) => {
-        const cache = new WebCache(site, new Pages(site.name, node, shelves, stopping))
+        const cache = new WebCache(site, new Pages(site.name, node, shelves, stopping, purgeMs))
         return [site.name, { site, cache }]
       })
     )
@@ -66,11 +69,12 @@ await serve(
   },
   {
     lacks: 'users',
-    usage: '--site NAME=URL... [--dns HOST:PORT] [--megabytes COUNT]',
+    usage: '--site NAME=URL... [--dns HOST:PORT] [--megabytes COUNT] [--purge-seconds COUNT]',
     options: {
       site: { type: 'string', multiple: true },
       dns: { type: 'string' },
-      megabytes: { type: 'string' }
+      megabytes: { type: 'string' },
+      'purge-seconds': { type: 'string' }
     }
   }
 )

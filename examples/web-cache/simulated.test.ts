@@ -113,9 +113,9 @@ test('a purge that the network does not answer fails, and still empties the memo
   const stopping = new AbortController()
   t.after(() => stopping.abort())
   const mute = { ...node, put: () => new Promise<never>(() => {}) }
-  const pages = new Pages('www', mute, new Shelves(node, 1e9), stopping.signal)
+  const pages = new Pages('www', mute, new Shelves(node, 1e9), stopping.signal, 50)
   for (const path of ['/a?q', '/b']) await pages.keep(path, copyOf('a', { bytes: 1 }), pages.now)
-  await assert.rejects(pages.purge('/a'), /no answer within 5000 ms/)
+  await assert.rejects(pages.purge('/a'), /no answer within 50 ms/)
   assert.equal(pages.remembered('/a?q', []), undefined)
   assert.ok(pages.remembered('/b', []) !== undefined)
 })
