@@ -1,15 +1,19 @@
-// Runs all test files, several at a time. Each has a time limit (limits/each-file.ts).
+// Runs test files, several at a time, and prints the CPU and wall time of each. Each has a time limit (limits/each-file.ts).
 //
 //   node test/unit.ts            all files
+//   node test/unit.ts --quick    only the quick tier (tiers.ts); or --long
 //   node test/unit.ts FILE …     only these files; the files of a pattern share a process
 //
 // A test that fails makes the run fail. Only the files of second-try.ts run once more, alone; their first failure is reported anyway.
-import { globSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
+import { globSync, mkdtempSync, rmSync } from 'node:fs'
+import { availableParallelism, tmpdir } from 'node:os'
 import { join, matchesGlob, relative } from 'node:path'
 import { run } from 'node:test'
 import { spec } from 'node:test/reporters'
+import { parseArgs } from 'node:util'
+import { type Cost, readCosts } from './limits/costs.ts'
 import { SECOND_TRY } from './second-try.ts'
+import { tierOf } from './tiers.ts'
 
 /**
  * The files of each pattern share a process and run in sequence, because loading the common code takes longer than most tests. Files that
@@ -48,8 +52,8 @@ const TEST_MS = 9 * 60_000
 /** The limit of the whole run. */
 const RUN_MS = 35 * 60_000
 
-/** How many of the slowest files are listed at the end. */
-const NAMED = 15
+/** Two cores have 600 s of CPU in the five minutes of `npm test`. Its other steps take about 130 s, and the cores are not always busy. */
+const QUICK_CPU_S = 380
 
 /** How many lines of each failed test's message are repeated at the end. */
 const MESSAGE_LINES = 12
@@ -57,19 +61,29 @@ const MESSAGE_LINES = 12
 // The launcher uses the same compile cache.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '../node_modules/.cache/halley')
 
+const { values, positionals: asked } = parseArgs({
+  allowPositionals: true,
+  options: { quick: { type: 'boolean' }, long: { type: 'boolean' } }
+})
+const tier = values.quick === values.long ? undefined : values.quick ? 'quick' : 'long'
 const alone = ALL.flatMap((pattern) => globSync(pattern).sort()).filter(
   (path) => !TOGETHER.some((pattern) => matchesGlob(path, pattern))
 )
-const asked = process.argv.slice(2)
-const files = asked.length > 0 ? asked : [...alone, ...TOGETHER]
+const files = (asked.length > 0 ? asked : [...alone, ...TOGETHER]).filter(
+  (pattern) => tier === undefined || globSync(pattern).some((file) => tierOf(file) === tier)
+)
+
+const folder = mkdtempSync(join(tmpdir(), 'halley-costs-'))
+process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+const log = join(folder, 'costs')
+Object.assign(process.env, { TEST_TIER: tier ?? '', TEST_COSTS: log })
 
 const signal = AbortSignal.timeout(RUN_MS)
 
-const seconds = new Map<string, number>()
 const failed = await runFiles(files, availableParallelism())
-const slowest = [...seconds].sort(([, a], [, b]) => b - a).slice(0, NAMED)
-const lines = slowest.map(([file, took]) => `${took.toFixed(1).padStart(7)} s  ${file}`)
-process.stdout.write(`the slowest files\n${lines.join('\n')}\n`)
+const costs = readCosts(log).sort((a, b) => a.cpuSeconds - b.cpuSeconds)
+printCosts(costs)
+if (tier === 'quick') guardQuickTier(costs)
 // The failures come last, because a log is often read from its end, or cut.
 if (failed.size > 0) {
   say('the failed tests', failed)
@@ -106,12 +120,11 @@ async function runFiles(files: readonly string[], concurrency: number): Promise<
     signal,
     execArgv: ['--import', new URL('./limits/each-file.ts', import.meta.url).href]
   })
-    .on('test:summary', ({ success, file, duration_ms: ms }) => {
+    .on('test:summary', ({ success, file }) => {
       if (file === undefined) {
         if (!success && failed.size === 0) process.exitCode = 1
         return
       }
-      seconds.set(nameOf(file), ms / 1_000)
       if (!success) note(file)
     })
     .on('test:fail', ({ name, file, line, details: { error } }) => {
@@ -128,4 +141,29 @@ async function runFiles(files: readonly string[], concurrency: number): Promise<
 
 function say(title: string, failed: ReadonlyMap<string, readonly string[]>): void {
   process.stdout.write(`${title}\n${[...failed.values()].flat().join('')}`)
+}
+
+/** The most expensive files come last, where a log is read. */
+function printCosts(costs: readonly Cost[]): void {
+  const row = (cpu: number, wall: number, name: string) =>
+    `${cpu.toFixed(1).padStart(7)}${wall.toFixed(1).padStart(8)}  ${name}\n`
+  const rows = costs.map(({ cpuSeconds, wallSeconds, file }) => row(cpuSeconds, wallSeconds, file))
+  const total = row(sum(costs, 'cpuSeconds'), sum(costs, 'wallSeconds'), 'in all')
+  process.stdout.write(`  CPU s  wall s\n${rows.join('')}${total}`)
+}
+
+/** Fails the run if a file broke the rule of the tier. Time only gives a warning, because it depends on the machine. */
+function guardQuickTier(costs: readonly Cost[]): void {
+  for (const { file, real } of costs.filter(({ real }) => real.length > 0)) {
+    process.stdout.write(`${file} ${real.join(' and ')}, so it is not quick: name it in test/tiers.ts\n`)
+    process.exitCode = 1
+  }
+  if (sum(costs, 'cpuSeconds') > QUICK_CPU_S)
+    process.stdout.write(
+      `WARNING: the quick tier took over ${QUICK_CPU_S} s of CPU. Speed up the last files above, or name them in test/tiers.ts\n`
+    )
+}
+
+function sum(costs: readonly Cost[], field: 'cpuSeconds' | 'wallSeconds'): number {
+  return costs.reduce((total, cost) => total + cost[field], 0)
 }

@@ -17,6 +17,8 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { tierOf } from '../tiers.ts'
+import { measureCosts } from './costs.ts'
 import { endGroup, startGroup } from './group.ts'
 
 /** The file is ended if no test begins or ends for this time. */
@@ -37,20 +39,28 @@ const TO_GUARD = 3
 
 if (import.meta.main) {
   const pattern = process.argv[2] as string
-  const files = globSync(pattern).sort()
+  const { TEST_TIER: tier, TEST_COSTS: log } = process.env
+  const files = globSync(pattern)
+    .sort()
+    .filter((file) => !tier || tierOf(file) === tier)
   if (files.length === 0) throw new Error(`no file is called ${pattern}`)
   // Node reads the name of the test file from here.
   process.argv.splice(1, 2, resolve(files[0] as string))
   tellGuard()
-  const load = async () => {
-    for (const file of files) await import(pathToFileURL(file).href)
-  }
-  if (files.length === 1) await load()
+  const turnTo = measureCosts(log as string, files.length === 1 ? (files[0] as string) : `loading ${pattern}`)
+  if (files.length === 1) await import(pathToFileURL(files[0] as string).href)
   else {
     // Node starts tests as soon as it finds them, and runs global hooks after the last test that it knows. This test makes all others wait
     // until every file is loaded.
     const loaded = Promise.withResolvers<void>()
     test(`${pattern}: ${files.length} files`, () => loaded.promise)
+    const load = async () => {
+      for (const file of files) {
+        // Tests run in the order in which they were found, so this one marks where those of the file begin.
+        test(file, () => turnTo(file))
+        await import(pathToFileURL(file).href)
+      }
+    }
     await load().then(loaded.resolve, loaded.reject)
   }
 } else {

@@ -54,7 +54,14 @@ describe('a second try', { concurrency: true }, () => {
 async function runWithFailures(t: TestContext, failures: Record<string, number>) {
   const folder = temporaryFolder(t)
   await writeFile(join(folder, 'package.json'), '{"type":"module"}')
-  for (const file of ['unit.ts', 'second-try.ts', 'limits/each-file.ts', 'limits/group.ts'])
+  for (const file of [
+    'unit.ts',
+    'tiers.ts',
+    'second-try.ts',
+    'limits/costs.ts',
+    'limits/each-file.ts',
+    'limits/group.ts'
+  ])
     await cp(join('test', file), join(folder, 'test', file))
   for (const [file, times] of Object.entries(failures)) {
     await mkdir(join(folder, dirname(file)), { recursive: true })
