@@ -179,3 +179,29 @@ describe('two nodes that meet at the same moment', () => {
     })
   }
 })
+
+it('a peer that frames are sent to is dialled twice a second, however often that has failed', async (t) => {
+  let dials = 0
+  const refusing = createServer((socket) => {
+    dials++
+    socket.resetAndDestroy()
+  })
+  await new Promise<void>((resolve) => refusing.listen(0, '127.0.0.1', resolve))
+  t.after(() => refusing.close())
+  const [recorder, { id }] = [new Recorder(), await createIdentity()]
+  const node = await startNode(recorder)
+  node.learn(id, [`/ip4/127.0.0.1/tcp/${(refusing.address() as AddressInfo).port}`])
+  let nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
+  const send = async (): Promise<void> => {
+    const before = recorder.lost
+    nowMs += 501
+    node.send(id, bytes('?'))
+    await until(() => recorder.lost > before, 'the report')
+  }
+  // The address may not be stored yet.
+  await until(() => send().then(() => dials > 0), 'the first dial')
+  const before = dials
+  for (let round = 0; round < 10; round++) await send()
+  assert.ok(dials - before >= 10, `${dials - before} dials`)
+})

@@ -4,9 +4,10 @@
 // A stream is opened on the existing connection to the peer, if there is one. Otherwise libp2p dials the addresses that it knows, and if it
 // knows none it searches for the peer in the overlay. All of this together may take `dialTimeoutMs`.
 //
-// Backoff: after a failure no stream is opened to the peer for a while, which doubles with each failure up to `redialMaxMs`. Frames that
+// Backoff: after a failure no stream is opened to the peer for a while, which doubles with each failure up to half a second. Frames that
 // are sent in that time are undeliverable at once, instead of waiting for a dial that would fail. A new connection or stream ends the
-// backoff.
+// backoff. It is much shorter than the redialer's, because a peer that frames are sent to is needed, and nothing announces the end of a
+// partition.
 import { steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -21,6 +22,9 @@ import { Link, type LinkOwner } from './link.ts'
 
 /** Beyond this many links, those without a stream are dropped, along with their backoff. */
 const MAX_IDLE_LINKS = 4096
+
+/** The longest backoff. With an election after it, a Raft group serves within 3 s of a partition's end. */
+const BACKOFF_MS = 500
 
 /** How long a stop waits until the frames that were sent before it are written, in milliseconds. */
 const LAST_FRAMES_MS = 300
@@ -222,7 +226,8 @@ export class Links implements LinkOwner {
     const last = this.#backoffs.get(peer)?.lengthMs
     const lengthMs = Math.min(
       last === undefined ? this.#tuning.redialFirstMs : last * 2,
-      this.#tuning.redialMaxMs
+      this.#tuning.redialMaxMs,
+      BACKOFF_MS
     )
     this.#backoffs.set(peer, { untilMs: steadyMs() + lengthMs, lengthMs, reason })
   }
