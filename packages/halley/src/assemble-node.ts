@@ -8,7 +8,6 @@ import {
   FRAME_BYTES,
   formatPeerVersion,
   type Key,
-  mayExport,
   type ObjectLimits,
   orderedKey,
   sandboxLimits,
@@ -167,7 +166,6 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       stopping: stopping.signal
     }),
     ...scans,
-    leavesSweeps: trust.exporters.length > 0 && !mayExport(trust, identity.id),
     self: identity.id,
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),

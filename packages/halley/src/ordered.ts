@@ -237,7 +237,16 @@ export function orderedObjects({
     recover
   }
   const scanOrdered: Scan = async (prefix, cursor) => {
-    const { objects, unread, next } = await scanGroups(cursor, { prefix, withRecords: false })
+    const page = await scanGroups(cursor, { prefix, withRecords: false }).catch((error: HalleyError) => {
+      if (error.code !== 'NOT_A_HOME') throw error
+      return undefined
+    })
+    if (page === undefined) {
+      const { group } = readCursor(cursor)
+      const next = group + 1 < (await groupCount()) ? cursorOf({ group: group + 1, after: '' }) : undefined
+      return { objects: [], silent: [`group ${group}`], next }
+    }
+    const { objects, unread, next } = page
     const found = objects.map(({ key, codeHash = '' }) => ({ key, codeHashes: [codeHash] }))
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
   }

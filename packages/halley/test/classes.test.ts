@@ -98,7 +98,7 @@ test('a malformed catalog ends no node, and a deploy still works', async () => {
   assert.equal(await counter(nodes.at('a')).add(), 1)
 })
 
-test('in an open network, one node that may export sweeps for all', async () => {
+test('in an open network, a node that may export counts all instances', async () => {
   await using nodes = new Nodes({ listen: ['/dns4/localhost/tcp/0'], n: 1, r: 1, w: 1 })
   await nodes.start('a')
   const allowExport = [nodes.at('a').id]
@@ -118,4 +118,39 @@ test('in an open network, one node that may export sweeps for all', async () => 
   for (const name of ['counter', 'merging'])
     assert.partialDeepStrictEqual(await nodes.at('a').classes.status(name), { instances: 6, outdated: 0 })
   assert.equal(nodes.logged('b', 'classes-delayed'), false)
+})
+
+test('five nodes of an open network finish sweeps, although none may list all instances', async () => {
+  const tuning = { orderedGroups: 8 }
+  await using nodes = new Nodes({ listen: ['/dns4/localhost/tcp/0'], n: 2, r: 1, w: 2, tuning })
+  await nodes.start('abcde')
+  await nodes.found(2)
+  const deployer = nodes.at('b')
+  const { classes } = deployer
+  const kinds = Object.entries({ counter: undefined, merging: MERGING })
+  const ids = [...'abcdefghijklmnopqrst']
+  for (const edition of [1, 2])
+    for (const [name, members] of kinds) {
+      await classes.deploy(name, { code: await counterCode(edition, members) })
+      if (edition === 1) for (const id of ids) await deployer.object<Counter>(name, id).add()
+    }
+  await until(
+    async () => (await classes.list()).every(({ state }) => state === 'current'),
+    'the sweeps to end'
+  )
+  for (const [name] of kinds) {
+    const pages = await Promise.all(nodes.all.map((node) => node.classes.instances(name)))
+    assert.ok(
+      pages.some(({ silent }) => silent.length > 0),
+      'listings are refused'
+    )
+    const found = pages.flatMap(({ instances }) => instances.map(({ id, version }) => `${id} ${version}`))
+    assert.deepEqual(new Set(found), new Set(ids.map((id) => `${id} 2`)))
+    await classes.remove(name)
+  }
+  await until(async () => (await classes.list()).length === 0, 'the removals to end')
+  for (const id of ids) {
+    assert.equal((await deployer.ordered.get(`counter/${id}`)).found, false)
+    assert.equal((await deployer.get(`merging/${id}`)).found, false)
+  }
 })

@@ -163,7 +163,10 @@ async function statusOf(target: Target, name: string): Promise<ClassStatus> {
 /** @throws CliError INSTANCES_INCOMPLETE */
 function checkComplete(silent: readonly string[]): void {
   if (silent.length === 0) return
-  const message = `instances may be missing, because ${plural(silent.length, 'node')} did not answer: ${silent.map(shortId).join(', ')}`
+  const why = silent[0]?.startsWith('group ')
+    ? `this node is no member of ${silent.join(', ')}`
+    : `${plural(silent.length, 'node')} did not answer: ${silent.map(shortId).join(', ')}`
+  const message = `instances may be missing, because ${why}. Without a secret, only a node that --allow-export names can list all`
   throw new CliError('INSTANCES_INCOMPLETE', message, { silent })
 }
 

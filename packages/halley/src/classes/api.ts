@@ -110,7 +110,7 @@ export interface ClassStatus extends ClassView {
   readonly outdated: number
   /** Up to 20 of these that the sweep could not upgrade. They keep working with their version. */
   readonly failures: readonly FailedUpgrade[]
-  /** Nodes that did not answer, so that instances may be missing. */
+  /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
 }
 
@@ -123,7 +123,7 @@ export interface InstancesOptions {
 
 export interface InstancesPage {
   readonly instances: readonly { readonly id: string; readonly version: number }[]
-  /** Nodes that did not answer, so that instances may be missing. */
+  /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
   /** Present if there is another page. */
   readonly next?: string

@@ -201,7 +201,7 @@ export class NodeClasses {
     for await (const page of this.#instancePages(name, await this.#findRecord(name, true), from)) {
       for (const { id, version, isOutdated } of page.instances)
         if (isOutdated || !outdated) instances.push({ id, version })
-      silent = page.silent
+      silent = [...new Set([...silent, ...page.silent])]
       if (page.next !== undefined && instances.length >= PAGE) return { instances, silent, next: page.next }
     }
     return { instances, silent }

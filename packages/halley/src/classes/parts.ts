@@ -9,8 +9,6 @@ export interface ClassParts {
   readonly clients: { readonly plain: Client; readonly ordered: Client }
   readonly scanOrdered: Scan
   readonly scanPlain: Scan
-  /** The other nodes would refuse this one's scans, and the operator has named nodes that may scan. */
-  readonly leavesSweeps?: boolean
   /** Whether the cluster has ordered objects. Asking does not create their Raft groups. */
   readonly hasGroups: () => Promise<boolean>
   /** Runs an invocation in this node's sandbox. */
@@ -38,7 +36,7 @@ export type Scan = (prefix: string, cursor?: string) => Promise<ScannedPage>
 export interface ScannedPage {
   /** With the hash of the code of each concurrent version. */
   readonly objects: readonly { readonly key: string; readonly codeHashes: readonly string[] }[]
-  /** Nodes that did not answer. */
+  /** Nodes that did not answer or refused, and groups that refused, as `group 3`. */
   readonly silent: readonly string[]
   /** The cursor of the next page, if there is one. */
   readonly next?: string | undefined

@@ -12,7 +12,21 @@ export interface ClassRecord extends Omit<ClassView, 'name' | 'state'> {
   readonly state: ClassView['state'] | 'removed'
   /** The instances that the last sweep failed to upgrade. */
   readonly failures: readonly FailedUpgrade[]
+  /** Of an unfinished sweep. Older nodes carry it into another rollout, so it names its own. */
+  readonly progress?: Progress & { readonly rollout: string }
 }
+
+/** What the passes of some nodes over the instances have found. */
+interface Progress {
+  readonly nodes: readonly string[]
+  /** The nodes or groups that none of them could list. */
+  readonly missing: readonly string[]
+  /** The versions that instances still have. */
+  readonly inUse: readonly number[]
+  readonly failures: readonly FailedUpgrade[]
+}
+
+export const MAX_REPORTED_FAILURES = 20
 
 /** What the code of a class says about itself. */
 export interface Description {
@@ -24,7 +38,7 @@ export interface Description {
 const KEPT_VERSIONS = 10
 
 export function isClassRecord(value: unknown): value is ClassRecord {
-  const { ordered, versions, percent, stable, methods, state, failures } = {
+  const { ordered, versions, percent, stable, methods, state, failures, progress } = {
     ...(value as Partial<ClassRecord>)
   }
   const isList = <T>(list: readonly T[] | undefined, isItem: (item: Partial<T>) => boolean): boolean =>
@@ -40,7 +54,10 @@ export function isClassRecord(value: unknown): value is ClassRecord {
       ({ version, hash }) => isNumber(version) && typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash)
     ) &&
     isList(methods, ({ name, parameters }) => typeof name === 'string' && Array.isArray(parameters)) &&
-    isList(failures, ({ id }) => typeof id === 'string')
+    [failures, ...(progress ? [progress.failures] : [])].every((list) =>
+      isList(list, ({ id }) => typeof id === 'string')
+    ) &&
+    (!progress || [progress.nodes, progress.missing, progress.inUse].every(Array.isArray))
   )
 }
 
@@ -133,7 +150,7 @@ export function rolledBack(record: ClassRecord): ClassRecord {
 export function imported(
   name: string,
   own: ClassRecord | undefined,
-  other: ClassRecord
+  { progress: _, ...other }: ClassRecord
 ): ClassRecord | undefined {
   if (other.state === 'removed' || other.state === 'removing') return own
   if (own === undefined) return other
@@ -155,12 +172,25 @@ export function imported(
   return { ...kept, versions: [...versions, { ...latestOf(kept), version }], percent: 100, stable: version }
 }
 
-/** The record after a complete sweep, which has left instances of these versions. */
-export function swept(
-  record: ClassRecord,
-  inUse: ReadonlySet<number>,
-  failures: readonly FailedUpgrade[]
-): ClassRecord {
+export function progressOf(record: ClassRecord): Progress | undefined {
+  return record.progress?.rollout === rolloutOf(record) ? record.progress : undefined
+}
+
+/** The record after one more pass. The sweep is complete when each node or group was listed by some pass. */
+export function swept(before: ClassRecord, pass: Progress): ClassRecord {
+  const { progress: _, ...record } = before
+  const earlier = progressOf(before)
+  const missing = pass.missing.filter((part) => earlier?.missing.includes(part) ?? true)
+  const nodes = [...new Set([...(earlier?.nodes ?? []), ...pass.nodes])]
+  const inUse = new Set([...(earlier?.inUse ?? []), ...pass.inUse])
+  const byId = new Map([...(earlier?.failures ?? []), ...pass.failures].map((one) => [one.id, one]))
+  const failures = [...byId.values()].slice(0, MAX_REPORTED_FAILURES)
+  if (missing.length === earlier?.missing.length && nodes.length === earlier.nodes.length) return before
+  if (missing.length > 0)
+    return {
+      ...record,
+      progress: { rollout: rolloutOf(record), nodes, missing, inUse: [...inUse], failures }
+    }
   if (record.state === 'removing')
     return { ...record, versions: [latestOf(record)], methods: [], state: 'removed', failures: [] }
   const versions = record.versions.filter(
@@ -172,9 +202,16 @@ export function swept(
 
 /** Whether both ask for the same sweep. */
 export function isSameRollout(a: ClassRecord, b: ClassRecord | undefined): boolean {
-  return a.state === b?.state && a.percent === b.percent && latestOf(a).version === latestOf(b).version
+  return b !== undefined && rolloutOf(a) === rolloutOf(b)
 }
 
-export function viewOf(name: string, { failures: _, state, ...record }: ClassRecord): ClassView {
+function rolloutOf(record: ClassRecord): string {
+  return `${record.state} ${record.percent} ${latestOf(record).version}`
+}
+
+export function viewOf(
+  name: string,
+  { failures: _, progress: __, state, ...record }: ClassRecord
+): ClassView {
   return { name, ...record, state: state === 'removed' ? 'removing' : state }
 }

@@ -1,13 +1,24 @@
 // A sweep is the background job that upgrades the idle instances of a class after a deploy, or deletes all instances after a removal. Every
 // node that knows of an unfinished sweep tries to take its lease, so another node continues if the holder dies. Each step is idempotent:
-// the lease only avoids duplicate work. A sweep lists all instances, so in an open network only the nodes that may export take part.
+// the lease only avoids duplicate work.
+//
+// In an open network a node may list only its own groups and copies. The nodes then take turns: each visits what it can list, and notes in
+// the catalog what is still missing (record.ts). The sweep ends when nothing is.
 import { CodedError, FAILURES, type FailureCode, RESERVED_PREFIX } from '@halley/model'
 import { HalleyError } from '../errors.ts'
 import type { FailedUpgrade } from './api.ts'
 import { clientOf } from './calls.ts'
 import type { Catalog } from './catalog.ts'
 import type { ClassParts, ScannedPage } from './parts.ts'
-import { type ClassRecord, isSameRollout, swept, targetOf, versionReader } from './record.ts'
+import {
+  type ClassRecord,
+  isSameRollout,
+  MAX_REPORTED_FAILURES,
+  progressOf,
+  swept,
+  targetOf,
+  versionReader
+} from './record.ts'
 import type { Sources } from './sources.ts'
 import { unlessUnmet } from './unmet.ts'
 
@@ -16,7 +27,6 @@ const LEASE_MS = 15_000
 const CONCURRENCY = 16
 /** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
 const PAUSE_MS = { first: 2_000, longest: 300_000 }
-const MAX_REPORTED_FAILURES = 20
 
 /** The objects under the keys of a class's instances. */
 export async function* scan(
@@ -48,7 +58,6 @@ export class Sweeps {
 
   /** The catalog has changed. */
   review(): void {
-    if (this.#parts.leavesSweeps) return
     for (const wake of this.#running.values()) wake()
     for (const name of this.#catalog.records.keys())
       if (this.#recordToSweep(name) !== undefined && !this.#running.has(name)) void this.#run(name)
@@ -63,11 +72,14 @@ export class Sweeps {
   async #run(name: string): Promise<void> {
     const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
     let pauseMs = PAUSE_MS.first
+    let isWoken = false
     for (let record = this.#recordToSweep(name); record !== undefined; record = this.#recordToSweep(name)) {
-      const woken = new Promise<void>((resolve) => this.#running.set(name, resolve))
+      const woken = new Promise<true>((resolve) => this.#running.set(name, () => resolve(true)))
       let waitMs = LEASE_MS
       try {
-        if (await lease.hold()) await this.#pass(name, record, lease).finally(() => lease.release())
+        // A node that has had its turn leaves the lease to the others, which the same change has woken.
+        if (isWoken && progressOf(record)?.nodes.includes(this.#parts.self)) waitMs = pauseMs
+        else if (await lease.hold()) await this.#pass(name, record, lease).finally(() => lease.release())
         else await this.#catalog.read()
       } catch (error) {
         if (!(error instanceof CodedError)) throw error
@@ -76,18 +88,19 @@ export class Sweeps {
         pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)
         this.#parts.warn(`the sweep of the class ${name} continues in ${waitMs / 1_000} s: ${error.message}`)
       }
-      await Promise.race([woken, this.#parts.sleep(waitMs)])
+      isWoken = (await Promise.race([woken, this.#parts.sleep(waitMs)])) === true
     }
     this.#running.delete(name)
   }
 
-  /** Visits all instances, unless the class changes meanwhile. @throws HalleyError if some may have been missed */
+  /** Visits all instances that this node can list, unless the class changes meanwhile. @throws HalleyError if some may have been missed */
   async #pass(name: string, record: ClassRecord, lease: Lease): Promise<void> {
     const client = clientOf(this.#parts, record)
     const versionOf = versionReader(record)
     const mode = record.state === 'removing' ? 'remove' : 'upgrade'
     const inUse = new Set<number>()
     const failures: FailedUpgrade[] = []
+    const missing = new Set<string>()
     let retryableError: CodedError | undefined
 
     const visit = async ({ key, codeHashes }: ScannedPage['objects'][number]): Promise<void> => {
@@ -112,20 +125,25 @@ export class Sweeps {
     }
 
     for await (const { objects, silent } of scan(this.#parts, name, record)) {
-      if (silent.length > 0)
-        retryableError = new HalleyError(
-          'NO_REPLICA',
-          `${silent.join(', ')} did not answer (down, or without --allow-export)`
-        )
+      for (const part of silent) missing.add(part)
       for (let at = 0; at < objects.length; at += CONCURRENCY) {
         if (!isSameRollout(record, this.#recordToSweep(name)) || !(await lease.hold())) return
         await Promise.all(objects.slice(at, at + CONCURRENCY).map(visit))
       }
     }
     if (retryableError !== undefined) throw retryableError
-    await this.#catalog.update(name, (now) =>
-      now && isSameRollout(record, now) ? swept(now, inUse, failures) : now
+    // The update wakes the other nodes, and the next one needs the lease.
+    await lease.release()
+    const pass = { nodes: [this.#parts.self], missing: [...missing], inUse: [...inUse], failures }
+    const updated = await this.#catalog.update(name, (now) =>
+      now && isSameRollout(record, now) ? swept(now, pass) : now
     )
+    const left = updated && progressOf(updated)?.missing
+    if (left !== undefined && progressOf(record)?.nodes.includes(this.#parts.self))
+      throw new HalleyError(
+        'NO_REPLICA',
+        `nobody has listed the instances of ${left.join(', ')}. Start the nodes that are down, and update the older ones`
+      )
     const hashesInUse = hashesIn(this.#catalog.records.values())
     const isNeeded = async (hash: string): Promise<boolean> =>
       hashesIn((await this.#catalog.read()).records.values()).has(hash)
