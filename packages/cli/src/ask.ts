@@ -263,11 +263,11 @@ async function bodyOf(
     )
   if (typeof code === 'string' && typeof message === 'string')
     throw new CliError(code, `${message}${positionOf(message, details)}`, details)
-  if (!FROM_PROXY.has(status)) throw notANode(node, status)
+  if (!FROM_PROXY.has(status)) throw notANode(node, status, outcomeOf(apiRequest))
   throw new CliError(
     'NODE_UNREACHABLE',
     `no node answers at ${node}: a proxy says ${status}${doubtOf(apiRequest)}`,
-    { node, status }
+    { node, status, ...outcomeOf(apiRequest) }
   )
 }
 
@@ -301,15 +301,20 @@ function parsed(text: string): Record<string, unknown> | undefined {
   }
 }
 
-function notANode(node: string, status: number): CliError {
+function notANode(node: string, status: number, more = {}): CliError {
   const message = `the server at ${node} is not a Halley node (status ${status})`
-  return new CliError('NOT_A_NODE', message, { status })
+  return new CliError('NOT_A_NODE', message, { status, ...more })
 }
 
 // The position in the object's code, unless the message already has it.
 function positionOf(message: string, { line, column }: Record<string, unknown>): string {
   if (typeof line !== 'number' || message.includes(`line ${line}`) || message.includes(`:${line}:`)) return ''
   return `, at line ${line}, column ${column}`
+}
+
+/** The details for a request that has left, and got no answer from a node. */
+function outcomeOf({ method, isOneOfMany, attempt }: ApiRequest): { outcome?: 'unknown' } {
+  return (method === 'GET' && attempt === undefined) || isOneOfMany ? {} : { outcome: 'unknown' }
 }
 
 function doubtOf({ method, isOneOfMany }: ApiRequest): string {
@@ -325,6 +330,13 @@ function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliE
   if (code === 'EPROTO') why = 'it does not speak TLS; write http instead of https'
   if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))
     why = 'its certificate is unknown here; NODE_EXTRA_CA_CERTS=FILE makes it known'
-  if (BROKEN_OFF.has(code)) why += doubtOf(apiRequest)
-  return new CliError('NODE_UNREACHABLE', `no node answers at ${node}: ${why}`, { node }, error)
+  // The HTTP parser's errors mean that something has answered.
+  const hasLeft = BROKEN_OFF.has(code) || code?.startsWith('HPE_')
+  if (hasLeft) why += doubtOf(apiRequest)
+  return new CliError(
+    'NODE_UNREACHABLE',
+    `no node answers at ${node}: ${why}`,
+    { node, ...(hasLeft && outcomeOf(apiRequest)) },
+    error
+  )
 }

@@ -46,7 +46,9 @@ export async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRe
   }
   const isWorthRetrying = ({ code, details }: CliError): boolean =>
     // With `outcome`, a TIMEOUT is what every retry would get. A write without a quorum has run, and may yet spread.
-    code === 'NO_MAJORITY' ? mayHaveRun : details.outcome === undefined && code !== 'WRITE_QUORUM_UNMET'
+    code === 'NO_MAJORITY'
+      ? mayHaveRun
+      : !(code === 'TIMEOUT' && 'outcome' in details) && code !== 'WRITE_QUORUM_UNMET'
   try {
     return await new Retries(options, { err: () => {} }, RETRY_PERIOD_MS).run(attempt, isWorthRetrying)
   } catch (error) {
@@ -64,8 +66,9 @@ const INCONCLUSIVE =
   /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|STOPPING|TIMEOUT|BUSY|CONNECTIONS_FULL|BUDGET_EXCEEDED|STORAGE_\w+|TOKEN_INVALID|RIGHT_MISSING|JWT_\w+|SIGN_IN_UNSUPPORTED)$/
 
 function isOutcomeUnknown(error: unknown): boolean {
-  if (!(error instanceof CliError) || isMisaddressed(error)) return false
-  return error.details.outcome !== undefined || /^(NODE_UNREACHABLE|STOPPING|TIMEOUT)$/.test(error.code)
+  if (!(error instanceof CliError)) return false
+  if (error.details.outcome !== undefined) return true
+  return !isMisaddressed(error) && /^(NODE_UNREACHABLE|STOPPING|TIMEOUT)$/.test(error.code)
 }
 
 /** Neither request runs a handler, and a listing creates no groups. */

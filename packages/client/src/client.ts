@@ -72,7 +72,7 @@ export class Client extends KeySpace {
     return this.#instances.object(name, id, options)
   }
 
-  /** Closes the connections. Requests in flight fail with STOPPING. */
+  /** Closes the connections. Requests in flight fail with STOPPING, and with `details.outcome` if they were sent. */
   close(): void {
     for (const connection of this.#connections) connection.close()
   }

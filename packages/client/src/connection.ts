@@ -6,8 +6,10 @@
 //
 // A retry is safe if the request is idempotent, or if every attempt has carried its id: the nodes then give it at most one
 // effect (packages/node/src/request/repeats.ts). Any other request whose answer is lost ends with TIMEOUT.
+//
+// The end of a connection is never a verdict on a request. If an attempt may have run, the error has `outcome: 'unknown'`.
 import { steadyMs } from '@halley/clock'
-import { errorOf, HalleyError } from './errors.ts'
+import { errorOf, HalleyError, inDoubt } from './errors.ts'
 import { checkText } from './limits.ts'
 import { Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
 
@@ -80,6 +82,11 @@ const TRANSIENT = new Set([...BEFORE_ANY_EFFECT, 'TIMEOUT', 'WRITE_QUORUM_UNMET'
 export const INCONCLUSIVE =
   /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|JWT_|SIGN_IN_|BUDGET_EXCEEDED|TOO_MANY_INSTANCES)/
 
+/** Errors after which this very attempt may have taken effect. */
+const UNDECIDED = /^(TIMEOUT|STOPPING|WRITE_QUORUM_UNMET|INTERNAL)$/
+/** The node refuses the connection itself, before it reads any request. */
+const NEVER_OPENED = /^(ORIGIN|HOST)_FOREIGN$/
+
 /** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
 const MAX_IN_FLIGHT = 256
 
@@ -123,8 +130,9 @@ export class Connection implements Transport {
       if (this.isClosed) throw new HalleyError('STOPPING', 'this client is closed')
       signal?.throwIfAborted()
       const abort = () => {
+        request.mayHaveRun ||= [...this.#links].some(({ sent }) => sent.has(request.id))
         this.#drop(request)
-        reject(signal?.reason)
+        reject(withOutcome(request, signal?.reason))
       }
       const request: Request = {
         ...terms,
@@ -156,11 +164,11 @@ export class Connection implements Transport {
 
   close(): void {
     this.isClosed = true
-    const error = new HalleyError('STOPPING', 'this client was closed before the answer came')
-    for (const request of this.#waiting) request.done(error)
+    for (const request of this.#waiting) request.done(withOutcome(request, clientClosed()))
     this.#waiting.clear()
     for (const link of this.#links) {
-      for (const request of link.sent.values()) request.done(error)
+      for (const request of link.sent.values())
+        request.done(withOutcome({ ...request, mayHaveRun: true }, clientClosed()))
       link.sent.clear()
       link.close()
     }
@@ -223,7 +231,8 @@ export class Connection implements Transport {
     const isRefused = isRefusal(error)
     const hasId = request.idempotencyKey !== undefined || request.isOwnId === true
     // With an id, every retry would get the same answer in these two cases.
-    const isRemembered = hasId && (code === 'WRITE_QUORUM_UNMET' || details.outcome !== undefined)
+    const isRemembered =
+      hasId && (code === 'WRITE_QUORUM_UNMET' || (code === 'TIMEOUT' && 'outcome' in details))
     const isTransient = TRANSIENT.has(code) && !isRemembered
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isRefused || (isTransient && isSafeToRetry(request))) {
@@ -232,7 +241,11 @@ export class Connection implements Transport {
     } else if (INCONCLUSIVE.test(code) || (code === 'PRECONDITION_FAILED' && !hasId)) {
       // Without the id, the condition may have been broken by an earlier attempt.
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
-    } else request.done(reply)
+    } else {
+      // Without the id, a node judges each attempt by itself.
+      const isOpen = request.mayHaveRun && !(hasId && isVerdict(reply)) && code !== 'NOT_FOUND'
+      request.done((isOpen || UNDECIDED.test(code)) && mayAct(request.http, request) ? inDoubt(error) : reply)
+    }
   }
 
   #retry(request: Request, error: HalleyError, minMs: number): void {
@@ -263,9 +276,10 @@ export class Connection implements Transport {
       this.#connectMs =
         nowMs + Math.max(backoffMs(rounds - 1), Number(error.details.retryAfterMs ?? 0) * Math.random())
     for (const request of link.sent.values()) {
-      if (isFinal) request.done(lastError(request, error))
+      request.mayHaveRun ||= !NEVER_OPENED.test(error.code)
+      if (isFinal)
+        request.done(withOutcome(request, new HalleyError(error.code, error.message, error.details)))
       else if (isSafeToRetry(request)) {
-        request.mayHaveRun = true
         request.error = unknownOutcome(request.http)
         this.#waiting.add(request)
       } else request.done(unknownOutcome(request.http))
@@ -331,8 +345,29 @@ function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
 }
 
 /** The error that a request ends with. A write that may have been applied must not look like one that was refused. */
-function lastError({ http, mayHaveRun }: Request, error: HalleyError): HalleyError {
-  return mayHaveRun && http.method !== 'GET' ? unknownOutcome(http) : error
+function lastError(request: Request, error: HalleyError): HalleyError {
+  const { http, mayHaveRun } = request
+  if (mayHaveRun && http.method !== 'GET') return unknownOutcome(http)
+  return withOutcome(request, new HalleyError(error.code, error.message, error.details))
+}
+
+function withOutcome<T>(request: Request, error: T): T | HalleyError {
+  return request.mayHaveRun && mayAct(request.http, request) ? inDoubt(error) : error
+}
+
+/** Whether the request can have an effect. A get can, through `onGet`. */
+export function mayAct({ method }: HttpRequest, { isRepeatable, onPart }: RequestOptions): boolean {
+  return method !== 'GET' || (!isRepeatable && onPart === undefined)
+}
+
+/** Whether an error is the object's own. A node gives such an answer only after it has looked for earlier attempts with the same id. */
+export function isVerdict(reply: Reply): boolean {
+  const { code, details } = errorOf(reply)
+  return [409, 412, 422].includes(reply.status) || /^(REFUSED|NOT_FOUND)$/.test(code) || 'method' in details
+}
+
+export function clientClosed(): HalleyError {
+  return new HalleyError('STOPPING', 'this client was closed before the answer came')
 }
 
 export function unknownOutcome(http: HttpRequest): HalleyError {

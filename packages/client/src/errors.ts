@@ -75,6 +75,16 @@ export function errorOf({ body }: Pick<Answer, 'body'>): HalleyError {
   return new HalleyError(code, message, details)
 }
 
+/**
+ * Marks the error of a request that may have taken effect. The reason of an abort keeps its identity, because programs compare it with
+ * `signal.reason`. Only a reason that cannot take a property is replaced.
+ */
+export function inDoubt<T>(error: T): T | HalleyError {
+  const details = { ...Object(error).details, outcome: 'unknown' }
+  if (Object.isExtensible(error) && Reflect.set(error as object, 'details', details)) return error
+  return new HalleyError('TIMEOUT', `the request was aborted, and may still take effect: ${error}`, details)
+}
+
 /** @throws HalleyError if the answer is an error */
 export function checked<T extends Answer>(reply: T): T {
   if (reply.status >= 400) throw errorOf(reply)

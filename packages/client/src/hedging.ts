@@ -9,16 +9,19 @@ import { steadyMs } from '@halley/clock'
 import {
   backoffMs,
   Connection,
+  clientClosed,
   type HttpRequest,
   INCONCLUSIVE,
   isForClass,
   isRefusal,
+  isVerdict,
+  mayAct,
   type Reply,
   type RequestOptions,
   type Transport,
   unknownOutcome
 } from './connection.ts'
-import { errorOf, HalleyError } from './errors.ts'
+import { errorOf, HalleyError, inDoubt } from './errors.ts'
 
 /** Milliseconds without an answer after which the next node is asked as well. */
 const HEDGE_MS = 1_000
@@ -45,7 +48,7 @@ export class Hedging implements Transport {
     const { signal } = terms
     signal?.throwIfAborted()
     const call = new Call(this, http, terms)
-    const abort = () => call.fail(signal?.reason)
+    const abort = () => call.abandon(signal?.reason)
     signal?.addEventListener('abort', abort)
     this.#calls.add(call)
     try {
@@ -58,8 +61,7 @@ export class Hedging implements Transport {
 
   close(): void {
     this.isClosed = true
-    for (const call of this.#calls)
-      call.fail(new HalleyError('STOPPING', 'this client was closed before the answer came'))
+    for (const call of this.#calls) call.abandon(clientClosed())
     for (const connection of this.connections) connection.close()
   }
 }
@@ -106,7 +108,16 @@ class Call {
     })
   }
 
-  fail(error: unknown): void {
+  /** Ends the request without waiting for a node's answer. */
+  abandon(error: unknown): void {
+    this.#fail(this.#mayHaveArrived && mayAct(this.#http, this.#terms) ? inDoubt(error) : error)
+  }
+
+  get #mayHaveArrived(): boolean {
+    return this.#mayHaveRun || [...this.#attempts.keys()].some((at) => this.#nodes.connections[at]?.isOpen)
+  }
+
+  #fail(error: unknown): void {
     this.#stop()
     this.#reject(error)
   }
@@ -145,7 +156,7 @@ class Call {
       isSentOnce: true,
       timeoutMs,
       signal: attempt.signal,
-      onPart: watched
+      ...(onPart && { onPart: watched })
     }
     connections[at]?.ask(http, terms).then(ended, ended)
     // A watch or a later reply belongs to one connection.
@@ -173,11 +184,13 @@ class Call {
       // With `outcome`, a TIMEOUT is what every retry would get.
       const isLate = error.code === 'TIMEOUT' && error.details.outcome === undefined
       // So is this error of an always-writable instance, which has kept the change.
-      if (error.code === 'WRITE_QUORUM_UNMET') return this.fail(error)
+      if (error.code === 'WRITE_QUORUM_UNMET') return this.#fail(inDoubt(error))
       if (outcome.status === 503 || error.code === 'BUSY' || isLate) return this.#retry(at, error)
       // Nodes do not record these failures, so another attempt may still succeed.
       const isUnrecorded = INCONCLUSIVE.test(error.code) || outcome.status === 500 || outcome.status === 507
       if (isUnrecorded && this.#isInDoubt) return this.#giveUp(error)
+      const isOpen = error.code === 'INTERNAL' || (this.#mayHaveArrived && !isVerdict(outcome))
+      if (isOpen && mayAct(this.#http, this.#terms)) return this.#fail(inDoubt(error))
     }
     // Nor do they record a first get that changes nothing. A later attempt might take something that nobody would receive, so its answer
     // is the one that counts.
@@ -195,7 +208,7 @@ class Call {
     const nodes = this.#nodes
     const count = nodes.connections.length
     if (nodes.preferred === at) nodes.preferred = (at + 1) % count
-    if (this.#hasBegun) return this.fail(error)
+    if (this.#hasBegun) return this.#fail(error)
     const { code, details } = error
     this.#mayHaveRun ||= details.outcome !== undefined || !(UNTOUCHED.test(code) || isRefusal(error))
     if (this.#reason === undefined || !UNINFORMATIVE.test(code) || this.#reason.code.endsWith('_ABSENT'))
@@ -213,14 +226,13 @@ class Call {
 
   /** Fails the request. A request that may still take effect must not look like one that was refused. */
   #giveUp(reason = this.#reason): void {
-    const isSent = [...this.#attempts.keys()].some((at) => this.#nodes.connections[at]?.isOpen)
-    if (!this.#mayHaveRun && !isSent)
-      return this.fail(reason ?? new HalleyError('NODE_UNREACHABLE', 'no node answers'))
-    if (reason?.details.outcome !== undefined) return this.fail(reason)
-    if (reason === undefined || UNINFORMATIVE.test(reason.code)) return this.fail(unknownOutcome(this.#http))
+    if (!this.#mayHaveArrived)
+      return this.#fail(reason ?? new HalleyError('NODE_UNREACHABLE', 'no node answers'))
+    if (reason?.details.outcome !== undefined) return this.#fail(reason)
+    if (reason === undefined || UNINFORMATIVE.test(reason.code)) return this.#fail(unknownOutcome(this.#http))
     const code = LEADERLESS.test(reason.code) ? reason.code : 'TIMEOUT'
     const message = `one attempt got no answer, and may still take effect; another one failed: ${reason.message}`
-    this.fail(new HalleyError(code, message, { ...reason.details, outcome: 'unknown' }))
+    this.#fail(new HalleyError(code, message, { ...reason.details, outcome: 'unknown' }))
   }
 
   #stop(): void {

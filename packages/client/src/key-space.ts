@@ -71,7 +71,10 @@ export class KeySpace {
       // effect, so it can be repeated.
       const isInDoubt = error instanceof HalleyError && error.details.outcome !== undefined
       if (!isInDoubt || this.#isOrdered || steadyMs() >= endMs) throw error
-      const { versions } = await this.#inspect(key, signal, endMs - steadyMs())
+      // If the inspection fails too, the get is still in doubt.
+      const { versions } = await this.#inspect(key, signal, endMs - steadyMs()).catch(() =>
+        Promise.reject(error)
+      )
       if (versions.some(({ handlers }) => handlers.includes('onGet'))) throw error
       reply = await ask(true)
     }

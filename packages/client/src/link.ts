@@ -48,8 +48,6 @@ const CHARACTERS_PER_MS = 16
 /** While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at this interval. */
 const KEEP_ALIVE_MS = 10_000
 
-const PING = JSON.stringify({ id: 0, path: '/healthz' })
-
 export class Link<Request extends LinkRequestOptions> {
   isOpen = false
   /** False once the node has refused the id of a request: it runs an earlier version. */
@@ -65,6 +63,8 @@ export class Link<Request extends LinkRequestOptions> {
   #isClosed = false
   #lastReceivedMs = steadyMs()
   #pingedMs: number | undefined
+  /** Pings count down from 0. Older nodes close the connection if an id is used twice at a time. */
+  #pingId = 1
   #keepAliveMs = steadyMs()
   /** Consecutive checks at which the node was overdue. */
   #overdue = 0
@@ -129,7 +129,7 @@ export class Link<Request extends LinkRequestOptions> {
     else if (!this.isOpen || this.sent.size === 0) return
     else if (this.#pingedMs === undefined && nowMs - this.#lastReceivedMs > silent) {
       this.#pingedMs = nowMs
-      this.#socket.send(PING)
+      this.#socket.send(JSON.stringify({ id: --this.#pingId, path: '/healthz' }))
     } else if (this.#pieces && nowMs - this.#keepAliveMs > KEEP_ALIVE_MS) {
       this.#keepAliveMs = nowMs
       this.#socket.send('{}')
@@ -152,9 +152,9 @@ export class Link<Request extends LinkRequestOptions> {
   #take(text: string): void {
     const reply = parseReply(text)
     if (reply === undefined) return this.#giveUp()
-    if (reply.id === undefined) this.#reason = reply
+    if (reply.id === undefined && reply.status >= 400) this.#reason = reply
     // The answer to a ping proves that everything sent before the ping has arrived.
-    if (reply.id === 0) this.#unconfirmed = 0
+    if (reply.id === this.#pingId && reply.id <= 0) this.#unconfirmed = 0
     const request = this.sent.get(reply.id ?? 0)
     if (request === undefined) return
     if (reply.more) return request.onPart?.(reply)
@@ -184,6 +184,15 @@ export class Link<Request extends LinkRequestOptions> {
         new HalleyError('NODE_UNREACHABLE', `the connection to ${this.#node} failed`),
         false
       )
+    // A protocol error belongs to this connection, so the next one may work.
+    else if (reason.status <= 400)
+      this.#events.closed(
+        new HalleyError(
+          'NODE_UNREACHABLE',
+          `${this.#node} closed the connection: ${errorOf(reason).message}`
+        ),
+        false
+      )
     else this.#events.closed(errorOf(reason), reason.status < 500 && reason.status !== 429)
   }
 }
@@ -192,7 +201,8 @@ export class Link<Request extends LinkRequestOptions> {
 function parseReply(text: string): (Reply & { readonly id?: number }) | undefined {
   try {
     const reply = JSON.parse(text)
-    return typeof reply.status === 'number' ? reply : undefined
+    const isWhole = reply.status < 400 || typeof reply.body.error.code === 'string'
+    return typeof reply.status === 'number' && isWhole ? reply : undefined
   } catch {
     return undefined
   }

@@ -117,5 +117,5 @@ function textOf(value: unknown): string {
 }
 
 function hasCode(error: unknown, code: string): boolean {
-  return error instanceof HalleyError && error.code === code
+  return error instanceof HalleyError && error.code === code && error.details.outcome === undefined
 }

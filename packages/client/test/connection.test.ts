@@ -256,6 +256,23 @@ test('every request ends, also without any node', async (t) => {
   await assert.rejects(connection.ask(PUT, ONCE), { code: 'STOPPING' })
 })
 
+test('the error that ends a connection is no verdict on a write', async (t) => {
+  const closing = (status: number, body: object) =>
+    serve(t, ({ headers }, socket) => {
+      if (headers?.['halley-elapsed'] !== '0') return {}
+      socket.send(JSON.stringify({ status, body }))
+      return void socket.close(1008)
+    })
+  const terms = { ...ONCE, idempotencyKey: 'one' }
+  for (const body of [{ error: { code: 'REQUEST_INVALID', message: '' } }, { from: 'a proxy' }])
+    assert.equal((await connect(t, await closing(400, body)).ask(PUT, terms)).status, 200)
+  const revoking = await closing(401, { error: { code: 'TOKEN_INVALID', message: '' } })
+  await assert.rejects(connect(t, revoking).ask(PUT, terms), {
+    code: 'TOKEN_INVALID',
+    details: { outcome: 'unknown' }
+  })
+})
+
 test('a page that a node refuses learns why at once', async (t) => {
   const reason = {
     status: 403,

@@ -90,7 +90,17 @@ test('an id may not be used twice at a time', async (t) => {
   node.getting = () => promise.then(() => ABSENT)
   send({ id: 1, path: '/v1/objects/k' })
   send({ id: 1, path: '/v1/objects/k' })
-  assert.match((await next()).body.error.message, /the request 1 is still in flight/)
+  const { message, outcome } = (await next()).body.error
+  assert.match(message, /the request 1 is still in flight/)
+  assert.equal(outcome, 'unknown')
+})
+
+test('two pings with one id are both answered, even if they arrive together', async (t) => {
+  const { gateway } = await served(t)
+  const { send, next } = await opened(gateway.url)
+  send({ id: 0, path: '/healthz' })
+  send({ id: 0, path: '/healthz' })
+  assert.deepEqual([(await next()).id, (await next()).id], [0, 0])
 })
 
 test('a client may have many requests in flight, but not any number', async (t) => {

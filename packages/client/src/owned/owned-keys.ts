@@ -19,7 +19,7 @@ import {
   slotOf,
   standingOf
 } from '@halley/model/entries'
-import { HalleyError } from '../errors.ts'
+import { HalleyError, inDoubt } from '../errors.ts'
 import { checkKey } from '../limits.ts'
 import type { Sent } from '../types.ts'
 import { newId, type User } from '../user.ts'
@@ -245,7 +245,9 @@ export class OwnedKeys {
       })
       let refusal: unknown
       const { entries, rules } = await this.#source.write(key, [signed], { signal }).then(
-        (answer) => this.#accept(key, answer, seen, { signal }),
+        // The node has accepted the entry, so a failed check is no refusal.
+        (answer) =>
+          this.#accept(key, answer, seen, { signal }).catch((error) => Promise.reject(inDoubt(error))),
         (error) => {
           refusal = error
           return error?.code === 'SUPERSEDED'

@@ -9,7 +9,7 @@
 //   ← {"id": 3, "status": 200, "headers": {"last-event-id": …}, "body": {"found": true, "value": "red", …}, "more": true}
 //   → {"cancel": 3}                                                    the client stops waiting
 //
-// An answer without an id carries the error that ends the connection.
+// An answer without an id carries the error that ends the connection. It is no verdict on the requests in flight.
 //
 // If tokens are required, a connection lasts only while it has a valid one. It has a few seconds and kilobytes to send the first.
 import type { Socket } from 'node:net'
@@ -21,6 +21,7 @@ import { admit, checkPublic } from '../admission/admit.ts'
 import { Credential, type Need } from '../admission/tokens.ts'
 import { type Answer, type Call, type Route, type State, splitUrl } from '../call.ts'
 import type { Connection } from '../connections/connections.ts'
+import { withUnknownOutcome } from '../errors/error-answers.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { pendingDisconnects } from '../event-loop.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
@@ -32,12 +33,15 @@ import type { Endpoint } from './endpoint.ts'
 import { Outbox } from './socket-frames.ts'
 import { type Message, readHeaders, readMessage } from './socket-messages.ts'
 
+const PING_PATH = '/healthz'
+
 /** A request in flight. */
 class Pending {
   readonly id: number
   /** The right that the request needs for as long as it runs. A write that has started cannot be undone, so it needs none. */
   readonly needs: Need
   isCancelled = false
+  isPing = false
   #aborter: AbortController | undefined
 
   constructor(id: number, needs: Need) {
@@ -118,7 +122,9 @@ export class Session {
     try {
       const message = readMessage(text)
       const { token, cancel, id } = message
-      if (id !== undefined && this.#inFlight.has(id))
+      const earlier = id === undefined ? undefined : this.#inFlight.get(id)
+      // Older clients give all their pings one id, and a link that stalls delivers two at once.
+      if (earlier !== undefined && !(earlier.isPing && message.path === PING_PATH))
         throw new ModelError(
           'REQUEST_INVALID',
           `the request ${id} is still in flight; give each one its own id`
@@ -143,6 +149,7 @@ export class Session {
     // The name of a class never needs percent-encoding.
     const need = needOf(match?.route.about, query, match?.encoded ?? [])
     const pending = new Pending(id, method === 'GET' || need.isWaiting ? need : { right: 'none' })
+    pending.isPing = path === PING_PATH
     this.#inFlight.set(id, pending)
     this.#connection.requests = this.#inFlight.size
     connections.hold(this.#connection, text.length)
@@ -317,6 +324,9 @@ export class Session {
   }
 
   #fail(error: unknown): void {
-    if (this.#outbox.isOpen) this.#outbox.closeWithError(this.#endpoint.failed(error))
+    if (!this.#outbox.isOpen) return
+    const answer = this.#endpoint.failed(error)
+    // Older clients report this error for each request in flight.
+    this.#outbox.closeWithError(this.#inFlight.size === 0 ? answer : withUnknownOutcome(answer))
   }
 }
