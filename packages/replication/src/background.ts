@@ -132,7 +132,7 @@ export class Background {
     this.#init = parts
     this.#throttle = throttle
     this.#listings = listings
-    this.handoff = new Handoff(parts)
+    this.handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
     this.timers = new Timers(parts)
     this.merges = new Merges({ ...parts, prng: prng.fork('meetings') })
     this.#homeRanges = new HomeRanges(self, options, (...changed) => this.rangesChanged(...changed))
@@ -140,7 +140,9 @@ export class Background {
     const keepsFor = (home: NodeId, key: Key): boolean => this.handoff.keepsFor(home, key)
     this.#absence = new Absence({
       graceMs,
+      writeMs: options.requestTimeoutMs,
       known: init.uptime,
+      hasLeftovers: () => !init.trees.ready || this.#leftovers.count > 0,
       doubted: () => {
         this.#quarantine.distrustAll()
         // Comparisons from before the absence no longer count.
@@ -154,7 +156,8 @@ export class Background {
       quorum: options.quorum,
       graceMs,
       keepsFor,
-      absence: this.#absence
+      absence: this.#absence,
+      mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record)
     })
     this.#serving = new Serving({
       ...parts,
@@ -174,7 +177,8 @@ export class Background {
     const vouching = new Vouching({
       ...parts,
       keepsFor,
-      isOld: (record) => this.#isOld(record) && !this.#wasWrittenAlone(record)
+      isOld: (record) =>
+        this.#isOld(record) && !this.#absence.wasHomeOfAllLately(init.wall()) && !this.#mayBeOnlyCopy(record)
     })
     this.#leftovers = new Leftovers({
       ...parts,
@@ -223,10 +227,10 @@ export class Background {
    * @param all the ranges if no node were skipped because it is down
    */
   rangesChanged(ranges: Ranges, now: Millis, all = ranges): void {
+    this.#leftovers.rangesChanged(ranges)
     this.#absence.placed(now, this.#init.wall())
     this.#ranges = ranges
     this.#exchanges.rangesChanged(ranges, all)
-    this.#leftovers.rangesChanged(ranges)
   }
 
   /** A request has begun, here or at another node that needs this one. */
@@ -351,10 +355,12 @@ export class Background {
     return isOld(record, this.#init.options.graceMs, this.#init.wall())
   }
 
-  /** Whether this node may have acknowledged one of the versions while it was cut off. Then no home can know it. */
-  #wasWrittenAlone(record: ObjectRecord): boolean {
-    const { options, wall } = this.#init
-    const { w } = ownQuorum(record) ?? options.quorum
-    return w === 1 && record.siblings.some(({ writtenAt }) => this.#absence.wasCutOffAt(writtenAt, wall()))
+  /** Whether this node may have acknowledged one of the versions while it was alone. That no home knows it then proves nothing. */
+  #mayBeOnlyCopy(record: ObjectRecord): boolean {
+    const { options, replica } = this.#init
+    if ((ownQuorum(record) ?? options.quorum).w > 1) return false
+    return record.siblings.some(
+      ({ dot, writtenAt }) => replica.hasIssued(dot) && this.#absence.wasAloneAt(writtenAt)
+    )
   }
 }

@@ -133,6 +133,10 @@ export interface UptimeRecord {
   /** When the node last heard from another one. Absent if it never has. */
   readonly heardAt?: Millis | undefined
   readonly doubt?: Doubt | undefined
+  /** When the node last held only copies that it was a home of, or stood in for, while it heard from other nodes. */
+  readonly homeOfAllAt?: Millis | undefined
+  /** The latest period in which the node's writes may have reached no other node. */
+  readonly alone?: { readonly from: Millis; readonly until: Millis } | undefined
 }
 
 /** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */

@@ -11,7 +11,9 @@ function placed(): { absence: Absence; resumed: () => number } {
   let times = 0
   const absence = new Absence({
     graceMs: 7 * DAY,
+    writeMs: 10_000,
     known: undefined,
+    hasLeftovers: () => false,
     doubted: () => {},
     resumed: () => times++,
     emit: () => {}

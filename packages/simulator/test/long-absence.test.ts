@@ -1,4 +1,5 @@
-// A node that runs without a network for longer than the grace time brings no deleted object back, and loses no write.
+// A node that runs without a network for longer than the grace time brings no deleted object back, and loses no write. Nor does a side of
+// a partition that lasts as long.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { decodeValue, encodeValue, type Quorum } from '@halley/model'
@@ -25,14 +26,33 @@ const ABSENCES: Record<string, { away?: Step; back?: Step }> = {
   }
 }
 
+/** What happens to n0 after it has acknowledged writes without a network. */
+const ALONE: Record<string, Step> = {
+  'is switched off at once': switchOff,
+  'is switched off much later'(simulation) {
+    simulation.advance(GRACE_MS / 2)
+    switchOff(simulation)
+  },
+  'has a network for a moment in between'(simulation) {
+    simulation.advance(0.7 * GRACE_MS)
+    simulation.heal()
+    restart(simulation)
+    simulation.advance(3_000)
+    simulation.partition(['n0'])
+    simulation.advance(0.7 * GRACE_MS)
+  }
+}
+
+const KEYS = Array.from({ length: 12 }, (_, at) => `k${at}`)
+
 type Step = (simulation: Simulation) => void
 
 for (const placement of ['xor', 'ring'] as const)
   describe(placement, () => {
-    const begin = (quorum: Quorum): Simulation => {
+    const begin = (quorum: Quorum, nodes = 3): Simulation => {
       const simulation = createSimulation({
-        nodes: 3,
-        options: { placement, quorum, graceMs: GRACE_MS },
+        nodes,
+        options: { placement, quorum, graceMs: GRACE_MS, partitions: 16 },
         story: false
       })
       simulation.advance(2 * GRACE_MS)
@@ -77,6 +97,38 @@ for (const placement of ['xor', 'ring'] as const)
       simulation.advance(GRACE_MS)
       assert.deepEqual(versions(simulation, 'alone'), [1, 1, 1])
     })
+
+    for (const [what, away] of Object.entries(ALONE))
+      it(`a node keeps what it acknowledged alone when it ${what}`, () => {
+        const simulation = begin({ n: 3, r: 1, w: 1 }, 6)
+        simulation.partition(['n0'])
+        simulation.advance(20_000)
+        for (const key of KEYS) put(simulation, 'n0', key)
+        away(simulation)
+        simulation.heal()
+        simulation.advance(GRACE_MS)
+        assert.deepEqual(
+          KEYS.filter((key) => copies(simulation, key) !== 3),
+          []
+        )
+      })
+
+    for (const restarts of [false, true])
+      it(`the writes of a side survive a long partition${restarts ? ' that ends with a restart' : ''}`, () => {
+        const simulation = begin({ n: 3, r: 2, w: 2 }, 7)
+        simulation.partition(['n0', 'n1'])
+        simulation.advance(20_000)
+        for (const key of KEYS) put(simulation, 'n0', key)
+        simulation.advance(2 * GRACE_MS)
+        if (restarts) for (const node of ['n0', 'n1']) simulation.crash(node)
+        simulation.heal()
+        if (restarts) for (const node of ['n0', 'n1']) simulation.restart(node)
+        simulation.advance(GRACE_MS)
+        assert.deepEqual(
+          KEYS.filter((key) => copies(simulation, key) !== 3),
+          []
+        )
+      })
 
     it('homes that were away themselves do not testify that an object was deleted', () => {
       const simulation = begin({ n: 3, r: 1, w: 1 })
@@ -129,6 +181,13 @@ function put(simulation: Simulation, node: string, key: string, quorum?: Quorum)
     simulation.put(node, { key, value: encodeValue(key), ...(quorum && { quorum }) })
   )
   assert.ok(response.ok, JSON.stringify(response))
+}
+
+function switchOff(simulation: Simulation): void {
+  simulation.crash('n0')
+  simulation.advance(2 * GRACE_MS)
+  simulation.heal()
+  simulation.restart('n0')
 }
 
 function restart(simulation: Simulation): void {

@@ -14,7 +14,8 @@
 // Copies older than the grace time, for which tombstones are kept. The object may have been deleted and its tombstone purged, so a handoff
 // could bring it back. The hint is dropped instead, and the homes are asked what they know before they get the copy (repair/vouching.ts).
 // The exception is a copy with a hint for every home. As far as this node knows, no home ever received it. It may be the only copy, so it
-// is handed over.
+// is handed over. A copy gets these hints if all its homes are down when it is half that old, and this node hears from others: it was
+// probably written on this side of a long partition.
 //
 // No room. A fallback without room for the hint refuses the copy (BUSY) before anything is stored, and the coordinator asks the next
 // fallback. If none is left, the coordinator keeps a hinted copy itself. If it has no room either, there is no hint: the write
@@ -48,6 +49,8 @@ export interface HandoffInit {
   readonly preferences: PreferenceLists
   readonly throttle: Throttle
   readonly isDown: (node: NodeId) => boolean
+  /** Whether this node has lately heard from another one. */
+  readonly hearsOthers: () => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
 }
@@ -215,8 +218,13 @@ export class Handoff {
     const { preferences, options, self, throttle } = this.#init
     preferences.find(delivery.key, now, (list) =>
       this.#read(delivery, (record) => {
-        const homes = list.slice(0, (ownQuorum(record) ?? options.quorum).n)
+        // A node that knows no other is probably cut off. Its hints are the only record that the copy was never delivered.
+        const isAlone = list.every((node) => node === self)
+        const homes = isAlone ? [delivery.home] : list.slice(0, (ownQuorum(record) ?? options.quorum).n)
         if (homes.includes(delivery.home)) {
+          if (this.#isStranded(homes, record))
+            for (const home of homes)
+              if (!this.keepsFor(home, delivery.key)) this.keepForUnserved(home, delivery.key)
           this.#hints.failed(delivery)
           throttle.ended()
         } else {
@@ -225,6 +233,12 @@ export class Handoff {
         }
       })
     )
+  }
+
+  /** Whether the copy will probably outlive the grace time before it can reach a home. */
+  #isStranded(homes: readonly NodeId[], record: ObjectRecord): boolean {
+    const { options, wall, isDown, hearsOthers } = this.#init
+    return isOld(record, options.graceMs / 2, wall()) && hearsOthers() && homes.every(isDown)
   }
 
   /** Reads the kept copy. One that is older than the grace time is given up, unless it is kept for every home. */

@@ -33,10 +33,17 @@ const BACKLOG_MS = 5_000
 /** A node may still receive messages for this long after its own have stopped arriving. */
 const LAST_MESSAGES_MS = 1_000
 
+/** A node counts as alone once it has heard from no other node for this share of the grace time. Shorter absences can add up. */
+const ALONE_SHARE = 1 / 4
+
 export interface AbsenceInit {
   readonly graceMs: Millis
+  /** How long a write may take to reach a second node, or to leave hints. */
+  readonly writeMs: Millis
   /** The last uptime record on the disk. */
   readonly known: UptimeRecord | undefined
+  /** Whether this node may hold copies of keys that it is not a home of. */
+  readonly hasLeftovers: () => boolean
   /** A long absence was noticed, or has ended. What was learned about the copies until now no longer counts. */
   readonly doubted: () => void
   /** The node has resumed after a pause. */
@@ -55,11 +62,15 @@ export interface AbsenceInit {
  */
 export class Absence {
   readonly #init: AbsenceInit
-  // These four are the fields of the uptime record; see `UptimeRecord`.
+  // These are the fields of the uptime record; see `UptimeRecord`.
   #since: Millis | undefined
   #seenAt: Millis | undefined
   #heardAt: Millis | undefined
   #doubt: Doubt | undefined
+  #homeOfAllAt: Millis | undefined
+  #alone: UptimeRecord['alone']
+  /** The time of the last uptime record, if the node had no leftovers then. */
+  #tidyAt: Millis | undefined
   /** Whether another node was heard since the start, and since the latest absence. */
   #isInTouch = false
   #nextWriteAt: Millis | undefined
@@ -75,6 +86,8 @@ export class Absence {
     this.#seenAt = known?.seenAt
     this.#heardAt = known?.heardAt
     this.#doubt = known?.doubt
+    this.#homeOfAllAt = known?.homeOfAllAt
+    this.#alone = known?.alone
   }
 
   /** The node knows its neighbours now. */
@@ -91,8 +104,9 @@ export class Absence {
     if (wall - seenAt > graceMs) this.#beginDoubt(seenAt, false)
     const heardAt = this.#heardAt ?? wall
     if (wall - heardAt > graceMs && (this.#doubt?.since ?? 0) < heardAt) this.#beginDoubt(heardAt, true)
+    this.#noteSilence(seenAt, wall)
     this.#seenAt = Math.max(seenAt, wall)
-    const everyMs = Math.min(UPTIME_EVERY_MS, Math.ceil(graceMs / UPTIME_WRITES_PER_GRACE))
+    const everyMs = this.#everyMs
     const nextWriteAt = this.#nextWriteAt ?? now
     // The monotonic clock may stop while the machine sleeps. The wall clock then reveals the pause.
     if (this.#nextWriteAt !== undefined && (now > nextWriteAt + everyMs || wall > seenAt + 2 * everyMs)) {
@@ -101,11 +115,14 @@ export class Absence {
     }
     if (!this.#knowsNeighbours || now < nextWriteAt) return
     this.#nextWriteAt = now + everyMs
+    this.#noteLeftovers(wall)
     const uptime = {
       since: this.#since,
       seenAt: this.#seenAt,
       heardAt: this.#heardAt,
-      doubt: this.#doubt
+      doubt: this.#doubt,
+      homeOfAllAt: this.#homeOfAllAt,
+      alone: this.#alone
     }
     emit({ type: 'storage.remember', uptime })
   }
@@ -132,11 +149,38 @@ export class Absence {
     if (this.#isInTouch || this.#heardAt === undefined) this.#doubt = undefined
   }
 
+  // A node that is cut off is the home of every key, which must not count. So it has to hear from another one between two such records.
+  #noteLeftovers(wall: Millis): void {
+    const since = this.#tidyAt
+    this.#tidyAt = this.#init.hasLeftovers() ? undefined : wall
+    if (since !== undefined && this.#tidyAt !== undefined && (this.#heardAt ?? 0) > since)
+      this.#homeOfAllAt = wall
+  }
+
+  #noteSilence(seenAt: Millis, wall: Millis): void {
+    const { graceMs, writeMs } = this.#init
+    if (this.#alone !== undefined && seenAt - this.#alone.until > graceMs) this.#alone = undefined
+    const heardAt = this.#heardAt ?? 0
+    if (wall - heardAt <= ALONE_SHARE * graceMs) return
+    // A node that kept running has completed its earlier writes.
+    const from = heardAt - (wall - seenAt > ALONE_SHARE * graceMs ? writeMs : LAST_MESSAGES_MS)
+    this.#alone = { from: Math.min(this.#alone?.from ?? from, from), until: wall }
+  }
+
   #beginDoubt(since: Millis, wasAwake: boolean): void {
     const earlier = this.#doubt ?? { since, wasAwake }
     this.#doubt = { since: Math.max(earlier.since, since), wasAwake: earlier.wasAwake && wasAwake }
     this.#isInTouch = false
     this.#init.doubted()
+  }
+
+  /** The interval between uptime records. */
+  get #everyMs(): Millis {
+    return Math.min(UPTIME_EVERY_MS, Math.ceil(this.#init.graceMs / UPTIME_WRITES_PER_GRACE))
+  }
+
+  hearsOthers(wall: Millis): boolean {
+    return wall - (this.#heardAt ?? 0) <= this.#everyMs
   }
 
   /** Undefined if no copy is in doubt. */
@@ -149,16 +193,17 @@ export class Absence {
     return this.#doubt?.wasAwake === true && !this.#isInTouch
   }
 
+  /** Whether a version that this node wrote at `time` may have reached no other node before its latest return. */
+  wasAloneAt(time: Millis): boolean {
+    return this.#alone !== undefined && this.#alone.from <= time && time <= this.#alone.until
+  }
+
   /**
-   * Whether this node was cut off at `time`, and has been back for less than the grace time. What it wrote then reached no other node
-   * before its return, so no tombstone for it can have been purged yet.
+   * Whether this node was a home of all its copies, and in touch with other nodes, less than the grace time ago. A deletion that its copies
+   * have missed came after that, so the tombstone still exists. After a long partition, this saves the writes of the node's side.
    */
-  wasCutOffAt(time: Millis, wall: Millis): boolean {
-    if (this.#doubt?.wasAwake !== true) return false
-    const backAt = this.#isInTouch ? this.since : wall
-    return (
-      time >= this.#doubt.since - LAST_MESSAGES_MS && time <= backAt && wall < backAt + this.#init.graceMs
-    )
+  wasHomeOfAllLately(wall: Millis): boolean {
+    return this.#homeOfAllAt !== undefined && wall - this.#homeOfAllAt < this.#init.graceMs
   }
 
   /** Whether a message that arrives now may have been sent before a long pause. */
@@ -185,6 +230,8 @@ export interface QuarantineInit extends SurveyInit {
   readonly quorum: Quorum
   readonly graceMs: Millis
   readonly absence: Pick<Absence, 'doubt' | 'isCutOff'>
+  /** Whether this node may have acknowledged a version of the record that no other node has received. */
+  readonly mayBeOnlyCopy: (record: ObjectRecord) => boolean
   readonly isDown: (node: NodeId) => boolean
   readonly now: () => Millis
 }
@@ -219,8 +266,8 @@ const UNSURE: Failure = {
  * The price: an object that only this node still held, because all its other copies were lost meanwhile, is dropped if two homes are
  * witnesses. No object with fewer than three copies is dropped.
  *
- * A node that was running but cut off differs in two ways. It may have acknowledged writes with W = 1 by itself, so it doubts no such
- * object. And while it is still cut off, it serves its copies as it did before: it sends nothing to homes that are down.
+ * With W = 1, the node may have acknowledged writes by itself, during its absence or just before. It does not doubt those. And while it is
+ * still cut off, it serves its copies as it did before: it sends nothing to homes that are down.
  */
 export class Quarantine {
   readonly #init: QuarantineInit
@@ -242,7 +289,7 @@ export class Quarantine {
     if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === true) return false
     // Only a signed deletion ends an owned key, and that is never forgotten.
     if (isOwned(key)) return false
-    if (doubt.wasAwake && (ownQuorum(record) ?? this.#init.quorum).w === 1) return false
+    if (this.#init.mayBeOnlyCopy(record)) return false
     // Uptime records are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the
     // absence, too.
     const cutoff = doubt.since + this.#init.graceMs / 2

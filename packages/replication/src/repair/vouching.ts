@@ -19,8 +19,9 @@
 //                                      node merges the copies of the homes that know the record, so that its copy does not outlive a
 //                                      deletion that is being purged.
 //
-// A write that this node acknowledged alone (W = 1) while it was cut off is aged from the node's return. For other records this rule has
-// the same price as in long-absence.ts: the last surviving copy of an object is dropped if two homes are witnesses.
+// A copy does not count as old if it became a leftover within the grace time, as when a long partition heals, or if this node may have
+// acknowledged it alone (W = 1). For other records this rule has the same price as in long-absence.ts: the last surviving copy of an object
+// is dropped if two homes are witnesses.
 import {
   includes,
   isEmptyRecord,

@@ -36,6 +36,7 @@ import {
   ownQuorum,
   positionOf,
   recordOverflow,
+  sameDatabase,
   sameDot,
   sameRecord,
   TransitMap,
@@ -194,6 +195,11 @@ export class Replica {
   /** Whether this node has issued dots of that actor since it started. */
   hasWrittenAs(actor: Actor): boolean {
     return this.#ownActors.peek(actor) !== undefined
+  }
+
+  /** Whether this database has issued the dot, in any of its starts. */
+  hasIssued({ actor }: Dot): boolean {
+    return sameDatabase(actor, this.#rules.actor)
   }
 
   // ── what the disk answers ──

@@ -6,8 +6,7 @@
 // - a put or delete whose context (the versions that its client had seen) covers it;
 // - a delete without a context that had not finished when the put began. That includes a first attempt which its retry has overtaken.
 //
-// A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies. With W = 1, it is also excused
-// if its only holder was away for longer than tombstones are kept (sleepers.ts).
+// A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies.
 import type { Dot, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'
@@ -19,7 +18,7 @@ import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
 
 export const acknowledged: Checker = (story, plan) => {
   const safety = new WriteSafety(story, plan)
-  const holders = new Holders(story, plan)
+  const holders = new Holders(story)
   return story.operations.flatMap((operation): Violation[] => {
     const success = successOf(operation)
     const tag = tagOf(operation.request)
@@ -27,7 +26,7 @@ export const acknowledged: Checker = (story, plan) => {
     const dot = success.dots.at(-1)
     const { key } = operation.request
     if (dot === undefined || safety.isSafe(operation, dot)) return []
-    const lost = [...holders.lost(key, dot), ...holders.sleptAlone(key, dot)]
+    const lost = holders.lost(key, dot)
     if (lost.length >= quorumOf(plan, key).w) return []
     const isHeld = safety.tags.isHeld(key, tag)
     const missing = isHeld ? 'cannot be read, though a disk has it' : 'is lost'

@@ -1,13 +1,12 @@
 // Checks that deleted objects stay deleted in a simulated run. After an acknowledged delete, the final read (the "last look" of run/run.ts)
 // must not show any version that the delete's tombstone superseded.
 //
-// There are four exceptions:
+// There are these exceptions, which docs/replication.md lists under "Limits":
 //
-// - Homes refuse copies at their quotas.
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
 // - A node was away for longer than tombstones are kept (the grace time), and fewer than two of the key's replicas (homes) stayed up
-//   throughout to tell it about the deletion; or it was running but cut off, and the object has W = 1. The rules are in
+//   throughout, with room for all copies, to tell it about the deletion; or it wrote the version itself, with W = 1. The rules are in
 //   replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf, refusesCopies } from '../plan/plan.ts'
@@ -15,7 +14,7 @@ import { Holders } from './holders.ts'
 import { homesOf } from './homes.ts'
 import { Absences, WITNESSES, wasKeptForAll } from './sleepers.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
-import { mayResurrect, nameOf, supersedes } from './versions.ts'
+import { mayResurrect, nameOf, supersedes, VersionAuthors } from './versions.ts'
 
 /** A tombstone that an acknowledged delete wrote. */
 interface Tombstone {
@@ -29,19 +28,23 @@ interface Tombstone {
 export const buried: Checker = (story, plan) => {
   const tombstones = tombstonesOf(story)
   if (tombstones.length === 0 || mayResurrect(plan)) return []
-  const holders = new Holders(story, plan)
-  const { absentees: absent, cutOff } = new Absences(story, plan)
+  const holders = new Holders(story)
+  const absences = new Absences(story, plan)
+  const absent = absences.absentees
   const isWitnessed = (key: Key): boolean => {
-    // A home that has refused a copy is no witness, and the copies that are kept for it grow old.
-    if (refusesCopies(plan)) return false
     if (absent.size === 0) return true
-    if (cutOff.size > 0 && quorumOf(plan, key).w === 1) return false
+    // A home that has refused a copy is no witness.
+    if (refusesCopies(plan)) return false
     const homes = homesOf(story, plan, key)
     return (
       homes.filter((home) => !absent.has(home)).length >= WITNESSES &&
       !wasKeptForAll(story, absent, key, homes)
     )
   }
+  const authors = new VersionAuthors()
+  for (const event of story.only('sent', 'stored')) authors.note(event)
+  const mayBeOnlyCopy = (key: Key, dot: Dot): boolean =>
+    quorumOf(plan, key).w === 1 && absences.wasAway(authors.of(nameOf(key, dot)))
   const violations: Violation[] = []
   for (const operation of story.operations) {
     const success = successOf(operation)
@@ -49,7 +52,9 @@ export const buried: Checker = (story, plan) => {
     const { key } = operation.request
     for (const tombstone of tombstones) {
       if (tombstone.key !== key || !isWitnessed(key)) continue
-      const shown = success.replies.find(({ dot }) => supersedes(tombstone.record, dot))
+      const shown = success.replies.find(
+        ({ dot }) => supersedes(tombstone.record, dot) && !mayBeOnlyCopy(key, dot)
+      )
       if (shown === undefined || holders.lost(key, tombstone.dot).length >= quorumOf(plan, key).w) continue
       const message = `call ${operation.call} is shown ${nameOf(key, shown.dot)}, which call ${tombstone.call} had deleted`
       violations.push({ check: 'buried', message, at: operation.askedAt })

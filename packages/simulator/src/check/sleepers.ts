@@ -19,8 +19,6 @@ const NOTICE_MS = 5_000
 export class Absences {
   /** Nodes that were away, and all that joined after the first one left, or shortly before. They cannot tell what was deleted. */
   readonly absentees: ReadonlySet<NodeId>
-  /** Nodes that were running, but heard from no other node. */
-  readonly cutOff: ReadonlySet<NodeId>
   readonly #away: ReadonlySet<NodeId>
   readonly #graceMs: Millis
   /** The wall time by which each node that joined during the run, or seems to have, was known as a home. */
@@ -35,10 +33,6 @@ export class Absences {
     const late = faults.flatMap((step) => (step.do === 'join' && step.atMs >= begin ? [step.node] : []))
     // All other faults are shorter than the grace time. But the sleeper may be the only relay of other nodes.
     const cutOff = sleeps.length === 0 ? new Set<NodeId>() : unreached(story, graceMs - noticeMs)
-    for (const { node, unplugged } of sleeps)
-      if (unplugged) cutOff.add(node)
-      else cutOff.delete(node)
-    this.cutOff = cutOff
     this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
     this.absentees = new Set([...this.#away, ...late, ...seemingNewcomers(plan)])
     this.#graceMs = graceMs
@@ -46,6 +40,10 @@ export class Absences {
     for (const step of faults)
       if (step.do === 'join')
         this.#joinedAt.set(step.node, readingOf(AHEAD, FOUNDING_MS + step.atMs + noticeMs))
+  }
+
+  wasAway(node: NodeId | undefined): boolean {
+    return node !== undefined && this.#away.has(node)
   }
 
   /** Whether the home can tell that the copy's object was deleted. An isolated node may have written its copy after a latecomer joined. */
