@@ -12,7 +12,6 @@
 // (CockroachDB calls this quiescence). It rests once all followers have answered a heartbeat that says so. Any request rouses it.
 import type { Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
-import type { OrderCounts } from '../options.ts'
 import type { Log } from './log.ts'
 import { allVoters, isVoter, type Members, reachedByMajority, type Seat } from './members.ts'
 import type { Checkpoint, Entry, MessageOf, Pace, RaftMessage } from './messages.ts'
@@ -40,7 +39,7 @@ export interface LeaderInit {
   readonly isCurrent: () => boolean
   readonly committed: (index: number) => void
   readonly stepDown: () => void
-  readonly counts: OrderCounts
+  readonly counts: { add(name: 'malformedNotes'): void }
   /** An assertion has failed. `what` completes "the member was about to". */
   readonly broken: (what: string) => void
 }
