@@ -9,19 +9,19 @@ export type Tier = 'quick' | 'long'
 
 /** What starts a process or opens a socket. A quick file that does so by other means fails (unit.ts). */
 const REAL =
-  /from '(node:child_process|node:dgram|playwright-core)'|\b(createNode|createLibp2p\w*|start(Gateway|Bittorrent|Tracker|Mainline|LocalNetwork))\(|\.listen\(/
+  /from '(node:child_process|node:dgram|playwright-core)'|\b(createNode|createLibp2p\w*|start(Gateway|Bittorrent|Tracker|Mainline|LocalNetwork))\(|\.listen\(|new WebSocketServer\(/
 
 /** Files that are long although their sources do not show it: they compute for many seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
-  'examples/{readmes,strangers,topics/simulated,trackerless/trackerless}.test.ts',
+  'examples/{readmes,shopping-cart/cart,strangers,topics/simulated,trackerless/trackerless}.test.ts',
   'packages/bittorrent/test/{policy,swarm/swarm-object}.test.ts',
   'packages/cli/test/{arguments,dev}.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
-  'packages/simulator/test/mutations.test.ts',
+  'packages/simulator/test/{kept,mutations}.test.ts',
   'packages/storage/test/log.test.ts',
-  'packages/testing/test/{asking-all,busy-object,outbox,outbox-exports}.test.ts',
-  'sandbox/test/{attacks/sweep,faithfulness,isolation}.test.ts'
+  'packages/testing/test/{asking-all,busy-object,classes,outbox,outbox-exports}.test.ts',
+  'sandbox/test/{attacks/sweep,attempts,faithfulness,isolation}.test.ts'
 ]
 
 export function tierOf(file: string): Tier {
