@@ -1,7 +1,7 @@
 // Ordered objects on data folders that are wiped, restored, copied or damaged. A node that may have forgotten something must not vote.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { cp, rename, rm } from 'node:fs/promises'
+import { copyFile, cp, readdir, rename, rm } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -34,10 +34,20 @@ const copy = saving(async (nodes, name, to) => {
   await nodes.start(name)
 })
 
+const overwritten: Saving = async (nodes, name) => {
+  const [folder, saved] = [nodes.folderOf(name), nodes.folderOf(`${name}-saved`)]
+  await copy(nodes, name)
+  // Unlike `cp` of Node.js, this writes into the files that exist.
+  return async () => {
+    for (const file of await readdir(saved)) await copyFile(join(saved, file), join(folder, file))
+  }
+}
+
 for (const [what, save] of [
   ['an empty folder', nothing],
   ['its backup', backup],
-  ['an old copy of its folder', copy]
+  ['an old copy of its folder', copy],
+  ['files that were overwritten with an old copy', overwritten]
 ] as const)
   test(`a node on ${what} completes no majority that lacks a write, and returns as a newcomer`, async () => {
     await using nodes = new Nodes()

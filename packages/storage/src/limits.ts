@@ -28,7 +28,7 @@ export const KEY_MAX_BYTES = KEY_BYTES + 512
 export const VALUE_MAX_BYTES = 9 * MIB
 
 /** The largest batch: three of the largest values with their keys. Its pages are in memory until the commit. */
-const BATCH_MAX_BYTES = 28 * MIB
+export const BATCH_MAX_BYTES = 28 * MIB
 export const BATCH_MAX_CHANGES = 10_000
 
 /** How many bytes may wait for the disk. A disk with 50 MB/s needs a little more than a second for them. Further writes are refused. */

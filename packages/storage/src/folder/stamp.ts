@@ -2,7 +2,7 @@
 // stamp of the file that it lives in: its creation time or inode number, which the file system gives each new file, and which `cp`, `rsync`
 // and `tar` cannot carry over. Renaming the file or its folder keeps the stamp.
 //
-// A snapshot of the disk, or an old file written over this one in place, has a matching stamp and is not recognised.
+// An old file that is written over this one in place has a matching stamp. witness.ts recognises that.
 import { statSync } from 'node:fs'
 import type { LmdbEngine } from '../lmdb/engine.ts'
 

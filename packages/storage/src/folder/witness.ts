@@ -1,0 +1,112 @@
+// Detects a database whose files were overwritten in place with an older copy, as by `cp -a copy/. data/`. Such files keep their stamp
+// (stamp.ts), and their times cannot be told from those after a `chown`. But copying a file over another does not change the names in the
+// folder.
+//
+// So the folder has an empty file, the witness, whose name counts the writes. The database stores the same count, and the witness is renamed
+// after that is durable. A crash can leave the witness behind the database, but only an older database can be behind its witness.
+//
+//   halley.witness-17-1766781473     the count, and when the file was created
+//
+// A tool that removes unknown files, such as `rsync --delete --inplace`, brings back the old witness. It has to create that file, which
+// the time in its name then gives away.
+import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { steadyMs } from '@halley/clock'
+import { StorageError } from '../errors.ts'
+import { BATCH_MAX_BYTES, BATCH_MAX_CHANGES, checkBatch } from '../limits.ts'
+import type { Change, Storage } from '../port.ts'
+import { PRIVATE_FILE, removeFile } from './files.ts'
+
+const KEY = new TextEncoder().encode('witness')
+const NAME = /^halley\.witness-(\d+)-(\d+)$/
+
+/** Writes within this time share a count. Nobody copies a folder, and restores it after a crash that follows sooner. */
+const INTERVAL_MS = 10
+
+/** Room in a batch for the count. */
+const COUNT_BYTES = 32
+
+export interface WitnessOptions {
+  readonly folder: string
+  /**
+   * Called before the storage is returned. If the process ends before this resolves, the next start calls it again.
+   * @param isOlder the database lacks writes that were made in this folder. Otherwise it is a copy that may be current.
+   */
+  readonly whenCopied: (isOlder: boolean) => Promise<void>
+  /** Called when the witness can no longer be written. The storage keeps working. */
+  readonly onFailure: (error: Error) => void
+}
+
+/** Checks the database against the witness of its folder. Returns the storage that keeps the witness up to date. */
+export async function witnessed(storage: Storage, options: WitnessOptions): Promise<Storage> {
+  const { folder, whenCopied, onFailure } = options
+  const found = readdirSync(folder).flatMap((name) => {
+    const [, count, born] = NAME.exec(name) ?? []
+    return born === undefined ? [] : [{ path: join(folder, name), count: Number(count), born }]
+  })
+  let count = storedCount(storage)
+  const isOlder = found.some((witness) => witness.count > count)
+  const isCopy = found.some(({ path, born }) => born !== '0' && ![born, '0'].includes(birthOf(path, folder)))
+  if (isOlder || isCopy) await whenCopied(isOlder)
+  let current = isOlder || isCopy ? undefined : found.pop()
+  for (const { path } of found) await removeFile(path)
+
+  let countedAt = Number.NEGATIVE_INFINITY
+  let isFailing = false
+  const advance = (to: number): void => {
+    try {
+      current ??= create(folder)
+      const path = join(folder, `halley.witness-${to}-${current.born}`)
+      renameSync(current.path, path)
+      current = { ...current, path }
+      isFailing = false
+    } catch (error) {
+      // Somebody may have removed it.
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') current = undefined
+      if (!isFailing) onFailure(error as Error)
+      isFailing = true
+    }
+  }
+  return {
+    ...storage,
+    async write(changes) {
+      if (steadyMs() - countedAt < INTERVAL_MS || !hasRoomForCount(changes)) return storage.write(changes)
+      countedAt = steadyMs()
+      const next = ++count
+      await storage.write([...changes, { space: 'meta', key: KEY, value: Buffer.from(String(next)) }])
+      advance(next)
+    }
+  }
+}
+
+/** A batch that only removes must stay so, because a full disk still takes it. */
+function hasRoomForCount(changes: readonly Change[]): boolean {
+  return (
+    changes.some(({ value }) => value !== null) &&
+    changes.length < BATCH_MAX_CHANGES &&
+    checkBatch(changes) + COUNT_BYTES <= BATCH_MAX_BYTES
+  )
+}
+
+/** A damaged count cannot show that the database is current. */
+function storedCount(storage: Storage): number {
+  try {
+    return Number(Buffer.from(storage.read('meta', KEY) ?? []).toString())
+  } catch (error) {
+    if (error instanceof StorageError && error.code === 'CORRUPT_VALUE') return 0
+    throw error
+  }
+}
+
+function create(folder: string): { path: string; count: number; born: string } {
+  const path = join(folder, 'halley.witness-0-0')
+  writeFileSync(path, '', { mode: PRIVATE_FILE })
+  return { path, count: 0, born: birthOf(path, folder) }
+}
+
+/** '0' where the time cannot be relied on (stamp.ts). A new file has not changed yet, so the folder shows whether the system records it. */
+function birthOf(file: string, folder: string): string {
+  const { birthtimeNs, ctimeNs } = statSync(folder, { bigint: true })
+  const isRecorded = process.platform === 'linux' && birthtimeNs !== ctimeNs
+  return isRecorded ? String(statSync(file, { bigint: true }).birthtimeNs) : '0'
+}
