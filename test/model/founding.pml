@@ -1,111 +1,69 @@
-// Founding: the groups are founded automatically at most once under each cluster id.
-// The code: network/src/cluster/gate.ts, halley/src/adapters/cluster.ts, and `#foundIfFounder` in order/src/order.ts.
+// Founding: the groups are created automatically at most once.
+// The code: order/src/groups/creation.ts.
 //
-// The model allows more than the code does: a node may take over any node's id at any time, and the founder's survey may learn nothing.
-// Left out: foundings by an operator, a founding that a node brings along from an earlier id, and N = 1, where a node founds without company,
-// also on a backup from before it had any. The nodes report such foundings if they meet.
+// Three nodes, of which two may be candidates. Messages are never removed, so they may be lost, repeated and reordered.
+// Left out: foundings by an operator, nodes before form 21, and electorates that differ.
 #include "safeguards.h"
 
 mtype = {
-  OnlyMaker,       // only the node that made up the id founds
-  OwnNameIgnored,  // a node does not believe others that it is the maker
-  MakerReplaced,   // a node that takes over an id drops the maker of its old one
-  CopyForgets,     // a restored backup is no longer the maker
-  CompanyFirst,    // a node that has always been alone does not found
-  CheckedAgain,    // the founder checks after its survey that it still is the founder
-  DurableFirst,    // nobody hears of a founding before it is durable
-  DamageCounts     // a damaged record of a founding still shows that there was one
+  Majority,        // a candidate needs the pledges of most nodes
+  DurablePledge,   // a pledge outlives a restart
+  RoundCompared,   // a release frees only the pledge to that round
+  WinnerKeeps,     // a candidate that has created the groups releases nothing
+  ForgetfulAsksAll // a node that has lost its disk counts only if all nodes have pledged
 }
 
-#define NODES 2
-#define IDS 3
-#define FAULTS 2
-#define NOBODY 255
+#define NODES 3
+#define ROUNDS 3
+#define FAULTS 1
 
-// What a node knows of its cluster. Id 0: none yet.
-typedef Kept { byte id; byte maker = NOBODY; bool isShared }
-
-#define ABSENT 0
-#define INTACT 1
-#define DAMAGED 2
-typedef Disk { Kept kept; byte founding }
-
-Kept kept[NODES]
-Disk disk[NODES]
-Disk backup  // of node 0
-bool knows[NODES]  // of a founding
-byte ids, faults
-bool isFounded[IDS + 1]
+// Round 0 is none. Each round belongs to one candidate.
+byte rounds, faults, foundings
+byte owner[ROUNDS + 1]
+byte current[NODES]
+byte pledge[NODES]
+// Messages: the voters that have pledged to each round, those of them that may have forgotten, and the releases.
+byte pledged[ROUNDS + 1], doubtful[ROUNDS + 1]
+bool released[ROUNDS + 1]
+bool hasFounded[NODES], isForgetful[NODES]
 
 #define self _pid
-#define other (1 - _pid)
-#define own kept[self]
-#define isFounder (own.id != 0 && (own.isShared -> own.maker == self || without(OnlyMaker) : without(CompanyFirst)))
-#define isUnfounded (!knows[self] && (disk[self].founding == ABSENT || without(DamageCounts)))
-#define toldMaker (kept[other].maker != self || without(OwnNameIgnored) -> kept[other].maker : NOBODY)
+#define bit (1 << _pid)
+#define count(set) (((set) & 1) + (((set) >> 1) & 1) + (((set) >> 2) & 1))
+#define sure(r) (without(ForgetfulAsksAll) -> pledged[r] : pledged[r] & ~doubtful[r])
+#define wins(r) ((pledged[r] & bit) && (count(pledged[r]) == NODES || 2 * count(sure(r)) > NODES || without(Majority)))
 
-inline copy(to, from) {
-  to.id = from.id; to.maker = from.maker; to.isShared = from.isShared
+inline claimed(r) {
+  pledge[self] = r
+  pledged[r] = pledged[r] | bit
+  doubtful[r] = doubtful[r] | (isForgetful[self] -> bit : 0)
 }
 
-inline announce() {
-  assert(!isFounded[writing])
-  isFounded[writing] = true
-  knows[self] = true
-}
-
-inline restart() {
-  faults++
-  copy(own, disk[self].kept)
-  knows[self] = (disk[self].founding == INTACT)
-  isSurveying = false
-  writing = 0
-}
+#define mayPledge(r) (r <= rounds && pledge[self] == 0 && !hasFounded[self])
+#define mayRelease(r) (r <= rounds && owner[r] == self && current[self] != r && (!hasFounded[self] || without(WinnerKeeps)))
+#define isFreed(r) (released[r] && pledge[self] != 0 && owner[r] == owner[pledge[self]] && (pledge[self] == r || without(RoundCompared)))
 
 active [NODES] proctype node() {
-  bool isSurveying
-  byte writing  // the id under which a founding is on its way to the disk
   do
-  // The cluster id. An earlier version makes one up without recording the maker.
-  :: atomic { own.id == 0 && ids < IDS -> ids++; own.id = ids; if :: own.maker = self :: skip fi }
-  :: d_step { kept[other].id != 0 && kept[other].id != own.id ->
-       own.id = kept[other].id; own.isShared = true
-       own.maker = (toldMaker == NOBODY && without(MakerReplaced) -> own.maker : toldMaker) }
-  :: d_step { own.id != 0 && kept[other].id == own.id ->
-       own.isShared = true
-       own.maker = (own.maker == NOBODY -> toldMaker : own.maker) }
-  :: d_step { self == 0 -> copy(disk[0].kept, own) }
+  :: d_step { self < 2 && rounds < ROUNDS && !hasFounded[self] -> rounds++; owner[rounds] = self; current[self] = rounds }
+  :: d_step { current[self] != 0 -> current[self] = 0 }
+  :: d_step { mayPledge(1) -> claimed(1) }
+  :: d_step { mayPledge(2) -> claimed(2) }
+  :: d_step { mayPledge(3) -> claimed(3) }
+  :: d_step { mayRelease(1) -> released[1] = true }
+  :: d_step { mayRelease(2) -> released[2] = true }
+  :: d_step { mayRelease(3) -> released[3] = true }
+  :: d_step { isFreed(1) || isFreed(2) || isFreed(3) -> pledge[self] = 0 }
+  :: d_step { current[self] != 0 && !hasFounded[self] && wins(current[self]) ->
+       hasFounded[self] = true
+       foundings++
+       assert(foundings == 1) }
 
-  // The founding.
-  :: d_step { isFounder && isUnfounded && writing == 0 -> isSurveying = true }
-  :: d_step { isSurveying ->
-       isSurveying = false
-       if
-       :: isUnfounded && (isFounder || without(CheckedAgain)) ->
-          writing = own.id
-          if :: without(DurableFirst) -> announce() :: else fi
-       :: else
-       fi }
-  :: d_step { writing != 0 ->
-       disk[self].founding = INTACT
-       if :: !without(DurableFirst) -> announce() :: else fi
-       writing = 0 }
-  :: d_step { knows[other] && kept[other].id == own.id && writing == 0 -> knows[self] = true }
-  :: d_step { knows[self] -> disk[self].founding = INTACT }
-
-  // Faults, at node 0: a crash, a damaged record, a wiped disk, a restored backup. The node keeps its identity.
-  :: d_step { self == 0 && backup.kept.id == 0 && disk[0].kept.id != 0 ->
-       copy(backup.kept, disk[0].kept); backup.founding = disk[0].founding }
-  :: atomic { self == 0 && faults < FAULTS ->
-       if
-       :: skip
-       :: disk[0].founding == INTACT -> disk[0].founding = DAMAGED
-       :: disk[0].founding = ABSENT
-          disk[0].kept.id = 0; disk[0].kept.maker = NOBODY; disk[0].kept.isShared = false
-       :: backup.kept.id != 0 ->
-          copy(disk[0].kept, backup.kept); disk[0].founding = backup.founding
-          if :: backup.kept.maker == 0 && !without(CopyForgets) -> disk[0].kept.maker = NOBODY :: else fi
-       fi
-       restart() }
+  // Faults: a crash, and the loss of a voter's disk.
+  :: d_step { faults < FAULTS ->
+       faults++
+       current[self] = 0
+       pledge[self] = (without(DurablePledge) -> 0 : pledge[self]) }
+  :: d_step { self == 2 && faults < FAULTS -> faults++; pledge[self] = 0; isForgetful[self] = true }
   od
 }

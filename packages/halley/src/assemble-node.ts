@@ -2,7 +2,7 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { join } from 'node:path'
-import { every, wallMs } from '@halley/clock'
+import { every, steadyMs, wallMs } from '@halley/clock'
 import {
   actorOfStart,
   FRAME_BYTES,
@@ -22,14 +22,15 @@ import {
 } from '@halley/network'
 import { type Input, Node, seatsOn } from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
-import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/storage'
+import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
 import { AddressBook } from './adapters/address-book.ts'
 import { classPartsOf } from './adapters/class-parts.ts'
 import { beginningsOf, clusterOptions, clusterSettings, forgetMaker } from './adapters/cluster.ts'
-import { prepareDataFolder } from './adapters/data-folder.ts'
+import { hasOnlyIdentity, prepareDataFolder } from './adapters/data-folder.ts'
 import { epochOf, REQUIRED_NOTES, readUptime } from './adapters/disk.ts'
 import { dropLocals } from './adapters/disk-copied.ts'
 import { diskSources } from './adapters/disk-sources.ts'
+import { ElectorateFile, markForgetful } from './adapters/electorate-file.ts'
 import { evaluate } from './adapters/evaluate.ts'
 import { MembershipFile } from './adapters/membership-file.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
@@ -79,6 +80,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   // A wrong setting is refused before anything is opened.
   const audience = new Audience(clusterSettings(options))
   if (options.data !== undefined) prepareDataFolder(options.data)
+  const isWiped = options.data !== undefined && hasOnlyIdentity(options.data)
   const identity = await identityOf(options)
   const counters = new Counters()
   const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
@@ -87,6 +89,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   health.provider = provider
   const storage = health.disk.watched(await storageOf(options, identity, health))
   closers.push(() => storage.close())
+  if (isWiped) await markForgetful(storage)
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
   const storedRing = membership.read()
   // Copies of always-writable objects, and memberships (seats) in the Raft groups of ordered objects.
@@ -99,6 +102,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   closers.push(async () => poster?.close())
 
   const addressBook = new AddressBook(storage, () => counters.add('addressBookFailures'))
+  const electorate = new ElectorateFile(storage, [...addressBook.nodes.keys()], () =>
+    counters.add('addressBookFailures')
+  )
   const boot = firstMessageId()
   const trust = trustOf(options, [...addressBook.nodes.values()].flat())
   const node = new Node({
@@ -113,6 +119,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     options: { ...settings, ...trust },
     disk: orderDisk(storage),
     sources: diskSources(storage),
+    electorate: () => electorate.current,
     classOf: (key) => classes.catalog.classOf(key),
     verifier: { isSigned, isOwnCluster: (name) => audience.includes(name) }
   })
@@ -192,7 +199,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   })
   const network = await joinNetwork(options, cluster, addressBook, lastPorts, identity, driver)
   closers.push(() => network.stop())
-  closers.push(keepAddressBook(addressBook, network))
+  closers.push(keepAddressBook(addressBook, electorate, network, node))
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
   if (settings.placement === 'xor') closers.push(watchNeighbours(network, feed))
   const isRefusedByCluster = network.cluster?.().misfit !== undefined
@@ -271,23 +278,40 @@ async function storageOf(
   { id }: Identity,
   { log }: Health
 ): Promise<Storage> {
-  return data === undefined
-    ? createMemoryStorage({ actor: randomBytes(8).toString('hex') })
-    : openLmdbStorage({
-        folder: data,
-        owner: id,
-        replaceDamaged: refill,
-        compact,
-        vital: REQUIRED_NOTES,
-        // A backup is taken from a running node, so it is never a moved folder.
-        whenCopied: async (storage, isBackup) => {
-          if (moved && !isBackup) return
-          await dropLocals(storage, log)
-          await forgetMaker(storage, id)
-          if ((await dropSeats(storage)) > 0) log(SEATS_DROPPED)
-        }
-      })
+  if (data === undefined) return createMemoryStorage({ actor: randomBytes(8).toString('hex') })
+  // A folder that is known to be out of date is never a moved one. A backup is taken from a running node.
+  const whenCopied = async (storage: Storage, isOlder: boolean): Promise<void> => {
+    if (moved && !isOlder) return
+    await dropLocals(storage, log)
+    await forgetMaker(storage, id)
+    await markForgetful(storage)
+    if ((await dropSeats(storage)) > 0) log(SEATS_DROPPED)
+  }
+  const storage = await openLmdbStorage({
+    folder: data,
+    owner: id,
+    replaceDamaged: refill,
+    compact,
+    vital: REQUIRED_NOTES,
+    whenCopied
+  })
+  return witnessed(storage, {
+    folder: data,
+    whenCopied: (isOlder) => whenCopied(storage, isOlder),
+    onFailure: ({ message }) => log({ ...WITNESS_FAILED, cause: message })
+  }).catch(async (error: unknown) => {
+    await storage.close()
+    throw error
+  })
 }
+
+const WITNESS_FAILED = {
+  level: 'warn',
+  event: 'witness-failed',
+  message:
+    'the file halley.witness-… cannot be renamed, so an older copy that is written over the data folder may go unnoticed',
+  remedy: 'Let the node create and rename files in its data folder'
+} as const
 
 const SEATS_DROPPED = {
   level: 'warn',
@@ -348,9 +372,22 @@ async function joinNetwork(
 /** Milliseconds between two comparisons of the address book with the connected peers. Only changes are written. */
 const ADDRESS_BOOK_MS = 500
 
-/** Keeps the address book up to date. Returns a function that stops this, after a last update. */
-function keepAddressBook(addressBook: AddressBook, network: Network): () => Promise<void> {
-  const write = (): Promise<void> => addressBook.write(network.peers())
+/** By then a node has met the others that are up. */
+const SETTLED_MS = 60_000
+
+/** Keeps the address book and the electorate up to date. Returns a function that stops this, after a last update. */
+function keepAddressBook(
+  addressBook: AddressBook,
+  electorate: ElectorateFile,
+  network: Network,
+  node: Node
+): () => Promise<void> {
+  const settledAt = steadyMs() + SETTLED_MS
+  const write = async (): Promise<void> => {
+    const peers = network.peers()
+    const hasVote = node.groups === undefined && node.membership === undefined
+    await Promise.all([addressBook.write(peers), hasVote && electorate.update(peers, steadyMs() > settledAt)])
+  }
   void write()
   const end = every(ADDRESS_BOOK_MS, () => void write())
   return async () => {

@@ -43,22 +43,29 @@ test('a cluster that uses no ordered objects stores nothing for them, whatever o
   }
 })
 
-test('without the founder requests name `recover`, and a founder that returns founds nothing more', async () => {
+test('the groups are created without the first node, which creates no others when it returns', async () => {
   await using nodes = new Nodes()
-  await nodes.start('a')
-  await nodes.start('b', IMPATIENT)
-  await nodes.start('c')
+  await nodes.start('abc')
   await nodes.stop('a')
-  await assert.rejects(nodes.at('b').ordered.get('tickets'), {
-    code: 'FOUNDER_UNREACHABLE',
-    message: /halley recover/
-  })
-  assert.deepEqual(await nodes.at('c').ordered.recover(), { founded: true, groups: [] })
   await nodes.at('c').ordered.put('tickets', { code: TICKETS })
   await nodes.start('a')
   assert.equal(await nodes.draw('a'), 1)
   await nodes.whole()
   assert.deepEqual(await nodes.at('a').ordered.recover(), { founded: false, groups: [] })
+})
+
+test('a minority creates no groups, also after a restart, until an operator says so', async () => {
+  await using nodes = new Nodes()
+  await nodes.start('abcde')
+  await nodes.stop('ab')
+  await nodes.stop()
+  await nodes.start('ab', IMPATIENT)
+  await assert.rejects(nodes.at('a').ordered.get('tickets'), {
+    code: 'FOUNDER_UNREACHABLE',
+    message: /did not/
+  })
+  assert.deepEqual(await nodes.at('b').ordered.recover(), { founded: true, groups: [] })
+  await nodes.whole(2)
 })
 
 test('two foundings that meet are logged, and each side keeps its own objects', async () => {
@@ -159,6 +166,25 @@ test('`leave` returns only when the node is replaced, so a member may fail at on
   await nodes.stop([leaver, failing])
   const rest = nodes.nameOf(nodes.all[0]?.id)
   assert.deepEqual([await nodes.draw(rest, 'before'), await nodes.draw(rest)], [1, 2])
+})
+
+test('`leave` is refused if no node could replace the member, unless that is down', async () => {
+  await using nodes = new Nodes({ placement: 'ring' })
+  await nodes.start('abc')
+  await nodes.found()
+  const { id } = nodes.at('c')
+  for (const name of 'ac') await assert.rejects(nodes.at(name).leave(id), { code: 'LAST_MEMBER' })
+  await nodes.stop('c')
+  await until(() =>
+    nodes
+      .at('a')
+      .leave(id)
+      .then(
+        () => true,
+        ({ code }) => assert.equal(code, 'LAST_MEMBER')
+      )
+  )
+  await nodes.whole(2)
 })
 
 test('a node that stops while it leaves starts again, although it holds nothing but seats', async () => {

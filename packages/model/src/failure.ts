@@ -162,8 +162,9 @@ export const FAILURES = {
     retry: false
   },
   LAST_MEMBER: {
-    means: 'the only member of a ring cannot leave it: nobody could take over its objects',
-    advice: 'Let another node join first, or just stop this one.',
+    means:
+      'no other member of the ring could take over the objects of this one, or its place in the groups of ordered objects',
+    advice: 'Let another node join first. Or stop this one, and remove it at another member.',
     retry: false
   },
   // the object

@@ -54,7 +54,9 @@ export const FORMS = {
   /** The queries of groups that take and read cuts, and that export, import and cancel sends. */
   cuts: 19,
   /** The flag `full` of a `record`. */
-  full: 20
+  full: 20,
+  /** The notes `claim`, `pledge` and `release`, by which nodes agree on who creates the groups. */
+  pledges: 21
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

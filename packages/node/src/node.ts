@@ -30,7 +30,7 @@ import {
   type NodeId
 } from '@halley/model'
 import { Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
-import type { OrderDisk } from '@halley/order'
+import type { Electorate, OrderDisk } from '@halley/order'
 import { groupOf } from '@halley/order'
 import {
   type ComparisonState,
@@ -83,6 +83,8 @@ export interface NodeInit {
   readonly disk?: OrderDisk
   /** Read directly as well. If absent, this node sends all code whole. */
   readonly sources?: StoredSources
+  /** The nodes that have to agree on the creation of the groups, outside a ring. */
+  readonly electorate?: () => Electorate
   /** The version of the class that a key belongs to, from this node's copy of the catalog. */
   readonly classOf?: (key: Key) => ClassVersion | undefined
 }
@@ -142,6 +144,7 @@ export class Node {
     verifier,
     disk = NO_DISK,
     sources = NO_SOURCES,
+    electorate = () => ({ nodes: [], mayHaveForgotten: false }),
     classOf
   }: NodeInit) {
     const wall = (): Millis => this.#wall
@@ -211,6 +214,8 @@ export class Node {
       secret,
       disk,
       lacks,
+      electorate,
+      isMisfit: () => this.#clusterMismatch !== undefined,
       wall: () => wall() + clockAhead(),
       membership: () => this.membership,
       answer: (id, response) => this.#answered(id, response),
@@ -398,6 +403,7 @@ export class Node {
         this.peers.connected(input.peer, now, input.version)
         this.membership?.connected(input.peer, now)
         this.#sendHeldMessages(input.peer)
+        this.#ordered.order.met(input.peer)
         return replication.up(input.peer, now)
       case 'peer.lost':
         if (!this.isDown(input.peer)) this.#coordinator.repeats.missedUntil(now)
@@ -443,7 +449,7 @@ export class Node {
       case 'membership.unstored':
         return this.membership?.unstored(now)
       case 'membership.leave':
-        return this.membership?.leave(input.id, input.member, now)
+        return this.#leave(input.id, input.member, now)
       case 'order.written':
       case 'order.unwritten':
       case 'order.beginnings':
@@ -482,6 +488,12 @@ export class Node {
     else if (message.type === 'ordered') this.#ordered.order.receive(from, message.body)
     else if (isGossip(message)) this.membership?.receive(from, message, now)
     else this.#replication.receive(from, message, now)
+  }
+
+  #leave(id: number, member: NodeId, now: Millis): void {
+    const failure = this.isDown(member) ? undefined : this.#ordered.refusalToLeave(member)
+    if (failure === undefined) this.membership?.leave(id, member, now)
+    else this.#emit({ type: 'membership.departed', id, failure })
   }
 
   #watch({ id, request, caller: claimed, seen }: Input & { type: 'client.watch' }): void {

@@ -15,7 +15,7 @@ import {
   TransitMap
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
-import { Order, type OrderDisk, type OrderedEvent } from '@halley/order'
+import { type Electorate, failuresSurvived, Order, type OrderDisk, type OrderedEvent } from '@halley/order'
 import { REPLICATION_COUNTS, type Replication } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
@@ -33,7 +33,11 @@ export interface OrderedInit {
   readonly replication: Pick<Replication, 'nodesOf'>
   readonly membership: () => Membership | undefined
   readonly proofs: Proofs
+  readonly reads: PeerForms['reads']
   readonly lacks: PeerForms['lacks']
+  /** In a ring, its members replace the nodes of this. */
+  readonly electorate: () => Electorate
+  readonly isMisfit: () => boolean
   readonly now: () => Millis
   /** The wall clock that most nodes agree on. */
   readonly wall: () => Millis
@@ -69,7 +73,7 @@ export class Ordered {
   readonly #requests = new TransitMap<number, () => void>()
 
   constructor(init: OrderedInit) {
-    const { self, objects, replication, membership, proofs, lacks, now, nextTurn } = init
+    const { self, objects, replication, membership, proofs, reads, lacks, now, nextTurn } = init
     this.#init = init
     this.order = new Order({
       ...init,
@@ -77,9 +81,13 @@ export class Ordered {
         list: (group, found) => replication.nodesOf(groupName(group), now(), found),
         isOutdated: (node) => node !== self && lacks(node, GROUP_FORM),
         lacksCuts: (node) => node !== self && lacks(node, FORMS.cuts),
+        readsPledges: (node) => node === self || reads(node, FORMS.pledges),
+        lacksPledges: (node) => node !== self && lacks(node, FORMS.pledges),
+        isMisfit: init.isMisfit,
         hasLeft: (node) =>
           membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
       },
+      electorate: () => ({ ...init.electorate(), ...(membership() && { nodes: this.#ringMembers }) }),
       prove: (request, caller) => proofs.prove(request, caller),
       mayExport: (node) => mayExport(init.options, node),
       run: (event) => {
@@ -97,6 +105,22 @@ export class Ordered {
   /** The number of requests in flight. */
   get requests(): number {
     return this.#requests.size
+  }
+
+  get #ringMembers(): NodeId[] {
+    return this.#init.membership()?.members.flatMap(({ id, status }) => (status === 'joined' ? id : [])) ?? []
+  }
+
+  /** Why a member that is up must not leave the ring: the groups could not replace it, and would survive fewer failures without it. */
+  refusalToLeave(member: NodeId): Failure | undefined {
+    const members = this.#ringMembers
+    const survived = (nodes: number): number => failuresSurvived(Math.min(nodes, this.#init.options.quorum.n))
+    const isHarmless = survived(members.length - 1) === survived(members.length)
+    if (this.order.groups === undefined || !members.includes(member) || isHarmless) return undefined
+    return {
+      code: 'LAST_MEMBER',
+      message: `no node could replace ${member} in the groups of ordered objects, which would have only ${members.length - 1} members and survive fewer failures. Let another node join first. To shrink the ring anyway, stop this member and remove it at another with "halley leave ${member}"`
+    }
   }
 
   /** Starts a request from one of this node's clients or watchers. */

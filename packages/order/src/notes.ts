@@ -13,6 +13,8 @@ import type {
   Span,
   Totals
 } from '@halley/model'
+import type { Pledge } from './disk/layout.ts'
+import type { Electorate } from './groups/electorate.ts'
 import type { Backlog, Delivered, Delivery, Recorded, SavedSend, SendsPage, Serial } from './outbox/format.ts'
 import type { Members, Seat } from './raft/members.ts'
 import type { Position, RaftMessage } from './raft/messages.ts'
@@ -192,7 +194,7 @@ export type NoteBody =
   /** A leader says that the seat is not needed. */
   | { readonly type: 'dismiss'; readonly seat: Seat; readonly term: number }
   /**
-   * Who leads the group? Answered by `found`. `founds`: a client waits, so the founder should create the groups if there are none. `stray`:
+   * Who leads the group? Answered by `found`. `founds`: a client waits, so the groups should be created if there are none. `stray`:
    * the sender has a seat that hears from no leader.
    */
   | {
@@ -206,6 +208,10 @@ export type NoteBody =
   | { readonly type: 'answer'; readonly origin: NodeId; readonly id: number; readonly result: Result }
   /** An operator has the node begin the note's era from the data that it has, as the only member. */
   | { readonly type: 'recover' }
+  /** These three decide who creates the groups (groups/creation.ts). */
+  | { readonly type: 'claim'; readonly round: number }
+  | ({ readonly type: 'pledge' } & Pledge & Electorate)
+  | { readonly type: 'release'; readonly round: number }
 
 /** @property era counts the forced recoveries of the group. A later era ends all seats of earlier ones. */
 export type Note = NoteBody & { readonly group: number; readonly era: number }

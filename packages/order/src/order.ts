@@ -7,8 +7,8 @@
 //
 // A service also delivers the messages and webhooks of its objects (outbox/).
 //
-// The groups are founded once, at the first ordered request, by the node that generated the cluster's id. Until then this core sends
-// nothing, stores nothing and has no deadline.
+// The groups are founded once, at the first ordered request, by a node that most others agree on (groups/creation.ts). Until then this core
+// sends nothing, stores nothing and has no deadline.
 //
 // Terms that Raft does not have:
 //
@@ -33,7 +33,9 @@ import {
   sha256
 } from '@halley/model'
 import type { Change, Disk } from './disk/journal.ts'
-import { FOUNDING_KEY, type Founding } from './disk/layout.ts'
+import type { Founding } from './disk/layout.ts'
+import { type Beginnings, Creation } from './groups/creation.ts'
+import type { Electorate } from './groups/electorate.ts'
 import { groupOf } from './groups/group-of.ts'
 import { Seats, seatsOn } from './groups/seats.ts'
 import type { Placement } from './groups/steward.ts'
@@ -58,7 +60,7 @@ import { type GroupView, Survey } from './origin/survey.ts'
 import { Watches } from './origin/watches.ts'
 import { type MailEffect, NodeCouriers } from './outbox/couriers.ts'
 import type { Backlog } from './outbox/format.ts'
-import { nodeOf } from './raft/members.ts'
+import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { decodePacket, encodePackets } from './wire/notes.ts'
 
 export type OrderEffect =
@@ -78,6 +80,7 @@ export interface OrderInit {
   readonly options: OrderOptions
   readonly disk: Disk
   readonly placement: Placement
+  readonly electorate: () => Electorate
   readonly now: () => Millis
   /** The wall clock that most nodes agree on. */
   readonly wall: () => Millis
@@ -90,14 +93,6 @@ export interface OrderInit {
   /** A watched key may have changed. */
   readonly onChange: (key: Key) => void
   readonly emit: (effect: OrderEffect) => void
-}
-
-/** What the network knows about which node founded the cluster. */
-export interface Beginnings {
-  /** The node that generated the cluster's id. There is at most one, so it may found the groups. */
-  readonly founder?: NodeId | undefined
-  /** Whether this node has never been in a cluster with others. */
-  readonly isAlone: boolean
 }
 
 /** After the disk has refused a write, the seats start again from what it has. */
@@ -113,12 +108,12 @@ export class Order {
   readonly #init: OrderInit
   readonly #router: Router
   readonly #survey: Survey
+  readonly #creation: Creation
   /** Undefined after a refused write. */
   #seats: Seats | undefined
   #reopenAt: Millis = Number.POSITIVE_INFINITY
   #founding: Founding | undefined
   #beginnings: Beginnings = { isAlone: false }
-  #isAboutToFound = false
   readonly #outbox = new Map<NodeId, Note[]>()
   /** Nodes whose notes must not wait. */
   readonly #urgent = new Set<NodeId>()
@@ -130,13 +125,23 @@ export class Order {
 
   constructor(init: OrderInit) {
     const founding = (): Founding | undefined => this.#founding
+    const beginnings = (): Beginnings => this.#beginnings
     this.#init = init
     this.#router = new Router({
       ...init,
       founding,
-      founder: () => this.#founder,
-      isAlone: () => this.#beginnings.isAlone,
+      beginnings,
+      missing: () => this.#creation.missing,
       send: this.#send
+    })
+    this.#creation = new Creation({
+      ...init,
+      n: init.options.quorum.n,
+      prng: createPrng(`${init.secret} creation`),
+      beginnings,
+      journal: () => this.#seats?.journal,
+      send: (to, note) => this.#send(to, { ...note, group: 0, era: 0 }),
+      create: () => this.#seats?.found()
     })
     this.couriers = new NodeCouriers(this.#router, init.emit)
     this.#survey = new Survey({ router: this.#router, founding, now: init.now })
@@ -250,8 +255,14 @@ export class Order {
       this.#foreign(from)
     else {
       const isCommon = founding !== undefined && this.#founding !== undefined
-      for (const note of notes) if (isCommon || note.type === 'find' || isBlank(note)) this.#take(from, note)
+      for (const note of notes)
+        if (isCommon || note.type === 'find' || isBlank(note) || isAboutCreation(note)) this.#take(from, note)
     }
+  }
+
+  /** A node that knows of the groups can never help to create others, so each node hears of them as soon as it connects. */
+  met(node: NodeId): void {
+    if (this.#founding !== undefined) this.#send(node, GREETING)
   }
 
   /** The connection to a node broke. */
@@ -336,9 +347,12 @@ export class Order {
     }
     if (note.type === 'ask') return this.#asked(from, note)
     if (note.type === 'answer') return this.#answered(from, note)
+    const isFounded = this.#founding !== undefined
+    if (isAboutCreation(note)) return isFounded ? this.met(from) : this.#creation.receive(from, note)
     this.#seats?.receive(from, note)
-    if (note.type === 'find' && note.founds) this.#foundIfFounder()
+    if (note.type === 'find' && note.founds && !isFounded) this.#creation.need(from)
     if (note.type !== 'found') return
+    if (!isFounded) this.#creation.blank(from)
     this.#router.found(from, note)
     this.#survey.found(from, note)
   }
@@ -386,38 +400,13 @@ export class Order {
 
   // ── the founding ──
 
-  /**
-   * A node that has never had a peer founds nothing, unless it is meant to be alone. It may be the first node of an existing cluster, back
-   * on an empty disk, and would say that none of that cluster's objects exist.
-   */
-  get #founder(): NodeId | undefined {
-    const { founder, isAlone } = this.#beginnings
-    return isAlone && this.#init.options.quorum.n > 1 ? undefined : founder
-  }
-
-  /** A damaged record of a founding cannot be read, but still shows that there was one. */
-  get #mayFound(): boolean {
-    const { self, disk } = this.#init
-    return this.#founding === undefined && this.#founder === self && disk.read(FOUNDING_KEY) === undefined
-  }
-
-  /** The founder asks around first: an operator may have founded the groups while it was away. */
-  #foundIfFounder(): void {
-    if (!this.#mayFound || this.#isAboutToFound) return
-    this.#isAboutToFound = true
-    this.#survey.begin(() => {
-      this.#isAboutToFound = false
-      // The node may have joined another cluster meanwhile.
-      if (this.#mayFound) this.#seats?.found()
-    })
-  }
-
   #noticeFounding(): void {
     const founding = this.#seats?.founding
     if (this.#founding !== undefined || founding === undefined) return
     this.#founding = founding
     this.#router.founded(founding)
     this.#survey.founded()
+    for (const node of this.#init.electorate().nodes) if (node !== this.#init.self) this.met(node)
   }
 
   /**
@@ -428,7 +417,7 @@ export class Order {
     if (this.#foreigners.get(peer)) return
     this.#foreigners.set(peer, true)
     this.#init.emit({ type: 'order.foreign', peer })
-    this.#send(peer, { type: 'found', group: 0, era: 0 })
+    this.#send(peer, GREETING)
   }
 
   #open(): void {
@@ -455,6 +444,13 @@ export class Order {
 
 /** Answers to heartbeats that may wait for one node: those of all groups, twice. */
 const WAITING_NOTES = 128
+
+/** It only carries the founding, as every packet does. No seat has this name, so its receiver ignores the note itself. */
+const GREETING: Note = { type: 'dismiss', group: 0, era: 0, seat: `${'0'.repeat(NONCE_DIGITS)}-`, term: 0 }
+
+function isAboutCreation(note: Note): note is NoteOf<'claim' | 'pledge' | 'release'> {
+  return note.type === 'claim' || note.type === 'pledge' || note.type === 'release'
+}
 
 /** Whether the note says only that its sender knows nothing of a group. */
 function isBlank(note: Note): boolean {

@@ -70,37 +70,56 @@ export class Cluster {
   founding: Founding | undefined
   /** Set if each node takes the others for versions without cuts. */
   lackCuts = false
+  /** The nodes that are known to read no pledges, have left the ring, do not fit into the cluster, or have lost their database. */
+  readonly older = new Set<NodeId>()
+  readonly left = new Set<NodeId>()
+  readonly misfits = new Set<NodeId>()
+  readonly forgetful = new Set<NodeId>()
+  /** Whether a message is lost. */
+  isCut: (from: NodeId, to: NodeId) => boolean = () => false
+  /** Whether events wait for ever, as behind a long queue. */
+  isStuck = false
   /** Why the event of a message or an answer fails, if it does. */
   mailFailure: (argument: Uint8Array) => Failure | undefined = () => undefined
   /** All notes that the nodes have sent. */
   readonly sent: { readonly from: NodeId; readonly to: NodeId; readonly note: Note }[] = []
-  readonly disks = new Map(NODES.map((node) => [node, new MapDisk()]))
+  readonly disks: Map<NodeId, MapDisk>
   readonly #cores = new Map<NodeId, Order>()
   readonly #options: OrderOptions
   #steps: (() => void)[] = []
   #starts = 0
   #messages = 0
 
-  constructor(options: Partial<OrderOptions> = {}) {
+  constructor(options: Partial<OrderOptions> = {}, nodes = NODES) {
     this.#options = { ...OPTIONS, ...options }
-    for (const node of NODES) this.start(node)
+    this.disks = new Map(nodes.map((node) => [node, new MapDisk()]))
+    for (const node of nodes) this.start(node)
+  }
+
+  /** The preference list of every group. */
+  get list(): NodeId[] {
+    return [...this.disks.keys()].filter((node) => !this.left.has(node))
   }
 
   /** Starts the node on its disk, in place of its earlier process. */
-  start(self: NodeId): void {
+  start(self: NodeId, options: Partial<OrderOptions> = {}): void {
     const disk = this.disks.get(self) as MapDisk
     const core: Order = new Order({
       self,
       boot: 1e6 * ++this.#starts,
       secret: `${this.#starts}`,
-      options: this.#options,
+      options: { ...this.#options, ...options },
       disk,
       placement: {
-        list: (_, found) => found(NODES),
+        list: (_, found) => found(this.list),
         isOutdated: () => false,
         lacksCuts: (node) => this.lackCuts && node !== self,
-        hasLeft: () => false
+        readsPledges: (node) => !this.older.has(node),
+        lacksPledges: (node) => this.older.has(node),
+        hasLeft: (node) => this.left.has(node),
+        isMisfit: () => this.misfits.has(self)
       },
+      electorate: () => ({ nodes: this.list, mayHaveForgotten: this.forgetful.has(self) }),
       now: () => this.now,
       wall: () => this.now + this.aheadMs,
       prove: (_, caller) => caller,
@@ -141,7 +160,7 @@ export class Cluster {
 
   pass(ms: number, isDone = (): boolean => false): void {
     for (const until = this.now + ms; this.now < until && !isDone(); this.now += 50)
-      for (const node of NODES) this.at(node, (core) => core.tick(this.now))
+      for (const node of this.disks.keys()) this.at(node, (core) => core.tick(this.now))
   }
 
   /** Waits for the answer to a question at a node. */
@@ -160,6 +179,7 @@ export class Cluster {
   }
 
   #run(event: OrderedEvent): void {
+    if (this.isStuck) return
     if (!('mail' in event.request)) return run(event)
     const failure = event.request.mail && this.mailFailure(event.request.mail.argument)
     if (failure !== undefined) return event.end({ ok: false, failure })
@@ -172,7 +192,7 @@ export class Cluster {
     const { founding, notes = [] } = decodePacket(body) ?? {}
     this.founding ??= founding
     for (const note of notes) this.sent.push({ from, to, note })
-    this.#later(to, (core) => core.receive(from, body))
+    if (!this.isCut(from, to)) this.#later(to, (core) => core.receive(from, body))
   }
 
   #later(node: NodeId, input: (core: Order) => void): void {

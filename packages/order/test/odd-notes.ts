@@ -55,6 +55,7 @@ export function busyCluster(): Cluster {
   const seat = `${'0'.repeat(16)}c`
   const rare: Note[] = [
     { type: 'recover', group: 0, era: 1 },
+    { type: 'release', group: 0, era: 0, round: 1 },
     { type: 'find', group: 0, era: 0, founds: false, stray: { seat, term: 1 } },
     { type: 'raft', group: 0, era: 0, from: seat, to: seat, message: { type: 'campaign', term: 1 } }
   ]

@@ -33,7 +33,15 @@ function start(stored = new Map<string, Uint8Array>()) {
       scan: ({ after, before }) =>
         [...stored].filter(([key]) => key > after && key < before).sort(([a], [b]) => (a < b ? -1 : 1))
     },
-    placement: { list: (_, found) => found(['self', 'peer']), isOutdated: () => false, hasLeft: () => false },
+    placement: {
+      list: (_, found) => found(['self', 'peer']),
+      isOutdated: () => false,
+      readsPledges: () => true,
+      lacksPledges: () => false,
+      hasLeft: () => false,
+      isMisfit: () => false
+    },
+    electorate: () => ({ nodes: [], mayHaveForgotten: false }),
     now: () => now,
     wall: () => now,
     prove: (_, caller) => caller,
@@ -75,7 +83,17 @@ function start(stored = new Map<string, Uint8Array>()) {
       tell({ ...AT, era, type: 'invite', term })
       return last('seated')?.seat ?? assert.fail('not seated')
     },
-    askToFound: () => receive({ ...AT, type: 'find', founds: true }, undefined),
+    /** The peer's client needs the groups, and the peer pledges itself if it is asked. */
+    askToFound(): void {
+      receive({ ...AT, type: 'find', founds: true }, undefined)
+      sync()
+      const { round } = last('claim') ?? {}
+      if (round !== undefined)
+        receive(
+          { ...AT, type: 'pledge', candidate: 'self', round, nodes: [], mayHaveForgotten: false },
+          undefined
+        )
+    },
     wait(ms: number): void {
       now += ms
       order.tick(now)
@@ -96,19 +114,27 @@ function append(to: string, term: number): Note {
   }
 }
 
-test('the founder founds when its survey learns nothing', () => {
+test('a candidate founds when its peer has pledged itself', () => {
   const node = start()
   node.askToFound()
   node.wait(2_000)
   assert.equal(node.order.groups, ORDER_DEFAULTS.orderedGroups)
 })
 
-test('a founder that joins another cluster during its survey founds nothing', () => {
-  const node = start()
-  node.askToFound()
-  node.order.beginnings = { founder: 'peer', isAlone: false }
-  node.wait(2_000)
-  assert.equal(node.order.groups, undefined)
+test('a pledge is sent only when it is durable, and only the release of its round ends it', () => {
+  const stored = new Map<string, Uint8Array>()
+  const before = start(stored)
+  before.receive({ ...AT, type: 'claim', round: 1 }, undefined)
+  assert.equal(before.last('pledge'), undefined)
+  before.sync()
+  const node = start(stored)
+  const pledgedAfter = (released: number) => {
+    node.receive({ ...AT, type: 'release', round: released }, undefined)
+    node.receive({ ...AT, type: 'claim', round: 2 }, undefined)
+    node.sync()
+    return node.last('pledge')?.round
+  }
+  assert.deepEqual([pledgedAfter(0), pledgedAfter(1)], [1, 2])
 })
 
 test('a founder whose record of the founding is damaged does not found again', () => {

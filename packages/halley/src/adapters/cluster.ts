@@ -91,7 +91,7 @@ export async function clusterOptions({
 }
 
 /**
- * Determines whether this node may create the Raft groups of ordered objects, which only the node that generated the cluster id does. A
+ * Determines the maker of the cluster id, which is the first candidate for creating the Raft groups of ordered objects. A
  * node that has never shared its id generated it itself, whichever version it ran then. But if it was told to join others, it did so only
  * because they were unreachable, and their cluster already has such a node.
  */

@@ -1,6 +1,6 @@
 // Creates the data folder if it is missing, private to its user, and refuses one that cannot be used.
-import { mkdirSync, type Stats, statSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { existsSync, mkdirSync, type Stats, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { HalleyError } from '../errors.ts'
 
 /**
@@ -24,6 +24,11 @@ export function prepareDataFolder(data: string, stat: Stat = statSync): void {
     missing.unshift(folder)
   }
   for (const folder of missing) create(folder, folder === resolve(data) ? 0o700 : 0o777)
+}
+
+/** Whether the node keeps its id, but has lost its database or never had one. */
+export function hasOnlyIdentity(data: string): boolean {
+  return existsSync(join(data, 'identity.key')) && !existsSync(join(data, 'halley.mdb'))
 }
 
 type Stat = (folder: string, options: { throwIfNoEntry: false }) => Pick<Stats, 'isDirectory'> | undefined

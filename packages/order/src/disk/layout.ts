@@ -1,12 +1,13 @@
 // The key layout of the Raft groups' data on disk, and the formats of its small records. order.ts defines founding, seat and era.
 //
 //   F                     the founding: its id, and the number of groups
+//   P                     this node's pledge to a candidate for creating the groups
 //   G group s             this node's seat in the group, and the group's era
 //   G group v             Raft's current term, and the vote in it
 //   G group c             the checkpoint, and the position after which the log begins
 //   G group l index       an entry of the log
 //   G group d key         the state (objects/format.ts)
-import { Reader, WireError, Writer } from '@halley/model'
+import { type NodeId, Reader, readNode, WireError, Writer } from '@halley/model'
 import { NONCE_DIGITS, type Seat } from '../raft/members.ts'
 import type { Checkpoint, Entry, Position } from '../raft/messages.ts'
 import {
@@ -23,6 +24,7 @@ import {
 } from '../wire/raft.ts'
 
 export const FOUNDING_KEY = 'F'
+export const PLEDGE_KEY = 'P'
 
 export function groupKeys(group: number) {
   const all = `G${String.fromCharCode(group)}`
@@ -115,6 +117,19 @@ export function readFounding(from: Reader): Founding {
 export const MAX_GROUPS = 64
 
 export const FOUNDING = format(writeFounding, readFounding)
+
+export interface Pledge {
+  readonly candidate: NodeId
+  readonly round: number
+}
+
+export const PLEDGE = format<Pledge>(
+  (to, { candidate, round }) => {
+    to.text(candidate)
+    to.varint(round)
+  },
+  (from) => ({ candidate: readNode(from), round: from.varint('the round') })
+)
 
 /** Without a seat, the node keeps the group's data only for a recovery. */
 export const SEAT = format<{ readonly era: number; readonly seat?: Seat | undefined }>(

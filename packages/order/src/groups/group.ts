@@ -10,7 +10,9 @@ import type { Couriers } from '../outbox/parts.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import { allVoters, isVoter, nodeOf, type Seat } from '../raft/members.ts'
-import { Raft } from '../raft/raft.ts'
+import type { MessageOf, RaftMessage } from '../raft/messages.ts'
+import { isBehind, Raft } from '../raft/raft.ts'
+import { Probation } from './probation.ts'
 import { type Placement, Steward } from './steward.ts'
 
 /** What all groups of a node share. */
@@ -44,10 +46,19 @@ export interface GroupInit extends SharedParts {
   readonly touched: () => void
 }
 
+const BALLOT_CHECK_MS = 50
+
+/** More than all other voters send, unless a hostile node invents seats. */
+const BALLOTS = 100
+
 export class Group {
   readonly raft: Raft
   readonly #init: GroupInit
   #reign: { readonly leader: Leader; readonly service: Service; readonly steward: Steward } | undefined
+  /** Until this member first hears from a leader. */
+  #probation: Probation | undefined
+  /** The latest messages of an election that wait for the probation's verdict. */
+  readonly #ballots = new Map<string, readonly [from: Seat, message: MessageOf<'vote' | 'voted'>]>()
 
   /** @throws Damaged */
   constructor(init: GroupInit) {
@@ -62,6 +73,8 @@ export class Group {
       leaderChanged: () => this.#leaderChanged(),
       applied: () => this.service?.applied()
     })
+    const others = allVoters(init.log.configuration.members).filter((voter) => voter !== seat)
+    if (others.length > 0) this.#probation = new Probation([...new Set(others.map(nodeOf))], options)
   }
 
   get service(): Service | undefined {
@@ -73,7 +86,8 @@ export class Group {
   }
 
   get deadline(): Millis {
-    return this.service?.deadline ?? this.raft.deadline
+    const at = this.service?.deadline ?? this.raft.deadline
+    return this.#ballots.size === 0 ? at : Math.min(at, this.#init.now() + BALLOT_CHECK_MS)
   }
 
   get standing(): GroupStatus {
@@ -94,8 +108,42 @@ export class Group {
     return (this.service ?? this.raft.log).read(key)
   }
 
+  receive(from: Seat, message: RaftMessage): void {
+    const { raft } = this
+    if (this.#probation === undefined || (message.type !== 'vote' && message.type !== 'voted'))
+      return raft.receive(from, message)
+    // The other voters may be waiting for this member's longer log.
+    if (message.type === 'vote' && isBehind(message.last, raft.log.last)) raft.leaderLost()
+    if (this.#ballots.size < BALLOTS) this.#ballots.set(`${message.type} ${from}`, [from, message])
+    this.#askForLogs()
+    this.#judgeBallots()
+  }
+
+  /** Another node has reported its state. */
+  heard(node: NodeId, status: GroupStatus | undefined): void {
+    if (this.#probation === undefined) return
+    const isSeated = status?.seat !== undefined
+    if (isSeated && this.#probation.others.includes(node)) this.raft.observe(status.term)
+    this.#probation.heard(node, isSeated ? status.last : undefined, this.#init.now())
+    this.#judgeBallots()
+  }
+
+  #askForLogs(): void {
+    for (const node of this.#probation?.others ?? []) this.#send(node, { type: 'find', founds: false })
+  }
+
+  #judgeBallots(): void {
+    for (const [name, [from, message]] of this.#ballots) {
+      const candidate = message.type === 'vote' ? message.last : this.raft.log.last
+      const verdict = this.#probation === undefined || this.#probation.admits(candidate, this.#init.now())
+      if (verdict !== undefined) this.#ballots.delete(name)
+      if (verdict === true) this.raft.receive(from, message)
+    }
+  }
+
   /** Called at `deadline`: starts an election, or runs the timers of objects. */
   tick(): void {
+    this.#judgeBallots()
     this.raft.tick()
     this.service?.tick()
   }
@@ -119,6 +167,7 @@ export class Group {
     this.service?.close()
     this.#reign = leader && this.#lead(leader)
     if (leader !== undefined) counts.add('leaderships')
+    if (leaderSeat !== undefined) this.#probation = undefined
     if (leaderSeat !== undefined) led(group, era, term, nodeOf(leaderSeat))
     this.#init.touched()
   }

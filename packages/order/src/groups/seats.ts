@@ -185,7 +185,10 @@ export class Seats {
     for (const index of this.#places.keys()) this.groupOf(index)?.raft.stepDown()
   }
 
-  receive(from: NodeId, note: Exclude<Note, { readonly type: 'ask' | 'answer' }>): void {
+  receive(
+    from: NodeId,
+    note: Exclude<Note, { readonly type: 'ask' | 'answer' | 'claim' | 'pledge' | 'release' }>
+  ): void {
     const { group: index, era } = note
     if (note.type === 'recover') return this.#recover(from, index, era)
     const seated = this.groupAt(index, era)
@@ -197,6 +200,9 @@ export class Seats {
     if (note.type === 'found') {
       if (place?.is === 'remains' && era >= place.era && note.standing?.leading?.isServing)
         this.#purge(index, era)
+      // A node without data of the group reports era 0.
+      seated?.heard(from, era === place?.era ? note.standing : undefined)
+      if (seated !== undefined) this.#touched.add(index)
     } else if (note.type === 'find') {
       seated?.raft.rouse()
       if (note.stray !== undefined && nodeOf(note.stray.seat) === from) {
@@ -212,17 +218,14 @@ export class Seats {
     else if (group !== undefined) this.#deliver(from, group, note)
   }
 
-  #deliver(
-    from: NodeId,
-    { raft, steward }: Group,
-    note: NoteOf<'raft' | 'vacant' | 'seated' | 'dismiss'>
-  ): void {
+  #deliver(from: NodeId, group: Group, note: NoteOf<'raft' | 'vacant' | 'seated' | 'dismiss'>): void {
+    const { raft, steward } = group
     this.#touched.add(note.group)
     if (note.type === 'dismiss') {
       // A later term may have given the seat a vote again.
       if (note.seat === raft.seat && note.term >= raft.term) this.#purge(note.group, note.era)
     } else if (nodeOf(note.type === 'raft' ? note.from : note.seat) !== from) return
-    else if (note.type === 'raft') raft.receive(note.from, note.message)
+    else if (note.type === 'raft') group.receive(note.from, note.message)
     else steward?.[note.type](note.seat)
   }
 

@@ -6,11 +6,13 @@
 //
 // A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy. A node that does not answer is passed
 // over until it does. Once the members are right, the first of them gets the leadership, so that leaders spread as keys do.
+//
+// No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced.
 import type { Millis, NodeId } from '@halley/model'
 import type { MemberState, NoteBody } from '../notes.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
-import { allVoters, isMajority, nodeOf, type Seat } from '../raft/members.ts'
+import { allVoters, failuresSurvived, isMajority, nodeOf, type Seat } from '../raft/members.ts'
 
 /** What the node knows about the others. */
 export interface Placement {
@@ -20,8 +22,13 @@ export interface Placement {
   isOutdated(node: NodeId): boolean
   /** Whether the node is known to run a version without cuts (objects/cuts.ts). */
   lacksCuts?(node: NodeId): boolean
+  /** Whether the node is known to read the notes of creation.ts, or known not to. Both are false for a node that has not been met. */
+  readsPledges(node: NodeId): boolean
+  lacksPledges(node: NodeId): boolean
   /** Whether the node has left the ring, or is leaving it. */
   hasLeft(node: NodeId): boolean
+  /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
+  isMisfit(): boolean
 }
 
 export interface StewardInit {
@@ -144,9 +151,11 @@ export class Steward {
   }
 
   #review(): void {
-    const { leader, counts, now } = this.#init
+    const { leader, counts, now, placement } = this.#init
     this.#isContent = false
     if (this.#list === undefined || !leader.isSettled || leader.isHandingOver) return
+    // Another leader has to decide on the members.
+    if (placement.isMisfit() && !this.#isRetiring) return this.#transferLeadership()
     const { voters, isForming } = leader.members
     const wanted = this.#isRetiring ? this.#others : this.#wanted(this.#list)
     this.#dismissUnneeded()
@@ -158,7 +167,9 @@ export class Steward {
     else if (wanted.every(isReady) && isMajority({ voters: wanted }, (seat) => this.#answers(seat))) {
       counts.add('memberChanges')
       leader.reconfigure(wanted)
-    } else if (this.#isRetiring) this.#transferLeadership()
+    }
+    // The others have no majority without this member, and it cannot give a newcomer an intact snapshot. Another leader can.
+    else if (this.#isRetiring) this.#transferLeadership()
     this.#calmSince = now()
     leader.rouse()
   }
@@ -167,11 +178,9 @@ export class Steward {
   #wanted(list: readonly NodeId[]): (Seat | undefined)[] {
     const { leader, placement, options } = this.#init
     const { n } = options.quorum
-    const voters = leader.members.voters.filter(
-      (seat) => this.stateOf(seat) !== 'lost' && !placement.hasLeft(nodeOf(seat))
-    )
-    const replaceAfterMs = options.placement === 'ring' ? options.ringReplaceAfterMs : options.replaceAfterMs
-    const expected = voters.filter((seat) => !this.#answers(seat) && this.#silence(seat) < replaceAfterMs)
+    const intact = leader.members.voters.filter((seat) => this.stateOf(seat) !== 'lost')
+    const voters = intact.filter((seat) => !placement.hasLeft(nodeOf(seat)))
+    const expected = voters.filter((seat) => !this.#answers(seat) && this.#isExpectedBack(seat))
     const wanted: (Seat | undefined)[] = []
     const invited = new Set<NodeId>()
     for (const node of list) {
@@ -186,7 +195,22 @@ export class Steward {
     // A voter is not removed merely because nobody can replace it.
     const rest = voters.filter((seat) => !wanted.includes(seat) && !expected.includes(seat))
     rest.sort((a, b) => this.#silence(a) - this.#silence(b))
-    return [...wanted, ...expected, ...rest].slice(0, n)
+    const staying = [...wanted, ...expected, ...rest].slice(0, n)
+    const leaving = intact.filter((seat) => !voters.includes(seat))
+    const isSuccessorMissing = [...invited].some(
+      (node) => !staying.some((seat) => seat && nodeOf(seat) === node)
+    )
+    // If the ring has no successor at all, the group shrinks as far as that is harmless. A removed node that is down is of no use then.
+    const size = isSuccessorMissing ? intact.length : 2 * failuresSurvived(intact.length) + 1
+    const needed = leaving
+      .filter((seat) => this.#answers(seat) || (isSuccessorMissing && this.#isExpectedBack(seat)))
+      .sort((a, b) => Number(this.#answers(b)) - Number(this.#answers(a)))
+    return [...staying, ...needed.slice(0, Math.max(0, Math.min(n, size) - staying.length))]
+  }
+
+  #isExpectedBack(seat: Seat): boolean {
+    const { placement, replaceAfterMs, ringReplaceAfterMs } = this.#init.options
+    return this.#silence(seat) < (placement === 'ring' ? ringReplaceAfterMs : replaceAfterMs)
   }
 
   /** The newcomer's seat, `undefined` while it is awaited, or nothing if the node is passed over. */
@@ -233,7 +257,6 @@ export class Steward {
     if (voters.length >= Math.min(2, options.quorum.n) || era > 0) leader.append([], { voters })
   }
 
-  /** The others have no majority without this member, and it cannot give a newcomer an intact snapshot. Another leader can. */
   #transferLeadership(): void {
     const successor = this.#others.find((seat) => this.stateOf(seat) === 'current')
     if (successor !== undefined) this.#init.leader.handOver(successor)

@@ -1,7 +1,7 @@
 // Routes the queries of this node's clients to the leaders of their groups, and retries each until it is answered or times out.
 // Every request has an id, so sending it twice is harmless (objects/receipts.ts).
 //
-//   no leader known ──find──► the group's preference list, its last known members, the founder
+//   no leader known ──find──► the group's preference list, its last known members, the maker
 //         ▲                      │ the leader answers: ask it
 //         │                      │ only a follower answers, and hears the leader: ask through that follower
 //         └── `elsewhere`, a broken connection, silence ◄──┘
@@ -9,11 +9,20 @@
 // A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
 import { type Failure, type Millis, mayTakeEffect, type NodeId } from '@halley/model'
 import type { Founding } from '../disk/layout.ts'
+import type { Beginnings } from '../groups/creation.ts'
 import type { Placement } from '../groups/steward.ts'
-import type { NoteOf, Query, Result, Send } from '../notes.ts'
+import type { GroupStatus, NoteOf, Query, Result, Send } from '../notes.ts'
 import { POLL_MS } from '../objects/service.ts'
 import type { OrderOptions } from '../options.ts'
-import { allVoters, nodeOf } from '../raft/members.ts'
+import {
+  allVoters,
+  isMajority,
+  isVoter,
+  type Members,
+  NO_MEMBERS,
+  nodeOf,
+  type Seat
+} from '../raft/members.ts'
 
 export interface RouterInit {
   readonly self: NodeId
@@ -22,10 +31,9 @@ export interface RouterInit {
   readonly options: OrderOptions
   readonly placement: Placement
   readonly founding: () => Founding | undefined
-  /** The node that may found the groups, if that is known. */
-  readonly founder: () => NodeId | undefined
-  /** Whether this node has never been in a cluster with others. */
-  readonly isAlone: () => boolean
+  readonly beginnings: () => Beginnings
+  /** The nodes that have not agreed to the creation of the groups. */
+  readonly missing: () => readonly NodeId[]
   readonly now: () => Millis
   readonly send: Send
 }
@@ -57,6 +65,11 @@ interface Route {
   /** Of the latest leader that was heard of. */
   term: number
   members: readonly NodeId[]
+  /** The voters of that term, and when each last answered. */
+  voters: Members
+  readonly answeredAt: Map<Seat, Millis>
+  /** When the group last showed that it has a majority. */
+  majorityAt: Millis
   /** Where queries go: the leader, or a follower that passes them on. */
   via: NodeId | undefined
   isDirect: boolean
@@ -85,6 +98,8 @@ export class Router {
   readonly #byId = new Map<number, Pending>()
   #nextId: number
   #checkAt: Millis = Number.POSITIVE_INFINITY
+  /** When this node last continued after a pause, in which it could hear nobody. */
+  #resumedAt: Millis = Number.NEGATIVE_INFINITY
 
   constructor(init: RouterInit) {
     this.#init = init
@@ -137,12 +152,12 @@ export class Router {
     { founds, stray }: Pick<NoteOf<'find'>, 'founds' | 'stray'>,
     asked?: (nodes: NodeId[]) => void
   ): void {
-    const { self, placement, founding, founder, send } = this.#init
+    const { self, placement, founding, beginnings, send } = this.#init
     const route = this.#route(group)
     const known = [
       self,
       ...route.members,
-      ...(founding() === undefined || route.term === 0 ? [founder() ?? self] : [])
+      ...(founding() === undefined || route.term === 0 ? [beginnings().founder ?? self] : [])
     ]
     const ask = (candidates: readonly NodeId[]): NodeId[] => {
       const nodes = [...new Set(candidates)].filter((node) => !placement.isOutdated(node))
@@ -167,6 +182,7 @@ export class Router {
     const { term, members, leader, leading } = standing
     const now = this.#init.now()
     if (members.isForming) route.formingAt = now
+    this.#noteMajority(route, standing)
     if (term < route.term) return
     const voters = allVoters(members).map(nodeOf)
     if (voters.length > 0) route.members = leader === undefined ? voters : [...new Set([leader, ...voters])]
@@ -180,6 +196,20 @@ export class Router {
       route.relay = { node: from, since: isFresh ? (route.relay?.since as Millis) : now, at: now }
       if (from === route.via) this.#lose(route)
     }
+  }
+
+  /** A leader knows which voters answer it. Without one, a majority that answers this node is about to elect one. */
+  #noteMajority(route: Route, { seat, term, members, leading }: GroupStatus): void {
+    const now = this.#init.now()
+    const { answeredAt } = route
+    const voters = allVoters(members)
+    if (term >= route.term && voters.length > 0 && seat !== undefined) route.voters = members
+    if (seat !== undefined) answeredAt.set(seat, now)
+    for (const [one, at] of answeredAt)
+      if (now - at > 2 * SILENCE_MS || !isVoter(route.voters, one)) answeredAt.delete(one)
+    const isReached = (voter: Seat): boolean =>
+      answeredAt.has(voter) || ['current', 'behind'].includes(leading?.states[voters.indexOf(voter)] ?? '')
+    if (!members.isForming && isMajority(route.voters, isReached)) route.majorityAt = now
   }
 
   /** This node has heard from the leader itself. */
@@ -208,6 +238,8 @@ export class Router {
     if (from === route.via) {
       route.heardAt = this.#init.now()
       route.findMs = FIND_MS.first
+      // Only a refusal is answered without a majority.
+      if (result.kind !== 'response' || result.response.ok) route.majorityAt = route.heardAt
     }
     const mayAct = query.kind === 'request' && mayTakeEffect(query.request)
     // Without a receipt, this answer says nothing about another attempt, which could still take effect.
@@ -223,7 +255,9 @@ export class Router {
   }
 
   tick(): void {
-    if (this.#init.now() < this.#checkAt) return
+    const lateMs = this.#init.now() - this.#checkAt
+    if (lateMs < 0) return
+    if (lateMs > this.#init.options.electionMs) this.#resumedAt = this.#init.now()
     this.#checkAt = Number.POSITIVE_INFINITY
     for (const route of this.#routes.values()) if (route.pending.size > 0) this.#check(route)
   }
@@ -260,10 +294,20 @@ export class Router {
   }
 
   #timeoutMs(isWatch: boolean): Millis {
-    const { options, founding, founder } = this.#init
-    // Nobody can found the groups, so there is only the chance that some node knows of them.
-    if (founding() === undefined && founder() === undefined) return Math.min(options.requestTimeoutMs, 2_000)
+    const { options } = this.#init
+    // There is only the chance that this node is about to meet another.
+    if (this.#isTooLonely) return Math.min(options.requestTimeoutMs, 2_000)
     return isWatch ? POLL_MS + 3_000 : options.requestTimeoutMs
+  }
+
+  /**
+   * A node that has never had a peer creates no groups, unless it is meant to be alone. It may be the first node of an existing cluster,
+   * back on an empty disk, and would say that none of that cluster's objects exist.
+   */
+  get #isTooLonely(): boolean {
+    const { self, options, founding, beginnings } = this.#init
+    const { founder, isAlone } = beginnings()
+    return founding() === undefined && isAlone && (founder !== self || options.quorum.n > 1)
   }
 
   #use(route: Route, via: NodeId, isNewTerm: boolean): void {
@@ -312,9 +356,13 @@ export class Router {
     return { ...query, caller: { ...query.caller, attempt: { ...attempt, elapsedMs } } }
   }
 
-  #failure({ route, inDoubt, since }: Pending): Failure {
-    const { founding, founder, isAlone, now } = this.#init
-    if (founding() === undefined) return isAlone() && founder() === undefined ? ALONE : unfounded(founder())
+  #failure({ query, route, inDoubt, since }: Pending): Failure {
+    const { founding, missing, options, now } = this.#init
+    if (founding() === undefined) return this.#isTooLonely ? ALONE : unfounded(missing())
+    // A leader takes an election timeout to notice that a member is gone, so earlier signs of a majority prove nothing.
+    const signAt = Math.max(route.majorityAt, this.#resumedAt)
+    if (signAt >= Math.max(since + options.electionMs, now() - 2 * options.electionMs))
+      return late(route.group, Math.round(now() - since), inDoubt > 0 && !isRead(query))
     const members =
       route.members.length === 0
         ? 'none of its members answers'
@@ -361,6 +409,9 @@ export class Router {
         era: 0,
         term: 0,
         members: [],
+        voters: NO_MEMBERS,
+        answeredAt: new Map(),
+        majorityAt: never,
         via: undefined,
         isDirect: true,
         heardAt: never,
@@ -381,11 +432,27 @@ const ALONE: Failure = {
     'this node has not met another one yet, so it does not set up ordered objects. A node on its own is started with --n 1 --r 1 --w 1, and without --bootstrap'
 }
 
-function unfounded(founder: NodeId | undefined): Failure {
-  const who =
-    founder === undefined
-      ? 'no node is known that may set them up'
-      : `${founder}, which may set them up, has not done so`
-  const message = `this cluster has no ordered objects yet, as far as this node can see, and ${who}. If all nodes are up and run this version, run "halley recover" once, at any one of them`
+function unfounded(missing: readonly NodeId[]): Failure {
+  const who = missing.length === 0 ? '' : `; ${missing.slice(0, 8).join(', ')} did not`
+  const message = `this cluster has no ordered objects yet, as far as this node can see, and most of its nodes have to agree to set them up${who}. Start or upgrade the others. If most nodes are gone for good, run "halley recover" once`
   return { code: 'FOUNDER_UNREACHABLE', message }
+}
+
+/** The group has its majority, but has not answered in time. Clients retry both failures with the same id. */
+function late(group: number, allowed: number, isInDoubt: boolean): Failure {
+  const what = `group ${group} of the ordered objects has its majority, but it or the object is too busy to answer in time`
+  const details = { group, allowed }
+  return isInDoubt
+    ? {
+        code: 'TIMEOUT',
+        message: `${what}. The request may still take effect; a retry with the same id is safe`,
+        details
+      }
+    : { code: 'BUSY', message: `${what}. Nothing was done`, details }
+}
+
+function isRead(query: Query): boolean {
+  return query.kind === 'request'
+    ? !mayTakeEffect(query.request)
+    : ['watch', 'list', 'rows'].includes(query.kind)
 }

@@ -32,6 +32,11 @@ export function isVoter({ voters, outgoing }: Members, seat: Seat): boolean {
   return voters.includes(seat) || outgoing?.includes(seat) === true
 }
 
+/** How many of so many voters may fail while the rest is still a majority. */
+export function failuresSurvived(voters: number): number {
+  return Math.max(0, (voters - 1) >> 1)
+}
+
 /** The highest value that a majority has reached. */
 export function reachedByMajority({ voters, outgoing }: Members, progress: (seat: Seat) => number): number {
   const reached = median(voters, progress)

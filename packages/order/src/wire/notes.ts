@@ -25,7 +25,8 @@ import {
   writeRequest,
   writeResponse
 } from '@halley/model'
-import { type Founding, MAX_GROUPS, readFounding, writeFounding } from '../disk/layout.ts'
+import { type Founding, MAX_GROUPS, PLEDGE, readFounding, writeFounding } from '../disk/layout.ts'
+import { ELECTORATE_NODES } from '../groups/electorate.ts'
 import {
   type GroupStatus,
   type Listed,
@@ -124,7 +125,10 @@ const TYPES = [
   'found',
   'ask',
   'answer',
-  'recover'
+  'recover',
+  'claim',
+  'pledge',
+  'release'
 ] as const
 
 function writeNote(to: Writer, note: Note): void {
@@ -155,6 +159,13 @@ function writeNote(to: Writer, note: Note): void {
       return note.type === 'ask' ? writeQuery(to, note.query) : writeResult(to, note.result)
     case 'recover':
       return
+    case 'claim':
+    case 'release':
+      return to.varint(note.round)
+    case 'pledge':
+      PLEDGE.write(to, note)
+      writeList(to, note.nodes, writeText)
+      return to.byte(Number(note.mayHaveForgotten))
   }
 }
 
@@ -185,6 +196,16 @@ function readBody(from: Reader, type: Note['type']): NoteBody {
       return { type, origin: readNode(from), id: from.varint('the id'), result: readResult(from) }
     case 'recover':
       return { type }
+    case 'claim':
+    case 'release':
+      return { type, round: from.varint('the round') }
+    case 'pledge':
+      return {
+        type,
+        ...PLEDGE.read(from),
+        nodes: from.list('the nodes', ELECTORATE_NODES, () => readNode(from)),
+        mayHaveForgotten: readBoolean(from, 'forgotten')
+      }
   }
 }
 

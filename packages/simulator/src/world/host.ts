@@ -52,8 +52,10 @@ export interface HostInit {
   readonly profile: RingStart['profile']
   /** In a ring: the nodes that it asks for the members. */
   readonly seeds: readonly NodeId[]
-  /** Who may found the groups of ordered objects. */
+  /** Who is the first candidate for creating the groups of ordered objects. */
   readonly beginnings: () => Beginnings
+  /** The other nodes that it knows in the overlay. */
+  readonly contacts: () => readonly NodeId[]
   readonly build: Build
   readonly agenda: Agenda
   readonly trace: Trace
@@ -132,6 +134,7 @@ export class Host {
       options,
       disk: this.disk.order,
       sources: this.disk.sources,
+      electorate: () => ({ nodes: this.#init.contacts(), mayHaveForgotten: this.disk.isReplaced }),
       verifier: VERIFIER
     })
     trace.add(id, { type: 'started', actor, clock: clock.options })

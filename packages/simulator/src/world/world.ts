@@ -178,6 +178,7 @@ export class World {
       profile: profileOf(this.#prng.fork(`profile of ${id}`)),
       seeds: contacts,
       beginnings: () => this.#beginningsAt(id),
+      contacts: () => this.overlay.contacts(id),
       build: this.#build,
       agenda,
       trace,
@@ -374,7 +375,7 @@ export class World {
     }
   }
 
-  /** Who may create the Raft groups: the first node, which generated the cluster's id. It forgets that when its disk is replaced. */
+  /** The first node has generated the cluster's id. It forgets that when its disk is replaced. */
   #beginningsAt(id: NodeId): Beginnings {
     const [first] = this.hosts.keys()
     const founder = id === first && this.host(id).disk.isReplaced ? undefined : first

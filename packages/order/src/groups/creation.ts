@@ -1,0 +1,232 @@
+// Decides which node creates a cluster's groups. That must happen once: two sets of groups cannot be merged.
+//
+// A node whose client needs the groups becomes a candidate, and creates them when a majority of the nodes has pledged itself to it.
+//
+//   candidate ──claim──► voter      The voter stores its pledge, unless it has one already.
+//   candidate ◄─pledge── voter      It names the candidate that it is pledged to, and the nodes that it knows.
+//   candidate ─release─► voter      That round is over, and has created nothing.
+//
+// A pledge does not expire, since its candidate may have won. Only the candidate can release it. A node that knows of groups answers with
+// their founding instead, which ends the matter.
+//
+// The node that generated the cluster's id, its maker, is asked first. Nodes before form 21 let only the maker create the groups, so they
+// count as pledged to it.
+import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Journal } from '../disk/journal.ts'
+import { FOUNDING_KEY, PLEDGE, PLEDGE_KEY, type Pledge, unlessDamaged } from '../disk/layout.ts'
+import type { NoteBody, NoteOf } from '../notes.ts'
+import { ELECTORATE_NODES, type Electorate } from './electorate.ts'
+import type { Placement } from './steward.ts'
+
+/** What the network knows about how the cluster began. */
+export interface Beginnings {
+  /** The maker, if it is known. */
+  readonly founder?: NodeId | undefined
+  /** Whether this node has never been in a cluster with others. */
+  readonly isAlone: boolean
+}
+
+export interface CreationInit {
+  readonly self: NodeId
+  /** Where the numbers of rounds begin. It differs from start to start. */
+  readonly boot: number
+  readonly n: number
+  readonly placement: Placement
+  readonly prng: Prng
+  readonly now: () => Millis
+  readonly beginnings: () => Beginnings
+  readonly electorate: () => Electorate
+  /** Undefined while the disk refuses writes. */
+  readonly journal: () => Journal | undefined
+  readonly send: (to: NodeId, note: NoteBody) => void
+  readonly create: () => void
+}
+
+interface Round {
+  readonly number: number
+  readonly voters: Set<NodeId>
+  /** The voters that have pledged, and whether each may have forgotten an earlier pledge or founding. */
+  readonly pledges: Map<NodeId, boolean>
+  /** A round that has met a rival ends after this time. It differs from node to node, so that one of them wins. */
+  readonly patientUntil: Millis
+  hasRival: boolean
+  isListed: boolean
+}
+
+/** How long the maker has to create the groups before another node tries. */
+const MAKER_MS = 1_000
+
+/** A round ends when no client has needed the groups for this long. */
+const IDLE_MS = 2_000
+
+export class Creation {
+  readonly #init: CreationInit
+  /** Each journal begins with what is durable. */
+  readonly #pledges = new WeakMap<Journal, Pledge | undefined>()
+  #round: Round | undefined
+  #rounds = 0
+  /** The founding may be on the disk from now on, even if its write has failed. */
+  #hasWon = false
+  #neededAt: Millis = Number.NEGATIVE_INFINITY
+  #beginsAt: Millis = 0
+
+  constructor(init: CreationInit) {
+    this.#init = init
+  }
+
+  /** The voters that did not pledge themselves in the latest round. */
+  get missing(): readonly NodeId[] {
+    return [...(this.#round?.voters ?? [])].filter((node) => !this.#round?.pledges.has(node))
+  }
+
+  /** A client waits for the groups. Called again as long as it does. */
+  need(from: NodeId): void {
+    const { self, placement, now, beginnings, create } = this.#init
+    const { founder, isAlone } = beginnings()
+    // The sender is a candidate itself.
+    if (from !== self && founder !== self && !placement.lacksPledges(from)) return
+    if ((isAlone && founder !== self) || placement.hasLeft(self) || this.#hasRecord) return
+    if (this.#hasWon) return create()
+    if (this.#isIdle) {
+      this.#round = undefined
+      this.#beginsAt = now() + ((founder ?? self) === self ? 0 : MAKER_MS)
+    }
+    this.#neededAt = now()
+    if (this.#round?.hasRival && now() >= this.#round.patientUntil) this.#standBack()
+    if (now() < this.#beginsAt) return
+    const round = this.#round ?? this.#begin()
+    this.#round = round
+    const known = new Set([self, ...this.#electorate.nodes])
+    this.#canvass(round, [...known])
+    placement.list(0, (list) => {
+      round.isListed = true
+      this.#canvass(
+        round,
+        list.filter((node) => !known.has(node))
+      )
+    })
+  }
+
+  /** A node has said that it knows of no groups. */
+  blank(from: NodeId): void {
+    const { self, placement, beginnings, now } = this.#init
+    if (!placement.lacksPledges(from)) return
+    const { founder } = beginnings()
+    if (founder === self && this.#round !== undefined) this.#count(this.#round, from, false)
+    // Such a maker needs no pledges.
+    else if (founder === from) {
+      this.#round = undefined
+      this.#beginsAt = now() + MAKER_MS
+    }
+  }
+
+  receive(from: NodeId, note: NoteOf<'claim' | 'pledge' | 'release'>): void {
+    const journal = this.#init.journal()
+    if (journal === undefined || this.#hasRecord) return
+    if (note.type === 'pledge') return this.#pledged(from, note)
+    const earlier = this.#pledgeIn(journal)
+    const isSame = earlier?.candidate === from && earlier.round === note.round
+    if (note.type === 'release') return isSame ? this.#store(journal, undefined) : undefined
+    const pledge = earlier ?? { candidate: from, round: note.round }
+    if (earlier === undefined) this.#store(journal, pledge)
+    const { nodes, mayHaveForgotten } = this.#electorate
+    const answer = {
+      type: 'pledge',
+      ...pledge,
+      nodes: nodes.slice(0, ELECTORATE_NODES),
+      mayHaveForgotten
+    } as const
+    // An earlier candidate gets it too, so that it releases the pledge if its round is over.
+    journal.after(journal.write([]), () => {
+      for (const to of new Set([from, pledge.candidate])) this.#init.send(to, answer)
+    })
+  }
+
+  #begin(): Round {
+    const { boot, now, prng } = this.#init
+    const patientUntil = now() + 200 + prng.below(800)
+    const number = boot + this.#rounds++
+    return { number, voters: new Set(), pledges: new Map(), patientUntil, hasRival: false, isListed: false }
+  }
+
+  #standBack(): void {
+    this.#round = undefined
+    this.#beginsAt = this.#init.now() + 200 + this.#init.prng.below(800)
+  }
+
+  #canvass(round: Round, nodes: readonly NodeId[]): void {
+    const { self, placement, beginnings, send } = this.#init
+    if (round !== this.#round) return
+    for (const node of nodes) round.voters.add(node)
+    for (const node of nodes) {
+      if (round.pledges.has(node)) continue
+      if (placement.readsPledges(node)) send(node, { type: 'claim', round: round.number })
+      else if (!placement.isOutdated(node)) send(node, { type: 'find', founds: false })
+      else if (beginnings().founder === self) round.pledges.set(node, false)
+    }
+    this.#decide(round)
+  }
+
+  #pledged(from: NodeId, { candidate, round: number, nodes, mayHaveForgotten }: NoteOf<'pledge'>): void {
+    const { self, boot, send, placement } = this.#init
+    if (this.#isIdle) this.#round = undefined
+    const round = this.#round
+    if (candidate !== self) {
+      if (round !== undefined) round.hasRival = true
+    } else if (number === round?.number) {
+      if (!round.voters.has(from)) return
+      const unasked = nodes.filter((node) => !round.voters.has(node) && !placement.hasLeft(node))
+      this.#canvass(round, unasked.slice(0, Math.max(0, VOTERS - round.voters.size)))
+      this.#count(round, from, mayHaveForgotten)
+    } else {
+      const isRemembered =
+        !this.#electorate.mayHaveForgotten || (number >= boot && number < boot + this.#rounds)
+      if (!this.#hasWon && isRemembered) send(from, { type: 'release', round: number })
+    }
+  }
+
+  #count(round: Round, voter: NodeId, mayHaveForgotten: boolean): void {
+    if (round.voters.has(voter)) round.pledges.set(voter, mayHaveForgotten)
+    this.#decide(round)
+  }
+
+  /** A node that may have forgotten counts only if nobody is missing: whoever remembers would have answered. The maker breaks a tie. */
+  #decide({ voters, pledges, isListed }: Round): void {
+    const { self, n, beginnings, create } = this.#init
+    const { founder } = beginnings()
+    if (this.#hasWon || !isListed || !pledges.has(self) || pledges.size < Math.min(2, n)) return
+    const sure = [...pledges].flatMap(([node, mayHaveForgotten]) => (mayHaveForgotten ? [] : node))
+    const lead = 2 * sure.length - voters.size + Number(founder === self && sure.includes(self))
+    if (pledges.size < voters.size && lead <= 0) return
+    this.#hasWon = true
+    create()
+  }
+
+  get #isIdle(): boolean {
+    return this.#init.now() - this.#neededAt > IDLE_MS
+  }
+
+  /** A damaged record of a founding cannot be read, but still shows that there was one. */
+  get #hasRecord(): boolean {
+    return this.#init.journal()?.disk.read(FOUNDING_KEY) !== undefined
+  }
+
+  get #electorate(): Electorate {
+    return this.#init.electorate()
+  }
+
+  /** A damaged pledge is to a candidate that nobody can name, so it stays. */
+  #pledgeIn(journal: Journal): Pledge | undefined {
+    if (this.#pledges.has(journal)) return this.#pledges.get(journal)
+    const stored = journal.disk.read(PLEDGE_KEY)
+    return stored && (unlessDamaged(() => PLEDGE.decode(stored)) ?? { candidate: 'unknown', round: 0 })
+  }
+
+  #store(journal: Journal, pledge: Pledge | undefined): void {
+    this.#pledges.set(journal, pledge)
+    journal.write([[PLEDGE_KEY, pledge === undefined ? null : PLEDGE.encode(pledge)]])
+  }
+}
+
+/** Voters beyond which a candidate adds none that it knows only from others. */
+const VOTERS = 256

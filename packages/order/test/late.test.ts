@@ -1,0 +1,48 @@
+// What a client is told when its request is not answered in time. NO_MAJORITY sends operators looking for dead nodes, so it must be true.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type ClientRequest, type ClientResponse, encodeValue, orderedKey } from '@halley/model'
+import { Cluster } from './cluster.ts'
+
+const key = orderedKey('k')
+const PUT = { op: 'put', key, value: encodeValue(1) } as const
+
+function formed(): Cluster {
+  const cluster = new Cluster({}, [...'abcd'])
+  assert.ok(cluster.request('a', PUT).ok)
+  cluster.pass(5_000)
+  return cluster
+}
+
+const codeOf = (response: ClientResponse | undefined) =>
+  response?.ok === false ? response.failure.code : 'none'
+
+test('a request behind a long queue is late, at the leader, at a follower and at another node', () => {
+  const cluster = formed()
+  cluster.isStuck = true
+  cluster.stop('c')
+  for (const node of 'abd') {
+    const codes = [PUT, { op: 'inspect', key }].map((request) =>
+      codeOf(cluster.request(node, request as ClientRequest))
+    )
+    assert.deepEqual(codes, ['TIMEOUT', 'BUSY'], node)
+  }
+})
+
+test('a node that was paused itself does not blame the group', () => {
+  const cluster = formed()
+  const answers: ClientResponse[] = []
+  cluster.isStuck = true
+  cluster.at('d', (core) => core.request(PUT, { id: 'd' }, (response) => answers.push(response)))
+  cluster.now += 20_000
+  cluster.at('d', (core) => core.tick(cluster.now))
+  assert.match(codeOf(answers[0]), /^(BUSY|TIMEOUT)$/)
+})
+
+test('without a majority, each node says so', () => {
+  for (const node of 'ad') {
+    const cluster = formed()
+    for (const gone of 'bc') cluster.stop(gone)
+    assert.equal(codeOf(cluster.request(node, PUT)), 'NO_MAJORITY', node)
+  }
+})
