@@ -92,6 +92,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Ordered objects',
     load: () => import('./suites/ordered.ts')
   },
+  restarts: {
+    what: 'how soon ordered objects serve again after all five nodes were killed',
+    takes: '2 min',
+    heading: 'After a restart of all nodes',
+    load: () => import('./suites/restarts.ts')
+  },
   classes: {
     what: 'classes beside their targets: the cost of a call and of an instance, and a rollout under load and through a partition',
     takes: '6 min',
