@@ -90,6 +90,9 @@ const NEVER_OPENED = /^(ORIGIN|HOST)_FOREIGN$/
 /** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
 const MAX_IN_FLIGHT = 256
 
+/** Pauses between connections stop growing after this many rounds, at about 400 ms. With longer ones, calls miss a node's return. */
+const BACKOFF_ROUNDS = 3
+
 export class Connection implements Transport {
   readonly #nodes: readonly string[]
   readonly #token: string | undefined
@@ -274,7 +277,11 @@ export class Connection implements Transport {
     const rounds = Math.floor(this.#failures / this.#nodes.length)
     if (this.#failures % this.#nodes.length === 0)
       this.#connectMs =
-        nowMs + Math.max(backoffMs(rounds - 1), Number(error.details.retryAfterMs ?? 0) * Math.random())
+        nowMs +
+        Math.max(
+          backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)),
+          Number(error.details.retryAfterMs ?? 0) * Math.random()
+        )
     for (const request of link.sent.values()) {
       request.mayHaveRun ||= !NEVER_OPENED.test(error.code)
       if (isFinal)
