@@ -1,7 +1,7 @@
 // The interface of a storage engine, the layer below storage.ts: ordered maps, and commits that are atomic and durable, one at a time.
 // There are three engines: LMDB, LMDB behind a write-ahead log, and one in memory. Limits, checksums, group commit and scans are in
 // storage.ts, so that all engines share them.
-import type { Change, Entry, Space } from './port.ts'
+import type { Change, Entry, Room, Space } from './port.ts'
 
 /** A key range with exclusive bounds. `undefined` means no bound on that side. */
 export interface Span {
@@ -56,6 +56,7 @@ export interface Engine {
   /** Opens a snapshot, which later writes do not affect. */
   snapshot(): Snapshot
 
+  room?(): Room | undefined
   count(space: Space): number
   close(): Promise<void>
 }

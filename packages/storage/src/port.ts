@@ -27,6 +27,16 @@ export interface Change {
   readonly space: Space
   readonly key: Uint8Array
   readonly value: Uint8Array | null
+  /** The change may use the reserve of a full disk. Its writer has to watch `Storage.room`, so that the reserve lasts. */
+  readonly usesReserve?: boolean | undefined
+}
+
+/** What is left for a database whose file cannot grow. */
+export interface Room {
+  /** Including the reserve. */
+  readonly freeBytes: number
+  /** Kept for the writes that it takes to delete something. The disk counts as full if less is free. */
+  readonly reserveBytes: number
 }
 
 export interface Entry {
@@ -91,6 +101,9 @@ export interface Storage {
    * early has to call `return`, as `for…of` does.
    */
   copy(): Generator<Uint8Array, void>
+
+  /** Undefined unless the disk has refused the last attempt to grow the database. A write makes another attempt. */
+  room?(): Room | undefined
 
   /** How many keys the space holds. */
   count(space: Space): number

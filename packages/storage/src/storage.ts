@@ -79,6 +79,7 @@ export function createStorage(engine: Engine, actor: string): Storage {
       await compacting
     },
     scan,
+    room: () => (closing === undefined ? engine.room?.() : undefined),
     copy() {
       assertOpen()
       return packCopy(engine, actor)
@@ -100,9 +101,9 @@ export function createStorage(engine: Engine, actor: string): Storage {
 // a value under the wrong key, a read fails with CORRUPT_VALUE instead of returning garbage. CRC-32 misses one accident in four billion. It
 // does not protect against an attacker who can write to the disk: such an attacker controls the node anyway.
 
-function sealChange({ space, key, value }: Change): Change {
+function sealChange({ space, key, value, usesReserve }: Change): Change {
   const copy = Buffer.from(key)
-  return { space, key: copy, value: value === null ? null : seal(copy, value) }
+  return { space, key: copy, value: value === null ? null : seal(copy, value), usesReserve }
 }
 
 /** A copy of the value with its checksum in front. */

@@ -24,6 +24,7 @@
 // They take address space, not memory.
 
 import { type FileHandle, open as openFile } from 'node:fs/promises'
+import { constants } from 'node:os'
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb'
 import type { Engine, Snapshot, Span } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
@@ -109,8 +110,18 @@ export async function openLmdbEngine(
   let hasFreeList = (own.getStats() as unknown as Stats).free.treeDepth > 0
 
   async function commit(changes: readonly Change[]): Promise<void> {
-    await room.provide(changes, extent)
-    await durably(() => putAll(changes))
+    await provided(changes, () => putAll(changes))
+  }
+
+  async function provided(changes: readonly Change[], put: () => void): Promise<void> {
+    const refusal = await room.provide(changes, extent)
+    try {
+      await durably(put)
+    } catch (error) {
+      throw refusal !== undefined && isOutOfPages((error as Error).cause) ? refusal : error
+    } finally {
+      room.committed()
+    }
   }
 
   async function commitReserved(changes: readonly Change[], note?: Note): Promise<void> {
@@ -225,6 +236,7 @@ export async function openLmdbEngine(
     commit,
     reserve: (demand) => room.reserve(demand, extent),
     commitReserved,
+    room: () => room.left(extent),
     recover,
     copyTo,
     chunk: (space, span, entries, bytes) =>
@@ -240,8 +252,8 @@ export async function openLmdbEngine(
     notes: {
       get: (name) => own.getBinary(Buffer.from(name))?.toString(),
       async set(name, text) {
-        await room.provide([{ space: 'meta', key: Buffer.from(name), value: Buffer.from(text) }], extent)
-        await durably(() => putNote([name, text]))
+        const change = { key: Buffer.from(name), value: Buffer.from(text), usesReserve: true }
+        await provided([{ space: 'meta', ...change }], () => putNote([name, text]))
       }
     }
   }
@@ -293,6 +305,12 @@ function plain(bytes: Uint8Array): Uint8Array {
 
 /** LMDB's error code for every operation after the meta page could not be written. */
 const PANIC = -30795
+
+/** Whether LMDB could not grow its file. It reports the system's error by number, and an incomplete write as EIO. */
+function isOutOfPages(error: unknown): boolean {
+  const { ENOSPC, EFBIG, EDQUOT, EIO } = constants.errno
+  return [ENOSPC, EFBIG, EDQUOT, EIO].includes((error as { code?: number } | undefined)?.code ?? 0)
+}
 
 const META_PAGES = 2
 

@@ -8,9 +8,10 @@
 //   | pages of the database, some of them free | tail: zeros, space for commits | ← end of the file
 //                                              ^ lastPage + 1
 //
-// A commit proceeds if the tail has space for the most pages that it can take (`maxPages`). As long as the disk has space, the tail is
-// longer than that by SPARE_PAGES. When the disk is full, these spare pages are used for commits that probably need none of them: those
-// that only remove keys, and those for which the database has free pages. So an operator can delete objects on a full disk.
+// As long as the disk has space, the tail holds the most pages that a commit can take (`maxPages`), and a reserve. When the file cannot
+// grow, the free pages count as well, so that deleting makes room. LMDB may then find no run of free pages for a large value; that commit
+// is refused and leaves no trace. The reserve is for removals, for changes that are marked `usesReserve`, and in part for small commits
+// such as tombstones. So an operator can delete objects on a full disk.
 //
 // There are two cases in which LMDB may still find the disk full: file systems that never overwrite in place (btrfs, ZFS), and a file that
 // was copied with holes instead of zeros. Then nothing is written until `recover` succeeds.
@@ -20,7 +21,7 @@ import { constants } from 'node:os'
 import { messageOf, StorageError } from '../errors.ts'
 import { removeFile } from '../folder/files.ts'
 import { CHECKPOINT_BYTES, CHECKPOINT_CHANGES, PAGE_BYTES } from '../limits.ts'
-import type { Change } from '../port.ts'
+import type { Change, Room } from '../port.ts'
 
 /** The size of the database. */
 export interface DatabaseSize {
@@ -56,8 +57,13 @@ const OVERHEAD_PAGES = 64
 /** The same for each of many small commits that follow each other. */
 const BATCH_OVERHEAD_PAGES = 16
 
-/** The reserve at the end of the tail, for removals on a full disk. */
+/** The reserve is half the data, within these bounds. A Raft group needs room to apply an entry before it can drop it from its log. */
 const SPARE_PAGES = 256
+const MAX_SPARE_PAGES = 4096
+
+function reservePages({ usedPages }: DatabaseSize): number {
+  return Math.min(MAX_SPARE_PAGES, Math.max(SPARE_PAGES, usedPages >> 1))
+}
 
 /** When the tail is extended, it gets more pages than are needed: an eighth of the file, within these bounds. */
 const MIN_GROWTH_PAGES = 256
@@ -76,6 +82,8 @@ export class SpaceReserve {
   #estimated: DatabaseSize | undefined
   /** The exact size, if nothing was committed since it was measured. */
   #measured: DatabaseSize | undefined
+  /** The disk has refused the last extension. */
+  #isCapped = false
 
   private constructor(file: string, handle: FileHandle, pageBytes: number, pages: number) {
     this.#file = file
@@ -93,31 +101,54 @@ export class SpaceReserve {
   /**
    * Reserves space for a commit of these changes. Throws DISK_FULL if there is not enough.
    * @param measure measures the database. That takes a while, so it is only called if the space may not suffice.
+   * @returns if the commit depends on free pages: the error for the case that LMDB finds none
    */
-  async provide(changes: readonly Change[], measure: () => DatabaseSize): Promise<void> {
+  async provide(changes: readonly Change[], measure: () => DatabaseSize): Promise<StorageError | undefined> {
     this.#measured = undefined
     const demand = addWriteSize(emptyWriteSize(this.#pageBytes), changes)
-    if (this.#estimated !== undefined) {
+    if (this.#estimated !== undefined && !this.#isCapped) {
       const max = maxPages(demand, this.#estimated).all
       this.#estimated = {
         ...this.#estimated,
         lastPage: this.#estimated.lastPage + max,
         usedPages: this.#estimated.usedPages + max
       }
-      if (this.#pages >= this.#estimated.lastPage + 1 + SPARE_PAGES) return
+      if (this.#pages >= this.#estimated.lastPage + 1 + reservePages(this.#estimated)) return undefined
     }
     const extent = measure()
     const { own, all } = maxPages(demand, extent)
     this.#estimated = { ...extent, lastPage: extent.lastPage + all, usedPages: extent.usedPages + all }
-    const needed = extent.lastPage + 1 + all
-    if (this.#pages >= needed + SPARE_PAGES) return
-    const refusal = await this.#extend(needed + SPARE_PAGES, extent)
-    if (refusal === undefined || this.#pages >= needed + SPARE_PAGES) return
-    const free = extent.lastPage + 1 - extent.usedPages
-    const maySpare = own <= free || changes.every(({ value }) => value === null)
-    if (this.#pages >= needed && maySpare) return
-    const message = `no room to write ${this.#file}: ${refusal.message}`
-    throw new StorageError('DISK_FULL', message, {}, refusal)
+    const [needed, reserve] = [extent.lastPage + 1 + all, reservePages(extent)]
+    if (this.#pages >= needed + reserve && !this.#isCapped) return undefined
+    const cause = await this.#extend(needed + reserve, extent)
+    if (cause === undefined || this.#pages >= needed + reserve) return undefined
+    const refusal = new StorageError(
+      'DISK_FULL',
+      `no room to write ${this.#file}: ${cause.message}`,
+      {},
+      cause
+    )
+    const left = this.#pages - extent.usedPages - all
+    const isSmall = own <= Math.min(SPARE_PAGES / 2, extent.lastPage + 1 - extent.usedPages)
+    const isUpkeep = changes.every(({ value, usesReserve }) => value === null || usesReserve)
+    // The estimate for many neighbouring keys is far too high, so LMDB decides about upkeep.
+    if (!isUpkeep && left < reserve - (isSmall ? SPARE_PAGES / 2 : 0)) throw refusal
+    return this.#pages >= needed ? undefined : refusal
+  }
+
+  /** A commit has ended. */
+  committed(): void {
+    this.#measured = undefined
+  }
+
+  /** Undefined unless the file cannot grow. */
+  left(measure: () => DatabaseSize): Room | undefined {
+    if (!this.#isCapped) return undefined
+    this.#measured ??= measure()
+    return {
+      freeBytes: (this.#pages - this.#measured.usedPages) * this.#pageBytes,
+      reserveBytes: reservePages(this.#measured) * this.#pageBytes
+    }
   }
 
   /**
@@ -125,11 +156,12 @@ export class SpaceReserve {
    * used for that, because the caller can still refuse these changes.
    */
   async reserve(demand: WriteSize, measure: () => DatabaseSize): Promise<boolean> {
+    // `left` has to be exact then, so nothing may wait in the write-ahead log.
+    if (this.#isCapped) return false
     this.#measured ??= measure()
-    const needed = this.#measured.lastPage + 1 + maxPagesOfBatches(demand, this.#measured) + SPARE_PAGES
-    if (this.#pages >= needed) return true
-    await this.#extend(needed, this.#measured)
-    return this.#pages >= needed
+    const size = this.#measured
+    const needed = size.lastPage + 1 + maxPagesOfBatches(demand, size) + reservePages(size)
+    return this.#pages >= needed || (await this.#extend(needed, size)) === undefined
   }
 
   /** Writes to the last page of the tail. Rejects with the system's error if the disk fails, so that LMDB need not find that out. */
@@ -147,10 +179,10 @@ export class SpaceReserve {
     this.#measured = undefined
   }
 
-  /** Cuts off the tail. The database must be closed already. */
+  /** Cuts off the tail, unless the disk is full and might not give it back. The database must be closed already. */
   async close(extent: DatabaseSize): Promise<void> {
     const end = (extent.lastPage + 1) * this.#pageBytes
-    if ((await this.handle.stat()).size > end) await this.handle.truncate(end)
+    if (!this.#isCapped && (await this.handle.stat()).size > end) await this.handle.truncate(end)
     await this.handle.close()
   }
 
@@ -161,6 +193,8 @@ export class SpaceReserve {
   async #extend(needed: number, { lastPage }: DatabaseSize): Promise<Error | undefined> {
     const pages = needed + Math.min(MAX_GROWTH_PAGES, Math.max(MIN_GROWTH_PAGES, lastPage >> 3))
     const pageBytes = this.#pageBytes
+    // LMDB may have grown the file by itself.
+    this.#pages = Math.max(this.#pages, lastPage + 1)
     const zeros = new Uint8Array(Math.min(MIN_GROWTH_PAGES, Math.max(0, pages - this.#pages)) * pageBytes)
     while (this.#pages < pages) {
       const length = Math.min(zeros.length, (pages - this.#pages) * pageBytes)
@@ -170,10 +204,12 @@ export class SpaceReserve {
         // On a full disk a part may be written without an error. The next write fails and gives the reason.
         if (bytesWritten < pageBytes) await this.handle.write(zeros, 0, pageBytes, this.#pages * pageBytes)
       } catch (error) {
-        if (isDiskFull(error)) return error as Error
+        this.#isCapped = isDiskFull(error)
+        if (this.#isCapped) return error as Error
         throw new StorageError('WRITE_FAILED', `cannot write ${this.#file}: ${messageOf(error)}`, {}, error)
       }
     }
+    this.#isCapped = false
     return undefined
   }
 }

@@ -320,6 +320,7 @@ export async function createLoggedEngine(
         count += Number(value !== null) - Number(base.has(space, key))
       return count
     },
+    room: () => base.room?.(),
     recover,
     compact,
     async close() {
