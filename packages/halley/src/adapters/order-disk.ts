@@ -15,6 +15,7 @@ const BATCH_SIZE = { first: 8, max: 512 }
 
 export function orderDisk(storage: Storage): OrderDisk {
   return {
+    room: () => storage.room?.(),
     read(key) {
       try {
         return storage.read('meta', keyOf(key))
@@ -95,7 +96,7 @@ export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.for
 }
 
 function changeOf([key, value]: OrderChange): Change {
-  return { space: 'meta', key: keyOf(key), value }
+  return { space: 'meta', key: keyOf(key), value, usesReserve: true }
 }
 
 function keyOf(name: string): Uint8Array {

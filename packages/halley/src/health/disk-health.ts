@@ -30,6 +30,13 @@ const PROBE_BYTES = 100 * 1024
 
 const FILES = ['halley.mdb', 'halley.log']
 
+/** Ordered objects stop growing when only the reserve is left, before the storage has refused anything. */
+function fullness(storage: Storage): DiskRefusal | undefined {
+  const room = storage.room?.()
+  if (room === undefined || room.freeBytes >= room.reserveBytes) return undefined
+  return { code: 'DISK_FULL', message: 'the disk is full, except for a reserve for deletions' }
+}
+
 export class DiskHealth {
   readonly #folder: string | undefined
   readonly #timings: Timings
@@ -78,12 +85,13 @@ export class DiskHealth {
 
   /** Probes the disk if it refuses writes. To be called every second or so. */
   async tryAgain(now: Millis): Promise<void> {
-    if (this.#storage === undefined || this.#refusal === undefined || now < this.#probeAt) return
+    if (this.#storage === undefined || now < this.#probeAt) return
+    if (this.#refusal === undefined && this.#storage.room?.() === undefined) return
     this.#probeAt = now + PROBE_MS
     try {
       await this.#storage.recover()
       await this.#storage.write([{ ...PROBE, value: new Uint8Array(PROBE_BYTES) }])
-      this.#refusal = undefined
+      this.#refusal = fullness(this.#storage)
       await this.#storage.write([{ ...PROBE, value: null }])
     } catch (error) {
       this.#failed(error)

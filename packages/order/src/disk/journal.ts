@@ -2,6 +2,13 @@
 //
 // One write is in flight at a time, and carries whatever has queued up, so all groups share one sync. The queue may be cut anywhere. Callers
 // therefore order their changes so that every prefix is a valid state to restart from.
+//
+// A member cannot continue after a refused write, and even a deletion takes writes: an entry, a checkpoint, perhaps a vote. So the groups
+// ask before they queue much, and share the disk's reserve like this:
+//
+//   less than all of it is free   the disk `isFull`: leaders refuse what grows the data, and followers tell their leaders
+//   less than half                followers take only small entries
+//   the rest                      votes, deletions, sweeps and checkpoints
 import type { Span } from '@halley/model'
 
 /** Sets a key, or removes it with `null`. Keys are bytes, written as Latin-1 text so that they can be compared and used in maps. */
@@ -14,6 +21,8 @@ export interface Disk {
   read(key: string): Uint8Array | undefined
   /** In the order of the keys. */
   scan(span: Span): Iterable<Pair>
+  /** Undefined while the disk has room. The journal's writes may use the reserve, which `freeBytes` includes. */
+  room?(): { readonly freeBytes: number; readonly reserveBytes: number } | undefined
 }
 
 /** A number below 2^48 as a part of a key. Such keys sort as their numbers do. */
@@ -41,12 +50,21 @@ export function changeBytes([key, value]: Change): number {
   return key.length + (value?.length ?? 0)
 }
 
+function valueBytes(changes: Iterable<Change>): number {
+  let bytes = 0
+  for (const [, value] of changes) bytes += value?.length ?? 0
+  return bytes
+}
+
 /** A position in the queue: the number of changes that were queued up to there. */
 export type Ticket = number
 
 /** Well within the storage's limits for one batch, and small enough that other writers do not wait long. */
 const BATCH_CHANGES = 4_000
 const BATCH_BYTES = 4 * 1024 * 1024
+
+/** Values up to this size may use the second half of the reserve. */
+const SMALL_BYTES = 4 * 1024
 
 export class Journal {
   readonly disk: Disk
@@ -55,6 +73,9 @@ export class Journal {
   #queued: Ticket = 0
   #taken: Ticket = 0
   #durable: Ticket = 0
+  /** Bytes of the values that are not durable yet, and of those among them that are in flight. */
+  #owedBytes = 0
+  #takenBytes = 0
 
   constructor(disk: Disk) {
     this.disk = disk
@@ -64,6 +85,7 @@ export class Journal {
     for (const change of changes) {
       this.#queue.push(change)
       this.#queued++
+      this.#owedBytes += change[1]?.length ?? 0
     }
     return this.#queued
   }
@@ -76,6 +98,28 @@ export class Journal {
 
   isDurable(ticket: Ticket): boolean {
     return ticket <= this.#durable
+  }
+
+  get isFull(): boolean {
+    return this.#roomAbove(1) < 0
+  }
+
+  /** Whether there is room for these changes twice: in the log and in the state. */
+  fits(changes: Iterable<Change>): boolean {
+    if (this.disk.room?.() === undefined) return true
+    const bytes = valueBytes(changes)
+    return 2 * bytes <= this.#roomAbove(bytes <= SMALL_BYTES ? 1 / 4 : 1 / 2)
+  }
+
+  /** The bytes of values that a checkpoint may write now. */
+  get checkpointRoom(): number {
+    return Math.max(SMALL_BYTES, this.#roomAbove(1 / 8))
+  }
+
+  #roomAbove(shareOfReserve: number): number {
+    const room = this.disk.room?.()
+    if (room === undefined) return Number.POSITIVE_INFINITY
+    return room.freeBytes - this.#owedBytes - shareOfReserve * room.reserveBytes
   }
 
   get isWriting(): boolean {
@@ -91,12 +135,15 @@ export class Journal {
       if (++count === BATCH_CHANGES || bytes >= BATCH_BYTES) break
     }
     this.#taken += count
-    return this.#queue.splice(0, count)
+    const batch = this.#queue.splice(0, count)
+    this.#takenBytes = valueBytes(batch)
+    return batch
   }
 
   /** The batch in flight is durable. */
   written(): void {
     this.#durable = this.#taken
+    this.#owedBytes -= this.#takenBytes
     const due = this.#waiting.filter(({ ticket }) => this.isDurable(ticket))
     this.#waiting = this.#waiting.filter(({ ticket }) => !this.isDurable(ticket))
     for (const { then } of due) then()

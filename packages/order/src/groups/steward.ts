@@ -11,7 +11,7 @@
 import type { Millis, NodeId } from '@halley/model'
 import type { MemberState, NoteBody } from '../notes.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
-import type { Leader } from '../raft/leader.ts'
+import { hasFullDisk, type Leader } from '../raft/leader.ts'
 import { allVoters, failuresSurvived, isMajority, nodeOf, type Seat } from '../raft/members.ts'
 
 /** What the node knows about the others. */
@@ -219,7 +219,8 @@ export class Steward {
     const newcomer = this.#newcomers.get(node) ?? { invitedAt: now(), nextInvitationAt: 0 }
     this.#newcomers.set(node, newcomer)
     const { seat, invitedAt } = newcomer
-    if (seat !== undefined && this.stateOf(seat) !== 'lost') return this.#answers(seat) ? [seat] : []
+    if (seat !== undefined && this.stateOf(seat) !== 'lost')
+      return this.stateOf(seat) === 'current' || (this.#answers(seat) && !this.#isFull(seat)) ? [seat] : []
     newcomer.seat = undefined
     if (now() >= newcomer.nextInvitationAt) {
       newcomer.nextInvitationAt =
@@ -264,11 +265,16 @@ export class Steward {
 
   #spread(first: Seat): void {
     const { leader, seat: own, now } = this.#init
-    const isMoved = first !== own && this.stateOf(first) === 'current'
+    const isMoved = first !== own && this.stateOf(first) === 'current' && !this.#isFull(first)
     this.#isContent = !isMoved && this.#newcomers.size === 0
     if (isMoved && now() - this.#calmSince < STABLE_MS) return
     this.#calmSince = now()
     if (isMoved) leader.handOver(first)
+  }
+
+  #isFull(seat: Seat): boolean {
+    const follower = this.#init.leader.followers.get(seat)
+    return follower !== undefined && hasFullDisk(follower)
   }
 
   #answers(seat: Seat): boolean {

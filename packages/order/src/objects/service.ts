@@ -28,7 +28,7 @@ import {
   type Sending,
   type Sibling
 } from '@halley/model'
-import type { Change } from '../disk/journal.ts'
+import type { Change, Journal } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import type { Placement } from '../groups/steward.ts'
 import {
@@ -71,9 +71,10 @@ export interface OrderedEvent {
 }
 
 export interface ServiceInit
-  extends Omit<StoreInit, 'changing' | 'changed' | 'preserve'>,
+  extends Omit<StoreInit, 'changing' | 'changed' | 'preserve' | 'diskFailure'>,
     Pick<MailParts, 'group' | 'couriers'> {
   readonly self: NodeId
+  readonly journal: Journal
   readonly counts: OrderCounts
   readonly placement: Pick<Placement, 'lacksCuts'>
   /** Has the objects core run an event. */
@@ -135,6 +136,7 @@ export class Service {
     this.#init = init
     this.#store = new Store({
       ...init,
+      diskFailure: (changes, shrinks) => this.#diskFailure(changes, shrinks),
       changing: (version, changes) => this.#rowPages.changing(version, changes),
       preserve: (changes) => this.#cuts.preserve(changes),
       changed: (key, wakeAt) => this.#changed(key, wakeAt)
@@ -246,6 +248,13 @@ export class Service {
     return this.isServing && !isFull
   }
 
+  /** Full disks take only what shrinks the data, so that they keep room for deletions. */
+  #diskFailure(changes: readonly Change[], shrinks: boolean): Failure | undefined {
+    const { leader, journal } = this.#init
+    if (shrinks ? journal.fits(changes) : leader.hasRoomFor(changes)) return undefined
+    return leader.yieldToRoom() ? ELSEWHERE : DISK_FULL
+  }
+
   // ── requests ──
 
   #admit(requester: Requester, request: ClientRequest, caller: Caller): void {
@@ -351,9 +360,12 @@ export class Service {
     const { key, base, sending } = commit
     if (sending === undefined) return this.#commit(run, request, commit)
     const bornBefore = base.siblings[0]?.born ?? ''
-    const failure = this.#outbox.pending.roomFailure(key, bornBefore, sending, run.mail !== undefined)
+    const failure =
+      this.#outbox.pending.roomFailure(key, bornBefore, sending, run.mail !== undefined) ??
+      this.#diskFailure([], false)
     // A tick has no client who would see this.
-    if (failure !== undefined && request.op === 'tick') this.#init.couriers.report(key, failure)
+    if (failure !== undefined && failure !== ELSEWHERE && request.op === 'tick')
+      this.#init.couriers.report(key, failure)
     const written = failure ?? this.#commit(run, request, commit)
     const born = run.draft?.after?.born ?? bornBefore
     if (!('code' in written)) run.sent = { key, born, sending }
@@ -457,7 +469,10 @@ export class Service {
       case 'received':
         return { kind: 'received', ...recordedIn(viewAt(view, query.cut) ?? view, query.key, query.senders) }
       case 'resend':
-        return this.#outbox.restore(query.sends, () => log.last.index + 1) ?? { kind: 'count', count: 0 }
+        return (
+          this.#diskFailure([], false) ??
+          this.#outbox.restore(query.sends, () => log.last.index + 1) ?? { kind: 'count', count: 0 }
+        )
       case 'cancel': {
         const entries = this.#outbox.cancellable(query)
         this.#outbox.cancel(entries, 'an operator has cancelled it; it may have arrived before')
@@ -551,7 +566,13 @@ function failed(failure: Failure): Result {
 }
 
 /** Ends an event whose request has to be sent again. No client sees it. */
-const ELSEWHERE: Failure = { code: 'NO_MAJORITY', message: 'the event was discarded' }
+const ELSEWHERE: Failure = { code: 'BUSY', message: 'the event was discarded, and is run again' }
+
+const DISK_FULL: Failure = {
+  code: 'STORAGE_FAILED',
+  message: 'the disks of this object’s group are full. Delete objects or rows, or make room',
+  details: { reason: 'DISK_FULL' }
+}
 
 const BUSY: Failure = {
   code: 'BUSY',

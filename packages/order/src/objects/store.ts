@@ -53,6 +53,8 @@ export interface StoreInit {
   readonly wall: () => Millis
   /** The values that the node's other groups have under a key of the state. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
+  /** Why the members' disks cannot take these changes, if so. */
+  readonly diskFailure: (changes: readonly Change[], shrinks: boolean) => Failure | undefined
   /** An entry is about to change these attachments. */
   readonly changing: (version: Sibling, changes: readonly AttachmentChange[]) => void
   /** What an entry with these changes has to save for cuts. */
@@ -188,8 +190,16 @@ export class Store {
 
   /** Why there is no room for the draft, if so. */
   roomFailure(draft: Draft): Failure | undefined {
-    const { options, groups, elsewhere } = this.#init
-    for (const [key, growth] of this.#growthOf(draft)) {
+    const { options, groups, elsewhere, diskFailure } = this.#init
+    const growths = this.#growthOf(draft)
+    if (draft.after !== undefined) {
+      const failure = diskFailure(
+        [['', draft.after.state], ...this.#attachingOf(draft).changes],
+        (growths.get(KEYS.usage) ?? 0) < 0
+      )
+      if (failure !== undefined) return failure
+    }
+    for (const [key, growth] of growths) {
       const isAll = key === KEYS.usage
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
       const here = countOf(this.view.read(key)) + growth

@@ -13,8 +13,8 @@
 import type { Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
 import type { Log } from './log.ts'
-import { allVoters, isVoter, type Members, reachedByMajority, type Seat } from './members.ts'
-import type { Checkpoint, Entry, MessageOf, Pace, RaftMessage } from './messages.ts'
+import { allVoters, isMajority, isVoter, type Members, reachedByMajority, type Seat } from './members.ts'
+import { type Checkpoint, type Entry, FULL, type MessageOf, type Pace, type RaftMessage } from './messages.ts'
 
 export interface RaftTimes {
   /** Milliseconds between the heartbeats of a group's leader. */
@@ -64,6 +64,12 @@ export interface Follower {
   isLost: boolean
   /** It is installing a snapshot, or has not caught up since. */
   isCopying: boolean
+  /** The latest round in which it said that its disk is full. */
+  fullRound?: number
+}
+
+export function hasFullDisk({ fullRound, round }: Follower): boolean {
+  return fullRound !== undefined && fullRound >= round
 }
 
 /** An answer that waits until its entries are committed and, for a read, until its round is confirmed. */
@@ -155,7 +161,38 @@ export class Leader {
 
   /** No follower needs the log up to here. */
   get shared(): number {
-    return this.#reached(({ isLost }) => !isLost)
+    const isFull = this.#init.journal.isFull
+    // A full follower cannot get past the entries that grow the data. A snapshot brings it the deletions that followed them.
+    const isStuck = (follower: Follower): boolean =>
+      follower.match < this.#log.checkpoint.index &&
+      (hasFullDisk(follower) || (isFull && this.#isSilent(follower.heardAt)))
+    return this.#reached((follower) => !follower.isLost && !isStuck(follower))
+  }
+
+  /** Whether this member, and enough others for a majority, have room for these changes. */
+  hasRoomFor(changes: readonly Change[]): boolean {
+    const { journal, seat: own } = this.#init
+    if (journal.isFull || !journal.fits(changes)) return false
+    if (this.#all((follower) => !hasFullDisk(follower))) return true
+    return isMajority(this.members, (seat) => seat === own || this.#hasRoom(seat))
+  }
+
+  /** Hands over if the other members have room, and a majority without this one. Returns whether it does. */
+  yieldToRoom(): boolean {
+    const to = this.members.voters.find((seat) => this.#hasRoom(seat))
+    if (to === undefined || !isMajority(this.members, (seat) => this.#hasRoom(seat))) return false
+    if (!this.isHandingOver) this.handOver(to)
+    return true
+  }
+
+  #hasRoom(seat: Seat): boolean {
+    const follower = this.followers.get(seat)
+    return (
+      follower !== undefined &&
+      !follower.isLost &&
+      !hasFullDisk(follower) &&
+      !this.#isSilent(follower.heardAt)
+    )
   }
 
   /** The same for the followers that are catching up from a snapshot, and still answer. They need all entries since it began. */
@@ -292,6 +329,10 @@ export class Leader {
     if (follower === undefined || follower.isLost) return
     const isAhead = message.type === 'appended' && message.index > this.#log.last.index
     if (isAhead || message.round > this.#round) return this.#init.counts.add('malformedNotes')
+    if (message.type === FULL.type && message.index === FULL.index) {
+      follower.fullRound = Math.max(follower.fullRound ?? 0, message.round)
+      return
+    }
     if (message.type === 'mismatch') this.#mismatch(from, follower, message)
     else if (message.type === 'installed') this.#installed(from, follower, message)
     else this.#appended(follower, message.index)
@@ -391,7 +432,9 @@ export class Leader {
     if (follower.isLost) return
     const { base, checkpoint } = this.#log
     const needed = typeof follower.mode === 'object' ? follower.mode.checkpoint.index : follower.next - 1
-    if (needed < base.index) follower.mode = { checkpoint, upTo: '' }
+    const beginsAgain =
+      typeof follower.mode === 'object' && follower.mode.upTo === '' && hasFullDisk(follower)
+    if (needed < base.index || beginsAgain) follower.mode = { checkpoint, upTo: '' }
     const { mode } = follower
     if (typeof mode !== 'object') return this.#send(seat, follower.next - 1, [], 'busy')
     const piece = this.#log.snapshotPiece(mode.upTo)

@@ -186,7 +186,8 @@ export class Log {
    * @param shared all members have the log up to here
    * @param copied the members that are catching up from a snapshot have it up to here
    */
-  apply(commit: number, shared: number, done: () => void, copied = commit): void {
+  apply(committed: number, shared: number, done: () => void, copied = committed): void {
+    const commit = this.#affordable(committed)
     const base = this.#nextBase(commit, shared, copied)
     if (this.isWritingState || (commit === this.#checkpoint.index && base.index === this.#base.index)) return
     const changes = new Map<string, Uint8Array | null>()
@@ -203,6 +204,22 @@ export class Log {
     })
     // Until then, entries are still read from the disk.
     this.#journal.after(this.#stateTicket, this.#dropper(this.#base.index, base.index))
+  }
+
+  /** The last index up to which the disk has room to apply the entries. A later entry may remove what an earlier one has set. */
+  #affordable(commit: number): number {
+    const room = this.#journal.checkpointRoom
+    let { index: last } = this.#checkpoint
+    if (this.bytesBetween(last, commit) <= room) return commit
+    const sizes = new Map<string, number>()
+    for (let [index, bytes] = [last + 1, 0]; index <= commit; index++) {
+      for (const [key, value] of this.entry(index).changes) {
+        bytes += (value?.length ?? 0) - (sizes.get(key) ?? 0)
+        sizes.set(key, value?.length ?? 0)
+      }
+      if (bytes <= room) last = index
+    }
+    return last
   }
 
   #nextBase(commit: number, shared: number, copied: number): Position {
@@ -232,7 +249,7 @@ export class Log {
    * Replaces a range of the state by a piece of a snapshot. The state must have no write in flight. Returns the key up to which it got, which
    * is short of the piece's end if the range held very many keys, or undefined if it has reached the end of the state.
    */
-  replace(after: string, pairs: readonly Pair[], isLast: boolean): string | undefined {
+  replace(after: string, pairs: readonly Pair[], isLast: boolean, mayGrow = true): string | undefined {
     let upTo = isLast ? undefined : (pairs.at(-1)?.[0] ?? after)
     const changes = new Map<string, Uint8Array | null>()
     for (const [key] of this.scan({ after, before: upTo === undefined ? ALL_KEYS.before : `${upTo}\0` })) {
@@ -241,7 +258,10 @@ export class Log {
       upTo = key
       break
     }
-    for (const [key, value] of pairs) if (upTo === undefined || key <= upTo) changes.set(key, value)
+    for (const [key, value] of pairs) {
+      if (!mayGrow && value.length >= (this.read(key)?.length ?? 0)) changes.delete(key)
+      else if (upTo === undefined || key <= upTo) changes.set(key, value)
+    }
     this.ticket = this.#journal.write(
       [...changes].map(([key, value]): Change => [this.#keys.state + key, value])
     )

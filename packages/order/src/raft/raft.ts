@@ -12,13 +12,13 @@
 // the loss of a committed entry. A step that fails one is reported and not taken. A message that no correct member sends is dropped and
 // counted before it gets that far, so a failed assertion always means a bug in this node.
 import type { Millis, Prng } from '@halley/model'
-import type { Journal, Ticket } from '../disk/journal.ts'
+import type { Journal, Pair, Ticket } from '../disk/journal.ts'
 import { type GroupKeys, VOTE } from '../disk/layout.ts'
 import type { OrderCounts } from '../options.ts'
 import { Leader, type RaftTimes } from './leader.ts'
 import type { Log } from './log.ts'
 import { allVoters, isMajority, isVoter, type Seat } from './members.ts'
-import type { Ballot, MessageOf, Position, RaftMessage } from './messages.ts'
+import { type Ballot, FULL, type MessageOf, type Position, type RaftMessage } from './messages.ts'
 
 export interface RaftInit {
   readonly seat: Seat
@@ -49,6 +49,8 @@ const UNAPPLIED_BYTES = 4 * 1024 * 1024
 const UNCOMMITTED_ENTRIES = 50_000
 const UNCOMMITTED_BYTES = 256 * 1024 * 1024
 
+const NOTHING = new Uint8Array(0)
+
 export class Raft {
   readonly seat: Seat
   readonly log: Log
@@ -66,7 +68,9 @@ export class Raft {
   #electionAt: Millis = 0
   #shared = 0
   /** The snapshot that is being received. */
-  #incoming: { readonly term: number; readonly index: number; upTo: string } | undefined
+  #incoming: { readonly term: number; readonly index: number; upTo: string; isPartial?: boolean } | undefined
+  /** The end of the pause after a snapshot for which the disk had no room. */
+  #installAt: Millis = Number.NEGATIVE_INFINITY
 
   /** @throws Damaged */
   constructor(init: RaftInit) {
@@ -311,6 +315,7 @@ export class Raft {
     this.#heardAt = now() + (message.type === 'append' && message.pace === 'resting' ? times.restMs : 0)
     this.#postponeElection(this.#heardAt)
     this.#setLeader(from)
+    if (this.#init.journal.isFull) this.#init.send(from, { ...FULL, term: this.#term, round: message.round })
     if (message.type === 'append') this.#append(from, message)
     else this.#install(from, message)
   }
@@ -327,7 +332,7 @@ export class Raft {
       if (!this.#has({ index: index + 1, term: entry.term })) {
         if (!this.#mayTruncate(index)) return
         log.truncate(index)
-        if (this.#isOverfull) break
+        if (this.#isOverfull || !this.#init.journal.fits(entry.changes)) break
         log.append(entry)
       }
       index++
@@ -362,8 +367,18 @@ export class Raft {
     if (this.#incoming?.term !== term || this.#incoming.index !== index)
       this.#incoming = { term, index, upTo: '' }
     const incoming = this.#incoming
-    if (after === incoming.upTo && !log.isWritingState) {
-      const upTo = log.replace(after, pairs, isLast)
+    if (after === incoming.upTo && !log.isWritingState && this.#init.now() >= this.#installAt) {
+      const isKnown = ([key, value]: Pair): boolean => Buffer.compare(log.read(key) ?? NOTHING, value) === 0
+      const { journal } = this.#init
+      const fits = journal.fits(pairs)
+      // A full disk takes only removals and shorter values, which may make room for another pass.
+      incoming.isPartial ||= !fits && !pairs.every(isKnown)
+      let upTo = log.replace(after, pairs, isLast, fits)
+      if (upTo === undefined && incoming.isPartial) {
+        incoming.isPartial = false
+        this.#installAt = this.#init.now() + this.#init.times.electionMs
+        upTo = ''
+      }
       if (upTo === undefined) {
         if (!this.#mayTruncate(index)) return
         log.restart(checkpoint)
@@ -400,7 +415,7 @@ export class Raft {
     if (this.#incoming === undefined)
       this.log.apply(
         this.#commit,
-        this.#leader?.shared ?? this.#shared,
+        this.#leader?.shared ?? (this.#init.journal.isFull ? this.#commit : this.#shared),
         this.#init.applied,
         this.#leader?.copied
       )
