@@ -303,6 +303,18 @@ function restartOf(name: string): Fault {
   }
 }
 
+const compact: Fault = {
+  name: 'compact',
+  min: 100,
+  max: 500,
+  async strike(cluster, prng) {
+    const name = prng.pick(cluster.names)
+    const { code, err } = await cluster.processes.run('compact', '--node', cluster.http(name) as string)
+    if (code !== 0) cluster.faults.push(`halley compact at ${name} ended with ${code}: ${err}`)
+    return { what: `${name} is compacted`, out: [], heal: async () => {} }
+  }
+}
+
 const FAULTS: readonly Fault[] = [
   kill,
   blackout,
@@ -314,7 +326,8 @@ const FAULTS: readonly Fault[] = [
   slow,
   loss,
   fullDisk,
-  damage
+  damage,
+  compact
 ]
 
 export const ORDERED_FAULTS: readonly Fault[] = [...FAULTS, killOf('kill-one', () => 1), partial, clock, wipe]
