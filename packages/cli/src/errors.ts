@@ -76,6 +76,12 @@ export const CLI_ERRORS = {
       'Start the nodes that are down, and export again. Nodes without a secret answer only if they were started with `--allow-export`.',
     retry: true
   },
+  IMPORT_INCOMPLETE: {
+    means:
+      '`halley import` or `restore` has stored what was there, but data may be missing, or revisions too low; details: imported',
+    advice: 'The message says what. Use a backup of all nodes, or a complete export.',
+    retry: false
+  },
   CLASSES_ABSENT: {
     means: 'the node runs a version without classes',
     advice: 'Update that node, or ask another one.',

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander'
 import { keyArgument } from './arguments.ts'
 import { CliError } from './errors.ts'
 import { Batches } from './exports/batches.ts'
-import { SendsImport, type SendToStore } from './exports/sends.ts'
+import { type Remark, SendsImport, type SendToStore } from './exports/sends.ts'
 import { type ObjectOptions, withNode, withOrdered } from './options.ts'
 import { plural, quoted } from './print.ts'
 import { Retries, resumable } from './retries.ts'
@@ -58,7 +58,7 @@ interface StoreCounts {
 
 /** Stores the objects, and prints how many. @throws CliError */
 export async function storeObjects(
-  lines: AsyncIterable<ObjectToStore | SendToStore>,
+  lines: AsyncIterable<ObjectToStore | SendToStore | Remark>,
   options: StoreOptions & Selection,
   terminal: Terminal
 ): Promise<void> {
@@ -91,6 +91,10 @@ export async function storeObjects(
   terminal.out(options.json ? JSON.stringify({ ...done, ...sends.counts }) : show(done) + sends.summary)
   if (!options.json) for (const warning of sends.warnings) terminal.err(`halley: ${warning}`)
   if (done.imported + done.kept + done.expired === 0) terminal.err('halley: there were no objects to import')
+  if (sends.flaws.size > 0)
+    throw new CliError('IMPORT_INCOMPLETE', `what was there is stored, but: ${[...sends.flaws].join('; ')}`, {
+      ...done
+    })
 }
 
 async function* skipThrough(

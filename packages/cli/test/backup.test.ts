@@ -6,10 +6,11 @@ import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { until } from '../../../test/support/wait.ts'
 import { captured } from './captured.ts'
 
-async function startNode(t: TestContext, data: string) {
-  const node = await createNode({ data, n: 1, r: 1, w: 1 })
+async function startNode(t: TestContext, data: string, bootstrap: readonly string[] = []) {
+  const node = await createNode({ data, bootstrap, n: 1, r: 1, w: 1 })
   t.after(() => node.stop())
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop())
@@ -40,6 +41,45 @@ test('a backup brings back all objects or single ones, and a node starts on it',
   assert.notEqual(third.node.id, id, 'a backup has no identity')
   assert.equal((await third.node.get('colour')).value, 'blue')
   assert.match((await first.run('restore', backup)).err, /FOLDER_IN_USE/)
+})
+
+test('revisions stay above those of the source, also for a deleted key and a restored source', async (t) => {
+  const folder = temporaryFolder(t)
+  let source = await startNode(t, join(folder, 'first'))
+  for (const [save, load] of [
+    ['backup', 'restore'],
+    ['export', 'import']
+  ] as const) {
+    await source.node.ordered.set('lock', 'Ann')
+    await source.node.ordered.delete('lock')
+    assert.equal((await source.run(save, join(folder, save))).code, 0)
+    const { revision: last = Infinity } = await source.node.ordered.set('lock', 'Ben')
+    source = await startNode(t, join(folder, load))
+    assert.equal((await source.run(load, join(folder, save))).code, 0)
+    const { revision = 0 } = await source.node.ordered.set('lock', 'Cat')
+    assert.ok(revision > last, `${revision} follows ${last}`)
+  }
+})
+
+test('a backup of too few nodes says so, and its restore fails', async (t) => {
+  const folder = temporaryFolder(t)
+  const first = await startNode(t, join(folder, 'first'))
+  await first.node.ordered.set('lock', 'Ann')
+  const second = await startNode(t, join(folder, 'second'), first.node.addresses())
+  const isSeconds = ({ node }: { readonly node: string }) => node === second.node.id
+  await until(async () => {
+    const groups = await first.node.ordered.groups()
+    return groups.some(
+      ({ members, outgoing }) => !outgoing && members.length === 1 && members.every(isSeconds)
+    )
+  })
+  assert.match((await second.run('backup', join(folder, 'monday'))).err, /will not be whole/)
+  const { code, err } = await (await startNode(t, join(folder, 'fresh'))).run(
+    'restore',
+    join(folder, 'monday')
+  )
+  assert.equal(code, 1)
+  assert.match(err, /nodes are missing.*these groups are missing.*IMPORT_INCOMPLETE/)
 })
 
 test('a backup that fails leaves nothing behind', async (t) => {

@@ -196,7 +196,7 @@ test('an export and a backup bring back a webhook with its id, and an operator c
     await until(async () => (await waitingAt(fresh)).length === 0)
   }
   await rm(join(folder, 'CUT'))
-  assert.match((await at(fresh, 'restore', folder)).err, /not read as of one moment/)
+  assert.match((await at(fresh, 'restore', folder)).err, /not read as of one moment.*IMPORT_INCOMPLETE/)
   await writeFile(file, (await readFile(file, 'utf8')).replace(/^{"send".*\n/m, ''))
   assert.match((await at(fresh, 'import', file)).err, /it has 0 sends, and should have 1/)
 })

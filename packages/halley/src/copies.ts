@@ -11,7 +11,7 @@ import {
   type ObjectRecord,
   omittedSources
 } from '@halley/model'
-import { outboxesOnDisks, recordsOnDisks } from '@halley/node'
+import { groupsSurvey, outboxesOnDisks, recordsOnDisks } from '@halley/node'
 import type { Change, Entry, Storage } from '@halley/storage'
 import { readCopy, writeCopy } from './adapters/disk.ts'
 import { diskSources } from './adapters/disk-sources.ts'
@@ -90,6 +90,32 @@ export function readSends(
     }
     const flaw = flawOf(cursor, outboxes.isAtCut)
     if (flaw !== undefined) yield { flaw }
+  })
+}
+
+/**
+ * Yields once if the folders know of ordered objects: their highest revision, its time, and why some may be missing.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export function surveyCopies(
+  folders: readonly string[],
+  cut?: string
+): AsyncGenerator<{ readonly revision: number; readonly at: number; readonly flaws: readonly string[] }> {
+  return withStorages(folders, function* (storages) {
+    const survey = groupsSurvey(storages.map(orderDisk), cut)
+    if (survey === undefined) return
+    const { revision, at, missing, lagging } = survey
+    const flaws = [
+      ...(missing.length === 0
+        ? []
+        : [`the ordered objects of these groups are missing: ${missing.join(', ')}`]),
+      ...(lagging.length === 0
+        ? []
+        : [
+            `these groups may lack their latest writes, because most of their members are missing: ${lagging.join(', ')}`
+          ])
+    ]
+    yield { revision, at: at || wallMs(), flaws }
   })
 }
 

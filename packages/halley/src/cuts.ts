@@ -14,6 +14,8 @@ export interface CutOptions {
   readonly isImport?: boolean | undefined
   /** It ends after this many milliseconds, unless it is renewed. At most an hour; 0 ends it now. */
   readonly leaseMs: number
+  /** Instead of taking a cut, makes all later revisions exceed this one. All nodes have to run this version. */
+  readonly above?: number | undefined
 }
 
 export interface Cut {
@@ -46,6 +48,19 @@ export async function askFor<Kind extends OutboxResult['kind']>(
   throw new HalleyError('TIMEOUT', `the leader gave the answer to another question (${result.kind})`)
 }
 
+/** Resolves to the revision of each group, or 0 if its leader is too old. With `above` 0, this changes nothing. */
+export function raiseRevisions(ask: AskOutbox, groups: number, above: number): Promise<number[]> {
+  const query = {
+    kind: 'step',
+    cut: above.toString(16).padStart(16, '0'),
+    step: 'paused',
+    leaseMs: 0
+  } as const
+  return Promise.all(
+    Array.from({ length: groups }, async (_, group) => (await askFor('count', ask(group, query))).count)
+  )
+}
+
 /**
  * @param groupCount is 0 if the groups have not been created
  * @throws HalleyError NO_MAJORITY, REQUEST_INVALID; OUTBOX_UNSUPPORTED if a member of a group is too old
@@ -53,7 +68,7 @@ export async function askFor<Kind extends OutboxResult['kind']>(
 export async function takeCut(
   ask: AskOutbox,
   groupCount: () => Promise<number>,
-  { id: given, isImport = false, leaseMs }: CutOptions,
+  { id: given, isImport = false, leaseMs, above }: CutOptions,
   attempts = ATTEMPTS
 ): Promise<Cut> {
   if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > LONGEST_LEASE_MS)
@@ -66,6 +81,14 @@ export async function takeCut(
   const id = given ?? randomBytes(8).toString('hex')
   const stepAt = async (group: number, step: Step, ms: number): Promise<boolean> =>
     (await askFor('count', ask(group, { kind: 'step', cut: id, step, leaseMs: ms }))).count > 0
+  if (above !== undefined) {
+    if (!Number.isSafeInteger(above) || above < 0)
+      throw new HalleyError('REQUEST_INVALID', '"above" is a revision')
+    await stepAt(0, 'kept', 0)
+    if (Math.min(...(await raiseRevisions(ask, await groupCount(), above))) >= above)
+      return { id, isIntact: true }
+    throw new HalleyError('ORDERED_UNSUPPORTED', `some group cannot raise its revisions above ${above}`)
+  }
   // An import needs the groups anyway, and any query creates them.
   if (isImport && given === undefined) await stepAt(0, 'kept', 0)
   const groups = Array.from({ length: await groupCount() }, (_, group) => group)

@@ -74,6 +74,8 @@ export interface ExportPage {
   readonly sends?: readonly ExportedSend[]
   /** On the very last one: why sends may be lost or repeated when the export is imported. */
   readonly flaw?: string
+  /** On that one too: the highest revision of any group. */
+  readonly revision?: number
   /** Present if there is another page: the cursor to pass for it. */
   readonly next?: string
 }

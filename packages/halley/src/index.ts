@@ -31,7 +31,15 @@ export type * from './classes/api.ts'
 export { NodeClasses, objectOf } from './classes/classes.ts'
 export type { ClassParts } from './classes/parts.ts'
 export { type Asked, Client } from './client.ts'
-export { downgradeFolder, findOversized, type Oversized, readCopies, readSends, saveCopy } from './copies.ts'
+export {
+  downgradeFolder,
+  findOversized,
+  type Oversized,
+  readCopies,
+  readSends,
+  saveCopy,
+  surveyCopies
+} from './copies.ts'
 export { COUNTERS, type CounterName, TROUBLE } from './counters.ts'
 export { createNode } from './create-node.ts'
 export type { Cut, CutOptions } from './cuts.ts'

@@ -3,7 +3,7 @@
 import { wallMs } from '@halley/clock'
 import { isPlainObject, ModelError } from '@halley/model'
 import { groupOf } from '@halley/node'
-import { type AskOutbox, askFor, isCutId, takeCut } from './cuts.ts'
+import { type AskOutbox, askFor, isCutId, raiseRevisions, takeCut } from './cuts.ts'
 import { checked, HalleyError } from './errors.ts'
 import type { ExportPage } from './exports.ts'
 import { exportSends, FIRST_SENDS, flawOf, type Outboxes, type SendsCursor } from './sends.ts'
@@ -61,7 +61,8 @@ export async function exportOrdered(parts: ExportParts, text?: string): Promise<
   if (found.next.group < groups) return { ...page, next: next({ sends: found.next }) }
   // A cut that is lost never returns. So if all groups still have it, all pages have read it.
   const flaw = flawOf(found.next, cut !== undefined && (await lease(cut, LEASE.lastMs)) !== undefined)
-  return { ...page, ...(flaw !== undefined && { flaw }) }
+  const revision = Math.max(...(await raiseRevisions(outbox, groups, 0)))
+  return { ...page, revision, ...(flaw !== undefined && { flaw }) }
 }
 
 const NOTHING: ExportPage = { objects: [], unread: [], silent: [] }

@@ -56,7 +56,9 @@ export const FORMS = {
   /** The flag `full` of a `record`. */
   full: 20,
   /** The notes `claim`, `pledge` and `release`, by which nodes agree on who creates the groups. */
-  pledges: 21
+  pledges: 21,
+  /** Leaders keep the revisions that an import has raised. */
+  raised: 22
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

@@ -9,6 +9,7 @@ export {
   type GroupMember,
   type GroupView,
   groupOf,
+  groupsSurvey,
   type Listed,
   type Listing,
   MAX_GROUPS,

@@ -18,7 +18,7 @@ export {
   type RowsPage
 } from './notes.ts'
 export { stagingToken } from './objects/imports.ts'
-export { outboxesOnDisks, recordOnDisk, recordsOnDisks } from './objects/on-disk.ts'
+export { groupsSurvey, outboxesOnDisks, recordOnDisk, recordsOnDisks } from './objects/on-disk.ts'
 export type { OrderedEvent } from './objects/service.ts'
 export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from './options.ts'
 export { Order, type OrderEffect } from './order.ts'

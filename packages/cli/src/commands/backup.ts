@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import type { GroupView, PeerView } from 'halley'
+import type { GroupView, PeerView, Status } from 'halley'
 import { type ApiRequest, ask, download, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { HeldCut } from '../exports/cut.ts'
@@ -46,6 +46,7 @@ class Backup {
   readonly #terminal: Terminal
   readonly #copied = new Set<string>()
   readonly #connected = new Set<string>()
+  #n = 1
   /** Undefined until the first copy begins; null if there is no cut. */
   #cut: HeldCut | null | undefined
 
@@ -80,7 +81,15 @@ class Backup {
       const failed = [...failures.keys()]
       throw resumable(failure, `not copied: ${failed.join(', ')}; to continue, add --resume`, { failed })
     }
+    const { surveyCopies } = await import('halley')
+    const copies = [...this.#copied].map((id) => join(this.#folder, id))
+    for await (const { flaws } of surveyCopies(copies, await readCut(this.#folder)))
+      for (const flaw of flaws) this.#say(`a restore of this backup will not be whole: ${flaw}`)
     const others = this.#connected.difference(this.#copied).size
+    // With fewer copies, all N homes of an object may be missing.
+    const needed = this.#copied.size + others - this.#n + 1
+    await writeFile(join(this.#folder, NEEDED_FILE), `${needed}\n`, { mode: 0o600, flush: true })
+    if (others >= this.#n) this.#say(`a restore of this backup will not be whole: ${TOO_FEW}`)
     if (others > 0 && !options.json)
       this.#terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
   }
@@ -104,7 +113,12 @@ class Backup {
   }
 
   #warn(reason: string): void {
-    const text = `this backup may not have the ordered objects as of one moment, so a restore may lose or repeat messages: ${reason}`
+    this.#say(
+      `this backup may not have the ordered objects as of one moment, so a restore may lose or repeat messages: ${reason}`
+    )
+  }
+
+  #say(text: string): void {
     this.#terminal.err(
       this.#options.json ? JSON.stringify({ warning: text }) : `halley: ${printableLine(text)}`
     )
@@ -118,6 +132,7 @@ class Backup {
     if (this.#copied.has(id)) return
     const { peers } = (await retries.ask({ method: 'GET', path: '/v1/peers' })).body
     for (const peer of peers as PeerView[]) if (peer.connected) this.#connected.add(peer.id)
+    this.#n = ((await retries.ask({ method: 'GET', path: '/v1/status' })).body as unknown as Status).quorum.n
     const path = join(this.#folder, id)
     const isKept = resume && hasDatabase(path)
     if (resume && isUnfinished(path)) await rm(path, { recursive: true })
@@ -138,6 +153,16 @@ class Backup {
 }
 
 const CUT_FILE = 'CUT'
+
+const NEEDED_FILE = 'NEEDED'
+
+export const TOO_FEW = 'N or more nodes are missing, and with them the objects that only they hold'
+
+/** How many copies the backup in this folder needs to have all objects. Older backups do not say. */
+export async function readNeeded(folder: string): Promise<number> {
+  const file = join(folder, NEEDED_FILE)
+  return existsSync(file) ? Number(await readFile(file, 'utf8')) : 1
+}
 
 /** The id of the cut that the backup in this folder has. */
 export async function readCut(folder: string): Promise<string | undefined> {

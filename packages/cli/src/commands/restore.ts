@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { keysArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
-import type { SendToStore } from '../exports/sends.ts'
+import type { Remark, SendToStore } from '../exports/sends.ts'
 import { example } from '../options.ts'
 import {
   type ObjectToStore,
@@ -15,7 +15,7 @@ import {
   withStoreOptions
 } from '../store-objects.ts'
 import type { Terminal } from '../terminal.ts'
-import { hasDatabase, isUnfinished, markerOf, readCut } from './backup.ts'
+import { hasDatabase, isUnfinished, markerOf, readCut, readNeeded, TOO_FEW } from './backup.ts'
 
 export function addRestore(program: Command, terminal: Terminal): void {
   const command = program
@@ -26,8 +26,7 @@ export function addRestore(program: Command, terminal: Terminal): void {
     .action(async (folder: string, keys: readonly string[] = [], options: StoreOptions) => {
       const folders = await copiesIn(folder)
       const selection = { keys, ordered: options.ordered }
-      const warn = (text: string) => terminal.err(`halley: ${text}`)
-      const objects = readObjects(folders, await readCut(folder), selection, warn)
+      const objects = readObjects(folders, await readCut(folder), await readNeeded(folder), selection)
       await storeObjects(objects, { ...options, keys }, terminal)
     })
   example(withStoreOptions(command), 'halley restore monday', 'halley restore monday greeting colour')
@@ -58,11 +57,11 @@ async function copiesIn(folder: string): Promise<readonly string[]> {
 async function* readObjects(
   folders: readonly string[],
   cut: string | undefined,
-  { keys, ordered }: Selection,
-  warn: (text: string) => void
-): AsyncGenerator<ObjectToStore | SendToStore> {
+  needed: number,
+  { keys, ordered }: Selection
+): AsyncGenerator<ObjectToStore | SendToStore | Remark> {
   // Loaded only here, because other commands need no database.
-  const { exportLine, readCopies, readSends } = await import('halley')
+  const { exportLine, readCopies, readSends, surveyCopies } = await import('halley')
   const missing = new Set(keys)
   async function* selected() {
     for await (const object of readCopies(folders, keys, cut)) if (!ordered || object.ordered) yield object
@@ -71,9 +70,14 @@ async function* readObjects(
   const [absent] = missing
   if (absent !== undefined)
     throw new CliError('KEY_ABSENT', `the backup has no object ${absent}`, { key: absent })
+  if (folders.length < needed && keys.length === 0 && !ordered) yield { flaw: TOO_FEW }
+  for await (const { flaws, ...source } of surveyCopies(folders, cut)) {
+    yield { source }
+    if (keys.length === 0) yield* flaws.map((flaw) => ({ flaw }))
+  }
   for await (const object of selected()) yield { key: object.key, object: exportLine(object) }
   for await (const { sends = [], flaw } of readSends(folders, cut)) {
     for (const send of sends) if (keys.length === 0 || keys.includes(send.from)) yield { send }
-    if (flaw !== undefined && keys.length === 0) warn(flaw)
+    if (flaw !== undefined && keys.length === 0) yield { flaw }
   }
 }

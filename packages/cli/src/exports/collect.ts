@@ -29,6 +29,7 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   readonly next?: string | undefined
   /** Why sends may be lost or repeated by an import. */
   readonly flaw?: string | undefined
+  readonly revision?: number | undefined
   /** The only kind of object that is exported. Default: both. */
   readonly ordered?: boolean | undefined
 }
@@ -45,6 +46,7 @@ interface Page extends Omit<ExportTotals, 'objects'> {
   readonly ordered?: true
   readonly sends?: readonly object[]
   readonly flaw?: string
+  readonly revision?: number
   readonly next?: string
 }
 
@@ -106,11 +108,11 @@ export class Collector {
       // An older node has only always-writable objects, and refuses the parameter.
       const ordered = isOlder && !checkpoint.ordered ? undefined : checkpoint.ordered
       const page = await this.#page({ next: checkpoint.next || undefined, ordered })
-      const { objects, sends = [], silent, flaw, next } = page
+      const { objects, sends = [], silent, flaw, revision, next } = page
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
       if (checkpoint.next === '')
         await output.write([{ halley: 'export', at: new Date(wallMs()).toISOString() }])
-      checkpoint = { ...checkpoint, next, silent, flaw, unread: [...checkpoint.unread, ...unread] }
+      checkpoint = { ...checkpoint, next, silent, flaw, revision, unread: [...checkpoint.unread, ...unread] }
       await write([...objects, ...sends])
     }
 
@@ -155,6 +157,7 @@ export class Collector {
         end: true,
         objects,
         ...(this.#sends > 0 && { sends: this.#sends }),
+        ...(checkpoint.revision !== undefined && { revision: checkpoint.revision, at: wallMs() }),
         ...(doubts.length > 0 && { incomplete: true })
       }
     ])

@@ -14,7 +14,7 @@ import { isNotText, linesOf } from '../lines.ts'
 import { plural } from '../print.ts'
 import { isRowsPart, type ObjectToStore, type Selection } from '../store-objects.ts'
 import { bytesOf, inputName } from '../streams.ts'
-import type { SendToStore } from './sends.ts'
+import type { Remark, SendToStore } from './sends.ts'
 
 /**
  * @param warn receives the reasons why objects may be missing from a file that is valid
@@ -24,7 +24,7 @@ export async function* readExport(
   file: string,
   { keys, ordered }: Selection,
   warn: (text: string) => void
-): AsyncGenerator<ObjectToStore | SendToStore> {
+): AsyncGenerator<ObjectToStore | SendToStore | Remark> {
   const name = inputName(file)
   const wanted = new Set(keys)
   const missing = new Set(keys)
@@ -75,8 +75,14 @@ export async function* readExport(
         )
       if (objects !== line.objects)
         warn(`${name} has ${plural(objects, 'object')}, and its export had ${line.objects}`)
-      if (line.incomplete === true)
-        warn(`${name} may lack objects or sends: its export ended with EXPORT_INCOMPLETE`)
+      const { revision, at } = line
+      if (typeof revision === 'number' && typeof at === 'number') yield { source: { revision, at } }
+      if (line.incomplete === true) {
+        const flaw = `${name} may lack objects or sends: its export ended with EXPORT_INCOMPLETE`
+        // A named key that is missing has an error of its own.
+        if (wanted.size > 0) warn(flaw)
+        else yield { flaw }
+      }
       isInside = false
       objects = 0
     }

@@ -3,6 +3,10 @@
 import { plural } from '../print.ts'
 import type { Retries } from '../retries.ts'
 import { HeldCut } from './cut.ts'
+import { NOT_RAISED, raiseRevisions, type SourceRevision } from './revisions.ts'
+
+/** What an export or a backup says about itself: its revisions, or why it is not whole. */
+export type Remark = { readonly source: SourceRevision } | { readonly flaw: string }
 
 /** A message or a webhook that waits, as `POST /v1/sends` takes it. */
 export interface SendToStore {
@@ -16,12 +20,16 @@ export class SendsImport {
   /** Empty if the import has no sends. */
   readonly counts: { sends?: number; sendsLeftOut?: number } = {}
   readonly warnings: string[] = []
+  /** Why the import is not whole. */
+  readonly flaws = new Set<string>()
   /** Whether any send may have been stored. */
   hasBegun = false
   readonly #retries: Retries
   readonly #isWhole: boolean
   /** The limits of outboxes bound these. */
   readonly #sends: object[] = []
+  #source: SourceRevision | undefined
+  #hasOrdered = false
   /** Undefined until it is needed; null if the nodes are too old. */
   #pause: HeldCut | null | undefined
 
@@ -37,9 +45,20 @@ export class SendsImport {
 
   /** Passes the objects on, and keeps the sends for `finish`. */
   async *objectsOf<T extends { readonly object: object }>(
-    lines: AsyncIterable<T | SendToStore>
+    lines: AsyncIterable<T | SendToStore | Remark>
   ): AsyncGenerator<T> {
     for await (const line of lines) {
+      if ('flaw' in line) {
+        this.flaws.add(line.flaw)
+        continue
+      }
+      if ('source' in line) {
+        this.#source = line.source
+        // Even without an ordered object: a lock that was free at that moment has had revisions, too.
+        if (this.#isWhole || this.#hasOrdered) await this.#raise()
+        continue
+      }
+      if (!this.#hasOrdered && 'object' in line && 'ordered' in line.object) await this.#raise()
       const mayAct = 'send' in line || ('ordered' in line.object && 'code' in line.object)
       if (mayAct && this.#isWhole && this.#pause === undefined)
         this.#pause = (await HeldCut.take(this.#retries, 'import')) ?? null
@@ -56,12 +75,12 @@ export class SendsImport {
       const why =
         this.#pause === null ? 'some nodes run an older version' : 'only a part of the objects was imported'
       this.counts.sendsLeftOut = length
-      this.warnings.push(
-        `left out ${plural(length, 'send')} (messages and webhooks that waited), because ${why}`
-      )
+      const text = `left out ${plural(length, 'send')} (messages and webhooks that waited), because ${why}`
+      if (this.#pause === null) this.flaws.add(text)
+      else this.warnings.push(text)
     } else if (length > 0) await this.#store()
     if ((await this.#pause?.end()) === false)
-      this.warnings.push(
+      this.flaws.add(
         'the pause of timers and sends may have ended early, so messages may be lost or repeated'
       )
   }
@@ -69,6 +88,11 @@ export class SendsImport {
   /** The pause lasts a little longer, so that the import can be resumed within it. */
   abandon(): void {
     this.#pause?.leave()
+  }
+
+  async #raise(): Promise<void> {
+    this.#hasOrdered = true
+    if (!(await raiseRevisions(this.#retries, this.#source))) this.flaws.add(NOT_RAISED)
   }
 
   async #store(): Promise<void> {

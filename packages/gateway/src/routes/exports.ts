@@ -45,6 +45,7 @@ const EXPORT: RouteDescription = {
     ordered: '`true` if the keys on this page are those of ordered objects',
     sends: 'on the last pages: the messages and webhooks that wait, for `POST /v1/sends`',
     flaw: 'on the very last one: why sends may be lost or repeated by an import',
+    revision: 'on that one too: the highest revision of any group',
     next: 'present if there is another page'
   },
   errors: ['KEY_INVALID', 'NO_REPLICA', 'NO_MAJORITY'],

@@ -6,6 +6,7 @@
 //   kept     the group delivers again. The cut can be read until its lease ends
 //
 // An import has only the step `importing`, which is a pause: a message must not reach a receiver that is about to be replaced.
+// Before it, the step `paused` without a lease raises the group's revisions: its id is a revision in hex. Older leaders ignore that.
 // All of this is in the log, so it survives a change of the leader, and a copy of the disk has it too.
 import { type Failure, type Millis, type Span, under } from '@halley/model'
 import { type Change, changeBytes, type Pair } from '../disk/journal.ts'
@@ -44,6 +45,9 @@ const SAVED_BYTES = 3 * 1024 * 1024
 /** Saved values that one entry removes, and the bytes that finding them may read. */
 const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
 
+/** Leaves room below the highest counter of a context. */
+const HIGHEST_RAISE = 2 ** 48 - 2 ** 44
+
 export const NO_CUTS: Failure = {
   code: 'OUTBOX_UNSUPPORTED',
   message:
@@ -55,6 +59,7 @@ interface State {
   readonly view: Readable
   readonly age: Millis
   append(changes: readonly Change[]): void
+  raise(revision: number): number
 }
 
 export class Cuts {
@@ -85,8 +90,10 @@ export class Cuts {
     return this.#has((step) => step === 'importing')
   }
 
-  /** Returns whether the group had the cut before. */
-  advance({ cut, step, leaseMs }: CutStep): boolean {
+  /** Returns whether the group had the cut before, or the group's revision if the step raises it. */
+  advance({ cut, step, leaseMs }: CutStep): boolean | number {
+    if (step === 'paused' && leaseMs === 0)
+      return this.#store.raise(Math.min(Number.parseInt(cut, 16), HIGHEST_RAISE))
     const known = this.#leases.get(cut)
     if (known === undefined && (isMarked(step) || leaseMs === 0)) return false
     if (known === undefined && this.size >= CUTS) {

@@ -2,6 +2,7 @@
 // The messages and webhooks of objects have further keys (outbox/format.ts).
 //
 //   c                     the group's clocks (store.ts)
+//   e                     how far an import has raised the revisions (revisions.ts)
 //   h id                  how many objects have a code (codes.ts)
 //   i id                  that code
 //   o key                 an object: the id of its code, and a record with one version, without the code
@@ -33,6 +34,7 @@ import { readOptional, writeOptional } from '../wire/raft.ts'
 
 export const KEYS = {
   clocks: 'c',
+  anchor: 'e',
   object: 'o',
   code: 'i',
   uses: 'h',

@@ -6,6 +6,7 @@ import {
   type Key,
   keyText,
   type ObjectRecord,
+  revisionAt,
   type Sibling,
   spanOfRows,
   textKey,
@@ -20,11 +21,13 @@ import type { Recorded, Serial } from '../outbox/format.ts'
 import { recordedIn } from '../outbox/inbox.ts'
 import { pageOfSends } from '../outbox/saved.ts'
 import { Log } from '../raft/log.ts'
+import { isMajority } from '../raft/members.ts'
 import { isBehind } from '../raft/raft.ts'
 import { attachmentsIn } from './attached.ts'
 import { versionIn } from './codes.ts'
 import { viewAt } from './cuts.ts'
-import { HIDDEN, KEYS } from './format.ts'
+import { CLOCKS, HIDDEN, KEYS } from './format.ts'
+import { Positions } from './revisions.ts'
 import { pageOfRows } from './row-pages.ts'
 import { type Readable, View } from './view.ts'
 
@@ -66,6 +69,35 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
   }
 }
 
+/**
+ * What the disks have of the groups; undefined if they know of none. A group is whole if a copy has the cut, or if a majority of its
+ * members is there. Otherwise even the longest log may lack acknowledged writes.
+ */
+export function groupsSurvey(disks: readonly Disk[], cut?: string) {
+  if (cut === undefined && disks.every((disk) => disk.read(FOUNDING_KEY) === undefined)) return undefined
+  const found = { revision: 0, at: 0, missing: [] as number[], lagging: [] as number[] }
+  for (const group of groupsOn(disks, cut).views.keys()) {
+    const best = longestLog(disks, group)
+    // A newcomer's log is empty until it has the whole snapshot.
+    if (best === undefined || best.log.last.index === 0) {
+      found.missing.push(group)
+      continue
+    }
+    const { era, log } = best
+    const view = new View(log)
+    const seats = disks.map(
+      (disk) => unlessDamaged(() => SEAT.decode(disk.read(groupKeys(group).seat)))?.seat
+    )
+    const hasMajority =
+      !log.isCutShort && isMajority(log.configuration.members, (seat) => seats.includes(seat))
+    if (!hasMajority && viewAt(view, cut) === undefined) found.lagging.push(group)
+    const position = new Positions(view, era, log.last.index).of(log.last.index)
+    found.revision = Math.max(found.revision, revisionAt(position, false))
+    found.at = Math.max(found.at, unlessDamaged(() => CLOCKS.decode(view.read(KEYS.clocks)))?.time ?? 0)
+  }
+  return found
+}
+
 /** Stands in for a damaged record: any message may have run. */
 const UNKNOWN: Recorded = { received: [], floor: 'f'.repeat(14) }
 
@@ -99,6 +131,11 @@ function* rowPages(view: Readable, version: Sibling | undefined): RowPages {
 }
 
 function latestView(disks: readonly Disk[], group: number): View | undefined {
+  const best = longestLog(disks, group)
+  return best && new View(best.log)
+}
+
+function longestLog(disks: readonly Disk[], group: number) {
   const keys = groupKeys(group)
   let best: { readonly era: number; readonly log: Log } | undefined
   for (const disk of disks) {
@@ -114,7 +151,7 @@ function latestView(disks: readonly Disk[], group: number): View | undefined {
     )
       best = found
   }
-  return best && new View(best.log)
+  return best
 }
 
 function recordIn(view: Readable, name: string): ObjectRecord {

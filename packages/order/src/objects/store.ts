@@ -40,6 +40,7 @@ import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, next
 import { Codes } from './codes.ts'
 import { viewAt } from './cuts.ts'
 import { BYTES, CLOCKS, HIDDEN, HIGHEST_SUM, KEYS, MARK, OBJECT, readVersion } from './format.ts'
+import { Positions } from './revisions.ts'
 import { type Readable, View } from './view.ts'
 
 export interface StoreInit {
@@ -47,6 +48,7 @@ export interface StoreInit {
   readonly log: Log
   /** The actor of all versions: the id of the founding. */
   readonly actor: Actor
+  readonly era: number
   readonly groups: number
   readonly options: OrderOptions
   readonly now: () => Millis
@@ -87,6 +89,7 @@ export class Store {
   readonly view: View
   readonly #init: StoreInit
   readonly #codes: Codes
+  readonly #positions: Positions
   readonly #cache = new LruMap<Key, { readonly version: Sibling | undefined }>(CACHED_OBJECTS)
   #time: Millis
   #timeAt: Millis
@@ -100,6 +103,7 @@ export class Store {
     this.#init = init
     this.view = new View(init.log)
     this.#codes = new Codes(this.view)
+    this.#positions = new Positions(this.view, init.era, init.log.last.index)
     const { time, age } = unlessDamaged(() => CLOCKS.decode(this.view.read(KEYS.clocks))) ?? {
       time: 0,
       age: this.#ageOfReceipts()
@@ -161,14 +165,26 @@ export class Store {
   }
 
   revisionOf(version: Sibling | undefined): ObjectRevision {
-    const revision = version?.dot.counter ?? revisionAt(this.#init.log.last.index, false)
+    const revision = version?.dot.counter ?? revisionAt(this.#positions.of(this.#init.log.last.index), false)
     return { revision, exists: version !== undefined }
+  }
+
+  /** Makes all later revisions exceed this one. Returns the group's revision. */
+  raise(revision: number): number {
+    if (revision > this.revisionOf(undefined).revision) {
+      this.#positions.raise(this.#init.log.last.index, Math.ceil(revision / 2))
+      this.append([])
+    }
+    return this.revisionOf(undefined).revision
   }
 
   /** The version that this content becomes in the next entry. */
   next(content: Content): Sibling {
     const { actor, log } = this.#init
-    return { ...content, dot: { actor, counter: revisionAt(log.last.index + 1, content.kind === 'value') } }
+    return {
+      ...content,
+      dot: { actor, counter: revisionAt(this.#positions.of(log.last.index + 1), content.kind === 'value') }
+    }
   }
 
   /** Appends an entry with these changes, and those of the draft. */
@@ -176,6 +192,7 @@ export class Store {
     const clocks = CLOCKS.encode({ time: this.time, age: this.age })
     const all: Change[] = [
       [KEYS.clocks, clocks],
+      ...this.#positions.changes(this.#init.log.last.index + 1),
       ...changes,
       ...(draft === undefined ? [] : this.#changes(draft))
     ]

@@ -1,0 +1,68 @@
+// Numbers the entries of a group for revisions. An entry's position is its index, plus an offset once an import has raised the revisions
+// above those of its source. The index itself cannot jump while the group has several members.
+import type { Change } from '../disk/journal.ts'
+import { format, unlessDamaged } from '../disk/layout.ts'
+import { HIGHEST_SUM, KEYS } from './format.ts'
+import type { Readable } from './view.ts'
+
+/** The position that an entry had. */
+interface Anchor {
+  readonly era: number
+  readonly index: number
+  readonly position: number
+}
+
+const ANCHOR = format<Anchor>(
+  (to, { era, index, position }) => {
+    for (const number of [era, index, position]) to.varint(number)
+  },
+  (from) => ({
+    era: from.varint('the era'),
+    index: from.varint('the index'),
+    position: from.varint('the position', 0, HIGHEST_SUM)
+  })
+)
+
+/** The anchor is written again after this many entries, so that a recovery knows roughly how far the positions had got. */
+const RENEWAL = 2 ** 20
+
+/** As far as a recovery moves the index (groups/seats.ts), plus the entries since the anchor. */
+const RECOVERY = 2 ** 32 + RENEWAL
+
+export class Positions {
+  readonly #era: number
+  #anchor: Anchor | undefined
+  #offset = 0
+
+  /** @param last the index of the last entry */
+  constructor(view: Readable, era: number, last: number) {
+    const anchor = unlessDamaged(() => ANCHOR.decode(view.read(KEYS.anchor)))
+    this.#era = era
+    this.#anchor = anchor
+    if (anchor?.era === era) this.#offset = anchor.position - anchor.index
+    // A recovery has moved the index up to the wall clock. Keeping the offset would count that distance twice.
+    else if (anchor !== undefined) this.raise(last, anchor.position + (era - anchor.era) * RECOVERY)
+  }
+
+  of(index: number): number {
+    return index + this.#offset
+  }
+
+  /** Gives the entry at least this position. */
+  raise(index: number, position: number): void {
+    if (position <= this.of(index)) return
+    this.#offset = position - index
+    this.#anchor = undefined
+  }
+
+  /** What the entry has to record. */
+  changes(index: number): Change[] {
+    const anchor = this.#anchor
+    if (
+      anchor === undefined ? this.#offset === 0 : anchor.era === this.#era && index - anchor.index < RENEWAL
+    )
+      return []
+    this.#anchor = { era: this.#era, index, position: this.of(index) }
+    return [[KEYS.anchor, ANCHOR.encode(this.#anchor)]]
+  }
+}
