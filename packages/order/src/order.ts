@@ -272,8 +272,11 @@ export class Order {
   }
 
   written(): void {
+    const wasFounded = this.#founding !== undefined
     this.#seats?.journal.written()
     this.#noticeFounding()
+    if (wasFounded || this.#founding === undefined) return
+    for (const node of this.#init.electorate().nodes) if (node !== this.#init.self) this.met(node)
   }
 
   /** Raft cannot continue with a gap between memory and disk, so the seats behave as if the node had crashed. */
@@ -406,7 +409,6 @@ export class Order {
     this.#founding = founding
     this.#router.founded(founding)
     this.#survey.founded()
-    for (const node of this.#init.electorate().nodes) if (node !== this.#init.self) this.met(node)
   }
 
   /**
