@@ -149,6 +149,16 @@ tests:
       - { series: 'halley_tls_certificate_expiry_timestamp_seconds', values: '86400x60' }
     promql_expr_test:
       - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyCertificateExpires"}', value: 1 }] }
+  - interval: 30s
+    input_series:
+      - { series: 'halley_groups_short', values: '5x60' }
+    promql_expr_test:
+      - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyMembersMissing"}', value: 1 }] }
+  - interval: 30s
+    input_series:
+      - { series: 'halley_ordered_timers_late_seconds', values: '0+30x60' }
+    promql_expr_test:
+      - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyTimersLate"}', value: 1 }] }
 
   # A healthy node causes none.
   - interval: 30s

@@ -38,6 +38,18 @@ groups:
         annotations:
           summary: '{{ $value }} groups of ordered objects have no leader that serves. See "halley groups".'
 
+      - alert: HalleyMembersMissing
+        expr: sum(halley_groups_short) > 0
+        for: 15m
+        annotations:
+          summary: '{{ $value }} groups of ordered objects lack a member, and no node takes its place. See "halley health".'
+
+      - alert: HalleyTimersLate
+        expr: halley_ordered_timers_late_seconds > 60
+        for: 5m
+        annotations:
+          summary: 'A timer of an ordered object is {{ $value | humanizeDuration }} late at {{ $labels.instance }}. See "halley status".'
+
       - alert: HalleyStorageNearlyFull
         expr: halley_storage_used_ratio > 0.9
         for: 5m

@@ -334,6 +334,12 @@ export interface GroupsView {
   readonly states: GroupCounts
   /** The groups for which this node has data but hears from no leader. */
   readonly leaderless: number
+  /** The groups that this node leads which have fewer than N current members. */
+  readonly short: number
+  /** For how long the earliest timer or end of a lifetime has been due in them. */
+  readonly lateMs: number
+  /** The part of `budgets.storedBytes` that ordered objects and their rows take. */
+  readonly storedBytes: number
 }
 
 /** How many copies always-writable objects have. With up to 64 nodes, all objects are counted; otherwise only those of which this node has a copy. */
@@ -404,7 +410,7 @@ export interface BudgetsView {
   readonly ownersOverBudget: number
   /** The used part of the node's CPU share for handlers: 0 to 1, or more if it is overdrawn. */
   readonly shareUsed: number
-  /** Bytes that all objects take here, and the fraction of the storage limit that this is. */
+  /** Bytes that objects of both kinds take here. Each kind has the storage limit to itself; `storageUsed` is the larger fraction of it. */
   readonly storedBytes: number
   readonly storageUsed: number
   /** Owners whose objects have no room left. */

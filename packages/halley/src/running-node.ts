@@ -183,7 +183,6 @@ export class RunningNode implements HalleyNode {
     const { inFlight, leftovers } = node.copies.comparisons
     const coordinates = this.coordinates()
     const disk = health.disk.space
-    const { groups } = health
     const cluster = network.cluster?.()
     const audience = this.#parts.audience.names
     const reach = network.reach?.()
@@ -209,8 +208,7 @@ export class RunningNode implements HalleyNode {
       records: storage.count('record'),
       uptimeMs: Math.round(steadyMs() - this.#startedAt),
       load: { ...node.load, background: inFlight, leftovers, watchers: node.watchers },
-      budgets: node.budgets(steadyNow()),
-      ...(groups === undefined ? {} : { groups }),
+      ...health.usageOf(node),
       outbox: node.backlog,
       counters: { ...counters.all(), ...node.counts }
     }

@@ -50,4 +50,10 @@ for (const [limit, counter] of [
     await assert.rejects(node.ordered.set('second', 'x'.repeat(9_000)), { code: 'STORAGE_EXCEEDED' })
     assert.equal(node.status().counters[counter], 1)
     await until(() => node.status().warnings.some((one) => one.startsWith(counter)), 'the warning')
+    if (limit !== 'storageBytes') return
+    await until(
+      () => node.status().warnings.some((one) => /9\d % of the allowed storage/.test(one)),
+      'the share'
+    )
+    assert.ok(node.status().budgets.storedBytes > 95_000)
   })

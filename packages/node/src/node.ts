@@ -348,6 +348,11 @@ export class Node {
     return this.#ordered.order.backlog
   }
 
+  /** The storage, the members and the timers of this node's groups, for metrics. */
+  get groupsCondition(): Ordered['order']['condition'] {
+    return this.#ordered.order.condition
+  }
+
   /** The number of groups of ordered objects, if this node knows that they were created. */
   get groups(): number | undefined {
     return this.#ordered.order.groups

@@ -32,6 +32,7 @@ import {
   type NodeId,
   sha256
 } from '@halley/model'
+import { type Condition, conditionOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
 import type { Founding } from './disk/layout.ts'
 import { type Beginnings, Creation } from './groups/creation.ts'
@@ -177,6 +178,11 @@ export class Order {
       sends: all.reduce((sum, { sends }) => sum + sends, 0),
       oldestMs: Math.max(0, ...all.map(({ oldestMs }) => oldestMs))
     }
+  }
+
+  get condition(): Condition {
+    const groups = Array.from({ length: this.groups ?? 0 }, (_, group) => this.#seats?.groupOf(group) ?? [])
+    return conditionOf(groups.flat(), this.#init.options, this.#init.wall())
   }
 
   set beginnings(beginnings: Beginnings) {

@@ -193,12 +193,12 @@ function addStatus(external: MetricFactory, read: () => ReturnType<HalleyNode['s
   )
   external.gauge(
     'halley_stored_bytes',
-    'bytes that the objects take up at this node, as charged to their owners',
+    'bytes that objects of both kinds and their rows take up at this node, as charged to their owners',
     () => read().budgets.storedBytes
   )
   external.gauge(
     'halley_storage_used_ratio',
-    'those bytes as a share of what all objects may take up; above 1 if the node had to take copies of writes that other nodes had acknowledged',
+    'the used share of `--storage`, which each kind of object has to itself, by the kind that uses more; above 1 if the node had to take copies of writes that other nodes had acknowledged',
     () => read().budgets.storageUsed
   )
   external.gauge(
@@ -248,6 +248,21 @@ function addGroups(external: MetricFactory, read: () => ReturnType<HalleyNode['s
     'halley_groups_leaderless',
     'groups for which this node has data but hears from no leader',
     () => read().groups?.leaderless ?? 0
+  )
+  external.gauge(
+    'halley_groups_short',
+    'groups that this node leads which have fewer than N current members',
+    () => read().groups?.short ?? 0
+  )
+  external.gauge(
+    'halley_ordered_timers_late_seconds',
+    'for how long the earliest timer or end of a lifetime has been due, in the groups that this node leads',
+    () => (read().groups?.lateMs ?? 0) / 1_000
+  )
+  external.gauge(
+    'halley_ordered_stored_bytes',
+    'the part of `halley_stored_bytes` that ordered objects and their rows take up',
+    () => read().groups?.storedBytes ?? 0
   )
 }
 

@@ -45,6 +45,8 @@ export interface Snapshot {
   readonly leaderless?: number
   /** The groups that did not serve at the last survey, whoever their members are. */
   readonly unavailable?: number
+  /** The used share of the storage limit, by the kind of object that uses more. */
+  readonly storageUsed?: number
   /** Whether the cluster has ordered objects, and admits nodes without a secret. */
   readonly isExposed?: boolean
 }
@@ -65,6 +67,9 @@ const CLEAR_MS = 5_000
 
 /** Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a repair. */
 const REPAIR_THRESHOLD = 10
+
+/** The share of the storage limit from which the node warns. */
+const NEARLY_FULL = 0.9
 
 /** The maximum number of ids in a message. */
 const MAX_NAMED = 3
@@ -117,6 +122,7 @@ export class EventMonitor {
   check(snapshot: Snapshot, now: Millis): void {
     this.#checkPeers(snapshot, now)
     this.#checkDisk(snapshot, now)
+    this.#checkStorage(snapshot, now)
     this.#checkQuorums(snapshot, now)
     this.#checkGroups(snapshot, now)
     this.#checkClock(snapshot, now)
@@ -198,6 +204,19 @@ export class EventMonitor {
         event: 'disk-writes',
         message: `the disk takes writes again, after ${showDuration(ms)}`
       })
+    })
+  }
+
+  #checkStorage({ storageUsed = 0 }: Snapshot, now: Millis): void {
+    this.#track('storage', storageUsed > NEARLY_FULL, 0, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'storage-nearly-full',
+        message: `objects take ${Math.floor(100 * storageUsed)} % of the allowed storage`,
+        remedy: 'Delete objects or rows, or raise --storage',
+        details: { storageUsed }
+      }),
+      ends: () => ({ level: 'info', event: 'storage-free', message: 'the storage has room again' })
     })
   }
 

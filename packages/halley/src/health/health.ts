@@ -6,7 +6,7 @@ import type { Millis, Quorum } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { GroupView, Node } from '@halley/node'
 import { steadyNow } from '../adapters/clock.ts'
-import type { CopiesView, GroupsView, HealthView, Readiness } from '../api.ts'
+import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness } from '../api.ts'
 import type { Counters } from '../counters.ts'
 import { HalleyError } from '../errors.ts'
 import { isLoopback } from '../options.ts'
@@ -111,12 +111,20 @@ export class Health {
     return this.#monitored?.copies.last
   }
 
-  /** Undefined if this node knows of no groups. */
-  get groups(): GroupsView | undefined {
-    const node = this.#monitored?.node
-    return node?.groups === undefined
-      ? undefined
-      : { states: this.#groups.counts, leaderless: node.leaderless }
+  /** The parts of the status that cover ordered objects. */
+  usageOf(node: Node): { readonly budgets: BudgetsView; readonly groups?: GroupsView } {
+    const plain = node.budgets(steadyNow())
+    if (node.groups === undefined) return { budgets: plain }
+    const { storedBytes, storageUsed, ownersFull, short, lateMs } = node.groupsCondition
+    return {
+      budgets: {
+        ...plain,
+        storedBytes: plain.storedBytes + storedBytes,
+        storageUsed: Math.max(plain.storageUsed, storageUsed),
+        ownersFull: plain.ownersFull + ownersFull
+      },
+      groups: { states: this.#groups.counts, leaderless: node.leaderless, short, lateMs, storedBytes }
+    }
   }
 
   /** Counts the copies of all objects now, and the members of all groups. */
@@ -197,7 +205,8 @@ export class Health {
   #check(monitored: MonitoredNode): void {
     const now = steadyNow()
     const snapshot = this.#snapshotOf(monitored)
-    this.#monitor.check(snapshot, now)
+    const { storageUsed } = this.usageOf(monitored.node).budgets
+    this.#monitor.check({ ...snapshot, storageUsed }, now)
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now))
       this.#survey(monitored.groupsInBackground).catch(unlessStopping)
     void this.disk.tryAgain(now)
