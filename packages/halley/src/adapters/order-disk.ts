@@ -83,7 +83,7 @@ export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.for
       event: 'seat-damaged',
       message: `this node's log of group ${effect.group} of the ordered objects is damaged, so it gives up its seat there`,
       remedy:
-        'Replace the disk. The other members fill the group again; if there are none, run "halley recover"',
+        'Replace the disk. The other members fill the group again; only if most of them are gone for good, see "halley recover", which can lose acknowledged writes',
       details: { group: effect.group }
     }
   return {
