@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { encodeValue, orderedKey } from '@halley/model'
 import type { Condition } from '../src/condition.ts'
 import { ORDER_DEFAULTS } from '../src/options.ts'
+import type { GroupView } from '../src/origin/survey.ts'
 import { Cluster } from './cluster.ts'
 
 const { restMs } = ORDER_DEFAULTS
@@ -45,4 +46,13 @@ test('an object that is due and has not been woken is late', () => {
   // Time passes without a tick of the cores, as in a node that is stuck.
   cluster.now += 120_000
   assert.ok(conditionAt(cluster, 'a').lateMs > 50_000)
+})
+
+test('a survey does not take a member for current that has stopped a moment ago', () => {
+  const cluster = new Cluster()
+  assert.ok(cluster.request('b', PUT).ok)
+  cluster.pass(2_000)
+  cluster.stop('c')
+  const [group] = cluster.answer<readonly GroupView[]>('b', (core, done) => core.survey(done))
+  assert.equal(group?.members.find(({ node }) => node === 'c')?.state, 'silent')
 })

@@ -98,7 +98,7 @@ export class Survey {
     if (now >= this.#endsAt) this.#end()
     else if (now >= this.#repeatsAt) {
       this.#repeatsAt = now + SURVEY_MS / 2
-      for (const [group, poll] of this.#polls) if (!hasLeader(poll)) this.#ask(group, poll)
+      for (const [group, poll] of this.#polls) if (!isSettled(poll)) this.#ask(group, poll)
     }
   }
 
@@ -122,7 +122,7 @@ export class Survey {
   #endIfComplete(): void {
     const isUnfounded = this.#init.founding() === undefined
     const isComplete = (poll: Poll): boolean =>
-      isUnfounded ? poll.asked?.every((node) => poll.answers.has(node)) === true : hasLeader(poll)
+      isUnfounded ? poll.asked?.every((node) => poll.answers.has(node)) === true : isSettled(poll)
     if (this.#polls.size > 0 && [...this.#polls.values()].every(isComplete)) this.#end()
   }
 
@@ -139,8 +139,18 @@ export class Survey {
 /** More nodes than are ever asked about one group. */
 const ANSWERS = 128
 
-function hasLeader({ answers }: Poll): boolean {
-  return [...answers.values()].some(({ standing }) => standing?.leading?.isFresh === true)
+/**
+ * Whether a leader has answered, and each member that it takes for current. A leader needs `electionMs` to notice that one has stopped.
+ */
+function isSettled({ answers }: Poll): boolean {
+  return [...answers.values()].some(
+    ({ standing }) =>
+      standing?.leading?.isFresh === true &&
+      allVoters(standing.members).every(
+        (seat, at) =>
+          standing.leading?.states[at] !== 'current' || answers.get(nodeOf(seat))?.standing?.seat === seat
+      )
+  )
 }
 
 /** The most advanced first. */
@@ -164,7 +174,8 @@ function viewOf(group: number, poll: Poll): GroupView {
   const { members } = (leading ? best : (reports.find(({ standing }) => standing.seat !== undefined) ?? best))
     .standing
   const stateOf = (seat: string): MemberState => {
-    if (leading !== undefined) return leading.states[allVoters(members).indexOf(seat)] ?? 'silent'
+    const known = leading && (leading.states[allVoters(members).indexOf(seat)] ?? 'silent')
+    if (known !== undefined && known !== 'current') return known
     const answer = poll.answers.get(nodeOf(seat))
     return answer === undefined ? 'silent' : answer.standing?.seat === seat ? 'current' : 'lost'
   }
