@@ -6,10 +6,12 @@ const HOUR = 3_600_000
 /** What this node's clocks show. */
 const [NOW, WALL] = [1_000, 1_900_000_000_000]
 
+const showing = (wall: number) => ({ wall, askedAt: NOW, heardAt: NOW })
+
 /** By how much the agreed clock is ahead, after peers have told theirs. */
 function ahead(...peers: readonly number[]): number {
-  const clocks = new PeerClocks()
-  for (const [at, by] of peers.entries()) clocks.heard(`peer ${at}`, WALL + by, NOW)
+  const clocks = new PeerClocks(() => {})
+  for (const [at, by] of peers.entries()) clocks.heard(`peer ${at}`, showing(WALL + by))
   return clocks.aheadBy(NOW, WALL)
 }
 
@@ -29,17 +31,34 @@ describe('the clocks of peers', () => {
   })
 
   it('are forgotten after a sleep of the machine', () => {
-    const clocks = new PeerClocks()
-    for (const peer of ['B', 'C']) clocks.heard(peer, WALL, NOW)
+    const clocks = new PeerClocks(() => {})
+    for (const peer of ['B', 'C']) clocks.heard(peer, showing(WALL))
     assert.equal(clocks.aheadBy(NOW, WALL), 0)
     assert.equal(clocks.aheadBy(NOW, WALL + HOUR), 0)
-    for (const peer of ['B', 'C']) clocks.heard(peer, WALL, NOW)
+    for (const peer of ['B', 'C']) clocks.heard(peer, showing(WALL))
     assert.equal(clocks.aheadBy(NOW, WALL + HOUR), -HOUR, 'somebody had set the clock')
   })
 
+  for (const [what, peersWall, after] of [
+    ['was set', WALL, -HOUR],
+    ['has slept', WALL + HOUR, 0],
+    ['has lost its peers', undefined, 0]
+  ] as const)
+    it(`are asked again after a jump, which is suspect until the node learns that it ${what}`, () => {
+      const asked: string[] = []
+      const clocks = new PeerClocks((peer) => asked.push(peer))
+      for (const peer of ['B', 'C']) clocks.heard(peer, showing(WALL))
+      clocks.check(NOW, WALL)
+      clocks.check(NOW, WALL + HOUR)
+      assert.deepEqual([asked.toSorted(), clocks.suspectedAheadBy(NOW, WALL + HOUR)], [['B', 'C'], -HOUR])
+      if (peersWall !== undefined) for (const peer of asked) clocks.heard(peer, showing(peersWall))
+      const laterMs = peersWall === undefined ? 2_000 : 0
+      assert.equal(clocks.suspectedAheadBy(NOW + laterMs, WALL + HOUR + laterMs), after)
+    })
+
   it('show at once that this node’s clock was set back, and are forgotten with their peers', () => {
-    const clocks = new PeerClocks()
-    for (const peer of ['B', 'C']) clocks.heard(peer, WALL, NOW)
+    const clocks = new PeerClocks(() => {})
+    for (const peer of ['B', 'C']) clocks.heard(peer, showing(WALL))
     assert.equal(clocks.aheadBy(NOW + 7, WALL + 7 - HOUR), HOUR)
     clocks.lost('B')
     assert.equal(clocks.aheadBy(NOW + 7, WALL + 7 - HOUR), 0)

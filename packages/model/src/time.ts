@@ -11,6 +11,23 @@ import { trimPasted } from './values/text.ts'
 /** A point in time or a duration, in milliseconds. */
 export type Millis = number
 
+/** A peer's wall clock showed `wall` at some moment between two readings of this node's monotonic clock. */
+export interface ClockSample {
+  readonly wall: Millis
+  readonly askedAt: Millis
+  readonly heardAt: Millis
+}
+
+/** The wall clocks of the cluster, as one node knows them. */
+export interface ClusterClocks {
+  /** This node's wall clock, right or wrong. */
+  own(): Millis
+  /** The latest sample of each peer, also of those that are down. */
+  readonly samples: ReadonlyMap<string, ClockSample>
+  /** Asks a peer for its clock, unless it was asked within `maxAgeMs`. */
+  measure(peer: string, maxAgeMs: Millis): void
+}
+
 /** When a core wants to run its next step, and why. */
 export interface Deadline {
   readonly at: Millis

@@ -5,13 +5,31 @@
 // can make a node doubt its clock.
 //
 // Peers' clocks are remembered relative to this node's monotonic clock, so a wall clock that is set back is noticed at once. If it jumps
-// forwards, the machine may have slept, while the monotonic clock was paused. Then all earlier samples are discarded.
-import type { Millis, NodeId } from '@halley/model'
+// forwards, it was set, or the machine has slept while the monotonic clock was paused. Only the peers can tell which, so all earlier samples
+// are discarded and the peers are asked again. Until they answer, the node is in doubt.
+import { type ClockSample, LruMap, type Millis, type NodeId, TIMED_PING } from '@halley/model'
 
 /** Clocks that differ by less than this agree. Most machines are right to the second, and some are never corrected. */
 const MAX_CLOCK_SKEW_MS = 60_000
 
+/** A doubt ends after this time, even if too few peers have answered. */
+const DOUBT_MS = 2_000
+
+/** A ping that measures only the clock has this id plus the time of its sending. So any number of them can be in flight. */
+const CLOCK_PING = 2 * TIMED_PING
+
+/** Peers whose samples are kept. */
+const PEERS = 512
+
 export class PeerClocks {
+  /** The latest sample of each peer, the oldest first. It outlasts the connection. */
+  readonly samples = new Map<NodeId, ClockSample>()
+  readonly #ping: (peer: NodeId, id: number) => void
+  readonly #askedAt = new LruMap<NodeId, Millis>(PEERS)
+  /** The peers whose samples a jump has discarded, and that are not asked again yet. */
+  #unasked: NodeId[] = []
+  /** After a jump: the offset that most nodes had agreed on before. */
+  #doubt: { readonly offset: Millis; readonly until: Millis } | undefined
   /** For each peer: its wall clock minus this node's monotonic clock. */
   readonly #peerOffsets = new Map<NodeId, Millis>()
   /** The same for the clock that most nodes agree on. Undefined if there is none. */
@@ -19,9 +37,36 @@ export class PeerClocks {
   /** The same for this node's own wall clock, when it was last read. */
   #ownOffset = Number.POSITIVE_INFINITY
 
-  /** The peer's wall clock showed `peerWall` when this node's monotonic clock showed `now`. */
-  heard(peer: NodeId, peerWall: Millis, now: Millis): void {
-    this.#peerOffsets.set(peer, peerWall - now)
+  constructor(ping: (peer: NodeId, id: number) => void) {
+    this.#ping = ping
+  }
+
+  /** Asks a peer for its clock, unless it was asked within `maxAgeMs`. */
+  measure(peer: NodeId, maxAgeMs: Millis, now: Millis): void {
+    if (now - (this.#askedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < Math.max(1, maxAgeMs)) return
+    this.#askedAt.set(peer, now)
+    this.#ping(peer, CLOCK_PING + Math.floor(now))
+  }
+
+  /** When `measure` sent the ping that a pong answers. Undefined if it answers another ping, or is too late to tell much. */
+  askedAt(peer: NodeId, id: number, now: Millis): Millis | undefined {
+    const at = id - CLOCK_PING
+    const isAsked = at <= (this.#askedAt.get(peer) ?? Number.NEGATIVE_INFINITY)
+    return isAsked && at >= 0 && now - at < MAX_CLOCK_SKEW_MS ? at : undefined
+  }
+
+  /** To be called before each step of the node, so that the peers are asked as soon as the wall clock has jumped. */
+  check(now: Millis, wall: Millis): void {
+    this.aheadBy(now, wall)
+    while (this.#unasked.length > 0) this.measure(this.#unasked.pop() as NodeId, 0, now)
+  }
+
+  heard(peer: NodeId, sample: ClockSample): void {
+    this.samples.delete(peer)
+    this.samples.set(peer, sample)
+    if (this.samples.size > PEERS) this.samples.delete(this.samples.keys().next().value as NodeId)
+    // The peer read its clock about halfway through the round trip.
+    this.#peerOffsets.set(peer, sample.wall - (sample.askedAt + sample.heardAt) / 2)
     this.#agree()
   }
 
@@ -36,13 +81,22 @@ export class PeerClocks {
   aheadBy(now: Millis, wall: Millis): Millis {
     const own = wall - now
     if (own > this.#ownOffset + MAX_CLOCK_SKEW_MS) {
+      if (this.#agreedOffset !== undefined)
+        this.#doubt = { offset: this.#agreedOffset, until: now + DOUBT_MS }
+      this.#unasked.push(...this.#peerOffsets.keys())
       this.#peerOffsets.clear()
+      this.samples.clear()
       this.#agreedOffset = undefined
     }
     this.#ownOffset = own
-    if (this.#agreedOffset === undefined) return 0
-    const ahead = Math.round(this.#agreedOffset - own)
-    return Math.abs(ahead) < MAX_CLOCK_SKEW_MS ? 0 : ahead
+    return skew(this.#agreedOffset, own)
+  }
+
+  /** The same, but during a doubt the jump counts as wrong. This is for what cannot be undone, such as the end of a lifetime. */
+  suspectedAheadBy(now: Millis, wall: Millis): Millis {
+    const ahead = this.aheadBy(now, wall)
+    const doubt = this.#agreedOffset === undefined ? this.#doubt : undefined
+    return doubt !== undefined && now < doubt.until ? skew(doubt.offset, wall - now) : ahead
   }
 
   /** Takes the median of the largest group of peers whose clocks agree, if these are a majority of all nodes. */
@@ -60,4 +114,9 @@ export class PeerClocks {
     const median = sorted[largest.start + Math.floor(largest.size / 2)]
     this.#agreedOffset = largest.size > allNodes / 2 ? median : undefined
   }
+}
+
+function skew(agreedOffset: Millis | undefined, ownOffset: Millis): Millis {
+  const ahead = Math.round((agreedOffset ?? ownOffset) - ownOffset)
+  return Math.abs(ahead) < MAX_CLOCK_SKEW_MS ? 0 : ahead
 }

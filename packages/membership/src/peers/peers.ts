@@ -32,7 +32,7 @@ export type PeersEffect =
 export class Peers {
   readonly liveness: Liveness
   readonly coordinates: RoundTrips
-  readonly clocks = new PeerClocks()
+  readonly clocks: PeerClocks
   readonly versions = new PeerVersions()
 
   constructor({ self, boot, options, wall, emit }: PeersInit) {
@@ -41,6 +41,7 @@ export class Peers {
       if (effect.type === 'probe') send(effect.peer, { type: 'ping', id: 0 })
       else emit(effect)
     })
+    this.clocks = new PeerClocks((peer, id) => send(peer, { type: 'ping', id }))
     const prng = createPrng(`coordinates of ${self}, ${boot}`)
     this.coordinates = new RoundTrips({ options, prng, wall, send })
   }
@@ -70,9 +71,9 @@ export class Peers {
     }
     if (message.type !== 'pong') return false
     const tookMs = this.coordinates.answered(from, message, now)
-    // The peer read its clock about halfway through the round trip.
-    if (tookMs !== undefined && message.wall !== undefined)
-      this.clocks.heard(from, message.wall + tookMs / 2, now)
+    const askedAt = tookMs === undefined ? this.clocks.askedAt(from, message.id, now) : now - tookMs
+    if (askedAt !== undefined && message.wall !== undefined)
+      this.clocks.heard(from, { wall: message.wall, askedAt, heardAt: now })
     return true
   }
 
