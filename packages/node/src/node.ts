@@ -148,11 +148,12 @@ export class Node {
     classOf
   }: NodeInit) {
     const wall = (): Millis => this.#wall
-    const clockAhead = (): Millis => this.clockAhead(this.#now, wall())
+    const clockAhead = (): Millis => this.peers.clocks.suspectedAheadBy(this.#now, wall())
     // Whether a peer is known to understand a protocol level (form), or known not to. Both are false for a peer that has not been met.
     const reads = (node: NodeId, form: number): boolean => this.peers.versions.formsOf([node]) >= form
     const lacks = (node: NodeId, form: number): boolean => this.peers.versions.lacks(node, form)
     const coordinates = (): Coordinate | undefined => this.peers.coordinates.own
+    this.peers = new Peers({ self, boot, options, wall, emit: (effect) => this.#onPeers(effect) })
     this.#replication = new Replication({
       self,
       actor,
@@ -216,7 +217,12 @@ export class Node {
       lacks,
       electorate,
       isMisfit: () => this.#clusterMismatch !== undefined,
-      wall: () => wall() + clockAhead(),
+      wall: () => wall() + this.clockAhead(this.#now, wall()),
+      clocks: {
+        own: wall,
+        samples: this.peers.clocks.samples,
+        measure: (peer, maxAgeMs) => this.peers.clocks.measure(peer, maxAgeMs, this.#now)
+      },
       membership: () => this.membership,
       answer: (id, response) => this.#answered(id, response),
       reply: (effect) => this.#intake.replies.send(effect, this.#now),
@@ -265,7 +271,6 @@ export class Node {
       send: parts.send,
       deliver: (from, message) => this.#receive(from, message, this.#now)
     })
-    this.peers = new Peers({ self, boot, options, wall, emit: (effect) => this.#onPeers(effect) })
     if (options.placement === 'ring')
       this.membership = new Membership({
         self,
@@ -300,6 +305,7 @@ export class Node {
     }
     this.#now = now
     this.#wall = wall
+    this.peers.clocks.check(now, wall)
     for (let next: Input | undefined = input; next !== undefined; next = this.#followUps.shift()) {
       this.#dispatch(next, now)
       this.#ordered.order.flush()

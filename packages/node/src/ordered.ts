@@ -5,6 +5,7 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
+  type ClusterClocks,
   Counts,
   type Failure,
   FORMS,
@@ -41,6 +42,9 @@ export interface OrderedInit {
   readonly now: () => Millis
   /** The wall clock that most nodes agree on. */
   readonly wall: () => Millis
+  readonly clocks: ClusterClocks
+  /** An assertion has failed. */
+  readonly broken: (message: string) => void
   readonly nextTurn: () => number
   /** Answers a request that began with `start`. */
   readonly answer: (id: number, response: ClientResponse) => void

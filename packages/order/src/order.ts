@@ -21,6 +21,7 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
+  type ClusterClocks,
   Counts,
   createPrng,
   type Deadline,
@@ -85,6 +86,9 @@ export interface OrderInit {
   readonly now: () => Millis
   /** The wall clock that most nodes agree on. */
   readonly wall: () => Millis
+  readonly clocks: ClusterClocks
+  /** An assertion has failed. */
+  readonly broken: (message: string) => void
   /** Checks the proof of a request from another node. */
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
   /** Whether a node may list the objects and rows of groups in which it has no seat. Default: all may. */

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import {
   type ClientRequest,
   type ClientResponse,
+  type ClockSample,
   encodeValue,
   type Failure,
   NO_USAGE,
@@ -67,6 +68,8 @@ export class Cluster {
   now = 0
   /** Added to the wall clocks of all nodes. */
   aheadMs = 1_900_000_000_000
+  /** Added to the wall clocks of single nodes. */
+  readonly skews = new Map<NodeId, number>()
   founding: Founding | undefined
   /** Set if each node takes the others for versions without cuts. */
   lackCuts = false
@@ -104,6 +107,7 @@ export class Cluster {
   /** Starts the node on its disk, in place of its earlier process. */
   start(self: NodeId, options: Partial<OrderOptions> = {}): void {
     const disk = this.disks.get(self) as MapDisk
+    const samples = new Map<NodeId, ClockSample>()
     const core: Order = new Order({
       self,
       boot: 1e6 * ++this.#starts,
@@ -121,7 +125,16 @@ export class Cluster {
       },
       electorate: () => ({ nodes: this.list, mayHaveForgotten: this.forgetful.has(self) }),
       now: () => this.now,
-      wall: () => this.now + this.aheadMs,
+      wall: () => this.wall(self),
+      clocks: {
+        own: () => this.wall(self),
+        samples,
+        measure: (peer) =>
+          this.#later(peer, () =>
+            samples.set(peer, { wall: this.wall(peer), askedAt: this.now, heardAt: this.now })
+          )
+      },
+      broken: assert.fail,
       prove: (_, caller) => caller,
       run: (event) => this.#later(self, () => this.#run(event)),
       onChange: () => {},
@@ -137,6 +150,10 @@ export class Cluster {
     })
     core.beginnings = { founder: 'a', isAlone: false }
     this.#cores.set(self, core)
+  }
+
+  wall(node: NodeId): number {
+    return this.now + this.aheadMs + (this.skews.get(node) ?? 0)
   }
 
   stop(node: NodeId): void {

@@ -44,6 +44,8 @@ function start(stored = new Map<string, Uint8Array>()) {
     electorate: () => ({ nodes: [], mayHaveForgotten: false }),
     now: () => now,
     wall: () => now,
+    clocks: { own: () => 0, samples: new Map(), measure: () => {} },
+    broken: assert.fail,
     prove: (_, caller) => caller,
     run: () => {},
     onChange: () => {},

@@ -1,9 +1,10 @@
 // This node's seat (its membership) in one Raft group. While the node is the leader, the seat also runs the group's service, which serves
 // objects, and its steward, which changes the members.
-import type { Millis, NodeId, Prng } from '@halley/model'
+import type { ClusterClocks, Millis, NodeId, Prng } from '@halley/model'
 import type { Journal, Pair } from '../disk/journal.ts'
 import { type Founding, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
 import type { GroupStatus, NoteBody, Send } from '../notes.ts'
+import { measureWith } from '../objects/group-clock.ts'
 import { type OrderedEvent, Service } from '../objects/service.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { Couriers } from '../outbox/parts.ts'
@@ -24,6 +25,9 @@ export interface SharedParts {
   readonly prng: Prng
   readonly now: () => Millis
   readonly wall: () => Millis
+  readonly clocks: ClusterClocks
+  /** An assertion has failed. */
+  readonly broken: (message: string) => void
   readonly send: Send
   readonly run: (event: OrderedEvent) => void
   readonly couriers: Couriers
@@ -68,8 +72,10 @@ export class Group {
       ...init,
       keys: groupKeys(group),
       times: options,
-      send: (to, message, mayWait = false) =>
-        this.#send(nodeOf(to), { type: 'raft', from: seat, to, message }, mayWait),
+      send: (to, message, mayWait = false) => {
+        measureWith(init.clocks, nodeOf(to), message)
+        this.#send(nodeOf(to), { type: 'raft', from: seat, to, message }, mayWait)
+      },
       leaderChanged: () => this.#leaderChanged(),
       applied: () => this.service?.applied()
     })

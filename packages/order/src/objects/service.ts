@@ -169,7 +169,7 @@ export class Service {
 
   get isServing(): boolean {
     const { members, isHandingOver } = this.#init.leader
-    return !this.#isOver && !isHandingOver && members.isForming !== true
+    return !this.#isOver && !isHandingOver && members.isForming !== true && this.#store.clock.isKnown
   }
 
   /** When `tick` is due. */
@@ -186,6 +186,7 @@ export class Service {
   get mayRest(): boolean {
     return (
       this.#askers.size + this.#outbox.pending.entries.size + this.#cuts.size === 0 &&
+      this.#store.clock.isKnown &&
       this.#wakes.dueIn > 2 * this.#init.options.restMs
     )
   }

@@ -1,12 +1,5 @@
 // The ordered objects of one Raft group, as its leader reads and writes them. Each write is one entry of the log, whose index gives the
 // object's revision. Methods that read throw Damaged.
-//
-// A group has two clocks, and every entry records both:
-//
-// - `time` is for handlers, timers and lifetimes. It is the leader's wall clock, but does not go back when a leader with a slower
-//   clock takes over. It then runs at half speed until the wall clock has caught up.
-// - `age` adds up how long leaders have led, by their monotonic clocks. It is never ahead of real time, so no wrong clock can make receipts
-//   expire early.
 import {
   type Actor,
   type AttachmentChange,
@@ -40,10 +33,11 @@ import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, next
 import { Codes } from './codes.ts'
 import { viewAt } from './cuts.ts'
 import { BYTES, CLOCKS, HIDDEN, HIGHEST_SUM, KEYS, MARK, OBJECT, readVersion } from './format.ts'
+import { GroupClock, type GroupClockInit } from './group-clock.ts'
 import { Positions } from './revisions.ts'
 import { type Readable, View } from './view.ts'
 
-export interface StoreInit {
+export interface StoreInit extends GroupClockInit {
   readonly leader: Leader
   readonly log: Log
   /** The actor of all versions: the id of the founding. */
@@ -51,8 +45,6 @@ export interface StoreInit {
   readonly era: number
   readonly groups: number
   readonly options: OrderOptions
-  readonly now: () => Millis
-  readonly wall: () => Millis
   /** The values that the node's other groups have under a key of the state. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
   /** Why the members' disks cannot take these changes, if so. */
@@ -76,9 +68,6 @@ export interface Draft {
   readonly staged?: { readonly key: Key; readonly version: Sibling } | undefined
 }
 
-/** If the group's time is ahead by more, some leader's clock was simply wrong. Waiting for it would stop all timers. */
-const SET_BACK_MS = 300_000
-
 /** Decoded objects that are kept. Those above VALUE_BYTES are not. */
 const CACHED_OBJECTS = 64
 
@@ -87,14 +76,11 @@ const PAGE_BYTES = 2 * 1024 * 1024
 
 export class Store {
   readonly view: View
+  readonly clock: GroupClock
   readonly #init: StoreInit
   readonly #codes: Codes
   readonly #positions: Positions
   readonly #cache = new LruMap<Key, { readonly version: Sibling | undefined }>(CACHED_OBJECTS)
-  #time: Millis
-  #timeAt: Millis
-  /** The group's age when the monotonic clock showed 0. */
-  readonly #ageOffset: Millis
   #mayHaveGarbage = true
   /** A draft is checked for room before it is appended, and its attachments are looked up only once. */
   readonly #attaching = new WeakMap<Draft, Attaching>()
@@ -104,13 +90,8 @@ export class Store {
     this.view = new View(init.log)
     this.#codes = new Codes(this.view)
     this.#positions = new Positions(this.view, init.era, init.log.last.index)
-    const { time, age } = unlessDamaged(() => CLOCKS.decode(this.view.read(KEYS.clocks))) ?? {
-      time: 0,
-      age: this.#ageOfReceipts()
-    }
-    this.#time = time
-    this.#timeAt = init.now()
-    this.#ageOffset = age - init.now()
+    const stored = unlessDamaged(() => CLOCKS.decode(this.view.read(KEYS.clocks)))
+    this.clock = new GroupClock(init, stored ?? { time: 0, age: this.#ageOfReceipts() })
   }
 
   /** Stands in for a damaged age. Beginning at 0 again would hide all receipts, and retries would run twice. */
@@ -122,15 +103,11 @@ export class Store {
   }
 
   get time(): Millis {
-    const [now, wall] = [this.#init.now(), this.#init.wall()]
-    const slowed = this.#time + (now - this.#timeAt) / 2
-    this.#time = Math.max(0, wall, slowed - wall > SET_BACK_MS ? 0 : slowed)
-    this.#timeAt = now
-    return Math.floor(this.#time)
+    return this.clock.time
   }
 
   get age(): Millis {
-    return Math.floor(this.#ageOffset + this.#init.now())
+    return this.clock.age
   }
 
   /** The object as it is now. If its lifetime is over, it is removed by an entry, so that no later leader can show it again. */

@@ -38,7 +38,7 @@ export interface RaftInit {
   readonly applied: () => void
   readonly counts: OrderCounts
   /** An assertion has failed. */
-  readonly broken?: (message: string) => void
+  readonly broken: (message: string) => void
 }
 
 /** Committed entries that may wait for the next heartbeat's checkpoint. */
@@ -207,7 +207,7 @@ export class Raft {
 
   /** Reports a failed assertion. The caller does not take its step. */
   #broken(what: string): false {
-    this.#init.broken?.(`the Raft member ${this.seat}, in term ${this.#term}, was about to ${what}`)
+    this.#init.broken(`the Raft member ${this.seat}, in term ${this.#term}, was about to ${what}`)
     return false
   }
 

@@ -1,0 +1,178 @@
+// The two clocks of a Raft group, as its leader keeps them. Every entry records both.
+//
+// `time` is for handlers, timers and lifetimes. It runs by the leader's monotonic clock, between two bounds: the latest time that most
+// voters' wall clocks have reached, and the earliest that most have not passed. A clock that was not measured lately may show anything.
+//
+//   the voters' clocks       the bounds        so the time
+//   12:00  12:00  14:00      12:00 to 12:00    ignores the wrong clock
+//   12:00    ?    14:00      12:00 to 14:00    continues as it was
+//   14:00    ?    14:00      14:00 to 14:00    follows the majority
+//
+// The time is in doubt when a term begins, when the leader's wall clock leaps forwards (its machine may have slept), and when the bounds
+// demand a leap. The group then serves nothing until the clocks are measured again, which takes one round trip. If the time has to go back
+// by less than five minutes, it runs at half speed instead.
+//
+// `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can advance it.
+import type { ClusterClocks, Millis, NodeId } from '@halley/model'
+import type { Leader } from '../raft/leader.ts'
+import { allVoters, nodeOf, reachedByMajority, type Seat } from '../raft/members.ts'
+import type { RaftMessage } from '../raft/messages.ts'
+
+export interface GroupClockInit {
+  readonly self: NodeId
+  readonly leader: Pick<Leader, 'members' | 'rouse'>
+  readonly clocks: ClusterClocks
+  readonly now: () => Millis
+  /** The wall clock that most nodes of the cluster agree on. A group with one voter follows it. */
+  readonly wall: () => Millis
+}
+
+/** Clocks within this distance agree. A larger correction is a leap. */
+const LEAP_MS = 1_000
+
+/** How often a leader measures the clock of a member that it writes to, and how long the sample counts. */
+const MEASURE_MS = 1_000
+const FRESH_MS = 3_000
+
+/** How often a follower measures its leader's clock. That sample breaks a tie if the leader fails. */
+const FOLLOWER_MEASURE_MS = 60_000
+
+/** How long a doubt waits for the other voters, if the first majority that has answered disagrees. */
+const PATIENCE_MS = 1_000
+
+/** The leader's wall clock is finer than any sample, so it is shown if it is this close to the group's time. */
+const CLOSE_MS = 250
+
+/** The leaps of a wall clock that is wrong by more than this say nothing. A very fast clock would otherwise keep the time in doubt. */
+const WRONG_MS = 60_000
+
+/** A smaller step back may mean that the leader's monotonic clock is fast, so the age takes it too. */
+const DRIFT_MS = 15_000
+
+/** Waiting for the clocks to catch up with more than this would stop all timers for too long. */
+const SET_BACK_MS = 300_000
+
+/** Measures a member's clock along with a message to it. A candidate thereby knows the clocks as soon as it has the votes. */
+export function measureWith(clocks: ClusterClocks, to: NodeId, { type }: RaftMessage): void {
+  clocks.measure(to, type === 'append' || type === 'vote' ? MEASURE_MS : FOLLOWER_MEASURE_MS)
+}
+
+export class GroupClock {
+  readonly #init: GroupClockInit
+  /** The group's time minus the monotonic clock. Undefined until the first doubt has ended. */
+  #offset: Millis | undefined
+  /** The same for the leader's wall clock, when it was last read. */
+  #ownOffset: Millis = 0
+  /** Only samples that were asked for at `since` or later can end the doubt. */
+  #doubt: { readonly at: Millis; readonly since: Millis } | undefined
+  #time: Millis
+  #age: Millis
+  /** The group's age when the monotonic clock showed 0. */
+  readonly #ageOffset: Millis
+  /** By how much the monotonic clock has outrun the voters' wall clocks. */
+  #gainedMs: Millis = 0
+
+  /** @param stored what the last entry has recorded */
+  constructor(init: GroupClockInit, stored: { readonly time: Millis; readonly age: Millis }) {
+    this.#init = init
+    this.#time = stored.time
+    this.#age = stored.age
+    this.#ageOffset = stored.age - init.now()
+  }
+
+  /** Nothing may be decided by `time` unless this holds. */
+  get isKnown(): boolean {
+    this.#update()
+    return this.#offset !== undefined && this.#doubt === undefined
+  }
+
+  get time(): Millis {
+    this.#update()
+    return Math.floor(this.#time)
+  }
+
+  get age(): Millis {
+    this.#update()
+    return Math.floor(this.#age)
+  }
+
+  #update(): void {
+    const { leader, clocks, wall } = this.#init
+    const now = this.#init.now()
+    const { voters, outgoing, isForming } = leader.members
+    const own = voters.length === 1 && outgoing === undefined ? wall() : clocks.own()
+    // A group that is forming lacks most of its voters.
+    if (!isForming) this.#correct(now, own)
+    this.#ownOffset = own - now
+    const age = Math.max(this.#age, this.#ageOffset + now - this.#gainedMs)
+    const slowed = this.#time + (age - this.#age) / 2
+    this.#age = age
+    if (this.#offset === undefined) return
+    const agreed = Math.abs(this.#ownOffset - this.#offset) <= CLOSE_MS ? own : now + this.#offset
+    this.#time = Math.max(0, agreed, slowed - agreed > SET_BACK_MS ? 0 : slowed)
+  }
+
+  #correct(now: Millis, own: Millis): void {
+    const offset = this.#offset
+    if (offset === undefined) this.#doubt ??= this.#beginDoubt(now, MEASURE_MS)
+    else if (this.#doubt === undefined) {
+      const hasLeapt = own - now - this.#ownOffset > LEAP_MS && Math.abs(this.#ownOffset - offset) < WRONG_MS
+      const corrected = clamp(offset, this.#bounds(own - now, now - FRESH_MS))
+      if (!hasLeapt && Math.abs(corrected - offset) <= LEAP_MS) return this.#adopt(corrected)
+      this.#doubt = this.#beginDoubt(now, 0)
+    }
+    const bounds = this.#bounds(own - now, now - FRESH_MS)
+    const width = bounds[1] - bounds[0]
+    if (!Number.isFinite(width) || (width > LEAP_MS && now - this.#doubt.at < PATIENCE_MS)) return
+    this.#doubt = undefined
+    this.#adopt(clamp(offset ?? this.#firstOffset(now, own), bounds))
+  }
+
+  #beginDoubt(now: Millis, maxAgeMs: Millis): { at: Millis; since: Millis } {
+    const { self, leader, clocks } = this.#init
+    for (const node of allVoters(leader.members).map(nodeOf))
+      if (node !== self) clocks.measure(node, maxAgeMs)
+    leader.rouse()
+    return { at: now, since: maxAgeMs === 0 ? now : Number.NEGATIVE_INFINITY }
+  }
+
+  #adopt(offset: Millis): void {
+    const backMs = (this.#offset ?? offset) - offset
+    if (backMs < DRIFT_MS) this.#gainedMs = Math.max(0, this.#gainedMs + backMs)
+    this.#offset = offset
+  }
+
+  /**
+   * Where a term's time begins if the voters that answer disagree. Older samples of the voters decide, and then the median of all nodes.
+   * Of two medians, the earlier ends no lifetime early, but is known to be wrong if it lies before the last entry.
+   */
+  #firstOffset(now: Millis, own: Millis): Millis {
+    const peers = Array.from(this.#init.clocks.samples.values(), (one) => one.wall - one.heardAt)
+    const all = [own - now, ...peers].sort((a, b) => a - b)
+    const [earlier, later] = [all[(all.length - 1) >> 1] as Millis, all[all.length >> 1] as Millis]
+    const median = now + earlier < this.#time - LEAP_MS ? later : earlier
+    return clamp(median, this.#bounds(own - now, Number.NEGATIVE_INFINITY))
+  }
+
+  /** The bounds of the offset, by the samples that were heard since then. A peer read its clock between the question and the answer. */
+  #bounds(ownOffset: Millis, since: Millis): readonly [Millis, Millis] {
+    const { self, leader, clocks } = this.#init
+    const asked = this.#doubt?.since ?? -Infinity
+    const offsetOf = (seat: Seat, end: 'askedAt' | 'heardAt'): Millis | undefined => {
+      const node = nodeOf(seat)
+      if (node === self) return ownOffset
+      const sample = clocks.samples.get(node)
+      return sample && sample.heardAt >= since && sample.askedAt >= asked
+        ? sample.wall - sample[end]
+        : undefined
+    }
+    return [
+      reachedByMajority(leader.members, (seat) => offsetOf(seat, 'heardAt') ?? -Infinity),
+      -reachedByMajority(leader.members, (seat) => -(offsetOf(seat, 'askedAt') ?? Infinity))
+    ]
+  }
+}
+
+function clamp(value: Millis, [least, most]: readonly [Millis, Millis]): Millis {
+  return Math.min(Math.max(value, least), most)
+}
