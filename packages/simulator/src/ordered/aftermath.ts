@@ -12,6 +12,7 @@ import type { Host } from '../world/host.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
 import type { World } from '../world/world.ts'
 import { type Call, itemsOf, OrderedClient } from './clients.ts'
+import { areMostClocksRight } from './history.ts'
 import { isTick, TICKS } from './programs.ts'
 
 /** Time for all groups to serve, for a request after that, and for the rest. The last includes a ring's removal of dead nodes. */
@@ -134,8 +135,9 @@ export class Aftermath {
   }
 
   #unticked(): string | undefined {
-    // A timer that was set by a clock far ahead is due much later.
-    if (this.#plan.faults.some((step) => step.do === 'clock' || step.do === 'damage')) return undefined
+    // A timer that was set while most clocks were far ahead is due much later.
+    if (!areMostClocksRight(this.#plan) || this.#plan.faults.some((step) => step.do === 'damage'))
+      return undefined
     const keys = this.#keys.filter(({ program }) => program === 'ticking-list')
     const call = this.#ask(keys.map(({ key }) => ({ op: 'get', key }))).find(
       ({ response }) => itemsOf(response)?.filter(isTick).length !== TICKS

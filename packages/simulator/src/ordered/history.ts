@@ -104,9 +104,24 @@ function write(
   }
 }
 
-/** By how much the clocks of two leaders may differ. */
-function clockSlack({ clocks, faults }: Plan): Millis {
-  const steps = faults.reduce((sum, step) => sum + (step.do === 'clock' ? Math.abs(step.byMs) : 0), 0)
+/**
+ * Whether every group has more right clocks than wrong ones, whichever nodes its members are.
+ */
+export function areMostClocksRight({ faults, founders, world }: Plan): boolean {
+  const wrong = new Set(faults.flatMap((step) => (step.do === 'clock' ? [step.node] : [])))
+  const gone = faults.filter((step) => ['die', 'leave', 'remove'].includes(step.do)).length
+  return wrong.size === 0 || 2 * wrong.size < Math.min(founders - gone, world.node.quorum.n)
+}
+
+/** By how much the times of two leaders may differ. */
+function clockSlack(plan: Plan): Millis {
+  const { clocks, faults } = plan
+  // A group cannot tell a clock that is wrong by less than a second from a right one.
+  const most = areMostClocksRight(plan) ? 500 : Number.POSITIVE_INFINITY
+  const steps = faults.reduce(
+    (sum, step) => sum + (step.do === 'clock' ? Math.min(most, Math.abs(step.byMs)) : 0),
+    0
+  )
   return 2 * (steps + Math.max(...clocks.map(({ offsetMs }) => Math.abs(offsetMs)))) + DRIFT_MS
 }
 
