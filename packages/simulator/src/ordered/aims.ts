@@ -1,5 +1,6 @@
 // Targeted faults ("aims") for simulated runs with ordered objects. They wait for a Raft leader to be at its most vulnerable: just elected,
-// changing the members, or sending a snapshot. Faults at random times would hit these few milliseconds too rarely.
+// changing the members, or sending a snapshot; or for a member to have just voted. Faults at random times would hit these few milliseconds
+// too rarely.
 import { createPrng, type NodeId, type Prng } from '@halley/model'
 import { type Aim, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'
@@ -8,6 +9,9 @@ import type { Moment } from './eavesdropper.ts'
 
 /** How long one follower is cut off before another one loses its disk. Meanwhile entries are committed without it. */
 const LAGGING_MS = 1_200
+
+/** Longer than any election timeout. */
+const TIMEOUT_MS = 2_300
 
 /** Has clients read every key at the node, after some time. */
 type Read = (node: NodeId, afterMs: number) => void
@@ -38,7 +42,7 @@ export class Aims {
     }
   }
 
-  #strike({ blow, forMs }: Aim, { leader, voters, newcomers }: Moment): void {
+  #strike({ blow, forMs }: Aim, { sender: leader, voters, newcomers }: Moment): void {
     const time = { atMs: 0, forMs }
     const faults = this.#faults
     const followers = voters.filter((node) => node !== leader)
@@ -56,9 +60,30 @@ export class Aims {
         return faults.strike({ ...time, do: 'cut', from: [leader], to: [...this.#world.hosts.keys()] })
       case 'split':
         return faults.strike({ ...time, do: 'partition', from: [leader, ...newcomers] })
+      case 'crash-alone':
+        // Nobody tells the restarted node the term, so it shows what its disk remembers.
+        faults.strike({ ...time, do: 'partition', from: [leader] })
+        return faults.strike({ atMs: 0, forMs: 1, do: 'crash', node: leader })
+      case 'tie':
+        return this.#tie(leader, followers, forMs)
       default:
         if (followers.length > 0) this.#forget(blow, leader, followers, forMs)
     }
+  }
+
+  /**
+   * Makes two candidates ask for the same vote. The leader restarts as a follower, and is paused while two halves of the others, which
+   * cannot hear each other, time out. It then grants both pre-votes at once.
+   */
+  #tie(leader: NodeId, followers: readonly NodeId[], forMs: number): void {
+    const faults = this.#faults
+    const [from, to] = [followers.slice(0, followers.length >> 1), followers.slice(followers.length >> 1)]
+    faults.strike({ atMs: 0, do: 'cut', from, to, forMs })
+    faults.strike({ atMs: 0, do: 'cut', from: to, to: from, forMs })
+    faults.strike({ atMs: 0, do: 'crash', node: leader, forMs: 1 })
+    this.#world.agenda.after(2, () =>
+      faults.strike({ atMs: 0, do: 'stall', node: leader, forMs: TIMEOUT_MS })
+    )
   }
 
   /** Makes a follower lose entries that only it and the leader have, and cuts off the leader. */

@@ -29,7 +29,18 @@ export function drawFaults(prng: Prng, wishes: FaultOptions): FaultStep[] {
     const draw = kinds.length === 0 || prng.chance(0.25) ? drawAim : prng.pick(kinds)
     return { atMs, ...draw({ prng, node: prng.pick(nodes), forMs, ...wishes }) }
   })
-  return [...joins, ...faults].sort((a, b) => a.atMs - b.atMs)
+  const elections = fair ? [] : drawElectionAims(prng.fork('elections'), spanMs)
+  return [...joins, ...faults, ...elections].sort((a, b) => a.atMs - b.atMs)
+}
+
+/** Two candidates in one term, and a crash just after a vote. */
+function drawElectionAims(prng: Prng, spanMs: Millis): Aim[] {
+  const aim = { do: 'aim', atMs: prng.below(spanMs), afterMs: 0, forMs: 3_000, times: 1 } as const
+  const aims: Aim[] = [
+    { ...aim, on: 'heartbeat', blow: 'tie' },
+    { ...aim, on: 'vote', blow: 'crash-alone' }
+  ]
+  return aims.filter(() => prng.chance(0.15))
 }
 
 /** One long fault of one node or one link, after the groups have formed. */

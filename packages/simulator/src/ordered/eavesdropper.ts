@@ -7,16 +7,17 @@ import type { Violation } from '../check/story.ts'
 import type { Aim } from '../plan/plan.ts'
 import type { OrderedWay } from './ways.ts'
 
-/** A message that a leader has just sent, as a trigger for a fault. */
+/** A message that a leader or a voter has just sent, as a trigger for a fault. */
 export interface Moment {
   readonly is: Aim['on']
-  readonly leader: NodeId
+  readonly sender: NodeId
   readonly voters: readonly NodeId[]
   /** The voters that the last change of members has added. */
   readonly newcomers: readonly NodeId[]
 }
 
 type RaftNote = Note & { readonly type: 'raft' }
+type Vote = RaftNote['message'] & { readonly type: 'vote' | 'voted' }
 type Append = RaftNote['message'] & { readonly type: 'append' }
 
 /** What the messages of one term's leader have revealed. */
@@ -62,16 +63,14 @@ export class Eavesdropper {
     }
   }
 
-  #raft(history: GroupHistory, { from, to, group, message }: RaftNote): void {
+  #raft(history: GroupHistory, note: RaftNote): void {
+    const { from, group, message } = note
     const { term } = message
     if (message.type === 'campaign') this.ways.add('handover')
     if (message.type === 'rouse') this.ways.add('rouse')
     if (message.type === 'append' && message.pace === 'resting') this.ways.add('rest')
-    if (message.type === 'voted' && message.isGranted && message.ballot !== 'pre') {
-      if ((history.votes.get(`${from} ${term}`) ?? to) !== to)
-        this.#violated('one vote', `${nodeOf(from)} voted twice in term ${term} of group ${group}`)
-      history.votes.set(`${from} ${term}`, to)
-    }
+    if (message.type === 'vote' || (message.type === 'voted' && message.isGranted))
+      this.#vote(history, note, message)
     if (message.type !== 'append' && message.type !== 'snapshot') return
     const known = history.terms.get(term)
     const leaderTerm = known ?? { seat: from, open: new Map(), lastIndex: 0 }
@@ -84,7 +83,24 @@ export class Eavesdropper {
     if (message.type === 'snapshot') this.ways.add('snapshot')
     const is = message.type === 'snapshot' ? 'snapshot' : this.#append(history, leaderTerm, message)
     const { voters, newcomers } = history
-    this.#notice({ is: known === undefined ? 'election' : is, leader: nodeOf(from), voters, newcomers })
+    this.#notice({ is: known === undefined ? 'election' : is, sender: nodeOf(from), voters, newcomers })
+  }
+
+  /** A member asks for a vote, and so votes for itself, or grants one. */
+  #vote(history: GroupHistory, { from, to, group }: RaftNote, { type, term, ballot }: Vote): void {
+    const { votes, voters, newcomers } = history
+    const [earlier, candidate] = [votes.get(`${from} ${term}`), type === 'vote' ? from : to]
+    const where = `in term ${term} of group ${group}`
+    if (ballot === 'pre') {
+      // Only the messages to one node keep their order.
+      if (type === 'vote' && earlier === to)
+        this.#violated('durable vote', `${nodeOf(from)} has forgotten its vote ${where}`)
+      return
+    }
+    if ((earlier ?? candidate) !== candidate)
+      this.#violated('one vote', `${nodeOf(from)} voted twice ${where}`)
+    votes.set(`${from} ${term}`, candidate)
+    if (type === 'voted') this.#notice({ is: 'vote', sender: nodeOf(from), voters, newcomers })
   }
 
   #append(

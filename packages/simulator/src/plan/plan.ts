@@ -154,13 +154,13 @@ export type FaultStep =
   | Aim
 
 /**
- * A targeted fault: from `atMs` on, it strikes `afterMs` after some leader has sent a message of this kind, up to `times` times
+ * A targeted fault: from `atMs` on, it strikes `afterMs` after some leader or voter has sent a message of this kind, up to `times` times
  * (ordered/aims.ts).
  */
 export interface Aim extends Lasting {
   readonly do: 'aim'
-  readonly on: 'heartbeat' | 'entry' | 'election' | 'change' | 'snapshot'
-  readonly blow: 'crash' | 'stall' | 'isolate' | 'mute' | 'split' | 'wipe' | 'restore'
+  readonly on: 'heartbeat' | 'entry' | 'election' | 'change' | 'snapshot' | 'vote'
+  readonly blow: 'crash' | 'stall' | 'isolate' | 'mute' | 'split' | 'wipe' | 'restore' | 'tie' | 'crash-alone'
   readonly afterMs: Millis
   readonly times: number
 }
