@@ -306,7 +306,7 @@ export class Driver {
       case 'order.write':
         return this.#feedWhenDone(writeOrder(storage, effect))
       case 'order.post':
-        return this.#feedWhenDone(postWebhook(this.#init.poster, effect))
+        return this.#feedWhenDone(postWebhook(this.#init.poster, effect, this.now))
       case 'order.findClass':
         return this.#feedWhenDone(findClass(this.#init.classes?.(), effect))
       case 'order.undelivered':

@@ -40,12 +40,21 @@ const LOOPBACK: Resolve = async () => [{ address: '127.0.0.1', family: 4 }]
 function posterFor(t: TestContext, options: Omit<DestinationOptions, 'classes'>, resolve = LOOPBACK) {
   const poster = new Poster(destinationsOf({ shop: { classes: ['*'], ...options } }), resolve)
   t.after(() => poster.close())
-  return async (webhook: Partial<Webhook> = {}): Promise<Record<string, unknown>> => {
+  return async (webhook: Partial<Webhook> = {}, now?: () => number): Promise<Record<string, unknown>> => {
     const usual = { id: 'msg_1', from: 'a', destination: 'shop', method: 'POST', path: '', timeoutMs: 60_000 }
-    const result = await poster.post({ ...usual, ...webhook })
+    const result = await poster.post({ ...usual, ...webhook }, now)
     return 'body' in result && result.body ? { ...result, body: decodeValue(result.body) } : result
   }
 }
+
+test('the timestamp and the date of a retry go by the time of the cluster', async (t) => {
+  const time = Date.UTC(2001, 0, 1)
+  const { url, requests } = await receiver(t, (response) =>
+    response.writeHead(503, { 'retry-after': new Date(time + 7_000).toUTCString() }).end()
+  )
+  const { retryAfterMs } = await posterFor(t, { url })({}, () => time)
+  assert.deepEqual([requests[0]?.headers['webhook-timestamp'], retryAfterMs], [String(time / 1_000), 7_000])
+})
 
 test('a request has its id, the credentials, and a signature for each secret', async (t) => {
   const { url, requests } = await receiver(t)

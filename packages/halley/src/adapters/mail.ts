@@ -6,9 +6,10 @@ import type { Poster } from '../webhooks/poster.ts'
 
 export async function postWebhook(
   poster: Poster | undefined,
-  { id, webhook }: Effect & { type: 'order.post' }
+  { id, webhook }: Effect & { type: 'order.post' },
+  now: () => number
 ): Promise<Input> {
-  const result = (await poster?.post(webhook)) ?? { problem: 'this node has no destinations' }
+  const result = (await poster?.post(webhook, now)) ?? { problem: 'this node has no destinations' }
   return { type: 'order.posted', id, result }
 }
 

@@ -36,8 +36,8 @@ export class Poster {
     )
   }
 
-  /** Never rejects. */
-  async post(webhook: Webhook): Promise<WebhookResult> {
+  /** Never rejects. @param now the time that most nodes agree on. Receivers refuse a timestamp that is far off. */
+  async post(webhook: Webhook, now = wallMs): Promise<WebhookResult> {
     const { destination, method, path, body, timeoutMs } = webhook
     const target = this.#targets.get(destination)
     if (target === undefined) return { problem: `there is no destination ${destination}` }
@@ -47,14 +47,14 @@ export class Poster {
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         const { request } = url.protocol === 'https:' ? https : http
-        const options = { method, headers: headersOf(webhook, target), agent: target.agent, signal }
+        const options = { method, headers: headersOf(webhook, target, now()), agent: target.agent, signal }
         request(url, options, resolve)
           .on('error', reject)
           // A response that switches protocols ends the request without an error.
           .on('close', () => reject(new Error('closed')))
           .end(body)
       })
-      return resultOf(response, await bodyOf(response), target)
+      return resultOf(response, await bodyOf(response), target, now())
     } catch (error) {
       return {
         problem: signal.aborted
@@ -71,9 +71,10 @@ export class Poster {
 
 function headersOf(
   { id, body, contentType }: Webhook,
-  { headers, keys }: Destination
+  { headers, keys }: Destination,
+  now: number
 ): Record<string, string> {
-  const timestamp = String(Math.floor(wallMs() / 1_000))
+  const timestamp = String(Math.floor(now / 1_000))
   const signatures = keys.map((key) => {
     const hmac = createHmac('sha256', key).update(`${id}.${timestamp}.`)
     return `v1,${hmac.update(body ?? '').digest('base64')}`
@@ -107,17 +108,18 @@ async function bodyOf(response: IncomingMessage): Promise<Buffer | undefined> {
 function resultOf(
   { statusCode: status = 0, headers }: IncomingMessage,
   bytes: Buffer | undefined,
-  target: Destination
+  target: Destination,
+  now: number
 ): WebhookResult {
-  const head = { status, retryAfterMs: retryAfterOf(headers['retry-after']) }
+  const head = { status, retryAfterMs: retryAfterOf(headers['retry-after'] ?? '', now) }
   if (bytes === undefined) return { ...head, isTooLarge: true }
   if (bytes.length === 0) return head
   return { ...head, body: encodedBody(masked(bytes, target), headers['content-type'] ?? '') }
 }
 
 /** Seconds, or a date. */
-function retryAfterOf(header = ''): number | undefined {
-  const ms = /^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - wallMs()
+function retryAfterOf(header: string, now: number): number | undefined {
+  const ms = /^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - now
   return Number.isNaN(ms) ? undefined : Math.max(0, ms)
 }
 
