@@ -9,6 +9,8 @@ export interface ClassParts {
   readonly clients: { readonly plain: Client; readonly ordered: Client }
   readonly scanOrdered: Scan
   readonly scanPlain: Scan
+  /** @deprecated Ignored: every node sweeps what it may list. */
+  readonly leavesSweeps?: boolean
   /** Whether the cluster has ordered objects. Asking does not create their Raft groups. */
   readonly hasGroups: () => Promise<boolean>
   /** Runs an invocation in this node's sandbox. */
