@@ -36,6 +36,6 @@ export class Probation {
     if (now - this.#since > 3 * electionMs) return true
     const logs = [...this.#logs.values()].filter(({ at }) => now - at < 2 * heartbeatMs)
     if (logs.some(({ last }) => last !== undefined && isBehind(candidate, last))) return false
-    return logs.length === this.others.length || now - this.#since >= heartbeatMs / 2 ? true : undefined
+    return logs.length === this.others.length || now - this.#since >= heartbeatMs ? true : undefined
   }
 }

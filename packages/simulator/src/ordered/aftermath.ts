@@ -13,6 +13,7 @@ import { nearestToKey } from '../world/network/overlay.ts'
 import type { World } from '../world/world.ts'
 import { type Call, itemsOf, OrderedClient } from './clients.ts'
 import { areMostClocksRight } from './history.ts'
+import { bestMargin, type MemberChange, mayLeaveInSilence } from './margins.ts'
 import { isTick, TICKS } from './programs.ts'
 
 /** Time for all groups to serve, for a request after that, and for the rest. The last includes a ring's removal of dead nodes. */
@@ -27,10 +28,12 @@ export class Aftermath {
   readonly #world: World
   readonly #faults: Faults
   readonly #history: Call[]
+  readonly #changes: readonly MemberChange[]
   readonly #prng: Prng
   #clients = 0
 
-  constructor(plan: Plan, world: World, faults: Faults, history: Call[]) {
+  constructor(plan: Plan, world: World, faults: Faults, history: Call[], changes: readonly MemberChange[]) {
+    this.#changes = changes
     this.#plan = plan
     this.#world = world
     this.#faults = faults
@@ -80,17 +83,35 @@ export class Aftermath {
     const groups = this.#survey()
     const harmed = new Set(this.#faults.harms)
     if (groups.length === 0) {
-      const [founder = ''] = this.#plan.nodes
-      if (harmed.has(founder) || this.#world.host(founder).left) this.#recover()
+      if (this.#mayStayUnfounded(harmed)) this.#recover()
       else this.#ask([{ op: 'get', key: this.#keys[0]?.key ?? '\u0001k' }])
       return 'the groups were never founded'
     }
-    // The log on an old copy of a disk may name members that have left since.
-    if (harmed.size > 0) for (const { id, left } of this.#world.hosts.values()) if (left) harmed.add(id)
+    // The log on an old copy of a disk may name members that have left since. A node that left in silence was not replaced.
+    const isRestored = [...this.#world.hosts.values()].some(({ disk }) => disk.isReplaced)
+    for (const { id, left } of this.#world.hosts.values())
+      if (harmed.size > 0 && left && (isRestored || mayLeaveInSilence(this.#plan, id))) harmed.add(id)
     const lost = groups.filter(({ state }) => state === 'lost')
-    if (lost.length > 0 && lost.every((group) => isDestroyed(group, harmed))) this.#recover()
+    const isBeyondMargin = ({ group, era }: GroupView): boolean =>
+      harmed.size > bestMargin(this.#changes, group, era)
+    if (lost.length > 0 && lost.every((group) => isDestroyed(group, harmed) && isBeyondMargin(group)))
+      this.#recover()
     const group = groups.find(({ state }) => state !== 'serving')
     return group && showGroup(group)
+  }
+
+  /** Whether half of the nodes have lost their disks, or a candidate has lost its own while others were pledged to it. */
+  #mayStayUnfounded(harmed: ReadonlySet<NodeId>): boolean {
+    const hosts = [...this.#world.hosts.values()]
+    const isLost = ({ id, left }: Host): boolean => left || harmed.has(id)
+    const isStuck = ({ disk }: Host): boolean => {
+      const pledge = disk.order.read('P')
+      return (
+        pledge?.length === 0 ||
+        hosts.some((host) => isLost(host) && Buffer.from(pledge ?? []).includes(host.id))
+      )
+    }
+    return 2 * hosts.filter(isLost).length >= hosts.length || this.#live.some(isStuck)
   }
 
   /** A group may have seemed to serve only because its leader had yet to notice that its majority was gone. */
@@ -136,8 +157,8 @@ export class Aftermath {
 
   #unticked(): string | undefined {
     // A timer that was set while most clocks were far ahead is due much later.
-    if (!areMostClocksRight(this.#plan) || this.#plan.faults.some((step) => step.do === 'damage'))
-      return undefined
+    const isDamaged = this.#plan.faults.some((step) => step.do === 'damage')
+    if (!areMostClocksRight(this.#plan) || (isDamaged && this.#mayLoseValues)) return undefined
     const keys = this.#keys.filter(({ program }) => program === 'ticking-list')
     const call = this.#ask(keys.map(({ key }) => ({ op: 'get', key }))).find(
       ({ response }) => itemsOf(response)?.filter(isTick).length !== TICKS
@@ -159,11 +180,19 @@ export class Aftermath {
       .slice(0, quorum.n)
   }
 
+  /** Whether a node is leaving a ring that has become too small to replace it. */
+  get #lacksSuccessor(): boolean {
+    const up = [...this.#world.hosts.values()].filter(({ isUp }) => isUp).length
+    return up > this.#live.length && this.#live.length < this.#plan.world.node.quorum.n
+  }
+
   #misplaced(): string | undefined {
     const group = this.#survey().find(({ group, state, leader, members, outgoing }) => {
       const homes = this.#homesOf(group)
       const current = members.filter((member) => member.state === 'current').map(({ node }) => node)
-      const isRight = current.length === homes.length && homes.every((node) => current.includes(node))
+      const isRight =
+        (current.length === homes.length || this.#lacksSuccessor) &&
+        homes.every((node) => current.includes(node))
       const hasSpare = members.length > homes.length && homes.length === this.#plan.world.node.quorum.n
       return state !== 'serving' || outgoing !== undefined || leader !== homes[0] || !isRight || hasSpare
     })
@@ -174,6 +203,8 @@ export class Aftermath {
   #leftovers(): string | undefined {
     const { orderedGroups, receiptMs } = this.#plan.world.node
     const leaving = [...this.#world.hosts.values()].find((host) => host.isUp && !this.#live.includes(host))
+    // It keeps its seats until another node joins.
+    if (leaving !== undefined && this.#lacksSuccessor) return undefined
     if (leaving !== undefined && count(leaving, 'G') > 0)
       return `${leaving.id} is leaving, and still has data of groups`
     for (let group = 0; group < orderedGroups; group++) {

@@ -57,6 +57,37 @@ export function drawSingleFault(prng: Prng, nodes: readonly NodeId[]): FaultStep
   ])
 }
 
+/**
+ * A node restarts on a snapshot of its disk, and keeps its seats. Another one has missed the same writes, and the rest may restart too, so
+ * that no leader remembers who had what. All nodes can reach each other by then: otherwise no protocol could tell this from a crash.
+ */
+export function drawRollback(prng: Prng, nodes: readonly NodeId[]): FaultStep[] {
+  const node = prng.pick(nodes)
+  const lagging = prng.pick(nodes.filter((one) => one !== node))
+  const [atMs, forMs] = [5_000 + prng.below(1_000), 500 + prng.below(3_000)]
+  const restarted = nodes.filter((one) => one !== node && prng.chance(0.6))
+  return [
+    { atMs, do: 'restore', node, forMs, unnoticed: true },
+    { atMs, do: 'crash', node: lagging, forMs },
+    ...restarted.map((one): FaultStep => ({ atMs: atMs + forMs - 1, do: 'crash', node: one, forMs: 1 }))
+  ]
+}
+
+/** A node leaves the ring while another one, which may be its only successor, is paused. */
+export function drawLeave(prng: Prng, nodes: readonly NodeId[]): FaultStep[] {
+  const node = prng.pick(nodes)
+  const atMs = 5_000 + prng.below(1_000)
+  return [
+    {
+      atMs,
+      do: 'stall',
+      node: prng.pick(nodes.filter((one) => one !== node)),
+      forMs: 1_000 + prng.below(6_000)
+    },
+    { atMs: atMs + prng.below(500), do: 'leave', node }
+  ]
+}
+
 type Kind = (
   drawn: FaultOptions & { readonly prng: Prng; readonly node: NodeId; readonly forMs: Millis }
 ) => Untimed

@@ -7,12 +7,12 @@ import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/world.ts'
 import { DESTINATION } from './account.ts'
-import { drawFaults, drawSingleFault } from './draw-faults.ts'
+import { drawFaults, drawLeave, drawRollback, drawSingleFault } from './draw-faults.ts'
 
 export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   const prng = createPrng(`${seed}/ordered plan`)
   // A single fault leaves every majority intact, so requests have to be served while it lasts.
-  const isSingle = !fair && prng.chance(0.12)
+  const isSingle = !fair && (prng.chance(0.12) || hasOperator(seed))
   const count = isSingle ? 3 + prng.below(3) : prng.pick([1, 2, 3, 3, 3, 4, 4, 4, 5, 5, 5, 6, 7])
   // A node on its own founds the groups only with N = 1.
   const n = isSingle ? 3 : count === 1 ? 1 : prng.pick([1, 2, 3, 3, 3, 3, 3, 3, 5, 5])
@@ -22,9 +22,13 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   const world = drawOrderedWorld(prng.fork('world'), count, n, fair || isSingle)
   const keys = drawKeys(prng.fork('keys'))
   const isRing = world.node.placement === 'ring'
-  const faults = isSingle
-    ? [drawSingleFault(prng.fork('faults'), nodes)]
-    : drawFaults(prng.fork('faults'), { nodes, founders, spanMs, isRing, fair })
+  const drawOperation = isRing && prng.fork('operation').chance(0.6) ? drawLeave : drawRollback
+  const faults =
+    !fair && hasOperator(seed)
+      ? drawOperation(prng.fork('faults'), nodes)
+      : isSingle
+        ? [drawSingleFault(prng.fork('faults'), nodes)]
+        : drawFaults(prng.fork('faults'), { nodes, founders, spanMs, isRing, fair })
   const plan = withOddKeys(prng.fork('odd keys'), {
     seed,
     nodes,
@@ -38,6 +42,11 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     faults
   })
   return withMarks(plan, prng.chance(0.15) ? plan.keys.slice(1, 2) : [])
+}
+
+/** In every tenth world, the only trouble is an operator's step at a bad moment. */
+function hasOperator(seed: string): boolean {
+  return seed.endsWith('7')
 }
 
 /** Every fifth world also has a bank (bank.ts). */

@@ -5,6 +5,7 @@ import type { Millis, NodeId } from '@halley/model'
 import { decodePacket, type Note, nodeOf } from '@halley/order'
 import type { Violation } from '../check/story.ts'
 import type { Aim } from '../plan/plan.ts'
+import type { MemberChange } from './margins.ts'
 import type { OrderedWay } from './ways.ts'
 
 /** A message that a leader or a voter has just sent, as a trigger for a fault. */
@@ -44,11 +45,15 @@ interface GroupHistory {
 export class Eavesdropper {
   readonly violations: Violation[] = []
   readonly ways = new Set<OrderedWay>()
+  readonly changes: MemberChange[] = []
   readonly #histories = new Map<string, GroupHistory>()
   readonly #notice: (moment: Moment) => void
+  readonly #rolledBack: readonly NodeId[]
   #at: Millis = 0
 
-  constructor(notice: (moment: Moment) => void) {
+  /** @param rolledBack the nodes that restart on a snapshot. They may ask for a pre-vote in a past term, but never vote twice. */
+  constructor(notice: (moment: Moment) => void, rolledBack: readonly NodeId[] = []) {
+    this.#rolledBack = rolledBack
     this.#notice = notice
   }
 
@@ -71,6 +76,11 @@ export class Eavesdropper {
     if (message.type === 'append' && message.pace === 'resting') this.ways.add('rest')
     if (message.type === 'vote' || (message.type === 'voted' && message.isGranted))
       this.#vote(history, note, message)
+    for (const { members } of message.type === 'append' ? message.entries : [])
+      if (members?.outgoing !== undefined) {
+        const [before, after] = [members.outgoing.map(nodeOf), members.voters.map(nodeOf)]
+        this.changes.push({ at: this.#at, group, era: note.era, before, after })
+      }
     if (message.type !== 'append' && message.type !== 'snapshot') return
     const known = history.terms.get(term)
     const leaderTerm = known ?? { seat: from, open: new Map(), lastIndex: 0 }
@@ -93,7 +103,7 @@ export class Eavesdropper {
     const where = `in term ${term} of group ${group}`
     if (ballot === 'pre') {
       // Only the messages to one node keep their order.
-      if (type === 'vote' && earlier === to)
+      if (type === 'vote' && earlier === to && !this.#rolledBack.includes(nodeOf(from)))
         this.#violated('durable vote', `${nodeOf(from)} has forgotten its vote ${where}`)
       return
     }

@@ -15,6 +15,7 @@ import { Bank } from './bank.ts'
 import { type Call, itemsOf, OrderedClient, readCall } from './clients.ts'
 import { Eavesdropper } from './eavesdropper.ts'
 import { checkHistory, decisionsOf, revisionOf } from './history.ts'
+import { checkMargins } from './margins.ts'
 import { isTick } from './programs.ts'
 import type { OrderedWay } from './ways.ts'
 
@@ -35,7 +36,8 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
       new OrderedClient({ name: `r${at}@${agenda.now}`, steps }, plan, world, history).begin()
     }
   })
-  const eavesdropper = new Eavesdropper((moment) => aims.notice(moment))
+  const rolledBack = plan.faults.flatMap((step) => (step.do === 'restore' && step.unnoticed ? step.node : []))
+  const eavesdropper = new Eavesdropper((moment) => aims.notice(moment), rolledBack)
   /** What each watcher saw last. */
   const shown = new Map<string, TraceEvent & { type: 'shown' }>()
   trace.listen((event) => {
@@ -68,7 +70,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   // A link stays blocked by a message that was delayed earlier, and a leader needs a moment to notice that a member has lost its disk.
   agenda.run(Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0)))
   agenda.run(Number.POSITIVE_INFINITY, areDone)
-  const aftermath = new Aftermath(plan, world, faults, history)
+  const aftermath = new Aftermath(plan, world, faults, history, eavesdropper.changes)
   const unwell = aftermath.run(() => {
     const at = plan.watchers.findIndex(({ node, key }, number) => {
       const last = history.findLast(({ id, step }) => id.startsWith('z') && step.key === key)?.response
@@ -89,6 +91,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     ...progress(trace),
     ...checkHistory(plan, history, (key) => recoveriesOf(key)[0]?.at ?? Number.POSITIVE_INFINITY),
     ...eavesdropper.violations,
+    ...checkMargins(plan, eavesdropper.changes, faults),
     ...checkFencing(plan, history, recoveriesOf),
     ...checkAvailable(plan, history),
     ...unwell,
@@ -105,6 +108,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
       'later reply'
     ),
     ...has(({ response }) => itemsOf(response)?.some(isTick), 'tick'),
+    ...has(() => rolledBack.length > 0, 'rollback'),
     ...has(({ step }) => recoveriesOf(step.key).length > 0, 'recovery')
   ]
   return { violations, ways }
@@ -147,7 +151,7 @@ function checkAvailable({ faults, founders, world, nodes }: Plan, history: reado
   if (fault !== undefined && (Math.min(founders, node.quorum.n) < 3 || spared.length < nodes.length - 1))
     return []
   const isRefusal = (response: ClientResponse): boolean =>
-    !response.ok && response.failure.code === 'NO_MAJORITY'
+    !response.ok && response.failure.details?.group !== undefined
   const call = history.find(
     ({ step, start, answers }) =>
       start > FORMED_MS &&

@@ -12,6 +12,7 @@ export const ORDERED_WAYS = [
   'tick',
   'message',
   'repeated webhook',
+  'rollback',
   'recovery'
 ] as const
 

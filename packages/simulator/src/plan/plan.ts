@@ -103,8 +103,11 @@ export type FaultStep =
   | (At & { readonly do: 'remove'; readonly node: NodeId })
   /** The node ends as by `kill -9`, and restarts after `forMs`. */
   | (Lasting & { readonly do: 'crash'; readonly node: NodeId })
-  /** An operator makes a backup of the node's disk. After `forMs` the node ends, and restarts on the backup. */
-  | (Lasting & { readonly do: 'restore'; readonly node: NodeId })
+  /**
+   * An operator makes a backup of the node's disk. After `forMs` the node ends, and restarts on the backup. If `unnoticed`, that is a
+   * snapshot of the whole disk, which the node cannot tell from the original.
+   */
+  | (Lasting & { readonly do: 'restore'; readonly node: NodeId; readonly unnoticed?: true })
   /** The process stalls. Its inputs wait. */
   | (Lasting & { readonly do: 'stall'; readonly node: NodeId })
   /**

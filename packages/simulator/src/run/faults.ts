@@ -162,8 +162,8 @@ export class Faults {
     if (!isAsleep && this.#at(node) !== undefined) this.#world.start(node)
   }
 
-  #restore({ node, forMs }: FaultStep & { do: 'restore' }): void {
-    const restore = this.#at(node)?.disk.backUp()
+  #restore({ node, forMs, unnoticed }: FaultStep & { do: 'restore' }): void {
+    const restore = this.#at(node)?.disk.backUp({ isNoticed: unnoticed !== true })
     if (restore !== undefined) this.#later(forMs, () => this.#replaceDisk(node, restore))
   }
 

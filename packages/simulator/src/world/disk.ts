@@ -163,11 +163,11 @@ export class Disk {
    * Makes a backup. The returned function restores it, while the node is down. To the checkers, each copy that has changed since is damaged,
    * and then stored as it was, which may be damaged as well.
    */
-  backUp(from: Disk = this): () => void {
+  backUp({ from = this, isNoticed = true }: { from?: Disk; isNoticed?: boolean } = {}): () => void {
     const { index, timers, uptime, membership, epoch } = from
     const order = from.order.copy()
-    // As a real node does when it starts on a backup.
-    order.apply(withoutSeats(order))
+    // As a real node does when it starts on a backup, a copy, or files that were overwritten.
+    if (isNoticed) order.apply(withoutSeats(order))
     const saved = {
       index: index.copy(),
       timers: timers.copy(),
@@ -175,7 +175,7 @@ export class Disk {
       membership,
       epoch,
       order,
-      isReplaced: true
+      isReplaced: isNoticed || this.isReplaced
     }
     const [copies, debts, damaged] = [new Map(from.#copies), new Map(from.#debts), new Set(from.#damaged)]
     const hints = new Map([...from.#hints].map(([home, keys]) => [home, new Set(keys)]))
@@ -200,7 +200,7 @@ export class Disk {
 
   /** Empties the disk, while the node is down. */
   wipe(): void {
-    this.backUp(new Disk(this.#node, this.#options, this.#agenda, this.#trace, this.#prng))()
+    this.backUp({ from: new Disk(this.#node, this.#options, this.#agenda, this.#trace, this.#prng) })()
   }
 
   /** Ends all faults of the disk. Damaged copies stay damaged. */
