@@ -1,15 +1,17 @@
-// Real nodes: one has a small file system of its own, which fills up. The node keeps serving, and stores what it has missed once there is
-// room again. The test needs the right to mount in a namespace of its own.
+// Real nodes with small file systems of their own, which fill up. The nodes keep serving, and write again once there is room.
+// The tests need the right to mount in a namespace of its own.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { eventually } from '../support/wait.ts'
-import { get, Processes, put, type Started } from './processes.ts'
+import { classCode } from '../support/class-code.ts'
+import { eventually, until } from '../support/wait.ts'
+import { acquainted, get, Processes, put, type Started } from './processes.ts'
 
 const MAY_MOUNT = process.platform === 'linux' && spawnSync('unshare', ['-rm', 'true']).status === 0
+const skip = !MAY_MOUNT && 'needs Linux, and the right to mount in a namespace of its own'
 
 /** The log takes a third of it. */
 const DISK_BYTES = 24 << 20
@@ -23,10 +25,8 @@ before(async () => {
 
 after(() => processes.close())
 
-test('a node with a full disk keeps serving, and recovers when there is room', {
-  skip: !MAY_MOUNT && 'needs Linux, and the right to mount in a namespace of its own'
-}, async () => {
-  const small = await startOnSmallDisk()
+test('a node with a full disk keeps serving, and recovers when there is room', { skip }, async () => {
+  const small = await startOnSmallDisk('small')
   const others = [await processes.start('a', small.addresses), await processes.start('b', small.addresses)]
   const [a, b] = others as [Started, Started]
   // This path leads into the file system of the other namespace.
@@ -63,12 +63,81 @@ test('a node with a full disk keeps serving, and recovers when there is room', {
   await processes.kill(small, b)
 })
 
+const BOOK = `import { comet } from 'halley-dht/object'
+export default class Book {
+  pages = 0
+  add() {
+    for (let i = 0; i < 8; i++) comet.rows.put(String(this.pages++), 'x'.repeat(60_000))
+    return this.pages
+  }
+  read() { return this.pages }
+}`
+
+test('rows that have filled all disks can be read and deleted, and then writes resume', {
+  skip
+}, async () => {
+  const first = await startOnSmallDisk('first')
+  const others = await Promise.all(['second', 'third'].map((name) => startOnSmallDisk(name, first.addresses)))
+  const nodes = [first, ...others]
+  await acquainted(nodes)
+  const code = await classCode(BOOK)
+  await eventually(async () => assert.ifError((await ask(first, 'PUT', 'classes/book', { code })).error))
+  for (const node of nodes) await eventually(() => assertMayStop(node))
+  const call = (node: Started, path: string) => ask(node, 'POST', `classes/book/${path}`, [])
+
+  // The second time shows that the deletion has freed the disks, and not only their reserve.
+  const held: number[] = []
+  for (const book of ['large', 'next']) {
+    let pages = 0
+    for (;;) {
+      const { error, value } = await call(first, `${book}/add`)
+      if (error?.code === 'STORAGE_FAILED') break
+      assert.ifError(error)
+      pages = value as number
+      assert.ok(pages * 60_000 < DISK_BYTES, 'the disks never filled up')
+    }
+    held.push(pages)
+    for (const node of nodes) {
+      // The disks are full to within one call, so the log that is dropped meanwhile may make room for another.
+      const { error, value } = await call(node, `${book}/add`)
+      if (error === undefined) pages = value as number
+      else assert.deepEqual([error.code, error.reason], ['STORAGE_FAILED', 'DISK_FULL'])
+      assert.equal((await call(node, `${book}/read`)).value, pages)
+    }
+    assert.ifError((await ask(first, 'DELETE', `ordered/book%2F${book}`)).error)
+    for (const node of nodes) await eventually(() => assertMayStop(node))
+    await until(async () => {
+      const { error } = await call(first, `after-${book}/add`)
+      if (error !== undefined) assert.equal(error.code, 'STORAGE_FAILED')
+      return error === undefined
+    }, 'writes to resume')
+  }
+  assert.ok(Math.min(...held) * 60_000 > DISK_BYTES / 8, `the disks held ${held.join(' and ')} rows`)
+  await processes.kill(...nodes)
+})
+
+interface Reply {
+  readonly value?: unknown
+  readonly beforeStop?: readonly string[]
+  readonly error?: { readonly code: string; readonly reason?: string }
+}
+
+async function ask({ http }: Started, method: string, path: string, body?: unknown): Promise<Reply> {
+  const json =
+    body === undefined ? {} : { body: new Blob([JSON.stringify(body)], { type: 'application/json' }) }
+  return (await fetch(`${http}/v1/${path}`, { method, ...json })).json() as Promise<Reply>
+}
+
+async function assertMayStop(node: Started): Promise<void> {
+  assert.deepEqual((await ask(node, 'GET', 'health')).beforeStop, [])
+}
+
 /** Starts a node that sees a small file system in place of its data folder. */
-async function startOnSmallDisk(): Promise<Started> {
-  const folder = processes.folderOf('small')
+async function startOnSmallDisk(name: string, bootstrap: readonly string[] = []): Promise<Started> {
+  const folder = processes.folderOf(name)
   await mkdir(folder, { recursive: true })
   const mounting = `mount -t tmpfs -o size=${DISK_BYTES} tmpfs "$0" && exec "$@"`
-  return processes.start('small', [], [], { within: ['unshare', '-rm', 'sh', '-c', mounting, folder] })
+  return processes.start(name, bootstrap, [], { within: ['unshare', '-rm', 'sh', '-c', mounting, folder] })
 }
 
 async function putAll(node: Started, name: string, count: number): Promise<string[]> {

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { type ClientResponse, encodeValue, type NodeId, orderedKey } from '@halley/model'
 import type { Change } from '../src/disk/journal.ts'
 import { Cluster, MapDisk, NODES } from './cluster.ts'
+import { B, Member, snapshot } from './member.ts'
 
 const DISK = { bytes: 1_000_000, reserveBytes: 300_000 }
 const LARGE = 20_000
@@ -61,3 +62,19 @@ for (const [role, node] of Object.entries({ leader: 'a', follower: 'c' }))
     cluster.stop('b')
     assert.ok(put(orderedKey('again'), LARGE).ok)
   })
+
+test('a full follower acknowledges a snapshot only when it has stored all of it', () => {
+  const member = new Member()
+  let freeBytes = 0
+  Object.assign(member.disk, { room: () => ({ freeBytes, reserveBytes: DISK.reserveBytes }) })
+  const install = (): boolean => {
+    member.now += 10_000
+    return member.deliver(B, snapshot(1, [5, 1])).some(({ type }) => type === 'appended')
+  }
+  assert.deepEqual([install(), install()], [false, false])
+  member.crash()
+  assert.equal(member.raft.log.last.index, 0)
+  freeBytes = DISK.bytes
+  assert.ok(install())
+  assert.deepEqual(member.raft.log.read('k'), Uint8Array.of(1))
+})

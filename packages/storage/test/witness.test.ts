@@ -4,7 +4,7 @@ import { chmodSync, copyFileSync, cpSync, readdirSync, renameSync, rmSync, utime
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { openLmdbStorage, witnessed } from '../src/index.ts'
+import { type Change, openLmdbStorage, witnessed } from '../src/index.ts'
 
 /** Opens the folder and writes once. Returns what the witness has reported. */
 async function use(folder: string, fails = false): Promise<string[]> {
@@ -77,4 +77,20 @@ test('other modes and times, a renamed folder, and a witness that lags or is mis
   assert.deepEqual(await use(renamed), [])
   rmSync(join(renamed, witnessesIn(renamed)[0] as string))
   assert.deepEqual(await use(renamed), [])
+})
+
+test('the count does not keep a batch from using the reserve of a full disk', async (t) => {
+  const folder = temporaryFolder(t)
+  const base = await openLmdbStorage({ folder, owner: 'a' })
+  const written: Change[] = []
+  const storage = await witnessed(
+    { ...base, write: async (changes) => void written.push(...changes) },
+    { folder, whenCopied: async () => {}, onFailure: assert.ifError }
+  )
+  await storage.write([{ space: 'meta', key: Buffer.from('k'), value: Buffer.from('v'), usesReserve: true }])
+  await base.close()
+  assert.deepEqual(
+    written.map(({ usesReserve }) => usesReserve),
+    [true, true]
+  )
 })

@@ -73,7 +73,9 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
       if (steadyMs() - countedAt < INTERVAL_MS || !hasRoomForCount(changes)) return storage.write(changes)
       countedAt = steadyMs()
       const next = ++count
-      await storage.write([...changes, { space: 'meta', key: KEY, value: Buffer.from(String(next)) }])
+      // A batch may use the reserve of a full disk only if all its changes may.
+      const value = Buffer.from(String(next))
+      await storage.write([...changes, { space: 'meta', key: KEY, value, usesReserve: true }])
       advance(next)
     }
   }
