@@ -803,6 +803,18 @@ const ORDERED: readonly Mutation[] = [
     const seated = this.groupAt(index, era)`
   },
   {
+    what: 'drops a leaving voter that nobody has replaced',
+    file: 'order/src/groups/steward.ts',
+    find: 'const leaving = intact.filter((seat) => !voters.includes(seat))',
+    replace: 'const leaving = intact.slice(0, 0)'
+  },
+  {
+    what: 'trusts its own log just after a start',
+    file: 'order/src/groups/group.ts',
+    find: 'if (others.length > 0) this.#probation',
+    replace: 'if (others.length < 0) this.#probation'
+  },
+  {
     what: 'keeps its seats when it starts on a backup',
     file: 'order/src/groups/seats.ts',
     find: 'return seat === undefined ? [] : [[key, SEAT.encode({ era })]]',
