@@ -90,30 +90,6 @@ export function oncePerKey(): (key: string, task: () => Promise<unknown>) => Pro
   }
 }
 
-/**
- * A network that began with a version without ordered objects has no node that may create their groups. The machine that was started
- * without --bootstrap does that here, as an operator would with `halley recover`, once the machines that it sees are up to date.
- */
-export async function createGroups(node: HalleyNode, stopping: AbortSignal): Promise<void> {
-  const isUpToDate = ({ programs } = node.status()) => programs?.readByAll === programs?.forms
-  while (node.readiness().reasons.length > 0 || !isUpToDate()) {
-    await delay(1_000)
-    if (stopping.aborted) return
-  }
-  // In any other network, this request creates the groups.
-  const code = await node.ordered.get('groups').then(
-    () => '',
-    (error: HalleyError) => error.code
-  )
-  try {
-    if (code === 'FOUNDER_UNREACHABLE' && (await node.ordered.recover({ dryRun: true })).founded)
-      await node.ordered.recover()
-  } catch (error) {
-    if (!stopping.aborted)
-      console.error(`the groups of ordered objects are not ready: ${(error as Error).message}`)
-  }
-}
-
 /** Reads `HOST:PORT` of the command line. Ends the program if it is invalid. */
 export async function addressOf(text: string) {
   const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(text) ?? []

@@ -15,8 +15,6 @@ type Values<T extends Options> = ReturnType<typeof parseArgs<{ options: T }>>['v
 
 /** What an application gets besides its own options. */
 interface Setting {
-  /** There was no --bootstrap. */
-  readonly isFirst: boolean
   readonly access: Access
 }
 
@@ -48,7 +46,6 @@ export interface Listening {
   readonly port: number
   /** The values of the application's own options. */
   readonly given: Values<Options>
-  readonly isFirst: boolean
   /** Files, which are read again when they change. */
   readonly users?: string | undefined
   readonly tls?: { readonly cert: string; readonly key: string } | undefined
@@ -68,7 +65,7 @@ const WATCH_MS = 1_000
 export async function listen(
   application: Application,
   node: HalleyNode,
-  { host, port, given, isFirst, users, tls, warn }: Listening
+  { host, port, given, users, tls, warn }: Listening
 ): Promise<{ readonly url: string; stop(): Promise<void> }> {
   const stopping = new AbortController()
   /** A change that cannot be used leaves everything as it was. */
@@ -106,7 +103,6 @@ export async function listen(
       )
     const attached = application.attach(node, server, stopping.signal, {
       ...given,
-      isFirst,
       access
     } as Values<Options> & Setting)
     await Promise.all([once(server.setTimeout(SILENCE_MS).listen(port, host), 'listening'), attached])
@@ -160,8 +156,7 @@ async function runAlone(application: Application): Promise<void> {
     bootstrap,
     listen: [`/ip${family}/${host}/tcp/0`]
   }).catch((error) => fail(error))
-  const isFirst = bootstrap.length === 0
-  const serving = await listen(application, node, { host, port, given, isFirst, warn: console.error }).catch(
+  const serving = await listen(application, node, { host, port, given, warn: console.error }).catch(
     async (error) => {
       await node.stop()
       return fail(error)
@@ -175,7 +170,7 @@ async function runAlone(application: Application): Promise<void> {
     })
   console.log(`${name}: http://${at}/`)
   console.log(`for other machines: --bootstrap ${node.addresses().join(' --bootstrap ')}`)
-  if (isFirst && copies === undefined)
+  if (bootstrap.length === 0 && copies === undefined)
     console.log('2 machines have to be up, since data are kept at 3; for a machine alone add --copies 1')
 }
 

@@ -2,7 +2,7 @@
 //
 //   npx node examples/archive/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT] [--append-only]
 import { setFlagsFromString } from 'node:v8'
-import { createGroups, notReadyReasons } from '../front-end.ts'
+import { notReadyReasons } from '../front-end.ts'
 import { HttpError, sendError } from '../http.ts'
 import { serve } from '../serving.ts'
 import { Archive } from './archive.ts'
@@ -29,9 +29,8 @@ function tuneMemory(): void {
 await serve(
   'archive',
   { ownerStorageBytes: STORAGE, storageBytes: STORAGE, ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
-  (node, server, stopping, given) => {
+  (node, server, _stopping, given) => {
     setTimeout(tuneMemory, TUNE_MS).unref()
-    if (given.isFirst) void createGroups(node, stopping)
     const archive = new Archive(node)
     const rest = new Rest(archive, new Catalog(node, archive), given.access, given['append-only'])
     server.on('request', async (request, response) => {

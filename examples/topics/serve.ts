@@ -1,7 +1,7 @@
 // Starts a Halley node with the front end of the topics.
 //
 //   npx node examples/topics/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
-import { createGroups, notReadyReasons } from '../front-end.ts'
+import { notReadyReasons } from '../front-end.ts'
 import { serve } from '../serving.ts'
 import { Attachments } from './attachments.ts'
 import { Ntfy } from './ntfy.ts'
@@ -15,8 +15,7 @@ const REQUEST_MS = 600_000
 await serve(
   'topics',
   { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
-  (node, server, stopping, { isFirst, access }) => {
-    if (isFirst) void createGroups(node, stopping)
+  (node, server, stopping, { access }) => {
     server.requestTimeout = REQUEST_MS
     const ntfy = new Ntfy(new Topics(node), new Attachments(node), access, stopping)
     server.on('request', (request, response) => void ntfy.answer(request, response, notReadyReasons(node)))

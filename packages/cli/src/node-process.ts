@@ -35,10 +35,8 @@ export interface NodeProcess extends CreateNodeOptions {
 /** What `halley serve` runs on the node. */
 export interface HostedApplication {
   readonly name: string
-  /** @param isFirst the node has no --bootstrap */
   begin(
     node: HalleyNode,
-    isFirst: boolean,
     warn: (text: string) => void
   ): Promise<{ readonly url: string; stop(): Promise<void> }>
 }
@@ -78,9 +76,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
       if (torrents !== undefined) gateway.serveTracker(torrents.admin)
       let served: Awaited<ReturnType<HostedApplication['begin']>> | undefined
       try {
-        served = await application?.begin(running, !node.bootstrap?.length, (text) =>
-          warn('application', text)
-        )
+        served = await application?.begin(running, (text) => warn('application', text))
         announce(running, gateway, torrents, served?.url, options, terminal)
         logNow(started(running, gateway, options))
         globalThis.setTimeout(settleMemory, SETTLED_MS, torrents !== undefined).unref()

@@ -77,7 +77,7 @@ async function serve(
     name,
     listen: [`/ip${family}/${host}/tcp/0`],
     tuning: application.tuning,
-    begin: (node, isFirst, warn) =>
-      listen(application, node, { host, port: address.port, given, isFirst, users, tls, warn }).catch(failed)
+    begin: (node, warn) =>
+      listen(application, node, { host, port: address.port, given, users, tls, warn }).catch(failed)
   })
 }
