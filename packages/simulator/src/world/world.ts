@@ -126,6 +126,8 @@ export class World {
   readonly #watchers = new Calls<Watcher>(FIRST_WATCHER)
   readonly #operators = new Calls<Operator>(1)
   readonly #neighbours: Neighbours
+  /** Nodes that have joined later, and have not heard about groups from any node of the cluster yet. Real ones would lack its id. */
+  readonly #strangers = new Set<NodeId>()
 
   constructor(
     seed: string,
@@ -187,6 +189,7 @@ export class World {
       perform: (performer, effect) => this.#perform(performer, effect)
     })
     this.hosts.set(id, host)
+    if (agenda.now > 0 && this.hosts.size > 1) this.#strangers.add(id)
     // The first node is not alone any more.
     if (this.hosts.size === 2) this.hosts.values().next().value?.feedBeginnings()
     if (behindNat) this.links.nat.hide(id)
@@ -377,6 +380,7 @@ export class World {
 
   /** The first node has generated the cluster's id. It forgets that when its disk is replaced. */
   #beginningsAt(id: NodeId): Beginnings {
+    if (this.#strangers.has(id)) return { isAlone: true }
     const [first] = this.hosts.keys()
     const founder = id === first && this.host(id).disk.isReplaced ? undefined : first
     return { founder, isAlone: this.hosts.size === 1 }
@@ -445,6 +449,8 @@ export class World {
       return
     }
     this.trace.add(to, { type: 'received', from, message })
+    if (message.type === 'ordered' && !this.#strangers.has(from) && this.#strangers.delete(to))
+      host.feedBeginnings()
     host.take({ type: 'message.received', from, message })
   }
 
