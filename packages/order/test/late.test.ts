@@ -46,3 +46,17 @@ test('without a majority, each node says so', () => {
     assert.equal(codeOf(cluster.request(node, PUT)), 'NO_MAJORITY', node)
   }
 })
+
+test('a request that was sent again reports the refusal of full disks, and that its first sending is in doubt', () => {
+  const cluster = formed()
+  for (const disk of cluster.disks.values())
+    Object.assign(disk, { room: () => ({ freeBytes: 0, reserveBytes: 1_000 }) })
+  cluster.pass(2_000)
+  const response = cluster.answer<ClientResponse>('d', (core, done) => {
+    let sendings = 0
+    cluster.isCut = () => cluster.sent.at(-1)?.note.type === 'ask' && sendings++ === 0
+    core.request({ ...PUT, value: encodeValue('x'.repeat(5_000)) }, { id: 'd' }, done)
+  })
+  assert.equal(codeOf(response), 'STORAGE_FAILED')
+  assert.deepEqual(!response.ok && response.failure.details, { reason: 'DISK_FULL', outcome: 'unknown' })
+})

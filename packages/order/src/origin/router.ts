@@ -52,6 +52,8 @@ interface Pending {
   readonly ids: number[]
   /** Sendings that may have been carried out. */
   inDoubt: number
+  /** The last refusal that did not end the query, because another sending was in doubt. */
+  refusal?: Failure
   /** The node that the query was last sent to, unless it has refused the query. */
   sentTo: NodeId | undefined
   sentAt: Millis
@@ -244,6 +246,7 @@ export class Router {
     const mayAct = query.kind === 'request' && mayTakeEffect(query.request)
     // Without a receipt, this answer says nothing about another attempt, which could still take effect.
     if (mayAct && result.kind === 'response' && !result.isRecorded && pending.inDoubt > 1) {
+      if (!result.response.ok) pending.refusal = result.response.failure
       if (!isLatest || !result.response.ok) return void pending.inDoubt--
     }
     this.#end(pending, result)
@@ -356,13 +359,15 @@ export class Router {
     return { ...query, caller: { ...query.caller, attempt: { ...attempt, elapsedMs } } }
   }
 
-  #failure({ query, route, inDoubt, since }: Pending): Failure {
+  #failure({ query, route, inDoubt, refusal, since }: Pending): Failure {
     const { founding, missing, options, now } = this.#init
     if (founding() === undefined) return this.#isTooLonely ? ALONE : unfounded(missing())
     // A leader takes an election timeout to notice that a member is gone, so earlier signs of a majority prove nothing.
     const signAt = Math.max(route.majorityAt, this.#resumedAt)
     if (signAt >= Math.max(since + options.electionMs, now() - 2 * options.electionMs))
-      return late(route.group, Math.round(now() - since), inDoubt > 0 && !isRead(query))
+      return refusal === undefined
+        ? late(route.group, Math.round(now() - since), inDoubt > 0 && !isRead(query))
+        : withOutcome(refusal, inDoubt > 0)
     const members =
       route.members.length === 0
         ? 'none of its members answers'
@@ -449,6 +454,10 @@ function late(group: number, allowed: number, isInDoubt: boolean): Failure {
         details
       }
     : { code: 'BUSY', message: `${what}. Nothing was done`, details }
+}
+
+function withOutcome(failure: Failure, isInDoubt: boolean): Failure {
+  return isInDoubt ? { ...failure, details: { ...failure.details, outcome: 'unknown' } } : failure
 }
 
 function isRead(query: Query): boolean {
