@@ -49,6 +49,11 @@ import { Upnp } from './reach/upnp.ts'
 const CLOSE_MS = 300
 /** How long a peer has to answer the probe before it is asked again, in milliseconds. */
 const PROBE_MS = 2_000
+/**
+ * How long a node that restarts waits for its first lookup, in milliseconds. A silent peer delays the lookup for seconds. The node dials the
+ * peers of its previous run anyway, and they may need it for a majority.
+ */
+const REJOIN_MS = 500
 
 /** The options that are numbers are in the table of `options.ts`. */
 export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, number>> {
@@ -135,6 +140,7 @@ class Libp2pNetwork implements Network {
   #upnp: Upnp | undefined
   #stopped: Promise<void> | undefined
   #firstJoin: (() => void) | undefined
+  #hasMetOthers = false
 
   constructor(
     host: Host,
@@ -203,7 +209,10 @@ class Libp2pNetwork implements Network {
         this.#moves.onAdmitted(connection)
       },
       onNewNode: (peer) => this.#overlay.onNewNode(peer),
-      onJoined: () => void this.#overlay.join().then(() => this.#firstJoin?.())
+      onJoined: () => {
+        void this.#overlay.join().then(() => this.#firstJoin?.())
+        if (this.#hasMetOthers) setTimeout(() => this.#firstJoin?.(), REJOIN_MS).unref()
+      }
     })
     const onMove = (): void => {
       reachability.moved()
@@ -254,6 +263,7 @@ class Libp2pNetwork implements Network {
   ): Promise<void> {
     if (mdns) this.#dialDiscovered()
     const lost = [...met].filter(([peer]) => peer !== this.self)
+    this.#hasMetOthers = lost.length > 0
     const isFirst = bootstrap.length === 0 && lost.length === 0
     this.#gate.expectId(isFirst && !mdns ? undefined : () => this.#presence.hasTriedBootstrap)
     if (isFirst) return

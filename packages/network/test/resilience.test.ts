@@ -112,6 +112,28 @@ describe('a peer', () => {
     await recorder.until('the peer', () => recorder.connected.has(peer.self), 15_000)
   })
 
+  it('that is silent does not hold up the restart of a node that has reached another peer', async (t) => {
+    const patient: Tuning = { joinTimeoutMs: 120_000, dialTimeoutMs: 120_000, lookupTimeoutMs: 120_000 }
+    const recorder = new Recorder()
+    const peer = await startNode(recorder, patient)
+    const paused = await startEcho(peer.addresses())
+    t.after(() => paused.kill())
+    await recorder.until('the other peer', () => recorder.connected.has(paused.id))
+    paused.pause()
+    const met = new Map([
+      [peer.self, peer.addresses()],
+      [paused.id, paused.addresses]
+    ])
+    let isStarted = false
+    const starting = startNode(new Recorder(), { ...patient, bootstrap: paused.addresses, met })
+    t.after(async () => stop(await starting, peer))
+    void starting.then(() => {
+      isStarted = true
+    })
+    // The lookup waits 48 s for the silent peer.
+    await until(() => isStarted, 'the start', 40_000)
+  })
+
   it('that is unknown to a node alone is undeliverable at once', async () => {
     const recorder = new Recorder()
     const node = await startNode(recorder, QUICK)
