@@ -66,6 +66,26 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
     }
   })
 
+  await t.test(
+    'a late call is retried with its id, and a later refusal leaves its outcome unknown',
+    async (t) => {
+      const proxy = await startProxy(t, gateway.url)
+      const answers = [
+        [504, 'TIMEOUT'],
+        [429, 'BUSY'],
+        [401, 'TOKEN_INVALID']
+      ] as const
+      const ids: unknown[] = []
+      proxy.handle = (_path, response) => {
+        const [status, code] = answers[ids.push(response.req.headers['idempotency-key']) - 1] ?? answers[2]
+        response.writeHead(status, { 'content-type': 'application/json' })
+        response.end(JSON.stringify({ error: { code, message: code } }))
+      }
+      const { err } = await captured('call', 'counter', 'a', 'add', '1', '--json', '--node', proxy.url)
+      assert.deepEqual([ids.length, new Set(ids).size, JSON.parse(err).error.outcome], [3, 1, 'unknown'])
+    }
+  )
+
   await t.test('a call whose answer is lost takes effect once', async (t) => {
     const proxy = await startProxy(t, gateway.url)
     for (const name of ['counter', 'loose']) {

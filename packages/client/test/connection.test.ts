@@ -70,6 +70,21 @@ function failing(code: string, details: object = {}): object {
   return { status: 503, body: { error: { code, message: code, ...details } } }
 }
 
+test('a late ordered write is retried with its id, and its outcome stays unknown if no attempt succeeds', async (t) => {
+  const late = { ...failing('TIMEOUT'), status: 504 }
+  const busy = { ...failing('BUSY'), status: 429 }
+  let answers = [late, busy, { status: 200, body: { versions: ['a:2'], revision: 2 } }]
+  const node = await serve(t, () => answers.shift() ?? busy)
+  const client = createClient({ nodes: [node.url], timeoutMs: 3_000 })
+  t.after(() => client.close())
+  assert.equal((await client.ordered.set('k', 1)).revision, 2)
+  const [id, ...retried] = node.taken.map(({ headers }) => headers?.['idempotency-key'])
+  assert.ok(id)
+  assert.deepEqual(retried, [id, id])
+  answers = [late]
+  await assert.rejects(client.ordered.set('k', 2), { code: 'TIMEOUT', details: { outcome: 'unknown' } })
+})
+
 test('if the answer to a request is lost, it is repeated only if that is harmless', async (t) => {
   let lost = 0
   const node = await serve(t, (_, socket) => {

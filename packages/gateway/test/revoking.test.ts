@@ -75,9 +75,10 @@ for (const [how, text, code] of [
     await until(() => node.asked.length === 3)
 
     await change(text)
-    for (const ended of [1, 2]) {
+    // A get may have run a handler; a watch changes nothing.
+    for (const [ended, outcome] of [[1], [2, 'unknown']]) {
       const { id, body, more } = await next()
-      assert.deepEqual([id, body.error.code, more], [ended, code, undefined])
+      assert.deepEqual([id, body.error.code, body.error.outcome, more], [ended, code, outcome, undefined])
     }
     assert.equal(watches[0]?.aborted, true)
     writing.resolve(WRITTEN)

@@ -28,6 +28,7 @@ import {
   type Login,
   loginOf,
   type Millis,
+  mayTakeEffect,
   NO_USAGE,
   OBJECT_LIMITS,
   type ObjectLimits,
@@ -351,7 +352,12 @@ export class Client {
     const response = await this.#node.request(request, caller, waitMs, name, signal)
     if (response.ok) return response
     this.#counters.add('failures')
-    throw errorOf(isFromOlderCoordinator(response.failure) ? CONDITIONS_UNSUPPORTED : response.failure)
+    const { failure } = response
+    // Clients retry a TIMEOUT unless it has an `outcome`: with the request's id, or without one for a get that they know to be harmless.
+    const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
+    if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
+      throw errorOf({ ...failure, details: { ...failure.details, outcome: 'unknown' } })
+    throw errorOf(isFromOlderCoordinator(failure) ? CONDITIONS_UNSUPPORTED : failure)
   }
 
   #capability(waitMs: Millis): string {

@@ -16,6 +16,7 @@ import {
   type Message,
   type MessageId,
   ModelError,
+  mayTakeEffect,
   parsePeerVersion,
   REPLICAS,
   TransitMap
@@ -37,7 +38,7 @@ import { orderEvent, writeOrder } from './adapters/order-disk.ts'
 import { refusalLog, validate } from './adapters/owned.ts'
 import { faultLog } from './adapters/peer-faults.ts'
 import type { NodeClasses } from './classes/classes.ts'
-import { STOPPING } from './errors.ts'
+import { STOPPED_MIDWAY, STOPPING } from './errors.ts'
 import type { UntimedEvent } from './health/event-monitor.ts'
 import type { Refusals } from './health/refusals.ts'
 import { isWaitedFor, type RequestName, RequestTracer } from './health/request-tracer.ts'
@@ -61,7 +62,7 @@ export class Driver {
   readonly #init: DriverInit
   #network: Network | undefined
   readonly #inputs = new InputQueue()
-  readonly #clients = new TransitMap<number, (response: ClientResponse) => void>()
+  readonly #clients = new TransitMap<number, (response?: ClientResponse) => void>()
   readonly #watchers = new TransitMap<number, (seen?: WatchCursor) => void>()
   #nextClient = 1
   #stepping = false
@@ -147,7 +148,7 @@ export class Driver {
       const id = this.#nextClient++
       const onAbort = (): void => this.feed({ type: 'client.gone', id })
       signal?.addEventListener('abort', onAbort)
-      this.#clients.set(id, (response) => {
+      this.#clients.set(id, (response = mayTakeEffect(request) ? STOPPED_MIDWAY : STOPPING) => {
         signal?.removeEventListener('abort', onAbort)
         if (name !== undefined) this.#tracer.ended(name, isTraced, request, response, since)
         resolve(response)
@@ -197,13 +198,13 @@ export class Driver {
     if (revision > 0) this.#network?.send(peer, encodeMessage({ type: 'catalog', id: 0, revision }))
   }
 
-  /** Ignores all further inputs. Clients that still wait get the failure STOPPING. */
+  /** Ignores all further inputs. Clients that still wait get the failure STOPPING, with an unknown outcome if they may have had an effect. */
   async stop(): Promise<void> {
     this.#stopped = true
     this.#alarm.stop()
     this.#pauseDetector.stop()
     this.#stopWatchingClock()
-    for (const resolve of this.#clients.values()) resolve(STOPPING)
+    for (const resolve of this.#clients.values()) resolve()
     this.#clients.clear()
     for (const resolve of [...this.#watchers.values()]) resolve()
     this.#init.requests.stop()

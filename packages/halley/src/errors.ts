@@ -81,7 +81,17 @@ export class HalleyError extends CodedError {
   override name = 'HalleyError'
 }
 
-/** The response to a request that is in flight when the node stops. */
+/** The response to a request that is in flight when the node stops. Other nodes, or the disk, may have its change. */
+export const STOPPED_MIDWAY: ClientResponse = {
+  ok: false,
+  failure: {
+    code: 'STOPPING',
+    message: 'this node is shutting down; the request may have taken effect',
+    details: { outcome: 'unknown' }
+  }
+}
+
+/** The response to a request that has had no effect. */
 export const STOPPING: ClientResponse = {
   ok: false,
   failure: { code: 'STOPPING', message: 'this node is shutting down' }

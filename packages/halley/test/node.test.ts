@@ -73,6 +73,16 @@ test('a node alone says what is missing, and works with N = 1', async () => {
   await assert.rejects(node.get('k'), { code: 'STOPPING' })
 })
 
+test('a write that waits when its node stops has an unknown outcome, and a later one is refused', async () => {
+  const node = await start({ n: 1, r: 1, w: 1, data: join(folder, 'stopping') })
+  const waiting = node.ordered.set('k', 1)
+  await Promise.all([
+    assert.rejects(waiting, { code: 'STOPPING', details: { outcome: 'unknown' } }),
+    node.stop()
+  ])
+  await assert.rejects(node.ordered.set('k', 2), { code: 'STOPPING', details: {} })
+})
+
 test('what a node cannot start with is refused with a code', async () => {
   const file = join(folder, 'file')
   await writeFile(file, 'not a folder')

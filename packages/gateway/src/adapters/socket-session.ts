@@ -42,6 +42,8 @@ class Pending {
   readonly needs: Need
   isCancelled = false
   isPing = false
+  /** Its route has begun, and may have run a handler. A watch changes nothing. */
+  mayHaveActed = false
   #aborter: AbortController | undefined
 
   constructor(id: number, needs: Need) {
@@ -163,6 +165,7 @@ export class Session {
       }
       if (match !== undefined && !pending.isCancelled) {
         const call = this.#toCall(pending, match, query, message, text)
+        pending.mayHaveActed = !match.route.about.isEndless
         answer = await match.route.answer(call)
         if (answer.content !== undefined)
           throw new GatewayError('ROUTE_UNKNOWN', 'a WebSocket carries no files; ask for this one by HTTP')
@@ -267,7 +270,7 @@ export class Session {
     this.#recheck()
   }
 
-  /** Ends the reads that the token no longer allows. */
+  /** Ends the reads and the waiting calls that the token no longer allows. */
   #recheck(): void {
     const { tokens, connections, failed } = this.#endpoint
     const credential = this.#credential
@@ -277,7 +280,7 @@ export class Session {
     for (const pending of this.#inFlight.values()) {
       const refusal = pending.isCancelled ? undefined : credential.refusal(pending.needs, tokens())
       if (refusal === undefined) continue
-      const { status, body } = failed(refusal)
+      const { status, body } = pending.mayHaveActed ? withUnknownOutcome(failed(refusal)) : failed(refusal)
       this.#outbox.send({ id: pending.id, status, body })
       pending.cancel()
       // A get can wait for minutes, and must not keep the connection open meanwhile.

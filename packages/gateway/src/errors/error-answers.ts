@@ -36,7 +36,7 @@ export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): 
   }
 }
 
-/** For an error that ends a connection with requests in flight, which may still take effect. */
+/** For an error that ends requests in flight, which may still take effect. */
 export function withUnknownOutcome(answer: ErrorAnswer): ErrorAnswer {
   return { ...answer, body: { error: { ...answer.body.error, outcome: 'unknown' } } }
 }
