@@ -72,6 +72,16 @@ export async function ask(target: Target, apiRequest: ApiRequest): Promise<Reply
   return { status, body, ...(typeof context === 'string' && { context }), ...(sentAt > 0 && { sentAt }) }
 }
 
+/** The context that comes with NOT_FOUND, for a get of an absent object. @throws CliError as `ask`, for other errors */
+export async function contextOfAbsent(target: Target, path: string): Promise<string | undefined> {
+  const apiRequest = { method: 'GET', path } as const
+  const response = await exchange(target, apiRequest)
+  await bodyOf(target, apiRequest, response).catch((error: CliError) => {
+    if (error.code !== 'NOT_FOUND') throw error
+  })
+  return response.headers['halley-context']?.toString()
+}
+
 /** Streams a response of any length. @param type its media type @throws CliError as `ask`, also while the bytes are read */
 export async function* download(
   target: Target,

@@ -2,7 +2,7 @@
 // node for a moment. Other commands retry only method calls, and requests for ordered objects (objects.ts).
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import { type ApiRequest, ask, isMisaddressed, type Reply, type Target } from './ask.ts'
+import { type ApiRequest, ask, contextOfAbsent, isMisaddressed, type Reply, type Target } from './ask.ts'
 import { isFromMethod } from './classes.ts'
 import { CliError } from './errors.ts'
 import { printableLine } from './print.ts'
@@ -59,6 +59,11 @@ export class Retries {
   /** Sends an idempotent request. @throws CliError as `ask` */
   ask(apiRequest: ApiRequest): Promise<Reply> {
     return this.run(() => ask(this.#target, { ...apiRequest, isOneOfMany: true }))
+  }
+
+  /** @throws CliError as `contextOfAbsent` */
+  contextOfAbsent(path: string): Promise<string | undefined> {
+    return this.run(() => contextOfAbsent(this.#target, path))
   }
 
   /** Sends a request that may run a handler, so it is retried only if it was refused. @throws CliError as `ask` */

@@ -1,20 +1,27 @@
 // Backups of running nodes: their copies work as data folders, and their objects come back to a network.
 import assert from 'node:assert/strict'
-import { readdir } from 'node:fs/promises'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
+import { FORMS } from '@halley/model'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
 import { captured } from './captured.ts'
+import { startProxy } from './proxy.ts'
 
-async function startNode(t: TestContext, data: string, bootstrap: readonly string[] = []) {
-  const node = await createNode({ data, bootstrap, n: 1, r: 1, w: 1 })
+async function startNode(t: TestContext, data: string, bootstrap: readonly string[] = [], n = 1) {
+  const node = await createNode({ data, bootstrap, n, r: 1, w: 1 })
   t.after(() => node.stop())
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop())
-  return { node, run: (...words: string[]) => captured(...words, '--node', gateway.url) }
+  return {
+    node,
+    gateway,
+    url: gateway.url,
+    run: (...words: string[]) => captured(...words, '--node', gateway.url)
+  }
 }
 
 test('a backup brings back all objects or single ones, and a node starts on it', async (t) => {
@@ -50,15 +57,97 @@ test('revisions stay above those of the source, also for a deleted key and a res
     ['backup', 'restore'],
     ['export', 'import']
   ] as const) {
+    await source.node.ordered.set('kept', 1)
     await source.node.ordered.set('lock', 'Ann')
     await source.node.ordered.delete('lock')
     assert.equal((await source.run(save, join(folder, save))).code, 0)
     const { revision: last = Infinity } = await source.node.ordered.set('lock', 'Ben')
     source = await startNode(t, join(folder, load))
     assert.equal((await source.run(load, join(folder, save))).code, 0)
+    assert.ok(
+      ((await source.node.ordered.get('kept')).revision ?? 0) > last,
+      'an imported object is above, too'
+    )
     const { revision = 0 } = await source.node.ordered.set('lock', 'Cat')
     assert.ok(revision > last, `${revision} follows ${last}`)
   }
+})
+
+test('revisions are raised only if they have to be, and older nodes fail an import only if they stay lower', async (t) => {
+  const folder = temporaryFolder(t)
+  const [source, fresh] = [
+    await startNode(t, join(folder, 'source')),
+    await startNode(t, join(folder, 'fresh'))
+  ]
+  const [file, backup, byHand] = [join(folder, 'export'), join(folder, 'backup'), join(folder, 'by-hand')]
+  for (let turn = 0; turn < 20; turn++) await source.node.ordered.set('lock', turn)
+  await source.run('export', file)
+  await source.run('backup', backup)
+  await writeFile(byHand, '{"key":"lock","ordered":true,"value":1}\n')
+  /** Imports, and resolves to the outcome and to whether the revisions have jumped. */
+  const load = async ({ node, url }: typeof source, hasOlderPeer: boolean, ...args: string[]) => {
+    const proxy = await startProxy(t, url)
+    const status = JSON.stringify({
+      programs: { forms: FORMS.raised, others: [{ forms: FORMS.raised - 1 }] }
+    })
+    proxy.handle = (path, response, pass) =>
+      hasOlderPeer && path === '/v1/status'
+        ? response.setHeader('content-type', 'application/json').end(status)
+        : pass()
+    const { revision: before = 0 } = await node.ordered.get('lock')
+    const { code, err } = await captured(...args, '--node', proxy.url)
+    const { revision: after = 0 } = await node.ordered.get('lock')
+    return [code, /revisions (are|may be) lower/.exec(err)?.[1], after - before > 1_000]
+  }
+  const untouched = [0, undefined, false]
+  for (const hasOlderPeer of [false, true]) {
+    assert.deepEqual(await load(source, hasOlderPeer, 'import', file), untouched)
+    assert.deepEqual(await load(source, hasOlderPeer, 'restore', backup), untouched)
+    assert.deepEqual(await load(fresh, hasOlderPeer, 'import', byHand), untouched)
+  }
+  assert.deepEqual(await load(fresh, true, 'restore', backup), [1, 'are', false])
+  // An export of an older version does not know its revisions.
+  const older = join(folder, 'older')
+  await writeFile(older, (await readFile(file, 'utf8')).replace(/,"(cluster|revision)":[^,}]*/g, ''))
+  assert.deepEqual(await load(fresh, true, 'import', older), [0, 'may be', false])
+  assert.deepEqual(await load(fresh, false, 'import', older), [0, undefined, true])
+  assert.deepEqual(await load(fresh, true, 'restore', backup), untouched)
+})
+
+test('after a restore, inspections, watchers, conditions, groups and a recovery go by the raised revisions', async (t) => {
+  const folder = temporaryFolder(t)
+  const source = await startNode(t, join(folder, 'source'))
+  await source.node.ordered.set('lock', 'Ann')
+  await source.run('backup', join(folder, 'monday'))
+  const first = await startNode(t, join(folder, 'first'), [], 2)
+  const second = await startNode(t, join(folder, 'second'), first.node.addresses(), 2)
+  const { ordered } = first.node
+  await until(() => first.node.peers().some(({ connected }) => connected))
+  await ordered.set('earlier', 1)
+  assert.equal((await first.run('restore', join(folder, 'monday'))).code, 0)
+
+  const watch = ordered.watch('lock')
+  t.after(() => watch.return())
+  const { value: seen } = await watch.next()
+  const ifMatch = seen?.context ?? assert.fail()
+  const { revision = 0 } = await ordered.set('lock', 'Ben', { ifMatch })
+  assert.ok(revision > 2 ** 40)
+  await assert.rejects(ordered.set('lock', 'Cat', { ifMatch }), { code: 'PRECONDITION_FAILED' })
+  const { value: changed } = await watch.next()
+  assert.deepEqual([changed?.value, changed?.revision], ['Ben', revision])
+  for (const key of ['earlier', 'lock'])
+    await until(async () => {
+      const { replicas } = await ordered.inspect(key)
+      return replicas.length === 2 && replicas.every(({ versions }) => versions?.length === 1)
+    })
+  await until(async () => (await ordered.groups()).some((group) => group.revision >= revision))
+
+  await second.gateway.stop()
+  await second.node.stop()
+  await until(async () => (await ordered.groups()).every(({ state }) => state === 'lost'))
+  await ordered.recover()
+  const { revision: recovered = 0 } = await ordered.set('lock', 'Dan')
+  assert.ok(recovered > revision, `${recovered} follows ${revision}`)
 })
 
 test('a backup of too few nodes says so, and its restore fails', async (t) => {
@@ -110,6 +199,7 @@ test('a downgrade names what earlier versions would remove, and needs --force to
 
   const second = await startNode(t, data)
   await second.node.delete('long-code')
+  await second.gateway.stop()
   await second.node.stop()
   const { code, err } = await captured('downgrade', data)
   assert.equal(code, 0)

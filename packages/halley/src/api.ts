@@ -216,6 +216,7 @@ export interface OrderedObjects extends ObjectStore {
   exportOne(key: string, options?: ExportOneOptions): Promise<ExportPage>
   /**
    * Takes each entry of an export, in order: `import(entry.key, entry.versions, entry)`. The object is replaced with its last entry.
+   * In another cluster, first raise the revisions with `cut({ leaseMs: 0, above })`; the export's last page has the source's `revision`.
    * @throws HalleyError CONFLICT if an earlier part of its rows is missing
    */
   import(

@@ -94,17 +94,23 @@ export function readSends(
 }
 
 /**
- * Yields once if the folders know of ordered objects: their highest revision, its time, and why some may be missing.
+ * Yields once if the folders know of ordered objects: the id in their contexts, their highest revision, its time, and why some may be
+ * missing.
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
 export function surveyCopies(
   folders: readonly string[],
   cut?: string
-): AsyncGenerator<{ readonly revision: number; readonly at: number; readonly flaws: readonly string[] }> {
+): AsyncGenerator<{
+  readonly cluster: string
+  readonly revision: number
+  readonly at: number
+  readonly flaws: readonly string[]
+}> {
   return withStorages(folders, function* (storages) {
     const survey = groupsSurvey(storages.map(orderDisk), cut)
     if (survey === undefined) return
-    const { revision, at, missing, lagging } = survey
+    const { cluster, revision, at, missing, lagging } = survey
     const flaws = [
       ...(missing.length === 0
         ? []
@@ -115,7 +121,7 @@ export function surveyCopies(
             `these groups may lack their latest writes, because most of their members are missing: ${lagging.join(', ')}`
           ])
     ]
-    yield { revision, at: at || wallMs(), flaws }
+    yield { cluster, revision, at: at || wallMs(), flaws }
   })
 }
 

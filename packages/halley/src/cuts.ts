@@ -1,8 +1,9 @@
 // Takes all groups through the steps of a cut (order/src/objects/cuts.ts): the state of all ordered objects and their outboxes as of one
 // moment, or the pause during an import.
 import { randomBytes } from 'node:crypto'
+import { setTimeout } from 'node:timers/promises'
 import type { Failure } from '@halley/model'
-import type { OutboxQuery, OutboxResult } from '@halley/node'
+import type { GroupView, OutboxQuery, OutboxResult } from '@halley/node'
 import { errorOf, HalleyError } from './errors.ts'
 
 export type AskOutbox = (group: number, query: OutboxQuery) => Promise<OutboxResult | Failure>
@@ -31,6 +32,9 @@ const PAUSE_MS = 5_000
 
 const ATTEMPTS = 3
 
+/** A survey does not wait longer for a leader that has just failed. */
+const LEADER_MS = 500
+
 const LONGEST_LEASE_MS = 3_600_000
 
 export function isCutId(id: unknown): id is string {
@@ -50,15 +54,23 @@ export async function askFor<Kind extends OutboxResult['kind']>(
 
 /** Resolves to the revision of each group, or 0 if its leader is too old. With `above` 0, this changes nothing. */
 export function raiseRevisions(ask: AskOutbox, groups: number, above: number): Promise<number[]> {
-  const query = {
-    kind: 'step',
-    cut: above.toString(16).padStart(16, '0'),
-    step: 'paused',
-    leaseMs: 0
-  } as const
+  const query = raiseQuery(above)
   return Promise.all(
     Array.from({ length: groups }, async (_, group) => (await askFor('count', ask(group, query))).count)
   )
+}
+
+function raiseQuery(above: number): OutboxQuery {
+  return { kind: 'step', cut: above.toString(16).padStart(16, '0'), step: 'paused', leaseMs: 0 }
+}
+
+/** A survey knows the lengths of the logs, but only a leader knows how far an import has raised the revisions. */
+export async function withRaisedRevision(ask: AskOutbox, view: GroupView): Promise<GroupView> {
+  if (view.state !== 'serving') return view
+  const late = setTimeout(LEADER_MS, undefined, { ref: false })
+  const result = await Promise.race([ask(view.group, raiseQuery(0)), late])
+  // The leader names the revision of an absent object, which is one more than that of the last entry.
+  return result && 'count' in result ? { ...view, revision: Math.max(view.revision, result.count - 1) } : view
 }
 
 /**

@@ -17,7 +17,7 @@ import type { CancelOptions, ExportOneOptions, OrderedObjects, Recovery } from '
 import { CATALOG_KEY } from './classes/catalog.ts'
 import type { ClassParts, Scan } from './classes/parts.ts'
 import type { Client } from './client.ts'
-import { type AskOutbox, askFor, takeCut } from './cuts.ts'
+import { type AskOutbox, askFor, takeCut, withRaisedRevision } from './cuts.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedObject, type ExportPage, exported } from './exports.ts'
 import type { KeysPage } from './keys.ts'
@@ -233,7 +233,7 @@ export function orderedObjects({
     cut: (options) => takeCut(outbox, groupCount, options),
     cancel,
     exportOne,
-    groups,
+    groups: async () => Promise.all((await groups()).map((view) => withRaisedRevision(outbox, view))),
     recover
   }
   const scanOrdered: Scan = async (prefix, cursor) => {

@@ -88,7 +88,9 @@ class Backup {
     const others = this.#connected.difference(this.#copied).size
     // With fewer copies, all N homes of an object may be missing.
     const needed = this.#copied.size + others - this.#n + 1
-    await writeFile(join(this.#folder, NEEDED_FILE), `${needed}\n`, { mode: 0o600, flush: true })
+    const file = join(this.#folder, NEEDED_FILE)
+    if (needed > 1) await writeFile(file, `${needed}\n`, { mode: 0o600, flush: true })
+    else await rm(file, { force: true })
     if (others >= this.#n) this.#say(`a restore of this backup will not be whole: ${TOO_FEW}`)
     if (others > 0 && !options.json)
       this.#terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
@@ -158,7 +160,7 @@ const NEEDED_FILE = 'NEEDED'
 
 export const TOO_FEW = 'N or more nodes are missing, and with them the objects that only they hold'
 
-/** How many copies the backup in this folder needs to have all objects. Older backups do not say. */
+/** How many copies the backup in this folder needs to have all objects. Without the file, one is enough, or the backup is older. */
 export async function readNeeded(folder: string): Promise<number> {
   const file = join(folder, NEEDED_FILE)
   return existsSync(file) ? Number(await readFile(file, 'utf8')) : 1

@@ -11,6 +11,7 @@ import type { Status } from 'halley'
 import { keyPages } from '../commands/keys.ts'
 import type { Retries } from '../retries.ts'
 import { isRowsPart } from '../store-objects.ts'
+import { readRevisions } from './revisions.ts'
 import type { Output } from './write.ts'
 
 export interface ExportTotals {
@@ -110,8 +111,7 @@ export class Collector {
       const page = await this.#page({ next: checkpoint.next || undefined, ordered })
       const { objects, sends = [], silent, flaw, revision, next } = page
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
-      if (checkpoint.next === '')
-        await output.write([{ halley: 'export', at: new Date(wallMs()).toISOString() }])
+      if (checkpoint.next === '') await output.write([await this.#firstLine(!isOlder && ordered !== false)])
       checkpoint = { ...checkpoint, next, silent, flaw, revision, unread: [...checkpoint.unread, ...unread] }
       await write([...objects, ...sends])
     }
@@ -162,6 +162,13 @@ export class Collector {
       }
     ])
     return { objects, silent, unread, doubts }
+  }
+
+  /** An import needs the source's revisions before it stores the first ordered object. */
+  async #firstLine(hasOrdered: boolean): Promise<object> {
+    const at = new Date(wallMs()).toISOString()
+    const found = hasOrdered ? await readRevisions(this.#retries) : undefined
+    return { halley: 'export', at, ...(found && { cluster: found.cluster, revision: found.highest }) }
   }
 
   async #page(parameters: Readonly<Record<string, string | boolean | undefined>>): Promise<Page> {

@@ -1,13 +1,14 @@
 // Reads the file of an export, which has an object in each line. The first and the last line distinguish a complete export from a truncated
 // one:
 //
-//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}
+//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}   with "cluster" and "revision" if there are groups (revisions.ts)
 //   {"key":"colour","value":"blue"}
 //   {"key":"seat","ordered":true,"value":"Ann"}
 //   {"send":"msg_…","kind":"webhook","from":"seat",…}     a message or a webhook that waits (halley/src/sends.ts)
 //   {"end":true,"objects":2,"sends":1}                    with "incomplete":true if the export ended with EXPORT_INCOMPLETE
 //
 // People and other programs may leave both out. An object with many rows has further lines before its own (halley/src/rows.ts).
+import { wallMs } from '@halley/clock'
 import { isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
 import { CliError } from '../errors.ts'
 import { isNotText, linesOf } from '../lines.ts'
@@ -34,6 +35,7 @@ export async function* readExport(
   let sends = 0
   let skipped = 0
   let isInside = false
+  let cluster: string | undefined
   const cutOff = (number: number, sign = '') =>
     invalid(file, number, `the export was cut off here${sign}. ${REMOVE}`)
   for await (const { number, text, isLast } of numberedLines(file)) {
@@ -62,6 +64,9 @@ export async function* readExport(
       isInside = true
       objects = 0
       sends = 0
+      cluster = typeof line.cluster === 'string' ? line.cluster : undefined
+      const revision = typeof line.revision === 'number' ? line.revision : undefined
+      yield { source: { cluster, revision, at: Date.parse(String(line.at)) || wallMs() } }
     } else {
       if (isInside && objects !== line.objects)
         throw cutOff(
@@ -76,7 +81,7 @@ export async function* readExport(
       if (objects !== line.objects)
         warn(`${name} has ${plural(objects, 'object')}, and its export had ${line.objects}`)
       const { revision, at } = line
-      if (typeof revision === 'number' && typeof at === 'number') yield { source: { revision, at } }
+      if (typeof revision === 'number' && typeof at === 'number') yield { source: { cluster, revision, at } }
       if (line.incomplete === true) {
         const flaw = `${name} may lack objects or sends: its export ended with EXPORT_INCOMPLETE`
         // A named key that is missing has an error of its own.

@@ -3,10 +3,10 @@
 import { plural } from '../print.ts'
 import type { Retries } from '../retries.ts'
 import { HeldCut } from './cut.ts'
-import { NOT_RAISED, raiseRevisions, type SourceRevision } from './revisions.ts'
+import { raiseRevisions, type Source } from './revisions.ts'
 
 /** What an export or a backup says about itself: its revisions, or why it is not whole. */
-export type Remark = { readonly source: SourceRevision } | { readonly flaw: string }
+export type Remark = { readonly source: Source } | { readonly flaw: string }
 
 /** A message or a webhook that waits, as `POST /v1/sends` takes it. */
 export interface SendToStore {
@@ -15,6 +15,9 @@ export interface SendToStore {
 
 /** Characters of the sends in one request. */
 const BATCH = 1_000_000
+
+const NOT_RAISED =
+  'lower than at the source, because some nodes run an older version. Update all nodes, and run this command again'
 
 export class SendsImport {
   /** Empty if the import has no sends. */
@@ -28,7 +31,10 @@ export class SendsImport {
   readonly #isWhole: boolean
   /** The limits of outboxes bound these. */
   readonly #sends: object[] = []
-  #source: SourceRevision | undefined
+  /** Undefined for lines that were written by hand. */
+  #source: Source | undefined
+  /** Undefined until they were compared with those of the source. */
+  #revisions: Awaited<ReturnType<typeof raiseRevisions>> | undefined
   #hasOrdered = false
   /** Undefined until it is needed; null if the nodes are too old. */
   #pause: HeldCut | null | undefined
@@ -55,10 +61,14 @@ export class SendsImport {
       if ('source' in line) {
         this.#source = line.source
         // Even without an ordered object: a lock that was free at that moment has had revisions, too.
-        if (this.#isWhole || this.#hasOrdered) await this.#raise()
+        const isDue = line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered)
+        this.#revisions = isDue ? await raiseRevisions(this.#retries, line.source) : undefined
         continue
       }
-      if (!this.#hasOrdered && 'object' in line && 'ordered' in line.object) await this.#raise()
+      if ('object' in line && 'ordered' in line.object) {
+        this.#hasOrdered = true
+        this.#revisions ??= this.#source && (await raiseRevisions(this.#retries, this.#source))
+      }
       const mayAct = 'send' in line || ('ordered' in line.object && 'code' in line.object)
       if (mayAct && this.#isWhole && this.#pause === undefined)
         this.#pause = (await HeldCut.take(this.#retries, 'import')) ?? null
@@ -69,6 +79,9 @@ export class SendsImport {
 
   /** @param hasKept some ordered objects were not replaced. Nobody knows which of the sends they have received since */
   async finish(hasKept: boolean): Promise<void> {
+    if (this.#revisions === 'lower' && this.#hasOrdered) this.flaws.add(`revisions are ${NOT_RAISED}`)
+    else if (this.#revisions !== undefined && this.#revisions !== 'higher')
+      this.warnings.push(`revisions may be ${NOT_RAISED}`)
     const { length } = this.#sends
     const isLeftOut = hasKept || !this.#pause
     if (length > 0 && isLeftOut) {
@@ -88,11 +101,6 @@ export class SendsImport {
   /** The pause lasts a little longer, so that the import can be resumed within it. */
   abandon(): void {
     this.#pause?.leave()
-  }
-
-  async #raise(): Promise<void> {
-    this.#hasOrdered = true
-    if (!(await raiseRevisions(this.#retries, this.#source))) this.flaws.add(NOT_RAISED)
   }
 
   async #store(): Promise<void> {

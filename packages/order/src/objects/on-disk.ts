@@ -76,7 +76,8 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
 export function groupsSurvey(disks: readonly Disk[], cut?: string) {
   if (cut === undefined && disks.every((disk) => disk.read(FOUNDING_KEY) === undefined)) return undefined
   const found = { revision: 0, at: 0, missing: [] as number[], lagging: [] as number[] }
-  for (const group of groupsOn(disks, cut).views.keys()) {
+  const { views, actor } = groupsOn(disks, cut)
+  for (const group of views.keys()) {
     const best = longestLog(disks, group)
     // A newcomer's log is empty until it has the whole snapshot.
     if (best === undefined || best.log.last.index === 0) {
@@ -95,7 +96,7 @@ export function groupsSurvey(disks: readonly Disk[], cut?: string) {
     found.revision = Math.max(found.revision, revisionAt(position, false))
     found.at = Math.max(found.at, unlessDamaged(() => CLOCKS.decode(view.read(KEYS.clocks)))?.time ?? 0)
   }
-  return found
+  return { ...found, cluster: actor }
 }
 
 /** Stands in for a damaged record: any message may have run. */

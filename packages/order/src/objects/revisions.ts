@@ -33,25 +33,33 @@ export class Positions {
   readonly #era: number
   #anchor: Anchor | undefined
   #offset = 0
+  /** The offset holds from this index on. Earlier entries may have had a smaller one. */
+  #since = 0
 
   /** @param last the index of the last entry */
   constructor(view: Readable, era: number, last: number) {
     const anchor = unlessDamaged(() => ANCHOR.decode(view.read(KEYS.anchor)))
     this.#era = era
-    this.#anchor = anchor
-    if (anchor?.era === era) this.#offset = anchor.position - anchor.index
+    if (anchor?.era === era) this.raise(anchor.index, anchor.position)
     // A recovery has moved the index up to the wall clock. Keeping the offset would count that distance twice.
     else if (anchor !== undefined) this.raise(last, anchor.position + (era - anchor.era) * RECOVERY)
+    this.#anchor = anchor
   }
 
   of(index: number): number {
     return index + this.#offset
   }
 
+  /** The index of the entry with this position. For an entry from before the last raise, it may be a later one. */
+  indexOf(position: number): number {
+    return Math.min(position, Math.max(position - this.#offset, this.#since))
+  }
+
   /** Gives the entry at least this position. */
   raise(index: number, position: number): void {
     if (position <= this.of(index)) return
     this.#offset = position - index
+    this.#since = index
     this.#anchor = undefined
   }
 

@@ -16,7 +16,6 @@ import {
   type ClientResponse,
   type Commit,
   type Dot,
-  entryOfRevision,
   type Failure,
   type Key,
   type Millis,
@@ -319,7 +318,7 @@ export class Service {
     const answers = new Map<NodeId, ObjectRecord | undefined>()
     for (const seat of request.op === 'inspect' ? voters : []) {
       const match = followers.get(seat)?.match ?? Number.POSITIVE_INFINITY
-      const needed = found.version === undefined ? 1 : entryOfRevision(found.version.dot.counter)
+      const needed = found.version === undefined ? 1 : this.#store.indexOf(found.version.dot.counter)
       answers.set(nodeOf(seat), match >= needed ? record : undefined)
     }
     const quorum = { n: voters.length, r: majority, w: majority }
@@ -549,7 +548,7 @@ export class Service {
     const answer = (): void => {
       for (const requester of askers) this.#answer(requester, { kind: 'presence', ...presence })
     }
-    if (entryOfRevision(presence.revision) <= leader.commit) answer()
+    if (this.#store.indexOf(presence.revision) <= leader.commit) answer()
     else leader.afterCommit(answer)
   }
 }

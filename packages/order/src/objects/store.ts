@@ -1,11 +1,12 @@
-// The ordered objects of one Raft group, as its leader reads and writes them. Each write is one entry of the log, whose index gives the
-// object's revision. Methods that read throw Damaged.
+// The ordered objects of one Raft group, as its leader reads and writes them. Each write is one entry of the log, whose position gives the
+// object's revision (revisions.ts). Methods that read throw Damaged.
 import {
   type Actor,
   type AttachmentChange,
   type Attachments,
   bareKey,
   type Content,
+  entryOfRevision,
   type Failure,
   justBefore,
   type Key,
@@ -144,6 +145,11 @@ export class Store {
   revisionOf(version: Sibling | undefined): ObjectRevision {
     const revision = version?.dot.counter ?? revisionAt(this.#positions.of(this.#init.log.last.index), false)
     return { revision, exists: version !== undefined }
+  }
+
+  /** A log that reaches this index has the change that made the revision. */
+  indexOf(revision: number): number {
+    return this.#positions.indexOf(entryOfRevision(revision))
   }
 
   /** Makes all later revisions exceed this one. Returns the group's revision. */
