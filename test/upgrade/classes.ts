@@ -1,5 +1,5 @@
-// Classes in a cluster that still has nodes of an earlier version. Ordered instances work and upgrade. A call of an always-writable one is
-// refused if an older node coordinates it, and then has no effect.
+// Classes in a cluster that has nodes of two versions. Instances work and upgrade. But a call of an always-writable one is refused if a node
+// without classes coordinates it, and then has no effect.
 import { counterCode, MERGING } from '../support/class-code.ts'
 import { until } from '../support/wait.ts'
 import type { Network } from './network.ts'
@@ -16,10 +16,12 @@ export class Classes {
     this.#network = network
   }
 
-  /** Deploys a new version through the node that has just been upgraded, and calls all instances through the first. */
-  async upgraded(at: number): Promise<void> {
+  /**
+   * Deploys a new version through a node, and calls all instances through the first.
+   * @param isMixed whether some nodes run a version without classes
+   */
+  async deploy(at: number, isMixed: boolean): Promise<void> {
     const network = this.#network
-    const isMixed = at < network.names.length - 1
     this.#edition++
     for (const [name, members] of [
       ['ordered', ''],

@@ -4,6 +4,7 @@
 //
 //   --placement ring|xor    only this one
 //
+// If the earlier version has ordered objects and classes, these are in use throughout. Otherwise they are set up during the upgrade.
 // Every second node is killed, and the others are stopped cleanly.
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -16,12 +17,13 @@ import { upgradeApplications } from './applications.ts'
 import { Classes } from './classes.ts'
 import { Clients, type Tally } from './clients.ts'
 import { exchangeFolder } from './folder.ts'
+import { Ledger } from './ledger.ts'
 import { load } from './load.ts'
 import { Network } from './network.ts'
 import { MEMBERS, OrderedObjects } from './ordered.ts'
 import { releasedLauncher } from './released.ts'
 
-const EARLIER = ['2a835b8', 'e101958']
+const EARLIER = ['2a835b8', 'e101958', '687cd01b']
 const PLACEMENTS = ['ring', 'xor']
 
 /** How long the load runs while nothing is replaced, before and after. */
@@ -36,6 +38,9 @@ async function upgrade(processes: Processes, placement: string, released: Versio
   const clients = new Clients(network.urls)
   const ordered = new OrderedObjects(network)
   const classes = new Classes(network)
+  const ledger = new Ledger(network)
+  const hasClasses = (await network.ask(0, 'GET', 'classes')).error === undefined
+  if (hasClasses) await classes.deploy(0, false)
   const begin = (step: string): void => {
     clients.begin(step)
     say(`${placement}: ${step}`)
@@ -44,22 +49,29 @@ async function upgrade(processes: Processes, placement: string, released: Versio
     let over = false
     begin(`none is ${version}`)
     const working = load(clients, [`a-${version}`, `b-${version}`], () => over)
+    const booking = hasClasses && ledger.work(() => over).catch((error) => network.faults.push(`${error}`))
     await setTimeout(CALM_MS)
     for (const [at, name] of network.names.entries()) {
       const how = at % 2 === 0 ? 'stop' : 'kill'
       begin(`${name} becomes ${version} (${how})`)
+      if (hasClasses) await network.mayStop(at)
       await network.replace(name, launcher, how)
-      if (launcher === LAUNCHER) await ordered.upgraded(at)
-      if (launcher === LAUNCHER && at >= MEMBERS - 1) await classes.upgraded(at)
+      if (hasClasses) {
+        await classes.deploy(at, false)
+        await network.expectAllUnderstood()
+      } else if (launcher === LAUNCHER) {
+        await ordered.upgraded(at)
+        if (at >= MEMBERS - 1) await classes.deploy(at, at < network.names.length - 1)
+      }
     }
-    if (launcher === LAUNCHER) {
+    if (launcher === LAUNCHER && !hasClasses) {
       begin('one is rolled back, and upgraded again')
       await ordered.rollBack(released[1], launcher)
     }
     begin(`all are ${version}`)
     await setTimeout(CALM_MS)
     over = true
-    await working
+    await Promise.all([working, booking])
     begin('all is read at every node')
     await clients.check()
   }
@@ -69,6 +81,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
   const total = totalOf(clients.tallies)
   say(`\n${released[0]}, placement ${placement}`)
   for (const line of table([...clients.tallies, total])) say(line)
+  if (hasClasses) say(`  ${ledger.count} calls of an ordered instance, each with a row and a message`)
   for (const [remark, times] of [...clients.remarks].sort((a, b) => b[1] - a[1])) say(`  ${times} ${remark}`)
   for (const [loss, seen] of [...clients.losses].slice(0, 20)) say(`LOST ${loss}; ${seen.join(', ')}`)
   for (const fault of faults) say(`FAULT ${fault}`)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../force/processes.ts'
 import { freePort } from '../support/program.ts'
-import { eventually, until } from '../support/wait.ts'
+import { eventually, LIMIT_MS, until } from '../support/wait.ts'
 import { prepareFolder } from './released.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
@@ -35,6 +35,7 @@ export class Network {
   readonly #processes: Processes
   readonly #placement: string
   readonly #places = new Map<string, Place>()
+  #turn = 0
 
   private constructor(processes: Processes, placement: string) {
     this.#processes = processes
@@ -57,6 +58,19 @@ export class Network {
     return [...this.#places.values()].map(({ http }) => `http://${http}`)
   }
 
+  /** Waits until `halley health --before-stop` lets the node stop. */
+  async mayStop(at: number): Promise<void> {
+    await eventually(async () => {
+      const { code, out, err } = await this.#processes.run(
+        'health',
+        '--before-stop',
+        '--node',
+        this.urls[at]!
+      )
+      if (code !== 0) throw new Error(`halley health --before-stop at ${NAMES[at]}: ${out}${err}`)
+    }, 2 * LIMIT_MS)
+  }
+
   /** Restarts a node with another version. @param how whether it is stopped cleanly or killed */
   async replace(name: string, launcher: string, how: 'stop' | 'kill'): Promise<void> {
     const { up } = this.#place(name)
@@ -75,11 +89,30 @@ export class Network {
     if (!isDeepStrictEqual(found, expected)) this.faults.push(`${what} is ${found}, not ${expected}`)
   }
 
-  /** Retries a request under one id until it succeeds, or fails with the code `refusal`. */
-  succeed(at: number, method: string, path: string, body: object | string, refusal?: string): Promise<Body> {
+  async expectAllUnderstood(): Promise<void> {
+    for (const [at, name] of NAMES.entries())
+      this.expect(`the number of messages that ${name} could not read`, await this.unread(at), 0)
+  }
+
+  /** How many messages of its peers a node could not read. */
+  async unread(at: number): Promise<number | undefined> {
+    return (await this.ask(at, 'GET', 'status')).counters?.malformedMessages
+  }
+
+  /**
+   * Retries a request under one id until it succeeds, or fails with the code `refusal`.
+   * @param at the position of a node; with `any`, each attempt goes to the next one
+   */
+  succeed(
+    at: number | 'any',
+    method: string,
+    path: string,
+    body: object | string,
+    refusal?: string
+  ): Promise<Body> {
     const id = crypto.randomUUID()
     return eventually(async () => {
-      const answer = await this.ask(at, method, path, body, id)
+      const answer = await this.ask(at === 'any' ? this.#turn++ % NAMES.length : at, method, path, body, id)
       if (answer.error === undefined || answer.error.code === refusal) return answer
       throw new Error(`${method} ${path}: ${JSON.stringify(answer.error)}`)
     })

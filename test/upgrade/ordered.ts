@@ -1,4 +1,5 @@
-// Ordered objects in a cluster that began with an earlier version: refused with a remedy at first, then set up while older nodes still run.
+// Ordered objects in a cluster that began with a version without them: refused with a remedy at first, then set up while older nodes still
+// run.
 import { setTimeout } from 'node:timers/promises'
 import type { Network } from './network.ts'
 
@@ -29,7 +30,7 @@ export class OrderedObjects {
       await this.#network.succeed(at, 'PUT', 'ordered/tickets', { code: TICKETS })
     }
     if (at >= MEMBERS - 1) await this.#draw(at)
-    await this.#checkUnderstood()
+    await this.#network.expectAllUnderstood()
   }
 
   /** Rolls the first node back, which the groups must outlive, and upgrades it again. */
@@ -39,10 +40,14 @@ export class OrderedObjects {
     await this.#draw(1)
     // Its groups write to it until they have learnt its version. After that they must not.
     await setTimeout(HEARTBEATS_MS)
-    const unread = await this.#unread(0)
+    const unread = await this.#network.unread(0)
     await this.#draw(1)
     await setTimeout(HEARTBEATS_MS)
-    this.#network.expect(`the number of messages that ${name} could not read`, await this.#unread(0), unread)
+    this.#network.expect(
+      `the number of messages that ${name} could not read`,
+      await this.#network.unread(0),
+      unread
+    )
     await this.#network.replace(name as string, current, 'stop')
     await this.#draw(0)
   }
@@ -50,14 +55,5 @@ export class OrderedObjects {
   async #draw(at: number): Promise<void> {
     const { value } = await this.#network.succeed(at, 'PUT', 'ordered/tickets', { value: 0 })
     this.#network.expect('the next ticket', value, ++this.#drawn)
-  }
-
-  async #checkUnderstood(): Promise<void> {
-    for (const [at, name] of this.#network.names.entries())
-      this.#network.expect(`the number of messages that ${name} could not read`, await this.#unread(at), 0)
-  }
-
-  async #unread(at: number): Promise<number | undefined> {
-    return (await this.#network.ask(at, 'GET', 'status')).counters?.malformedMessages
   }
 }

@@ -1,0 +1,55 @@
+// A workload for versions that both have classes: one client keeps calling an ordered instance while the nodes are replaced. Each call
+// writes a row and sends a message, and must take effect exactly once.
+import { setTimeout } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { classCode } from '../support/class-code.ts'
+import { until } from '../support/wait.ts'
+import type { Network } from './network.ts'
+
+const LEDGER = `import { comet } from 'halley-dht/object'
+export default class Ledger {
+  static senders = { copy: ['ledger'] }
+  count = 0
+  add() {
+    comet.send('ledger/copy').copy(this.count + 1)
+    return this.copy(this.count + 1)
+  }
+  copy(entry: number) {
+    comet.rows.put(String(entry), entry)
+    return ++this.count
+  }
+  read() { return { count: this.count, rows: comet.rows.count() } }
+}`
+
+export class Ledger {
+  readonly #network: Network
+  #count = 0
+
+  constructor(network: Network) {
+    this.#network = network
+  }
+
+  /** Makes calls until `isOver` returns true, and then checks both instances. */
+  async work(isOver: () => boolean): Promise<void> {
+    const network = this.#network
+    if (this.#count === 0) await network.succeed('any', 'PUT', 'classes/ledger', await classCode(LEDGER))
+    while (!isOver()) {
+      const { value } = await network.succeed('any', 'POST', 'classes/ledger/main/add', [])
+      network.expect('the next entry of the ledger', value, ++this.#count)
+      await setTimeout(100)
+    }
+    for (const id of ['main', 'copy']) {
+      let found: unknown
+      const isComplete = async () => {
+        found = (await network.succeed('any', 'POST', `classes/ledger/${id}/read`, [])).value
+        return isDeepStrictEqual(found, { count: this.#count, rows: this.#count })
+      }
+      await until(isComplete, () => `${this.#count} entries in ledger/${id}; it has ${JSON.stringify(found)}`)
+    }
+  }
+
+  /** How many calls were acknowledged. */
+  get count(): number {
+    return this.#count
+  }
+}
