@@ -1,11 +1,11 @@
-// Ordered objects in a cluster that began with a version without them: refused with a remedy at first, then set up while older nodes still
-// run.
+// Ordered objects in a cluster that began with a version without them: refused with a remedy at first, then created without an operator
+// while older nodes still run.
 import { setTimeout } from 'node:timers/promises'
 import type { Network } from './network.ts'
 
 const TICKETS = 'export default { n: 0, onUpdate() { comet.answer(++this.n) } }'
 
-/** The groups are set up as soon as they can have all their members. */
+/** The groups are created as soon as this many nodes, a majority, are upgraded. */
 export const MEMBERS = 3
 
 /** Time for several heartbeats of each group. */
@@ -21,14 +21,11 @@ export class OrderedObjects {
 
   /** @param at the position of the node that has just been upgraded, after all before it */
   async upgraded(at: number): Promise<void> {
-    if (at < MEMBERS) {
+    if (at < MEMBERS - 1) {
       const { error } = await this.#network.ask(at, 'GET', 'ordered/tickets')
-      this.#network.expect('the answer before `halley recover`', error?.code, 'FOUNDER_UNREACHABLE')
+      this.#network.expect('the answer while most nodes are older', error?.code, 'FOUNDER_UNREACHABLE')
     }
-    if (at === MEMBERS - 1) {
-      await this.#network.succeed(at, 'POST', 'recover', {})
-      await this.#network.succeed(at, 'PUT', 'ordered/tickets', { code: TICKETS })
-    }
+    if (at === MEMBERS - 1) await this.#network.succeed(at, 'PUT', 'ordered/tickets', { code: TICKETS })
     if (at >= MEMBERS - 1) await this.#draw(at)
     await this.#network.expectAllUnderstood()
   }
