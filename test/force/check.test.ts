@@ -1,7 +1,7 @@
 // Tests the checkers of this folder: each rejects a history with a fault, and accepts a similar one without.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { check } from './check.ts'
+import { check, checkRestored } from './check.ts'
 import type { Call, History, Shown } from './history.ts'
 
 /** Builds a history of sequential calls, each 10 ms long. */
@@ -33,6 +33,12 @@ class Written {
     const calls = this.#calls.slice(0, -2)
     const history = { calls, lastLook: this.#lastLook, calm: [], damaged: false, ...more }
     return check(history).map(({ check, message }) => `${check}: ${message}`)
+  }
+
+  /** Ends the history with a read from a restored backup, which was taken during one call. */
+  restores(during: Call, shown: string[][]): string[] {
+    const look = this.get(shown)
+    return checkRestored(this.#calls.slice(0, -1), during, [look]).map(({ check }) => check)
   }
 
   #add(call: Pick<Call, 'op'> & Partial<Call>): Call {
@@ -156,4 +162,18 @@ test('nodes must not differ at the end', () => {
   const differ = new Written('set-1')
   differ.put(['a'])
   assert.deepEqual(differ.ends([['a']], []), ['agreed: the nodes differ: n1: v-a; n2: no object'])
+})
+
+test('a backup has the writes from before it, may have those during it, and has no later ones', () => {
+  const restored = (...tags: string[]): string[] => {
+    const history = new Written('set-a')
+    history.put(['before'])
+    const during = history.put(['during'])
+    history.put(['after'])
+    return history.restores(during, [tags])
+  }
+  assert.deepEqual(restored('before'), [])
+  assert.deepEqual(restored('before', 'during'), [])
+  assert.deepEqual(restored('during'), ['kept'])
+  assert.deepEqual(restored('before', 'after'), ['genuine'])
 })

@@ -15,6 +15,29 @@ export function check(history: History): Violation[] {
   return [...stories.values()].flatMap((story) => CHECKERS.flatMap((checker) => checker(story)))
 }
 
+/**
+ * Checks what a node shows after a backup was restored into it. It must have every write that was acknowledged before the backup began, and
+ * none that began after its end.
+ */
+export function checkRestored(
+  calls: readonly Call[],
+  backup: Pick<Call, 'startedAt' | 'endedAt'>,
+  lastLook: readonly Call[]
+): Violation[] {
+  const known = calls
+    .filter(({ startedAt }) => startedAt < backup.endedAt)
+    .map(({ answer, ...call }) =>
+      answer !== undefined && (call.op === 'get' || call.endedAt < backup.startedAt)
+        ? { ...call, answer }
+        : call
+    )
+  // A write that was only read may have begun after its node was copied, which is the same as on a damaged disk.
+  return check({ calls: known, lastLook, calm: [], damaged: true }).map((found) => ({
+    ...found,
+    message: `after a restore: ${found.message}`
+  }))
+}
+
 /** The part of the history that belongs to one key. */
 interface Story {
   readonly key: string

@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { freePort } from '../support/program.ts'
+import type { Backup } from './backups.ts'
 import { acquainted, Processes, type Started } from './processes.ts'
 import { Proxies } from './proxies.ts'
 
@@ -45,6 +46,8 @@ export class Cluster {
   readonly processes: Processes
   /** Things that a node must never do: exit by itself, write an error to stderr, or stay unhealthy. */
   readonly faults: string[] = []
+  /** The backups that have not been restored yet. */
+  readonly backups: Backup[] = []
   readonly #placement: string
   readonly #flags: readonly string[]
   readonly #hasClocks: boolean
@@ -154,6 +157,13 @@ export class Cluster {
     const http = this.names.map((name) => this.http(name)).find((http) => http !== undefined)
     const { code, err } = await this.processes.run('leave', id, '--node', http as string)
     assert.equal(code, 0, `halley leave ${id}: ${err}`)
+  }
+
+  /** Runs a command of halley. Returns whether it has succeeded; a failure is a fault. */
+  async command(...words: readonly string[]): Promise<boolean> {
+    const { code, err } = await this.processes.run(...words)
+    if (code !== 0) this.faults.push(`halley ${words.join(' ')} ended with ${code}: ${err}`)
+    return code === 0
   }
 
   pause(name: string): void {

@@ -1,4 +1,4 @@
-// Injects disk faults into real nodes: full disks and damaged data files.
+// Injects disk faults into real nodes: full disks, damaged data files and older copies.
 import { execFileSync } from 'node:child_process'
 import { closeSync, fstatSync, openSync, readSync, rmSync, statSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
@@ -35,6 +35,11 @@ function limitFiles(pid: number | undefined, bytes: string): void {
 /** Removes the database of a node that is down. */
 export function removeData(folder: string): void {
   for (const file of [FILE, 'halley.log']) rmSync(join(folder, file), { force: true })
+}
+
+/** Copies the files of a folder as an operator does. Files that exist already are overwritten in place. */
+export function copyFolder(from: string, to: string): void {
+  execFileSync('cp', ['-a', `${from}/.`, to])
 }
 
 export const DAMAGES = ['bytes', 'leaf', 'branch', 'short'] as const

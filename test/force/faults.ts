@@ -1,7 +1,10 @@
 // The faults that can be injected into a cluster of real nodes. Each returns a function that heals it.
+import { rm } from 'node:fs/promises'
+import { setTimeout } from 'node:timers/promises'
 import type { Prng } from '@halley/model'
+import { backUp } from './backups.ts'
 import type { Cluster } from './cluster.ts'
-import { damageFile, fillDisk, freeDisk, lockDisk, removeData } from './disk-faults.ts'
+import { copyFolder, damageFile, fillDisk, freeDisk, lockDisk, removeData } from './disk-faults.ts'
 
 /** A fault that has begun. */
 export interface Struck {
@@ -309,9 +312,42 @@ const compact: Fault = {
   max: 500,
   async strike(cluster, prng) {
     const name = prng.pick(cluster.names)
-    const { code, err } = await cluster.processes.run('compact', '--node', cluster.http(name) as string)
-    if (code !== 0) cluster.faults.push(`halley compact at ${name} ended with ${code}: ${err}`)
+    await cluster.command('compact', '--node', cluster.http(name) as string)
     return { what: `${name} is compacted`, out: [], heal: async () => {} }
+  }
+}
+
+const backup: Fault = {
+  name: 'backup',
+  min: 100,
+  max: 500,
+  async strike(cluster) {
+    await backUp(cluster)
+    return { what: 'all nodes are backed up', out: [], heal: async () => {} }
+  }
+}
+
+/** A paused process still finishes the system calls that it has begun. */
+const SETTLE_MS = 300
+
+const olderCopy: Fault = {
+  name: 'older-copy',
+  min: 2_000,
+  max: 4_000,
+  async strike(cluster, prng) {
+    const name = prng.pick(cluster.names)
+    const [folder, copy] = [cluster.processes.folderOf(name), cluster.processes.folderOf('copy')]
+    cluster.pause(name)
+    await setTimeout(SETTLE_MS)
+    copyFolder(folder, copy)
+    cluster.resume(name)
+    const heal = async (): Promise<void> => {
+      await cluster.kill(name)
+      copyFolder(copy, folder)
+      await rm(copy, { recursive: true })
+      await cluster.up(name)
+    }
+    return { what: `${name} restarts with an older copy written over its folder`, out: [name], heal }
   }
 }
 
@@ -327,7 +363,9 @@ const FAULTS: readonly Fault[] = [
   loss,
   fullDisk,
   damage,
-  compact
+  compact,
+  backup,
+  olderCopy
 ]
 
 export const ORDERED_FAULTS: readonly Fault[] = [...FAULTS, killOf('kill-one', () => 1), partial, clock, wipe]

@@ -54,7 +54,7 @@ export interface History {
   readonly lastLook: readonly Call[]
   /** Intervals without faults, from the first time to just before the second. */
   readonly calm: readonly (readonly [number, number])[]
-  /** Whether a disk was damaged. Then a write without an acknowledgement may be lost, even if a get has returned it. */
+  /** Whether a disk was damaged, or went back in time. Then a write without an acknowledgement may be lost, even if a get has returned it. */
   readonly damaged: boolean
 }
 

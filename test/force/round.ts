@@ -2,7 +2,8 @@
 // look at what the clients saw.
 import { setTimeout } from 'node:timers/promises'
 import { createPrng, type Prng } from '@halley/model'
-import { check, type Violation } from './check.ts'
+import { restoreEach } from './backups.ts'
+import { check, checkRestored, type Violation } from './check.ts'
 import { Journal, work } from './clients.ts'
 import type { Cluster } from './cluster.ts'
 import type { Fault } from './faults.ts'
@@ -91,12 +92,17 @@ export async function playRound(cluster: Cluster, settings: RoundSettings): Prom
     calls: journal.calls,
     lastLook,
     calm: isCalm(journal.calls, first) ? [[from, first]] : [],
-    damaged: episodes.some(({ fault }) => fault === 'damage')
+    damaged: episodes.some(({ fault }) => fault === 'damage' || fault === 'older-copy')
   }
+  const restored = await restoreEach(cluster, say, async (http, backup) => {
+    const reads = new Journal(() => http)
+    for (const key of keys) await reads.ask({ client: 'last look', node: 'restored', op: 'get', key })
+    return checkRestored(journal.calls, backup, reads.calls)
+  })
   return {
     history,
     episodes,
-    violations: [...check(history), ...late(history, episodes), ...faultsOf(cluster)]
+    violations: [...check(history), ...restored, ...late(history, episodes), ...faultsOf(cluster)]
   }
 }
 

@@ -1,6 +1,7 @@
 // `npm run force -- ordered`: clients use ordered objects while faults happen one at a time. At the end every node is replaced in turn.
 import { setTimeout } from 'node:timers/promises'
 import { createPrng, type Prng } from '@halley/model'
+import { restoreEach } from '../backups.ts'
 import type { Violation } from '../check.ts'
 import type { Cluster } from '../cluster.ts'
 import { drawFaults, type Fault, ORDERED_FAULTS, replacementOf } from '../faults.ts'
@@ -62,7 +63,14 @@ export async function runOrdered(cluster: Cluster, settings: OrderedSettings): P
   await clients.end()
   for (const { key, use } of objects) await use.read(clients, key)
   await cluster.checkProxies()
-  const violations = [...checkOrder(clients.history), ...faultsOf(cluster)]
+  // A backup counts as one read of each object, at some moment while it was taken.
+  const restored = await restoreEach(cluster, say, async (http, { startedAt, endedAt }) => {
+    const readers = new Clients({ names: ['restored'], http: () => http }, prng)
+    for (const { key, use } of objects) await use.read(readers, key)
+    await readers.end()
+    return readers.history.map((seen) => ({ ...seen, startedAt, endedAt }))
+  })
+  const violations = [...checkOrder([...clients.history, ...restored]), ...faultsOf(cluster)]
   for (const line of summaryOf(clients, episodes, violations)) say(line)
   return violations
 }
