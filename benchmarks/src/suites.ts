@@ -94,7 +94,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   restarts: {
     what: 'how soon ordered objects serve again after all five nodes were killed',
-    takes: '2 min',
+    takes: '3 min',
     heading: 'After a restart of all nodes',
     load: () => import('./suites/restarts.ts')
   },

@@ -1,28 +1,62 @@
 // Measures how soon a class serves again after all five nodes were killed, three times in a row. The nodes keep their ports.
+import { loadavg } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import { createClient } from '../../../packages/client/src/index.ts'
+import { instanceKey, orderedKey } from '../../../packages/model/src/index.ts'
+import { type GroupView, groupOf } from '../../../packages/order/src/index.ts'
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import { type Counter, counterCode } from '../../../test/support/class-code.ts'
 import { freePort } from '../../../test/support/program.ts'
-import { eventually } from '../../../test/support/wait.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import { count, figure, table } from '../figures.ts'
 
 /** Outgoing sockets are not bound to this address. So a node's ports stay free while the node is down. */
 const HOST = '127.0.0.2'
 const DOWN_MS = [4_000, 1_000, 4_000]
 const UP_MS = 4_000
-/** Through each node. Together they almost surely reach every group. */
-const CALLS = 12
 
-/** The longest times from the start of the last node until a call was answered, by placement. */
-export type RestartsResult = Record<string, { readonly httpMs: number; readonly clientMs: number }>
+/** Of the five nodes, the first is the bootstrap node of the others. */
+const FAULTS = {
+  'all return': { returning: [0, 1, 2, 3, 4], isPaused: false },
+  'two stay down': { returning: [2, 3, 4], isPaused: false },
+  'one is paused': { returning: [1, 2, 3, 4], isPaused: true }
+}
+type Fault = keyof typeof FAULTS
 
-export async function bench(_input?: string, isShort = false): Promise<RestartsResult> {
-  if (isShort) return { xor: await measure('xor', DOWN_MS.slice(0, 1)) }
-  return { xor: await measure('xor', DOWN_MS), ring: await measure('ring', DOWN_MS) }
+const RUNS = [
+  ['xor', 'all return'],
+  ['xor', 'two stay down'],
+  ['xor', 'one is paused'],
+  ['ring', 'all return']
+] as const
+
+/** The longest time of each kind, over all restarts. */
+interface Row {
+  readonly placement: string
+  readonly fault: Fault
+  /** From the launch of the processes until the last node has started. The next two count from there. */
+  readonly startMs: number
+  readonly httpMs: number
+  readonly clientMs: number
+  /** The machine's load average over the last minute. */
+  readonly load: number
 }
 
-async function measure(placement: string, downMs: readonly number[]): Promise<RestartsResult[string]> {
+export type RestartsResult = readonly Row[]
+
+export async function bench(_input?: string, isShort = false): Promise<RestartsResult> {
+  const once = DOWN_MS.slice(0, 1)
+  if (isShort) return [await measure('xor', 'all return', once)]
+  const rows: Row[] = []
+  for (const [placement, fault] of RUNS) {
+    rows.push(await measure(placement, fault, fault === 'all return' ? DOWN_MS : once))
+    process.stderr.write(`${JSON.stringify(rows.at(-1))}\n`)
+  }
+  return rows
+}
+
+async function measure(placement: string, fault: Fault, downMs: readonly number[]): Promise<Row> {
+  const { returning, isPaused } = FAULTS[fault]
   const processes = await Processes.create()
   const places: { listen: string; http: string }[] = []
   while (places.length < 5)
@@ -30,42 +64,75 @@ async function measure(placement: string, downMs: readonly number[]): Promise<Re
       listen: `/ip4/${HOST}/tcp/${await freePort(HOST)}`,
       http: `${HOST}:${await freePort(HOST)}`
     })
-  const urls = places.map(({ http }) => `http://${http}`)
-  const clients = urls.map((nodes) => createClient({ nodes, timeoutMs: 60_000 }))
+  const urls = returning.map((at) => `http://${places[at]?.http}`)
+  const clients = urls.map((nodes) => createClient({ nodes, timeoutMs: 120_000 }))
   const start = (at: number, first?: Started): Promise<Started> =>
     processes.start(`node${at}`, at === 0 ? [] : first?.addresses, ['--placement', placement], places[at])
-  const callAll = (): Promise<unknown> =>
-    Promise.all(
-      urls.flatMap((url, at) =>
-        Array.from({ length: CALLS }, (_, call) =>
-          send('POST', `${url}/v1/classes/counter/${at}-${call}/add`, [])
-        )
-      )
-    )
   try {
     const first = await start(0)
     let nodes = [first, ...(await Promise.all([1, 2, 3, 4].map((at) => start(at, first))))]
     await acquainted(nodes)
-    await send('PUT', `${urls[0]}/v1/classes/counter`, { code: await counterCode(1) })
+    await send('PUT', `${first.http}/v1/classes/counter`, { code: await counterCode(1) })
+    const ids = await instancesWithMajority(
+      first,
+      nodes.filter((_, at) => returning.includes(at))
+    )
+    const callAll = (): Promise<unknown> =>
+      Promise.all(
+        ids.map((id, at) => send('POST', `${urls[at % urls.length]}/v1/classes/counter/${id}/add`, []))
+      )
     await callAll()
-    let [httpMs, clientMs] = [0, 0]
+    let [startMs, httpMs, clientMs] = [0, 0, 0]
     for (const ms of downMs) {
       await setTimeout(UP_MS)
-      await processes.kill(...nodes)
-      const waiting = Promise.all(clients.map((client) => client.object<Counter>('counter', 'c').add()))
-      const clientsServed = waiting.then(() => performance.now())
-      await setTimeout(ms)
-      nodes = await Promise.all(places.map((_, at) => start(at, first)))
-      const startedAt = performance.now()
-      await callAll()
-      httpMs = Math.max(httpMs, performance.now() - startedAt)
-      clientMs = Math.max(clientMs, (await clientsServed) - startedAt)
+      if (isPaused) first.process.kill('SIGSTOP')
+      await processes.kill(...nodes.filter((node) => !isPaused || node !== first))
+      const clientsServed = Promise.all(
+        clients.map((client) => client.object<Counter>('counter', ids[0] as string).add())
+      ).then(() => performance.now())
+      const restart = async (): Promise<number> => {
+        await setTimeout(ms)
+        const launchedAt = performance.now()
+        nodes = await Promise.all(returning.map((at) => start(at, first)))
+        const startedAt = performance.now()
+        await callAll()
+        startMs = Math.max(startMs, startedAt - launchedAt)
+        httpMs = Math.max(httpMs, performance.now() - startedAt)
+        return startedAt
+      }
+      const [servedAt, startedAt] = await Promise.all([clientsServed, restart()])
+      clientMs = Math.max(clientMs, servedAt - startedAt)
     }
-    return { httpMs: figure(httpMs), clientMs: figure(clientMs) }
+    if (isPaused) await processes.kill(first)
+    return {
+      placement,
+      fault,
+      startMs: figure(startMs),
+      httpMs: figure(httpMs),
+      clientMs: figure(clientMs),
+      load: figure(loadavg()[0] as number)
+    }
   } finally {
     for (const client of clients) client.close()
     await processes.close()
   }
+}
+
+/** The id of one instance in each group that has a majority among these nodes. Waits until all groups have their three members. */
+async function instancesWithMajority({ http }: Started, nodes: readonly Started[]): Promise<string[]> {
+  const groups = await until(async () => {
+    const { groups = [] } = (await (await fetch(`${http}/v1/groups`)).json()) as { groups?: GroupView[] }
+    const isSettled = ({ state, members, outgoing }: GroupView): boolean =>
+      state === 'serving' && outgoing === undefined && members.length === 3
+    return groups.length > 0 && groups.every(isSettled) && groups
+  }, 'three members in each group')
+  return groups
+    .filter(({ members }) => members.filter(({ node }) => nodes.some(({ id }) => id === node)).length >= 2)
+    .map(({ group }) => {
+      let id = 0
+      while (groupOf(orderedKey(instanceKey('counter', `${id}`)), groups.length) !== group) id++
+      return `${id}`
+    })
 }
 
 function send(method: string, url: string, body: object): Promise<void> {
@@ -79,14 +146,13 @@ function send(method: string, url: string, body: object): Promise<void> {
 
 export function show(result: RestartsResult): string {
   return [
-    'All five nodes are killed three times, for 1 to 4 s. The times run from their start until the last call of a class is answered. Each client knows one node, and has waited since the kill.',
+    'Five nodes are killed together: three times for 1 to 4 s if all return, otherwise once. The bootstrap node is among those that stay down or are paused. When the last node has started, a class is called in each group that has a majority; the target is 3,000 ms. Each client knows one node, and has waited since the kill. The times are the longest that were seen.',
     table(
-      ['service resumes, at worst', 'over HTTP', 'through the client', 'target'],
-      Object.entries(result).map(([placement, { httpMs, clientMs }]) => [
-        `\`--placement ${placement}\``,
-        `${count(httpMs)} ms`,
-        `${count(clientMs)} ms`,
-        '3,000 ms'
+      ['', 'placement', 'start, ms', 'then over HTTP, ms', 'through the client, ms', 'load average'],
+      result.map(({ fault, placement, startMs, httpMs, clientMs, load }) => [
+        fault,
+        placement,
+        ...[startMs, httpMs, clientMs, load].map((value) => count(value))
       ])
     )
   ].join('\n\n')
