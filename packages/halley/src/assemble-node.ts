@@ -201,6 +201,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   closers.push(() => network.stop())
   closers.push(keepAddressBook(addressBook, electorate, network, node))
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
+  // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
+  if (classes.catalog.records.size > 0) sandbox.warmUp()
   if (settings.placement === 'xor') closers.push(watchNeighbours(network, feed))
   const isRefusedByCluster = network.cluster?.().misfit !== undefined
   if (storedRing === undefined && (options.bootstrap ?? []).length > 0 && !isRefusedByCluster)

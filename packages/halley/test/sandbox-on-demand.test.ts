@@ -54,6 +54,17 @@ test('a sandbox begins with the first invocation, once for all that wait for it'
   assert.equal(asked.at(-1), '1 close')
 })
 
+test('a sandbox that is warmed up is created once, before the first invocation', async (t) => {
+  const parts = played(t)
+  const create = t.mock.method(parts, 'create')
+  parts.late.warmUp()
+  assert.equal(create.mock.callCount(), 1)
+  await parts.late.invoke(INVOCATION)
+  parts.late.warmUp()
+  assert.equal(create.mock.callCount(), 1)
+  await parts.late.close()
+})
+
 test('it ends when nothing was asked for a while, and another begins', async (t) => {
   const { late, asked } = played(t)
   await late.invoke(INVOCATION)

@@ -33,6 +33,11 @@ export class SandboxOnDemand implements Sandbox {
     this.#create = create
   }
 
+  /** Creates the sandbox ahead of the first handler. If that fails, the handler tries again and reports it. */
+  warmUp(): void {
+    if (!this.#closed && this.#instance === undefined) void this.#start()
+  }
+
   async invoke(invocation: Invocation): Promise<Outcome> {
     if (this.#closed) return failed('CLOSED', 'the sandbox is closed')
     this.#wasUsed = true
