@@ -14,6 +14,8 @@ import { count, figure, table } from '../figures.ts'
 const HOST = '127.0.0.2'
 const DOWN_MS = [4_000, 1_000, 4_000]
 const UP_MS = 4_000
+/** A busy machine yields a bad figure instead of an error. */
+const PATIENT_MS = 240_000
 
 /** Of the five nodes, the first is the bootstrap node of the others. */
 const FAULTS = {
@@ -34,8 +36,10 @@ const RUNS = [
 interface Row {
   readonly placement: string
   readonly fault: Fault
-  /** From the launch of the processes until the last node has started. The next two count from there. */
+  /** From the launch of the processes until the last node has started. The other times count from there. */
   readonly startMs: number
+  /** Until each group has stored a value, which needs no sandbox. */
+  readonly putMs: number
   readonly httpMs: number
   readonly clientMs: number
   /** The machine's load average over the last minute. */
@@ -65,7 +69,7 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
       http: `${HOST}:${await freePort(HOST)}`
     })
   const urls = returning.map((at) => `http://${places[at]?.http}`)
-  const clients = urls.map((nodes) => createClient({ nodes, timeoutMs: 120_000 }))
+  const clients = urls.map((nodes) => createClient({ nodes, timeoutMs: PATIENT_MS }))
   const start = (at: number, first?: Started): Promise<Started> =>
     processes.start(`node${at}`, at === 0 ? [] : first?.addresses, ['--placement', placement], places[at])
   try {
@@ -73,16 +77,22 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
     let nodes = [first, ...(await Promise.all([1, 2, 3, 4].map((at) => start(at, first))))]
     await acquainted(nodes)
     await send('PUT', `${first.http}/v1/classes/counter`, { code: await counterCode(1) })
-    const ids = await instancesWithMajority(
+    const groups = await groupsWithMajority(
       first,
       nodes.filter((_, at) => returning.includes(at))
     )
+    const ids = groups.map((has) => firstNumber((id) => has(instanceKey('counter', id))))
+    const keys = groups.map(firstNumber)
+    const putAll = (): Promise<unknown> =>
+      Promise.all(
+        keys.map((key, at) => send('PUT', `${urls[at % urls.length]}/v1/ordered/${key}`, { value: 1 }))
+      )
     const callAll = (): Promise<unknown> =>
       Promise.all(
         ids.map((id, at) => send('POST', `${urls[at % urls.length]}/v1/classes/counter/${id}/add`, []))
       )
     await callAll()
-    let [startMs, httpMs, clientMs] = [0, 0, 0]
+    let [startMs, putMs, httpMs, clientMs] = [0, 0, 0, 0]
     for (const ms of downMs) {
       await setTimeout(UP_MS)
       if (isPaused) first.process.kill('SIGSTOP')
@@ -95,9 +105,11 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
         const launchedAt = performance.now()
         nodes = await Promise.all(returning.map((at) => start(at, first)))
         const startedAt = performance.now()
-        await callAll()
+        const elapsed = (): number => performance.now() - startedAt
+        const [put, call] = await Promise.all([putAll().then(elapsed), callAll().then(elapsed)])
         startMs = Math.max(startMs, startedAt - launchedAt)
-        httpMs = Math.max(httpMs, performance.now() - startedAt)
+        putMs = Math.max(putMs, put)
+        httpMs = Math.max(httpMs, call)
         return startedAt
       }
       const [servedAt, startedAt] = await Promise.all([clientsServed, restart()])
@@ -108,6 +120,7 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
       placement,
       fault,
       startMs: figure(startMs),
+      putMs: figure(putMs),
       httpMs: figure(httpMs),
       clientMs: figure(clientMs),
       load: figure(loadavg()[0] as number)
@@ -118,8 +131,11 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
   }
 }
 
-/** The id of one instance in each group that has a majority among these nodes. Waits until all groups have their three members. */
-async function instancesWithMajority({ http }: Started, nodes: readonly Started[]): Promise<string[]> {
+/** For each group that has a majority among these nodes: whether a key belongs to it. Waits until all groups have their three members. */
+async function groupsWithMajority(
+  { http }: Started,
+  nodes: readonly Started[]
+): Promise<((key: string) => boolean)[]> {
   const groups = await until(async () => {
     const { groups = [] } = (await (await fetch(`${http}/v1/groups`)).json()) as { groups?: GroupView[] }
     const isSettled = ({ state, members, outgoing }: GroupView): boolean =>
@@ -128,11 +144,17 @@ async function instancesWithMajority({ http }: Started, nodes: readonly Started[
   }, 'three members in each group')
   return groups
     .filter(({ members }) => members.filter(({ node }) => nodes.some(({ id }) => id === node)).length >= 2)
-    .map(({ group }) => {
-      let id = 0
-      while (groupOf(orderedKey(instanceKey('counter', `${id}`)), groups.length) !== group) id++
-      return `${id}`
-    })
+    .map(
+      ({ group }) =>
+        (key) =>
+          groupOf(orderedKey(key), groups.length) === group
+    )
+}
+
+function firstNumber(fits: (text: string) => boolean): string {
+  let number = 0
+  while (!fits(`${number}`)) number++
+  return `${number}`
 }
 
 function send(method: string, url: string, body: object): Promise<void> {
@@ -141,18 +163,18 @@ function send(method: string, url: string, body: object): Promise<void> {
     const answer = await fetch(url, { method, headers, body: JSON.stringify(body) })
     const text = await answer.text()
     if (!answer.ok) throw new Error(`${method} ${url}: ${text}`)
-  })
+  }, PATIENT_MS)
 }
 
 export function show(result: RestartsResult): string {
   return [
-    'Five nodes are killed together: three times for 1 to 4 s if all return, otherwise once. The bootstrap node is among those that stay down or are paused. When the last node has started, a class is called in each group that has a majority; the target is 3,000 ms. Each client knows one node, and has waited since the kill. The times are the longest that were seen.',
+    'Five nodes are killed together: three times for 1 to 4 s if all return, otherwise once. The bootstrap node is among those that stay down or are paused. When the last node has started, each group that has a majority gets a put and a call of a class, over HTTP; the target is 3,000 ms. Each client knows one node, and has waited since the kill. The times are the longest that were seen.',
     table(
-      ['', 'placement', 'start, ms', 'then over HTTP, ms', 'through the client, ms', 'load average'],
-      result.map(({ fault, placement, startMs, httpMs, clientMs, load }) => [
+      ['', 'placement', 'start, ms', 'then puts, ms', 'calls, ms', 'clients, ms', 'load average'],
+      result.map(({ fault, placement, startMs, putMs, httpMs, clientMs, load }) => [
         fault,
         placement,
-        ...[startMs, httpMs, clientMs, load].map((value) => count(value))
+        ...[startMs, putMs, httpMs, clientMs, load].map((value) => count(value))
       ])
     )
   ].join('\n\n')
