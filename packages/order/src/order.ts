@@ -283,6 +283,7 @@ export class Order {
 
   written(): void {
     const wasFounded = this.#founding !== undefined
+    this.#router.written()
     this.#seats?.journal.written()
     this.#noticeFounding()
     if (wasFounded || this.#founding === undefined) return
@@ -293,6 +294,7 @@ export class Order {
   unwritten(): void {
     this.#seats?.close()
     this.#seats = undefined
+    this.#router.unwritten()
     this.#reopenAt = this.#init.now() + REOPEN_MS
   }
 

@@ -78,6 +78,8 @@ export class Cluster {
   readonly left = new Set<NodeId>()
   readonly misfits = new Set<NodeId>()
   readonly forgetful = new Set<NodeId>()
+  /** The nodes whose disks refuse every write. */
+  readonly readOnly = new Set<NodeId>()
   /** Whether a message is lost. */
   isCut: (from: NodeId, to: NodeId) => boolean = () => false
   /** Whether events wait for ever, as behind a long queue. */
@@ -143,6 +145,7 @@ export class Cluster {
           this.#send(self, effect.to, effect.message.type === 'ordered' && effect.message.body)
         if (effect.type !== 'order.write') return
         this.#later(self, () => {
+          if (this.readOnly.has(self)) return core.unwritten()
           disk.apply(effect.changes)
           core.written()
         })

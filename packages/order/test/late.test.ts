@@ -60,3 +60,34 @@ test('a request that was sent again reports the refusal of full disks, and that 
   assert.equal(codeOf(response), 'STORAGE_FAILED')
   assert.deepEqual(!response.ok && response.failure.details, { reason: 'DISK_FULL', outcome: 'unknown' })
 })
+
+for (const [readOnly, stopped, node, code] of [
+  ['abc', '', 'a', 'STORAGE_FAILED'],
+  ['ab', '', 'b', 'STORAGE_FAILED'],
+  ['a', 'b', 'a', 'STORAGE_FAILED'],
+  ['a', 'bc', 'a', 'NO_MAJORITY'],
+  ['a', '', 'a', 'none']
+] as const)
+  test(`with the disks of [${readOnly}] read-only and [${stopped}] down, the failure at ${node} is ${code}`, () => {
+    const cluster = formed()
+    for (const one of readOnly) cluster.readOnly.add(one)
+    for (const one of stopped) cluster.stop(one)
+    for (const round of [1, 2, 3]) assert.equal(codeOf(cluster.request(node, PUT)), code, `request ${round}`)
+  })
+
+for (const isFounded of [true, false])
+  test(`the only node blames its read-only disk ${isFounded ? 'after' : 'before'} its first write`, () => {
+    const cluster = new Cluster({ quorum: { n: 1, r: 1, w: 1 } }, ['a'])
+    const start = (): void => {
+      cluster.start('a')
+      cluster.at('a', (core) => Object.assign(core, { beginnings: { founder: 'a', isAlone: true } }))
+    }
+    start()
+    if (isFounded) assert.ok(cluster.request('a', PUT).ok)
+    cluster.readOnly.add('a')
+    assert.equal(codeOf(cluster.request('a', PUT)), 'STORAGE_FAILED')
+    start()
+    assert.equal(codeOf(cluster.request('a', PUT)), 'STORAGE_FAILED')
+    cluster.readOnly.clear()
+    assert.ok(cluster.request('a', PUT).ok)
+  })

@@ -70,6 +70,8 @@ interface Route {
   /** The voters of that term, and when each last answered. */
   voters: Members
   readonly answeredAt: Map<Seat, Millis>
+  /** When each member's node last answered. Unlike `answeredAt`, this is kept after a silence. */
+  readonly seenAt: Map<NodeId, Millis>
   /** When the group last showed that it has a majority. */
   majorityAt: Millis
   /** Where queries go: the leader, or a follower that passes them on. */
@@ -102,6 +104,8 @@ export class Router {
   #checkAt: Millis = Number.POSITIVE_INFINITY
   /** When this node last continued after a pause, in which it could hear nobody. */
   #resumedAt: Millis = Number.NEGATIVE_INFINITY
+  /** When this node's disk last refused a write, unless it has taken one since. */
+  #unwrittenAt: Millis = Number.NEGATIVE_INFINITY
 
   constructor(init: RouterInit) {
     this.#init = init
@@ -185,6 +189,7 @@ export class Router {
     const now = this.#init.now()
     if (members.isForming) route.formingAt = now
     this.#noteMajority(route, standing)
+    if (route.members.includes(from)) route.seenAt.set(from, now)
     if (term < route.term) return
     const voters = allVoters(members).map(nodeOf)
     if (voters.length > 0) route.members = leader === undefined ? voters : [...new Set([leader, ...voters])]
@@ -255,6 +260,16 @@ export class Router {
   /** The connection to a node broke. */
   lost(node: NodeId): void {
     for (const route of this.#routes.values()) if (route.via === node) this.#lose(route)
+  }
+
+  /** This node's disk has refused a write. */
+  unwritten(): void {
+    this.#unwrittenAt = this.#init.now()
+  }
+
+  /** The disk works again. */
+  written(): void {
+    this.#unwrittenAt = Number.NEGATIVE_INFINITY
   }
 
   tick(): void {
@@ -359,8 +374,22 @@ export class Router {
     return { ...query, caller: { ...query.caller, attempt: { ...attempt, elapsedMs } } }
   }
 
-  #failure({ query, route, inDoubt, refusal, since }: Pending): Failure {
+  /** Whether the group lacks a leader although most members run, and this one cannot store its vote. */
+  #isDiskAtFault({ route: { via, members, seenAt }, since }: Pending): boolean {
+    const { self, options, founding, beginnings } = this.#init
+    if (this.#unwrittenAt < since || via !== undefined || this.#isTooLonely) return false
+    if (founding() === undefined || beginnings().isAlone) return true
+    // A member whose disk refuses writes answers only now and then.
+    const runs = (node: NodeId): boolean =>
+      node === self || (seenAt.get(node) ?? since) >= since + options.electionMs
+    return members.includes(self) && 2 * members.filter(runs).length > members.length
+  }
+
+  #failure(pending: Pending): Failure {
+    const { query, route, inDoubt, refusal, since } = pending
     const { founding, missing, options, now } = this.#init
+    // An export takes STORAGE_FAILED to mean that one object is damaged, and continues without it.
+    if (query.kind === 'request' && this.#isDiskAtFault(pending)) return withOutcome(UNWRITABLE, inDoubt > 0)
     if (founding() === undefined) return this.#isTooLonely ? ALONE : unfounded(missing())
     // A leader takes an election timeout to notice that a member is gone, so earlier signs of a majority prove nothing.
     const signAt = Math.max(route.majorityAt, this.#resumedAt)
@@ -416,6 +445,7 @@ export class Router {
         members: [],
         voters: NO_MEMBERS,
         answeredAt: new Map(),
+        seenAt: new Map(),
         majorityAt: never,
         via: undefined,
         isDirect: true,
@@ -435,6 +465,12 @@ const ALONE: Failure = {
   code: 'FOUNDER_UNREACHABLE',
   message:
     'this node has not met another one yet, so it does not set up ordered objects. A node on its own is started with --n 1 --r 1 --w 1, and without --bootstrap'
+}
+
+const UNWRITABLE: Failure = {
+  code: 'STORAGE_FAILED',
+  message:
+    'the disk of this node refuses writes, and the object’s group cannot elect a leader without it. "halley health" shows the cause'
 }
 
 function unfounded(missing: readonly NodeId[]): Failure {

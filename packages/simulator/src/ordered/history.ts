@@ -193,7 +193,7 @@ function checkRepeats(calls: readonly Call[]): string | undefined {
 const OUTAGES = ['NO_MAJORITY', 'FOUNDER_UNREACHABLE', 'TIMEOUT', 'BUSY', 'NO_REPLY']
 
 /** A request fails only for a reason that the world has given it, and a forged one always fails. */
-function checkFailures(calls: readonly Call[], { faults }: Plan): string | undefined {
+function checkFailures(calls: readonly Call[], { faults, world }: Plan): string | undefined {
   const has = (fault: string): boolean => faults.some((step) => step.do === fault)
   for (const { id, step, answers } of calls)
     for (const { response } of answers) {
@@ -201,8 +201,10 @@ function checkFailures(calls: readonly Call[], { faults }: Plan): string | undef
       if (response.ok || isDecision(response)) continue
       const { code, message } = response.failure
       const isProof = code.startsWith('PROOF_') && (step.proof === 'forged' || has('clock'))
-      if (!OUTAGES.includes(code) && !isProof && !(code === 'STORAGE_FAILED' && has('damage')))
-        return `${id} failed with ${code}: ${message}`
+      const isDisk =
+        code === 'STORAGE_FAILED' &&
+        (world.disk.storeFails > 0 || ['damage', 'full-disk', 'broken-disk'].some(has))
+      if (!OUTAGES.includes(code) && !isProof && !isDisk) return `${id} failed with ${code}: ${message}`
     }
   return undefined
 }
