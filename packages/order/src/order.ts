@@ -273,6 +273,7 @@ export class Order {
   /** A node that knows of the groups can never help to create others, so each node hears of them as soon as it connects. */
   met(node: NodeId): void {
     if (this.#founding !== undefined) this.#send(node, GREETING)
+    this.#seats?.met(node)
   }
 
   /** The connection to a node broke. */

@@ -170,6 +170,14 @@ export class Seats {
     }
   }
 
+  /** A node has connected. */
+  met(node: NodeId): void {
+    for (const index of this.#places.keys()) {
+      const raft = this.groupOf(index)?.raft
+      if (raft && allVoters(raft.log.configuration.members).map(nodeOf).includes(node)) raft.voterMet()
+    }
+  }
+
   /** The connection to a node broke. */
   lost(node: NodeId): void {
     for (const index of this.#places.keys()) {

@@ -143,6 +143,11 @@ export class Raft {
     this.#init.touched()
   }
 
+  /** A voter's node has connected. If it has missed this member's pre-vote, the next one need not wait for a whole timeout. */
+  voterMet(): void {
+    if (this.#election?.ballot === 'pre') this.leaderLost()
+  }
+
   /** Adopts a term that another member has reached. */
   observe(term: number): void {
     if (term <= this.#term) return
