@@ -35,7 +35,7 @@ test('a node that was paused itself does not blame the group', () => {
   cluster.isStuck = true
   cluster.at('d', (core) => core.request(PUT, { id: 'd' }, (response) => answers.push(response)))
   cluster.now += 20_000
-  cluster.at('d', (core) => core.tick(cluster.now))
+  cluster.pass(5_000)
   assert.match(codeOf(answers[0]), /^(BUSY|TIMEOUT)$/)
 })
 

@@ -54,6 +54,8 @@ interface Pending {
   inDoubt: number
   /** The last refusal that did not end the query, because another sending was in doubt. */
   refusal?: Failure
+  /** When it should have timed out, if this node had just been paused. It then waits a little longer, to learn how its group is. */
+  extendedAt?: Millis
   /** The node that the query was last sent to, unless it has refused the query. */
   sentTo: NodeId | undefined
   sentAt: Millis
@@ -286,7 +288,8 @@ export class Router {
     for (const pending of [...route.pending]) {
       const { query, since, sentTo, sentAt, ids } = pending
       const isWatch = query.kind === 'watch'
-      if (now - since >= this.#timeoutMs(isWatch)) this.#end(pending, this.#failure(pending))
+      if (now - since >= this.#timeoutMs(isWatch) && !this.#isExtended(pending))
+        this.#end(pending, this.#failure(pending))
       else if (sentTo === undefined) this.#send(pending)
       else if (!isWatch && route.heardAt > sentAt && now - sentAt >= RESEND_MS * 2 ** (ids.length - 1))
         this.#send(pending)
@@ -309,6 +312,12 @@ export class Router {
       this.find(route.group, { founds: true })
     }
     this.#checkBy(route.findAt)
+  }
+
+  #isExtended(pending: Pending): boolean {
+    const [now, { electionMs }] = [this.#init.now(), this.#init.options]
+    if (now - this.#resumedAt < electionMs) pending.extendedAt ??= now
+    return pending.extendedAt !== undefined && now - pending.extendedAt < electionMs
   }
 
   #timeoutMs(isWatch: boolean): Millis {
@@ -386,14 +395,17 @@ export class Router {
   }
 
   #failure(pending: Pending): Failure {
-    const { query, route, inDoubt, refusal, since } = pending
+    const { query, route, inDoubt, refusal, since, extendedAt = Number.POSITIVE_INFINITY } = pending
     const { founding, missing, options, now } = this.#init
     // An export takes STORAGE_FAILED to mean that one object is damaged, and continues without it.
     if (query.kind === 'request' && this.#isDiskAtFault(pending)) return withOutcome(UNWRITABLE, inDoubt > 0)
     if (founding() === undefined) return this.#isTooLonely ? ALONE : unfounded(missing())
     // A leader takes an election timeout to notice that a member is gone, so earlier signs of a majority prove nothing.
-    const signAt = Math.max(route.majorityAt, this.#resumedAt)
-    if (signAt >= Math.max(since + options.electionMs, now() - 2 * options.electionMs))
+    const hasMajority =
+      route.majorityAt >= Math.max(since + options.electionMs, now() - 2 * options.electionMs)
+    // A node that was paused again, and has heard nobody, knows nothing.
+    const isUninformed = this.#resumedAt > extendedAt && route.via !== undefined
+    if (hasMajority || isUninformed)
       return refusal === undefined
         ? late(route.group, Math.round(now() - since), inDoubt > 0 && !isRead(query))
         : withOutcome(refusal, inDoubt > 0)
@@ -401,10 +413,10 @@ export class Router {
       route.members.length === 0
         ? 'none of its members answers'
         : `its members are ${route.members.join(', ')}`
-    const why =
-      now() - route.formingAt < 2 * SILENCE_MS
-        ? 'is new, and has not found a second node that runs this version'
-        : `has no leader with a majority that this node can reach; ${members}`
+    const isForming = now() - route.formingAt < 2 * SILENCE_MS
+    const why = isForming
+      ? 'is new, and is still waiting for a second node that runs this version'
+      : `has no leader with a majority that this node can reach; ${members}`
     const outcome =
       inDoubt > 0 ? 'The request may still take effect; a retry with the same id is safe' : 'Nothing was done'
     const details = {
@@ -413,7 +425,7 @@ export class Router {
       ...(inDoubt > 0 ? { outcome: 'unknown' } : {})
     }
     return {
-      code: 'NO_MAJORITY',
+      code: isForming && inDoubt === 0 ? 'BUSY' : 'NO_MAJORITY',
       message: `group ${route.group} of the ordered objects ${why}. ${outcome}`,
       details
     }
