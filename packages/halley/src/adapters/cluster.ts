@@ -104,7 +104,7 @@ export function beginningsOf(
   return { founder: id === undefined || isJoining ? undefined : self, isAlone: true }
 }
 
-/** A copy of a database may be older than the groups of ordered objects, so its node must not create them again. */
+/** A copy of a database may be older than the groups of ordered objects. Older peers would let its node create them again. */
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
   // `maker` is the node that generated the cluster id.
   const { maker, ...kept } = read(storage) ?? {}

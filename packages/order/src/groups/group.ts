@@ -1,5 +1,5 @@
 // This node's seat (its membership) in one Raft group. While the node is the leader, the seat also runs the group's service, which serves
-// objects, and its steward, which changes the members.
+// objects, and its steward, which changes the members. After a start, the messages of elections pass through its probation.
 import type { ClusterClocks, Millis, NodeId, Prng } from '@halley/model'
 import type { Journal, Pair } from '../disk/journal.ts'
 import { type Founding, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
