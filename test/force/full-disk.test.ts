@@ -86,17 +86,19 @@ test('rows that have filled all disks can be read and deleted, and then writes r
   const call = (node: Started, path: string) => ask(node, 'POST', `classes/book/${path}`, [])
 
   // The second time shows that the deletion has freed the disks, and not only their reserve.
-  const held: number[] = []
   for (const book of ['large', 'next']) {
     let pages = 0
-    for (;;) {
-      const { error, value } = await call(first, `${book}/add`)
-      if (error?.code === 'STORAGE_FAILED') break
-      assert.ifError(error)
-      pages = value as number
-      assert.ok(pages * 60_000 < DISK_BYTES, 'the disks never filled up')
+    // The rows of the last book are removed in the background, so the disks may seem full too early.
+    const fill = async (): Promise<boolean> => {
+      for (;;) {
+        const { error, value } = await call(first, `${book}/add`)
+        if (error?.code === 'STORAGE_FAILED') return pages * 60_000 > DISK_BYTES / 8
+        assert.ifError(error)
+        pages = value as number
+        assert.ok(pages * 60_000 < DISK_BYTES, 'the disks never filled up')
+      }
     }
-    held.push(pages)
+    await until(fill, () => `room for more than ${pages} rows`)
     for (const node of nodes) {
       // The disks are full to within one call, so the log that is dropped meanwhile may make room for another.
       const { error, value } = await call(node, `${book}/add`)
@@ -112,7 +114,6 @@ test('rows that have filled all disks can be read and deleted, and then writes r
       return error === undefined
     }, 'writes to resume')
   }
-  assert.ok(Math.min(...held) * 60_000 > DISK_BYTES / 8, `the disks held ${held.join(' and ')} rows`)
   await processes.kill(...nodes)
 })
 

@@ -34,6 +34,8 @@ const QUICK: Readonly<Record<string, number | string>> = {
   'sends its vote before it is durable': 49,
   'keeps its vote in a group although it has lost its disk': 259,
   'keeps its seats when it starts on a backup': 19,
+  'drops a leaving voter that nobody has replaced': 157,
+  'trusts its own log just after a start': 27,
   'answers an ordered read without confirming that it still leads': 'paused-leader-with-waiting-reads.txt',
   'changes the members of a group in one step': 8,
   'leaves the receipt out of an entry': 1,
