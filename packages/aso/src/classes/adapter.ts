@@ -2,14 +2,16 @@
 // methods. It is part of each class's bundle, and runs in the sandbox.
 //
 // The sandbox gives the state the prototype under `halley.prototype`. So `this` is an instance of the class in every handler, and nothing
-// is copied. The constructor runs only when an instance is created or upgraded.
+// is copied.
 //
 // A method that returns `this` does not reveal the fields that were `#private`.
 //
 // `methods` has an entry for each public method: [parameters, fewest arguments, most arguments, check]. `check` returns the index of the
-// first argument with a wrong type, if any. `clearable` names the fields that an upgrade leaves absent.
+// first argument with a wrong type, if any.
 //
 // The methods in `static senders` take messages from the classes that it lists for them. Clients cannot call these.
+
+import { CONSTRUCTION } from './construction.ts'
 
 export const ADAPTER = `
 const refuse = (code, message) => {
@@ -19,7 +21,7 @@ const refuse = (code, message) => {
 export const isRecord = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
 
 const shown = (result, state) => (result === state ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#')) : result)
-
+${CONSTRUCTION}
 export function adapt(Class, name, methods, clearable) {
   const own = Class.prototype
   const { ordered = !own.onMerge } = Class
@@ -47,27 +49,9 @@ export function adapt(Class, name, methods, clearable) {
     return result instanceof Promise ? result.then((value) => shown(value, state)) : shown(result, state)
   }
 
-  const construct = (state, previous) => {
-    const fields = new Class()
-    for (const field of Object.keys(state)) delete state[field]
-    for (const [field, value] of Object.entries(fields))
-      if (isRecord(value) && !(value instanceof Uint8Array) && (Object.getPrototypeOf(value) ?? Object.prototype) !== Object.prototype)
-        refuse('VALUE_INVALID', 'the field ' + field + ' holds an instance of a class, which cannot be stored')
-    if (previous) for (const field of clearable) delete fields[field]
-    Object.assign(state, fields, previous)
-  }
-
   const object = {
     [Symbol.for('halley.prototype')]: own,
-    onPut(caller) {
-      construct(this)
-      return own.onPut?.call(this, caller)
-    },
-    onUpgrade(previous, caller) {
-      if (!isRecord(previous) && !own.onUpgrade) refuse('VALUE_INVALID', 'the previous state is not an object')
-      construct(this, isRecord(previous) ? previous : {})
-      return own.onUpgrade?.call(this, previous, caller)
-    },
+    ...construction(Class, clearable),
     onGet(caller) {
       const call = caller.payload
       if (!Array.isArray(call))
