@@ -117,10 +117,12 @@ export type Answer<Context = unknown> = {
   | {
       readonly kind: 'webhook'
       readonly path: string
-      /** Absent if there was no complete response. */
+      /** Absent if there was no response. */
       readonly status?: number
       /** Parsed if it is JSON. Otherwise text, or bytes if it is not UTF-8. */
       readonly body?: unknown
+      /** Why a webhook that has succeeded has no `body`, although the destination sent one. */
+      readonly missingBody?: 'too-large' | 'cut-off'
     }
 )
 

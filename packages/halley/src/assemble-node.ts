@@ -57,7 +57,7 @@ import { ownedEntries } from './owned.ts'
 import { RunningNode } from './running-node.ts'
 import type { Provider } from './sign-in/provider.ts'
 import { OWN_VERSION } from './versions.ts'
-import { type Destinations, destinationsOf, usersOf } from './webhooks/destinations.ts'
+import { type Destinations, destinationsOf, settingsOf } from './webhooks/destinations.ts'
 import type { Poster } from './webhooks/poster.ts'
 
 /** Functions that close what was opened. They are called in reverse order. */
@@ -76,7 +76,7 @@ export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNo
 
 async function assemble(options: CreateNodeOptions, closers: Closers): Promise<HalleyNode> {
   const destinations = destinationsOf(options.webhooks)
-  const settings = { ...nodeOptions(options), destinations: usersOf(destinations) }
+  const settings = { ...nodeOptions(options), ...settingsOf(destinations) }
   // A wrong setting is refused before anything is opened.
   const audience = new Audience(clusterSettings(options))
   if (options.data !== undefined) prepareDataFolder(options.data)

@@ -49,6 +49,7 @@ export interface CreateNodeOptions extends DeclaredOptions {
       | 'isClosed'
       | 'isPrivate'
       | 'destinations'
+      | 'destinationTimeouts'
     >
   >
 }

@@ -12,7 +12,7 @@ import { type TestContext, test } from 'node:test'
 import { decodeValue } from '@halley/model'
 import type { Webhook } from '@halley/node'
 import { isPublic, type Resolve } from '../src/webhooks/addresses.ts'
-import { type DestinationOptions, destinationsOf } from '../src/webhooks/destinations.ts'
+import { type DestinationOptions, destinationsOf, settingsOf } from '../src/webhooks/destinations.ts'
 import { Poster } from '../src/webhooks/poster.ts'
 
 const KEYS = [Buffer.alloc(24, 1), Buffer.alloc(64, 2)]
@@ -85,6 +85,16 @@ test('a request has its id, the credentials, and a signature for each secret', a
   )
 })
 
+test('a destination has its own time-out, and may want its key in quotes', async (t) => {
+  const { url, requests } = await receiver(t)
+  await posterFor(t, { url, quoteKey: true })()
+  const { headers } = requests[0]!
+  assert.deepEqual([headers['idempotency-key'], headers['webhook-id']], ['"msg_1"', 'msg_1'])
+  const usual = { url, classes: ['*'] }
+  const all = destinationsOf({ a: usual, b: { ...usual, timeout: '2m' }, c: { ...usual, timeout: 500 } })
+  assert.deepEqual([...settingsOf(all).destinationTimeouts!.values()], [undefined, 120_000, 500])
+})
+
 test('no path and no redirect leads away from the destination', async (t) => {
   const other = await receiver(t)
   const { url, requests } = await receiver(t, (response) =>
@@ -154,7 +164,7 @@ test('private and reserved addresses are told from public ones', () => {
   assert.ok(['172.32.0.0', '100.128.0.0', '223.255.255.255', '2001:200::'].every(isPublic))
 })
 
-test('a receiver that hangs, trickles, breaks off or answers without end costs one attempt', async (t) => {
+test('a receiver that hangs costs one attempt, and a status stands whatever becomes of the body', async (t) => {
   const closed: Promise<unknown>[] = []
   const { url } = await receiver(t, (response, path) => {
     closed.push(once(response, 'close'))
@@ -168,13 +178,17 @@ test('a receiver that hangs, trickles, breaks off or answers without end costs o
       response.socket?.end('HTTP/1.1 101 Go\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n')
   })
   const post = posterFor(t, { url })
-  for (const path of ['hangs', 'trickles'])
-    assert.deepEqual(await post({ path, timeoutMs: 200 }), {
-      problem: 'the destination gave no complete answer within 200 ms'
-    })
-  for (const path of ['breaks', 'switches'])
-    assert.match(String((await post({ path })).problem), /^the connection to the destination failed/)
-  assert.deepEqual(await post({ path: 'floods' }), { status: 200, retryAfterMs: undefined, isTooLarge: true })
+  assert.deepEqual(await post({ path: 'hangs', timeoutMs: 200 }), {
+    problem: 'the destination gave no answer within 200 ms'
+  })
+  assert.match(
+    String((await post({ path: 'switches' })).problem),
+    /^the connection to the destination failed/
+  )
+  const head = { status: 200, retryAfterMs: undefined }
+  assert.deepEqual(await post({ path: 'trickles', timeoutMs: 1_000 }), { ...head, missingBody: 'cut-off' })
+  assert.deepEqual(await post({ path: 'breaks' }), { ...head, missingBody: 'cut-off' })
+  assert.deepEqual(await post({ path: 'floods' }), { ...head, missingBody: 'too-large' })
   await Promise.all(closed)
 })
 
@@ -222,6 +236,8 @@ test('credentials come from files and the environment, and no error repeats one'
   for (const [wrong, message] of [
     [{ url: `ftp://shop.test/${TOKEN}` }, /has to begin with https/],
     [{ url: 'https://user:sk_0123@shop.test' }, /user or a password/],
+    ...[30, '30', '1h', null].map((timeout) => [{ timeout }, /"timeout" has to be from 100 ms/] as const),
+    [{ mask: ['abc'] }, /at least 6 characters/],
     [{ classes: [] }, /"classes" has to list/],
     [{ class: 'order' }, /no field "class"/],
     [{ secret: TOKEN }, /24 to 64 bytes/],

@@ -26,6 +26,9 @@ export type WebhookContent = {
   readonly contentType?: string
 }
 
+/** Why the body of a response to a webhook does not reach onAnswer. */
+export type MissingBody = 'too-large' | 'cut-off'
+
 /** The sends of one event. */
 export interface Sending {
   readonly sends: readonly Send[]

@@ -1,7 +1,7 @@
 // All options of a node, with their defaults: those of this package, and those of the state machines (cores) that it connects.
 import { MEMBERSHIP_DEFAULTS, type MembershipOptions } from '@halley/membership'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '@halley/objects'
-import { ORDER_DEFAULTS, type OrderTuning } from '@halley/order'
+import { ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from '@halley/order'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '@halley/replication'
 import { ADMISSION_DEFAULTS, type AdmissionOptions } from './request/admission.ts'
 import { REPLIES_DEFAULTS, type RepliesOptions } from './request/replies.ts'
@@ -13,6 +13,7 @@ export interface NodeOptions
     ObjectsOptions,
     MembershipOptions,
     OrderTuning,
+    Pick<OrderOptions, 'destinationTimeouts'>,
     AdmissionOptions,
     RepliesOptions {
   /** How keys are placed: at the nearest nodes of the overlay (`xor`), or in a ring of members that all nodes know. */

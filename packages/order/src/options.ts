@@ -12,7 +12,7 @@ export interface OrderTuning extends RaftTimes, LogLimits {
   readonly ringReplaceAfterMs: number
   /** Milliseconds for which the receipt of an ordered request is kept at least. Older retries are refused. */
   readonly receiptMs: number
-  /** Milliseconds in which the destination of a webhook has to answer completely. */
+  /** Milliseconds in which the destination of a webhook has to answer, unless it has a `timeout` of its own. */
   readonly webhookTimeoutMs: number
 }
 
@@ -24,6 +24,7 @@ export interface OrderOptions extends OrderTuning {
   readonly ownerStorageBytes: number
   readonly storageBytes: number
   readonly destinations?: DestinationUsers
+  readonly destinationTimeouts?: ReadonlyMap<string, number | undefined>
 }
 
 export const ORDER_DEFAULTS: OrderTuning = {

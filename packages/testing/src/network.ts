@@ -14,6 +14,7 @@ import {
   type ClassVersion,
   checkDuration,
   DEFAULT_QUORUM,
+  durationMs,
   HIGHEST_OBJECT_LIMITS,
   OBJECT_LIMITS,
   type ObjectLimits,
@@ -156,7 +157,13 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const destinations = Object.fromEntries(
     Object.entries(webhooks).map(([name, { classes = ['*'] }]) => [name, classes])
   )
-  const nodeOptions = { quorum, placement, strict, limits: ofObjects, destinations }
+  const destinationTimeouts = new Map(
+    Object.entries(webhooks).map(([name, { timeout }]) => [
+      name,
+      timeout === undefined ? undefined : durationMs(timeout)
+    ])
+  )
+  const nodeOptions = { quorum, placement, strict, limits: ofObjects, destinations, destinationTimeouts }
   const simulation = createSimulation({
     seed,
     nodes: names,

@@ -8,6 +8,8 @@ type Result = Parameters<Parameters<Outside['post']>[2]>[0]
 export interface TestDestination {
   /** The classes that may use it. Default: all ordered objects. */
   readonly classes?: readonly string[]
+  /** How long an attempt may take: milliseconds, or text such as `90s`. Default: 15 s. */
+  readonly timeout?: number | string
   /**
    * Called for each attempt. Returning nothing answers 200. Throwing plays a connection that fails, and a promise that never settles a
    * destination that hangs. Simulated time continues while the promise is pending.
@@ -47,7 +49,9 @@ export async function receive(destination: TestDestination, webhook: Webhook): P
     } = (await destination.receive({ id, from, method, path, ...content })) ?? {}
     const head = { status, retryAfterMs: retryAfter === undefined ? undefined : retryAfter * 1_000 }
     const encoded = value === undefined ? undefined : encodeValue(value, 'the body', Number.POSITIVE_INFINITY)
-    return (encoded?.length ?? 0) > SEND_BYTES ? { ...head, isTooLarge: true } : { ...head, body: encoded }
+    return (encoded?.length ?? 0) > SEND_BYTES
+      ? { ...head, missingBody: 'too-large' }
+      : { ...head, body: encoded }
   } catch (error) {
     return { problem: `the connection to the destination failed (${error})` }
   }

@@ -373,11 +373,56 @@ test('a refusal, a redirect, a huge answer and the last attempt each end a webho
     [
       [402, 'declined', 'WEBHOOK_FAILED'],
       [302, undefined, 'WEBHOOK_FAILED'],
-      [200, undefined, 'VALUE_TOO_LARGE'],
+      [200, undefined, undefined],
       [500, undefined, 'WEBHOOK_FAILED']
     ]
   )
   assert.equal(requests.length, 6)
+  assert.partialDeepStrictEqual((await world.stateOf('a')).answers[2], { missingBody: 'too-large' })
+  assert.equal((await world.outboxOf('a'))?.failed.length, 3)
+})
+
+const HANGS = new Promise<never>(() => {})
+const statusesOf = ({ answers }: { answers: readonly Answer[] }) =>
+  answers.map((answer) => answer.kind === 'webhook' && answer.status)
+
+test('a 409 to a retry means that the first attempt still runs, but not for more than an hour', async () => {
+  const script = [{ status: 409 }, HANGS, { status: 409 }, { status: 409 }, { status: 201 }, HANGS]
+  const { requests, webhooks } = shop((attempt) => script[attempt - 1] ?? { status: 409 })
+  await using world = await start({ webhooks, nodes: 1, n: 1 })
+  for (const attempts of [1, 5]) {
+    await world.call('a', 'hook', 'shop')
+    await world.settled('a')
+    assert.equal(requests.length, attempts)
+  }
+  await world.call('a', 'hook', 'shop')
+  await world.network.advance('55m')
+  assert.deepEqual(statusesOf(await world.stateOf('a')), [409, 201])
+  await world.network.advance('20m')
+  assert.deepEqual(statusesOf(await world.stateOf('a')), [409, 201, 409])
+})
+
+test('a 409 to the first attempt of a new leader is not final', async () => {
+  const { requests, webhooks } = shop((attempt) => [HANGS, { status: 409 }][attempt - 1])
+  await using world = await start({ webhooks })
+  await world.network.advance('30s')
+  await world.call('a', 'hook', 'shop')
+  await world.network.until(() => requests.length === 1)
+  const leader = await world.leaderOf('a')
+  world.use(world.network.nodes.find((node) => node !== leader) as TestNode)
+  leader.crash({ forGood: true })
+  assert.deepEqual(statusesOf(await world.settled('a')), [200])
+})
+
+test('each destination has its own time-out', async () => {
+  const [patient, usual] = [shop(() => HANGS), shop(() => HANGS)]
+  const webhooks = { ...usual.webhooks, bank: { ...patient.webhooks.shop, timeout: '1m' } }
+  await using world = await start({ webhooks, nodes: 1, n: 1 })
+  for (const to of ['shop', 'bank']) await world.call('a', 'hook', to)
+  await world.network.advance('45s')
+  assert.deepEqual([usual.requests.length, patient.requests.length], [3, 1])
+  await world.network.advance('20s')
+  assert.equal(patient.requests.length, 2)
 })
 
 test('a full outbox refuses the event, gets few attempts, and loses nothing', async () => {

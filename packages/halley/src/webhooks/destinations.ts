@@ -2,8 +2,11 @@
 // them may hold a credential.
 import { readFileSync } from 'node:fs'
 import { validateHeaderName, validateHeaderValue } from 'node:http'
-import { type DestinationUsers, decodeText, isClassName, isPlainObject } from '@halley/model'
+import { decodeText, durationMs, isClassName, isPlainObject, type Millis, ModelError } from '@halley/model'
+import type { NodeOptions } from '@halley/node'
 import { HalleyError } from '../errors.ts'
+import { credentialsIn, type Header } from './credentials.ts'
+import { Mask, SHORTEST_CREDENTIAL } from './masking.ts'
 
 /** Text, or where the node reads it at its start. */
 export type Credential = string | { readonly env: string } | { readonly file: string }
@@ -19,6 +22,14 @@ export interface DestinationOptions {
   readonly headers?: Readonly<Record<string, Credential>>
   /** Whether the name in `url` may resolve to a private address. Default: only `localhost` may. */
   readonly private?: boolean
+  /** How long an attempt may take: milliseconds, or text such as `90s`. At most ten minutes. Default: `webhookTimeoutMs`, 15 s. */
+  readonly timeout?: number | string
+  /** Puts the Idempotency-Key in quotes, as the IETF's draft prescribes. Default: false, as most services expect. */
+  readonly quoteKey?: boolean
+  /** Credentials to mask in responses, besides those that the node finds in `url`, `secret` and `headers`. */
+  readonly mask?: readonly Credential[]
+  /** Parts of `url` and `headers` that look like credentials, but are none. */
+  readonly reveal?: readonly Credential[]
 }
 
 export interface Destination {
@@ -28,11 +39,16 @@ export interface Destination {
   readonly keys: readonly Buffer[]
   readonly headers: Readonly<Record<string, string>>
   readonly allowsPrivate: boolean
+  readonly timeoutMs: Millis | undefined
+  readonly quotesKey: boolean
+  readonly mask: Mask
 }
 
 export type Destinations = ReadonlyMap<string, Destination>
 
-const FIELDS = ['url', 'classes', 'secret', 'headers', 'private']
+const FIELDS = ['url', 'classes', 'secret', 'headers', 'private', 'timeout', 'quoteKey', 'mask', 'reveal']
+
+const LONGEST_TIMEOUT_MS = 600_000
 
 /** Headers that the node sets. */
 const OWN_HEADERS =
@@ -57,9 +73,12 @@ export function destinationsOf(given: unknown = {}): Destinations {
   )
 }
 
-/** For each destination, the classes that may use it. This is all that the cores learn about destinations. */
-export function usersOf(destinations: Destinations): DestinationUsers {
-  return Object.fromEntries([...destinations].map(([name, { classes }]) => [name, classes]))
+/** All that the cores learn about destinations. */
+export function settingsOf(all: Destinations): Pick<NodeOptions, 'destinations' | 'destinationTimeouts'> {
+  return {
+    destinations: Object.fromEntries([...all].map(([name, { classes }]) => [name, classes])),
+    destinationTimeouts: new Map([...all].map(([name, { timeoutMs }]) => [name, timeoutMs]))
+  }
 }
 
 function destinationOf(options: unknown): Destination {
@@ -68,6 +87,7 @@ function destinationOf(options: unknown): Destination {
   if (unknown !== undefined)
     throw invalid(`there is no field "${unknown}"; the fields are ${FIELDS.join(', ')}`)
   const { classes, secret = [], headers = {}, private: allowsPrivate = false } = options
+  const { timeout, quoteKey = false, mask = [], reveal = [] } = options
   const url = URL.parse(readCredential(options.url, '"url"'))
   if (url === null || !/^https?:$/.test(url.protocol))
     throw invalid('"url" has to begin with https:// or http://')
@@ -80,14 +100,34 @@ function destinationOf(options: unknown): Destination {
   )
     throw invalid('"classes" has to list the classes that may use it, or "*" for all ordered objects')
   if (typeof allowsPrivate !== 'boolean') throw invalid('"private" has to be true or false')
+  if (typeof quoteKey !== 'boolean') throw invalid('"quoteKey" has to be true or false')
   if (!isPlainObject(headers)) throw invalid('"headers" has to be an object')
+  const secrets = readAll(secret, '"secret"')
+  const sent = Object.entries(headers).map(([name, given]) => headerOf(name, given))
+  const [masked, revealed] = [readAll(mask, '"mask"'), readAll(reveal, '"reveal"')]
+  if (masked.some(({ length }) => length < SHORTEST_CREDENTIAL))
+    throw invalid(`each text of "mask" needs at least ${SHORTEST_CREDENTIAL} characters`)
+  const found = credentialsIn(url, sent).filter((one) => !revealed.some((text) => text.includes(one)))
   return {
     url,
     classes,
-    keys: [secret].flat().map((one) => signingKeyOf(readCredential(one, '"secret"'))),
-    headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => headerOf(name, value))),
-    allowsPrivate: allowsPrivate || url.hostname === 'localhost'
+    keys: secrets.map(signingKeyOf),
+    headers: Object.fromEntries(sent.map(({ name, value }) => [name.toLowerCase(), value])),
+    allowsPrivate: allowsPrivate || url.hostname === 'localhost',
+    timeoutMs: timeout === undefined ? undefined : timeoutOf(timeout),
+    quotesKey: quoteKey,
+    mask: new Mask([...found, ...masked, ...secrets.map((one) => one.replace(/^whsec_/, ''))])
   }
+}
+
+function timeoutOf(given: unknown): Millis {
+  try {
+    const ms = durationMs(given as string | number)
+    if (ms >= 100 && ms <= LONGEST_TIMEOUT_MS) return ms
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+  }
+  throw invalid('"timeout" has to be from 100 ms to ten minutes: text such as "90s", or milliseconds')
 }
 
 function signingKeyOf(secret: string): Buffer {
@@ -99,7 +139,7 @@ function signingKeyOf(secret: string): Buffer {
   )
 }
 
-function headerOf(name: string, given: unknown): [string, string] {
+function headerOf(name: string, given: unknown): Header {
   if (OWN_HEADERS.test(name)) throw invalid(`the node sets the header ${name} itself`)
   const value = readCredential(given, 'each header')
   try {
@@ -108,7 +148,11 @@ function headerOf(name: string, given: unknown): [string, string] {
   } catch {
     throw invalid('a header has a character that HTTP does not allow')
   }
-  return [name.toLowerCase(), value]
+  return { name, value, isHidden: typeof given !== 'string' }
+}
+
+function readAll(given: unknown, what: string): string[] {
+  return [given].flat().map((one) => readCredential(one, what))
 }
 
 function readCredential(credential: unknown, what: string): string {

@@ -7,7 +7,15 @@ import { lookup } from 'node:dns/promises'
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { wallMs } from '@halley/clock'
-import { checkAnswer, encodeValue, ModelError, parseJsonText, SEND_BYTES, urlOf } from '@halley/model'
+import {
+  checkAnswer,
+  encodeValue,
+  type MissingBody,
+  ModelError,
+  parseJsonText,
+  SEND_BYTES,
+  urlOf
+} from '@halley/model'
 import type { Webhook, WebhookResult } from '@halley/node'
 import { OWN_VERSION } from '../versions.ts'
 import { checkedLookup, PrivateAddress, type Resolve } from './addresses.ts'
@@ -15,9 +23,6 @@ import type { Destination, Destinations } from './destinations.ts'
 
 /** An idle connection is closed before most servers close it, so that few requests meet a connection that is closing. */
 const IDLE_MS = 2_000
-
-/** Shorter values, such as a version in a header, are no credentials, and masking them would garble responses. */
-const MIN_CREDENTIAL_CHARACTERS = 12
 
 export class Poster {
   readonly #targets: ReadonlyMap<string, Destination & { readonly agent: http.Agent }>
@@ -54,12 +59,12 @@ export class Poster {
           .on('close', () => reject(new Error('closed')))
           .end(body)
       })
-      return resultOf(response, await bodyOf(response), target, now())
+      const received = await bodyOf(response)
+      // A body without a length ends with its connection, also if the time-out has closed that.
+      return resultOf(response, signal.aborted ? 'cut-off' : received, target, now())
     } catch (error) {
       return {
-        problem: signal.aborted
-          ? `the destination gave no complete answer within ${timeoutMs} ms`
-          : problemOf(error)
+        problem: signal.aborted ? `the destination gave no answer within ${timeoutMs} ms` : problemOf(error)
       }
     }
   }
@@ -71,7 +76,7 @@ export class Poster {
 
 function headersOf(
   { id, body, contentType }: Webhook,
-  { headers, keys }: Destination,
+  { headers, keys, quotesKey }: Destination,
   now: number
 ): Record<string, string> {
   const timestamp = String(Math.floor(now / 1_000))
@@ -86,52 +91,46 @@ function headersOf(
     ...(body === undefined
       ? {}
       : { 'content-type': String(contentType), 'content-length': String(body.length) }),
-    'idempotency-key': id,
+    'idempotency-key': quotesKey ? `"${id}"` : id,
     'webhook-id': id,
     'webhook-timestamp': timestamp,
     ...(signatures.length === 0 ? {} : { 'webhook-signature': signatures.join(' ') })
   }
 }
 
-/** Undefined if it is too large. The connection is then closed. */
-async function bodyOf(response: IncomingMessage): Promise<Buffer | undefined> {
+/** The status stands even if the body is lost. The connection is then closed. */
+async function bodyOf(response: IncomingMessage): Promise<Buffer | MissingBody> {
   const chunks: Buffer[] = []
   let bytes = 0
-  for await (const chunk of response) {
-    bytes += chunk.length
-    if (bytes > SEND_BYTES) return undefined
-    chunks.push(chunk)
+  try {
+    for await (const chunk of response) {
+      bytes += chunk.length
+      if (bytes > SEND_BYTES) return 'too-large'
+      chunks.push(chunk)
+    }
+  } catch {
+    // A part of a body would mislead the handler, and may end in a part of a credential, which no mask finds.
+    return 'cut-off'
   }
   return Buffer.concat(chunks)
 }
 
 function resultOf(
   { statusCode: status = 0, headers }: IncomingMessage,
-  bytes: Buffer | undefined,
-  target: Destination,
+  body: Buffer | MissingBody,
+  { mask }: Destination,
   now: number
 ): WebhookResult {
   const head = { status, retryAfterMs: retryAfterOf(headers['retry-after'] ?? '', now) }
-  if (bytes === undefined) return { ...head, isTooLarge: true }
-  if (bytes.length === 0) return head
-  return { ...head, body: encodedBody(masked(bytes, target), headers['content-type'] ?? '') }
+  if (typeof body === 'string') return { ...head, missingBody: body }
+  if (body.length === 0) return head
+  return { ...head, body: encodedBody(mask.apply(body), headers['content-type'] ?? '') }
 }
 
 /** Seconds, or a date. */
 function retryAfterOf(header: string, now: number): number | undefined {
   const ms = /^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - now
   return Number.isNaN(ms) ? undefined : Math.max(0, ms)
-}
-
-function masked(bytes: Buffer, { url, headers }: Destination): Buffer {
-  // An error page may quote the path of a URL that is itself the credential.
-  const parts = [...Object.values(headers).flatMap((value) => value.split(' ')), ...url.searchParams.values()]
-  const credentials = [...parts, ...url.pathname.split('/').filter((segment) => /\d/.test(segment))]
-  let text = bytes.toString('latin1')
-  for (const credential of credentials.filter(({ length }) => length >= MIN_CREDENTIAL_CHARACTERS))
-    for (const form of [credential, encodeURIComponent(credential), credential.replaceAll('/', '\\/')])
-      text = text.replaceAll(form, '***')
-  return Buffer.from(text, 'latin1')
 }
 
 /** JSON if it says so and a handler can receive it without loss. Otherwise text, or bytes if it is not UTF-8. */

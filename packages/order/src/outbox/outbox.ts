@@ -43,7 +43,7 @@ import {
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isPassing, type MailParts, type WebhookResult } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
-import { BACKOFF, backoffMs, judge } from './retries.ts'
+import { BACKOFF, backoffMs, judge, meaningOf } from './retries.ts'
 
 type Done = Parameters<Serve<Entry>>[1]
 
@@ -59,6 +59,12 @@ const WEBHOOK_SLOTS = 32
  */
 const PROMPT_MS = 1_000
 const LINGERING = 128
+
+/** No attempt is expected to run this long at its destination. A 409 that lasts longer is a conflict of another kind. */
+const OVERLAP_MS = 3_600_000
+
+/** The poster gets this long to report a response whose body was still arriving when the time was up. */
+const GRACE_MS = 100
 
 /** Sends that one entry cancels. */
 const CANCELLED = 200
@@ -81,6 +87,7 @@ export class Outbox {
     this.#parts = parts
     this.pending = new Pending(parts)
     const inherited = [...this.pending.entries]
+    for (const entry of inherited) entry.isInherited = true
     // The log may end with entries of earlier terms that are not committed yet.
     this.#afterCommit(() => {
       for (const { serial, damage } of this.pending.damaged) {
@@ -247,7 +254,11 @@ export class Outbox {
     if (request === undefined) return this.#settle(lane, [[entry, LOST]], done)
     const ended = (result: WebhookResult): void => {
       if (entry.isRemoved) return done()
-      const { answer, retryInMs } = judge(result)
+      const now = this.#parts.now()
+      entry.conflictSince =
+        'status' in result && result.status === 409 ? (entry.conflictSince ?? now) : undefined
+      const isRetry = attempts > 0 || entry.isInherited === true
+      const { answer, retryInMs } = judge(result, isRetry && now - (entry.conflictSince ?? now) < OVERLAP_MS)
       if (retryInMs === undefined || attempts + 1 >= maxAttempts)
         return this.#settle(lane, [[entry, answer]], done)
       const pauseMs = Math.max(retryInMs, this.#failed(entry, answer.error as SendError, 'long'))
@@ -261,7 +272,7 @@ export class Outbox {
         problem: `the node that leads the object's group has no destination ${destination} for it`
       })
     counts.add('webhookAttempts')
-    const timeoutMs = options.webhookTimeoutMs
+    const timeoutMs = options.destinationTimeouts?.get(destination) ?? options.webhookTimeoutMs
     const abandon = couriers.post(
       { ...request, id: this.pending.idOf(entry), from, destination, method, timeoutMs },
       this.#whileLeading((result) => {
@@ -279,9 +290,9 @@ export class Outbox {
       this.#lingering++
       free(0)
     })
-    const cancel = this.#later(timeoutMs, () => {
+    const cancel = this.#later(timeoutMs + GRACE_MS, () => {
       abandon()
-      ended({ problem: `the destination gave no complete answer within ${timeoutMs} ms` })
+      ended({ problem: `the destination gave no answer within ${timeoutMs} ms` })
     })
   }
 
@@ -294,7 +305,8 @@ export class Outbox {
     const changes = settled.flatMap(([entry, answer]) => {
       if (entry.isRemoved) return []
       const { wantsAnswer, allowance } = entry.envelope
-      const failure = answer.error === undefined ? [] : this.#giveUp(entry, answer.error)
+      const { error } = meaningOf(answer)
+      const failure = error === undefined ? [] : this.#giveUp(entry, error)
       const left = answer.hasSent ? allowance - lent(entry.envelope) : allowance
       return [
         ...failure,
@@ -303,9 +315,10 @@ export class Outbox {
     })
     store.append(changes)
     this.#afterCommit(() => {
-      for (const [entry, { error }] of settled) {
+      for (const [entry, answer] of settled) {
         const { kind, wantsAnswer } = entry.envelope
-        if (error === undefined) counts.add(kind === 'message' ? 'messagesDelivered' : 'webhooksDelivered')
+        if (meaningOf(answer).error === undefined)
+          counts.add(kind === 'message' ? 'messagesDelivered' : 'webhooksDelivered')
         lane.delete(entry)
         this.#unanswered.delete(entry)
         if (wantsAnswer) this.#enqueue(entry)
@@ -361,13 +374,22 @@ export class Outbox {
   #argumentOf(entry: Entry): Uint8Array {
     const { kind, to, method } = entry.envelope
     const { content, context } = this.pending.contentOf(entry)
-    const { status, value, error } = this.pending.answerOf(entry)
+    const stored = this.pending.answerOf(entry)
+    const { status, value } = stored
     const [sent, own, got] = [content, context, value].map(decoded)
     const parts =
       kind === 'message'
         ? { args: sent, value: got }
         : { path: (sent as WebhookContent).path, status, body: got }
-    const answer = { kind, id: this.pending.idOf(entry), to, method, ...parts, context: own, error }
+    const answer = {
+      kind,
+      id: this.pending.idOf(entry),
+      to,
+      method,
+      ...parts,
+      context: own,
+      ...meaningOf(stored)
+    }
     return encodeValue(answer, 'the answer', PLAIN_VALUE_BYTES)
   }
 

@@ -3,12 +3,12 @@ import {
   type Caller,
   type ClassVersion,
   type ClientResponse,
-  type DestinationUsers,
   type EncodedValue,
   type Failure,
   type GetRequest,
   type Key,
   type Millis,
+  type MissingBody,
   NOT_THE_HANDLERS_FAULT,
   type NodeId,
   type SendError,
@@ -16,7 +16,7 @@ import {
 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import type { Store } from '../objects/store.ts'
-import type { OrderCounts } from '../options.ts'
+import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
 import { type Delivered, type Delivery, sendError } from './format.ts'
 
@@ -34,12 +34,12 @@ export interface Webhook extends WebhookContent {
 export type WebhookResult =
   | {
       readonly status: number
-      /** Absent if it is empty or too large. */
+      /** Absent if it is empty or missing. */
       readonly body?: EncodedValue | undefined
-      readonly isTooLarge?: boolean
+      readonly missingBody?: MissingBody
       readonly retryAfterMs?: Millis | undefined
     }
-  /** Why there is no complete response. `isFinal`: another attempt would have the same problem. */
+  /** Why there is no response. `isFinal`: another attempt would have the same problem. */
   | { readonly problem: string; readonly isFinal?: boolean }
 
 /** The version that an instance should have, or why there is none: CLASS_UNKNOWN, OUTBOX_UNSUPPORTED, or a failure that will pass. */
@@ -72,7 +72,7 @@ export interface MailParts {
   readonly groups: number
   /** The id of the founding. */
   readonly actor: string
-  readonly options: { readonly destinations?: DestinationUsers; readonly webhookTimeoutMs: Millis }
+  readonly options: OrderOptions
   readonly store: Store
   readonly leader: Leader
   readonly counts: OrderCounts

@@ -39,6 +39,10 @@ export interface Entry {
   isRemoved?: true
   /** When this leader first ran its onAnswer. */
   triedSince?: Millis
+  /** An earlier leader, or another cluster, may have made an attempt that it did not record. */
+  isInherited?: true
+  /** Since when its destination has answered nothing but 409 to this leader. */
+  conflictSince?: Millis | undefined
 }
 
 interface Box {
@@ -149,6 +153,7 @@ export class Pending {
     const { id, envelope, answer } = send
     const entry = {
       serial,
+      isInherited: true as const,
       envelope: { ...envelope, born, bytes: bytesOf(send), isAnswered: answer !== undefined }
     }
     this.#enter(entry)

@@ -1,5 +1,5 @@
 // When the outbox tries again, and what the response to a webhook means.
-import { type Millis, SEND_BYTES, sha256 } from '@halley/model'
+import { type Millis, type MissingBody, SEND_BYTES, type SendError, sha256 } from '@halley/model'
 import { type Answer, sendError } from './format.ts'
 import type { WebhookResult } from './parts.ts'
 
@@ -22,28 +22,45 @@ export function backoffMs(kind: keyof typeof BACKOFF, attempts: number, name: st
   return Math.min(firstMs * 2 ** (attempts - 1), longestMs) * (1 + jitter)
 }
 
-/** The answer if this attempt is the last one, and the least pause if another one could help. */
-export function judge(result: WebhookResult): { readonly answer: Answer; readonly retryInMs?: Millis } {
+/**
+ * The answer if this attempt is the last one, and the least pause if another one could help.
+ * @param mayOverlap an earlier attempt may still be running at the destination
+ */
+export function judge(
+  result: WebhookResult,
+  mayOverlap: boolean
+): { readonly answer: Answer; readonly retryInMs?: Millis } {
   if ('problem' in result)
     return {
       answer: { error: sendError('WEBHOOK_FAILED', result.problem) },
       ...(result.isFinal ? {} : { retryInMs: 0 })
     }
-  const { status, body: value, isTooLarge, retryAfterMs } = result
-  if (status >= 200 && status < 300) {
-    const message = `the destination answered ${status}, with a body of more than ${SEND_BYTES} bytes`
-    return {
-      answer: { status, value, error: isTooLarge ? sendError('VALUE_TOO_LARGE', message) : undefined }
-    }
-  }
+  const { status, body: value, missingBody, retryAfterMs } = result
+  const missing = missingBody && MISSING[missingBody]
+  const said = `the destination answered ${status}${missing?.message ?? ''}`
+  if (isSuccess(status)) return { answer: { status, value, error: missing && sendError(missing.code, said) } }
+  // The IETF's draft for Idempotency-Key has a destination answer 409 while it works on an earlier request with the same key.
+  const isRunning = status === 409 && (mayOverlap || retryAfterMs !== undefined)
   const redirect = status >= 300 && status < 400 ? '; redirects are not followed' : ''
-  const answer = {
-    status,
-    value,
-    error: sendError('WEBHOOK_FAILED', `the destination answered ${status}${redirect}`)
-  }
-  // With Retry-After, a 409 says that an earlier attempt with the same key is still in flight.
-  const mayPass =
-    status >= 500 || status === 408 || status === 429 || (status === 409 && retryAfterMs !== undefined)
+  const note = isRunning ? '; an earlier attempt may still be running' : redirect
+  const answer = { status, value, error: sendError('WEBHOOK_FAILED', said + note) }
+  const mayPass = status >= 500 || status === 408 || status === 429 || isRunning
   return mayPass ? { answer, retryInMs: Math.min(retryAfterMs ?? 0, RETRY_AFTER_MS) } : { answer }
+}
+
+/** Stored answers and exports have no field for a missing body. So a success carries it as an error, which `meaningOf` takes out again. */
+const MISSING: Record<MissingBody, SendError> = {
+  'too-large': { code: 'VALUE_TOO_LARGE', message: `, with a body of more than ${SEND_BYTES} bytes` },
+  'cut-off': { code: 'WEBHOOK_FAILED', message: ', with a body that was cut off' }
+}
+
+/** Why the send has failed, or why a webhook that has succeeded has no body. */
+export function meaningOf({ status, error }: Answer): { error?: SendError; missingBody?: MissingBody } {
+  if (error === undefined) return {}
+  if (!isSuccess(status ?? 0)) return { error }
+  return { missingBody: error.code === MISSING['too-large'].code ? 'too-large' : 'cut-off' }
+}
+
+function isSuccess(status: number): boolean {
+  return status >= 200 && status < 300
 }

@@ -1,0 +1,110 @@
+// Replaces the credentials that a response repeats with `***`, and leaves every other byte as it is.
+//
+// A service may escape what it repeats, for a URL, JSON or HTML, and may do so more than once. So the body is unescaped step by step, and
+// searched after each step. Each step remembers where its characters came from. All texts here have one character for each byte.
+
+/** A shorter credential would match ordinary words. */
+export const SHORTEST_CREDENTIAL = 6
+
+/** A shorter one is masked only where it is a whole word. */
+const UNMISTAKABLE = 12
+
+/** Enough for a URL in JSON that is quoted in a page. */
+const STEPS = 3
+
+const ESCAPE =
+  /%[0-9a-f]{2}|\\x[0-9a-f]{2}|\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}|\\u[0-9a-f]{4}|\\[\\/"'nrt]|&#x[0-9a-f]{1,5};|&#\d{1,6};|&(?:amp|lt|gt|quot|apos|sol|plus|equals);/gi
+
+const ENTITIES = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", sol: '/', plus: '+', equals: '=' }
+
+interface Decoded {
+  readonly text: string
+  /** For each character, and for the end: its position in the body. */
+  readonly origins: readonly number[]
+}
+
+export class Mask {
+  readonly #forms: readonly string[]
+
+  constructor(credentials: readonly string[]) {
+    const forms = credentials
+      .filter(({ length }) => length >= SHORTEST_CREDENTIAL)
+      // A header is sent as Latin-1.
+      .flatMap((credential) => [bytesOf(credential), credential])
+      .flatMap((credential) => decodings(credential).flatMap(({ text }) => formsOf(text)))
+    this.#forms = [...new Set(forms.map(withPluses))]
+  }
+
+  apply(body: Buffer): Buffer {
+    if (this.#forms.length === 0) return body
+    const original = body.toString('latin1')
+    const isMasked = new Uint8Array(body.length)
+    for (const { text, origins } of decodings(original)) {
+      const searched = withPluses(text)
+      for (const form of this.#forms)
+        for (let at = searched.indexOf(form); at >= 0; at = searched.indexOf(form, at + form.length)) {
+          const end = at + form.length
+          const isInWord = /[a-z0-9]/i.test(text.charAt(at - 1) + text.charAt(end))
+          if (form.length >= UNMISTAKABLE || !isInWord) isMasked.fill(1, origins[at], origins[end])
+        }
+    }
+    if (!isMasked.includes(1)) return body
+    const kept = Array.from(original, (byte, at) => (isMasked[at] ? (isMasked[at - 1] ? '' : '***') : byte))
+    return Buffer.from(kept.join(''), 'latin1')
+  }
+}
+
+/** The credential as it is, in hex, and in base64: alone, and at each of the three offsets that it can have in a longer text. */
+function formsOf(credential: string): string[] {
+  const bytes = Buffer.from(credential, 'latin1')
+  const embedded = [0, 1, 2].map((offset) =>
+    Buffer.concat([Buffer.alloc(offset), bytes])
+      .toString('base64')
+      .slice(Math.ceil((offset * 4) / 3), Math.floor(((offset + bytes.length) * 4) / 3))
+  )
+  const base64 = [bytes.toString('base64'), ...embedded.filter(({ length }) => length >= UNMISTAKABLE)]
+  const urlSafe = base64.map((text) => text.replaceAll('+', '-').replaceAll('/', '_'))
+  return [credential, bytes.toString('hex'), ...base64, ...urlSafe]
+    .flatMap((form) => [form, form.replace(/=+$/, '')])
+    .filter(({ length }) => length >= SHORTEST_CREDENTIAL)
+}
+
+/** The text, and what each step of unescaping makes of it. */
+function decodings(text: string): Decoded[] {
+  const all = [{ text, origins: Array.from({ length: text.length + 1 }, (_, at) => at) }]
+  for (let [last] = all; last !== undefined && all.length <= STEPS && last.text.search(ESCAPE) >= 0; ) {
+    last = unescaped(last)
+    all.push(last)
+  }
+  return all
+}
+
+function unescaped(before: Decoded): { text: string; origins: number[] } {
+  const origins: number[] = []
+  let read = 0
+  const text = before.text.replace(ESCAPE, (sequence, at: number) => {
+    const meant = meaningOf(sequence)
+    while (read < at) origins.push(before.origins[read++] as number)
+    for (const _ of meant) origins.push(before.origins[at] as number)
+    read += sequence.length
+    return meant
+  })
+  return { text, origins: origins.concat(before.origins.slice(read)) }
+}
+
+function meaningOf(sequence: string): string {
+  const lower = sequence.toLowerCase()
+  if (/^(%|\\x)/.test(lower)) return String.fromCharCode(Number.parseInt(lower.slice(-2), 16))
+  if (lower.startsWith('&#')) return bytesOf(String.fromCodePoint(Number(`0${lower.slice(2, -1)}`)))
+  if (lower.startsWith('&')) return ENTITIES[lower.slice(1, -1) as keyof typeof ENTITIES]
+  return lower === "\\'" ? "'" : bytesOf(JSON.parse(`"${lower}"`))
+}
+
+function bytesOf(text: string): string {
+  return Buffer.from(text).toString('latin1')
+}
+
+/** In a query, a plus stands for a space. */
+function withPluses(text: string): string {
+  return text.replaceAll(' ', '+')
+}
