@@ -134,6 +134,12 @@ tests:
       - { series: 'halley_ticks_failed_total', values: '0+10x60' }
     promql_expr_test:
       - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyTimersFail"}', value: 1 }] }
+  # A single timer of a class, at its longest pause.
+  - interval: 1m
+    input_series:
+      - { series: 'halley_ticks_failed_total', values: '7 8x4 9x4 10x4 11x4 12x4' }
+    promql_expr_test:
+      - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyTimersFail"}', value: 1 }] }
   - interval: 30s
     input_series:
       - { series: 'halley_ticks_put_off_total', values: '0+10x60' }

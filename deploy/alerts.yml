@@ -109,7 +109,7 @@ groups:
         expr: increase(halley_ticks_failed_total[10m]) > 0 or increase(halley_ticks_put_off_total[10m]) > 0
         for: 15m
         annotations:
-          summary: 'Timers keep failing, or cannot run, at {{ $labels.instance }}. See "halley status" and "halley logs KEY".'
+          summary: 'Timers keep failing, or cannot run, at {{ $labels.instance }}. See "halley class status CLASS", "halley status" and "halley logs KEY".'
 
       - alert: HalleyClockWrong
         expr: halley_clock_ahead_seconds != 0

@@ -249,12 +249,13 @@ function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'>
 }
 
 function isTimer(timer: Timer): boolean {
-  const { name, due, every, on, failures } = timer ?? {}
+  const { name, due, every, on, failures, scheduled } = timer ?? {}
   return (
     typeof name === 'string' &&
     isTime(due) &&
     (every === undefined || isTime(every)) &&
     (failures === undefined || isTime(failures)) &&
+    (scheduled === undefined || (isTime(scheduled) && every !== undefined)) &&
     (on === 'primary' || on === 'replica')
   )
 }

@@ -236,8 +236,8 @@ export function orderedObjects({
     groups: async () => Promise.all((await groups()).map((view) => withRaisedRevision(outbox, view))),
     recover
   }
-  const scanOrdered: Scan = async (prefix, cursor) => {
-    const page = await scanGroups(cursor, { prefix, withRecords: false }).catch((error: HalleyError) => {
+  const scanOrdered: Scan = async (prefix, cursor, withRecords = false) => {
+    const page = await scanGroups(cursor, { prefix, withRecords }).catch((error: HalleyError) => {
       if (error.code !== 'NOT_A_HOME') throw error
       return undefined
     })
@@ -247,7 +247,11 @@ export function orderedObjects({
       return { objects: [], silent: [`group ${group}`], next }
     }
     const { objects, unread, next } = page
-    const found = objects.map(({ key, codeHash = '' }) => ({ key, codeHashes: [codeHash] }))
+    const found = objects.map(({ key, codeHash = '', record }) => ({
+      key,
+      codeHashes: [codeHash],
+      timers: record?.siblings[0]?.timers ?? []
+    }))
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
   }
   return { api, scanOrdered, hasGroups: async () => (await groupCount()) > 0 }

@@ -9,6 +9,7 @@ import { packLocal, unpackLocal, unpackTicks } from '../src/stored/local-state.t
 import { compareWakes, readWake, wakeKey } from '../src/stored/wake-entry.ts'
 import { encodeValue } from '../src/values/value.ts'
 import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
+import { entriesOf, timersOf } from '../src/wire/timer-retries.ts'
 import { life, record } from './words.ts'
 
 function timer(name: string, due: number, every?: number, on: Timer['on'] = 'primary'): Timer {
@@ -115,6 +116,18 @@ describe('timers on the disk', () => {
     ]
     const object = timed('{a1} a1=x!timer', timers)
     assert.deepEqual(decodeRecord(encodeRecord(object)).siblings[0]?.timers, timers)
+  })
+
+  it('keep the retry of a repeating timer in an entry that earlier releases never run', () => {
+    const failing = { ...timer('a', 9_000, 60_000), failures: 3, scheduled: 5 }
+    const object = timed('{a1} a1=x!timer', [failing, timer('b', 7)])
+    assert.deepEqual(decodeRecord(encodeRecord(object)), object)
+    const [retry, ...known] = entriesOf([failing])
+    assert.deepEqual(known, [timer('a', 5, 60_000)])
+    assert.ok(retry !== undefined && retry.due > Date.UTC(4000, 0) && retry.every === undefined)
+    assert.deepEqual(timersOf([retry, timer('a', 60_005, 60_000)]), [timer('a', 60_005, 60_000)])
+    const full = Array.from({ length: 16 }, (_, at) => ({ ...failing, name: `t${at}` }))
+    assert.equal(entriesOf(full).length, 16)
   })
 
   it('are refused if they are malformed', () => {

@@ -36,7 +36,8 @@ export const OBJECTS_COUNTS = {
   selections: 'times that objects chose here, by their selectReplicas, who holds copies of them',
   selectionsFailed: 'runs of selectReplicas that failed, or named a node that is not among its neighbors',
   ticks: 'ticks of timers that ran here',
-  ticksFailed: 'ticks of timers whose onTimer failed: the timer continues, or is tried again if it runs once'
+  ticksFailed:
+    'ticks of timers whose onTimer failed. A class repeats them at least every five minutes, and `halley class status` names the instances'
 } as const
 
 export type ObjectsCounts = Counts<keyof typeof OBJECTS_COUNTS>

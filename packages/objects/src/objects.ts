@@ -49,7 +49,7 @@ import { DECLINED, needsNoHandler } from './events/get.ts'
 import { checkSends, sendingOf } from './events/mail.ts'
 import { withoutLocal } from './events/ordered.ts'
 import { checkSelection } from './events/select.ts'
-import { checkReplicaTick, countTick } from './events/tick.ts'
+import { checkTick, countTick } from './events/tick.ts'
 import { checkTimers, type TimersOptions } from './events/timers.ts'
 import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
 import type { Invocation, Outcome } from './invocation.ts'
@@ -607,7 +607,7 @@ const BACKLOG_MS = 5_000
 
 /** The outcome, or a failure if the handler did what its event does not allow. */
 function checkOutcome(invocation: Invocation, outcome: Outcome, options: TimersOptions): Outcome {
-  return checkSelection(invocation, checkReplicaTick(invocation, checkTimers(outcome, options)))
+  return checkSelection(invocation, checkTick(invocation, checkTimers(outcome, options)))
 }
 
 function uncertainWrite({ message }: Failure): Failure {

@@ -29,7 +29,13 @@ export function testClasses(
           copies.reduce((all, copy) => merge(all, copy), EMPTY_RECORD),
           wall()
         )
-        return live.length === 0 ? [] : { key, codeHashes: live.map(({ code }) => code?.hash ?? '') }
+        return live.length === 0
+          ? []
+          : {
+              key,
+              codeHashes: live.map(({ code }) => code?.hash ?? ''),
+              timers: live.flatMap(({ timers = [] }) => timers)
+            }
       })
       return { objects, silent: [] }
     },

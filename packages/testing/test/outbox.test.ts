@@ -457,6 +457,17 @@ test('an onAnswer that throws runs again after a deploy, and holds up no other a
   assert.equal((await world.stateOf('b')).notes.length, 2)
 })
 
+test('an answer waits through a version without onAnswer, and runs at once after the next deploy', async () => {
+  const { webhooks } = shop((attempt) => ({ status: attempt === 1 ? 429 : 200, retryAfter: 60 }))
+  await using world = await start({ webhooks, nodes: 1, n: 1 })
+  await world.call('a', 'hook', 'shop')
+  await world.node.classes.deploy('peer', { code: await peerCode() })
+  await world.network.advance('12m')
+  assert.match((await world.outboxOf('a'))?.waiting[0]?.error?.message ?? '', /has no onAnswer/)
+  await world.node.classes.rollback('peer')
+  assert.deepEqual(statusesOf(await world.settled('a', '20s')), [200])
+})
+
 test('what a deleted object has sent is delivered, and its successor gets no answer', async () => {
   const { requests, webhooks } = shop((attempt) => ({ status: attempt < 3 ? 503 : 200 }))
   await using world = await start({ webhooks })

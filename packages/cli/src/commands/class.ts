@@ -48,7 +48,7 @@ function addStatus(parent: Command, terminal: Terminal): Command {
   const command = parent
     .command('status')
     .description(
-      'Count the instances of a class by version, and name those whose upgrade failed. The exit code is 1 if there are any, or if nodes did not answer.'
+      'Count the instances of a class by version, and name those whose upgrade or timers fail. The exit code is 1 if an upgrade failed, or if nodes did not answer.'
     )
     .argument('<class>', 'name of the class', classArgument)
     .option('--wait', 'first wait until the idle instances have been upgraded')
@@ -192,8 +192,22 @@ function showStatus(status: ClassStatus): string {
     ...(failed.length === 0 ? [] : ['', 'These failed to upgrade, and keep working:', columns(failed)]),
     ...(failed.length > 0 && failed.length < outdated
       ? [`"halley class instances ${name} --outdated" lists all.`]
-      : [])
+      : []),
+    ...showFailingTimers(status)
   ].join('\n')
+}
+
+/** Nodes of earlier versions do not report them. */
+function showFailingTimers({ name, ordered, timersFailing, failingTimers = [] }: ClassStatus): string[] {
+  if (failingTimers.length === 0) return []
+  const rows = failingTimers.map(({ id, name, failures, due }) =>
+    [id, name, grouped(failures), new Date(due).toISOString()].map(printableLine)
+  )
+  return [
+    '',
+    `${plural(timersFailing, 'timer fails', 'timers fail')}. "halley logs ${name}/ID${ordered ? ' --ordered' : ''}" says why, and a deploy retries at once.`,
+    columns([['instance', 'timer', 'failures', 'next attempt'], ...rows])
+  ]
 }
 
 function showRemoval({ name, instances, versions, silent }: ClassStatus): string {

@@ -12,7 +12,7 @@ import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
 import { askObject } from '../objects.ts'
 import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
-import { aligned, columns, grouped, nearestLimit, printableLine } from '../print.ts'
+import { aligned, columns, grouped, nearestLimit, plural, printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 /** The gateway's answer. */
@@ -158,8 +158,10 @@ function showSend({ id, kind, to, method, sentAt, attempts, isAnswered, error }:
   return printableLine(`${what}, ${id}, sent ${new Date(sentAt).toISOString()}${why}`)
 }
 
-function showTimer({ name, due, every, on }: Timer): string {
+function showTimer({ name, due, every, on, failures }: Timer): string {
   const next = every === undefined ? 'once' : `every ${grouped(every)} ms`
   const where = on === 'primary' ? '' : ', separately at each replica'
-  return `${name}: ${new Date(due).toISOString()}, ${next}${where}`
+  const failed =
+    failures === undefined ? '' : `; has failed ${plural(failures, 'time')}, "halley logs" says why`
+  return `${name}: ${new Date(due).toISOString()}, ${next}${where}${failed}`
 }

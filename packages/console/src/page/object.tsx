@@ -539,7 +539,7 @@ function Timers({ timers }: { readonly timers: readonly Json[] }) {
     <Card title="Timers">
       {timers.length === 0 && <p class="quiet">None.</p>}
       <dl>
-        {timers.map(({ name, due, every, on }) => (
+        {timers.map(({ name, due, every, on, failures }) => (
           <Fragment key={name}>
             <dt>
               <Name text={name} />
@@ -548,6 +548,7 @@ function Timers({ timers }: { readonly timers: readonly Json[] }) {
               {relative(due)}
               {every !== undefined && `, every ${duration(every)}`}
               {on === 'replica' && ', at each copy'}
+              {failures !== undefined && `. Failed attempts: ${failures}`}
             </dd>
           </Fragment>
         ))}

@@ -66,6 +66,9 @@ const STATUS: RouteDescription = {
     outdated: 'number of those that are yet to get the version that they should have',
     failures:
       'of up to 20 whose upgrade failed: `id`, `code` and `message`. They keep working with their version',
+    timersFailing: 'number of timers whose last tick [has failed](timers.md#when-a-tick-fails)',
+    failingTimers:
+      'of up to 20 of them: the `id` of the instance, `name`, `failures`, and when the retry is `due`',
     silent: SILENT
   },
   errors: ['a class'],

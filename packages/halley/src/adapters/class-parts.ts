@@ -47,7 +47,11 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
       const { objects, silent, next } = await exportPage(cursor)
       const found = objects
         .filter(({ key }) => key.startsWith(prefix))
-        .map(({ key, versions }) => ({ key, codeHashes: versions.map(({ code = '' }) => sha256(code)) }))
+        .map(({ key, versions }) => ({
+          key,
+          codeHashes: versions.map(({ code = '' }) => sha256(code)),
+          timers: versions.flatMap(({ timers = [] }) => timers)
+        }))
       return { objects: found, silent, next }
     },
     warn,

@@ -103,6 +103,16 @@ export interface FailedUpgrade {
   readonly message: string
 }
 
+export interface FailingTimer {
+  /** Of the instance. */
+  readonly id: string
+  readonly name: string
+  /** Ticks that have failed in a row. */
+  readonly failures: number
+  /** When it is tried again, in milliseconds since 1970. */
+  readonly due: number
+}
+
 export interface ClassStatus extends ClassView {
   readonly versions: readonly (VersionView & { readonly instances: number })[]
   readonly instances: number
@@ -110,6 +120,9 @@ export interface ClassStatus extends ClassView {
   readonly outdated: number
   /** Up to 20 of these that the sweep could not upgrade. They keep working with their version. */
   readonly failures: readonly FailedUpgrade[]
+  /** The number of timers whose last tick has failed, and up to 20 of them. */
+  readonly timersFailing: number
+  readonly failingTimers: readonly FailingTimer[]
   /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
 }

@@ -18,6 +18,7 @@ import type {
 } from './api.ts'
 import { Calls, receiverOf, usable } from './calls.ts'
 import { Catalog, type Records } from './catalog.ts'
+import { FailingTimers } from './failing-timers.ts'
 import type { ClassParts } from './parts.ts'
 import {
   type ClassRecord,
@@ -176,9 +177,11 @@ export class NodeClasses {
     const record = await this.#findRecord(name, true)
     const counts = new Map<number, number>()
     const failures: FailedUpgrade[] = []
+    const failingTimers = new FailingTimers()
     const silent = new Set<string>()
     let [instances, outdated] = [0, 0]
-    for await (const page of this.#instancePages(name, record)) {
+    for await (const page of this.#instancePages(name, record, undefined, true)) {
+      failingTimers.add(name, page.objects)
       for (const node of page.silent) silent.add(node)
       for (const { id, version, isOutdated } of page.instances) {
         counts.set(version, (counts.get(version) ?? 0) + 1)
@@ -189,7 +192,15 @@ export class NodeClasses {
       }
     }
     const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
-    return { ...viewOf(name, record), versions, instances, outdated, failures, silent: [...silent] }
+    return {
+      ...viewOf(name, record),
+      versions,
+      instances,
+      outdated,
+      failures,
+      ...failingTimers.status,
+      silent: [...silent]
+    }
   }
 
   async #instances(
@@ -207,9 +218,9 @@ export class NodeClasses {
     return { instances, silent }
   }
 
-  async *#instancePages(name: string, record: ClassRecord, from?: string) {
+  async *#instancePages(name: string, record: ClassRecord, from?: string, withTimers = false) {
     const versionOf = versionReader(record)
-    for await (const { objects, silent, next } of scan(this.#parts, name, record, from)) {
+    for await (const { objects, silent, next } of scan(this.#parts, name, record, from, withTimers)) {
       const instances = objects.flatMap(({ key, codeHashes }) => {
         const version = versionOf(codeHashes)
         if (version === undefined) return []
@@ -219,7 +230,7 @@ export class NodeClasses {
           isOutdated: version < targetOf(record, key).version
         }
       })
-      yield { instances, silent, next }
+      yield { instances, objects, silent, next }
     }
   }
 

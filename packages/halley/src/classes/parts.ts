@@ -1,5 +1,6 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
 // real node and a simulated one (halley-dht/testing) each provide them.
+import type { Timer } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import type { Client } from '../client.ts'
 
@@ -33,11 +34,15 @@ export interface ClassParts {
 }
 
 /** One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be empty. */
-export type Scan = (prefix: string, cursor?: string) => Promise<ScannedPage>
+export type Scan = (prefix: string, cursor?: string, withTimers?: boolean) => Promise<ScannedPage>
 
 export interface ScannedPage {
-  /** With the hash of the code of each concurrent version. */
-  readonly objects: readonly { readonly key: string; readonly codeHashes: readonly string[] }[]
+  /** With the hash of the code of each concurrent version, and at least on request with their timers. */
+  readonly objects: readonly {
+    readonly key: string
+    readonly codeHashes: readonly string[]
+    readonly timers?: readonly Timer[]
+  }[]
   /** Nodes that did not answer or refused, and groups that refused, as `group 3`. */
   readonly silent: readonly string[]
   /** The cursor of the next page, if there is one. */

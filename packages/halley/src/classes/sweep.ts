@@ -33,11 +33,16 @@ export async function* scan(
   parts: ClassParts,
   name: string,
   { ordered }: ClassRecord,
-  from?: string
+  from?: string,
+  withTimers = false
 ): AsyncIterable<ScannedPage> {
   let cursor = from
   do {
-    const page: ScannedPage = await (ordered ? parts.scanOrdered : parts.scanPlain)(`${name}/`, cursor)
+    const page: ScannedPage = await (ordered ? parts.scanOrdered : parts.scanPlain)(
+      `${name}/`,
+      cursor,
+      withTimers
+    )
     yield page
     cursor = page.next
   } while (cursor !== undefined)

@@ -7,7 +7,7 @@
 // The result depends only on the versions, so all nodes with the same versions agree.
 import type { Key } from '../key.ts'
 import type { NodeId } from '../request.ts'
-import { unpackTicks } from '../stored/local-state.ts'
+import { type Ticks, unpackTicks } from '../stored/local-state.ts'
 import type { Millis } from '../time.ts'
 import type { Sibling } from './record.ts'
 import { dueAtReplica, type Timer } from './timer.ts'
@@ -17,11 +17,18 @@ export function mergeTimers(versions: readonly Pick<Sibling, 'timers'>[]): reado
   const byName = new Map<string, Timer>()
   for (const { timers = [] } of versions)
     for (const timer of timers) {
-      const earlier = byName.get(timer.name)?.due ?? timer.due
-      const due = timer.every === undefined ? Math.min(earlier, timer.due) : Math.max(earlier, timer.due)
-      byName.set(timer.name, { ...timer, due })
+      const earlier = byName.get(timer.name)
+      byName.set(timer.name, earlier === undefined ? timer : merged(earlier, timer))
     }
   return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+function merged(earlier: Timer, later: Timer): Timer {
+  if (later.every === undefined) return { ...later, due: Math.min(earlier.due, later.due) }
+  const [before, after] = [earlier.scheduled ?? earlier.due, later.scheduled ?? later.due]
+  if (before <= after) return later
+  const { failures: _, scheduled: __, ...timer } = later
+  return { ...timer, due: before }
 }
 
 /** The tolerated clock skew between coordinators. */
@@ -71,16 +78,28 @@ export function wakesOf(
   let [primary, replica] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]
   for (const timer of mergeTimers(values)) {
     if (timer.on === 'primary') primary = Math.min(primary, timer.due)
-    else
-      replica = Math.min(
-        replica,
-        dueAtReplica(`${node}\n${key}`, timer, ticksRun.get(timer.name)) ?? Number.POSITIVE_INFINITY
-      )
+    else replica = Math.min(replica, nextAtReplica(`${node}\n${key}`, values, timer, ticksRun) ?? replica)
   }
   return {
     ...(primary < Number.POSITIVE_INFINITY ? { primary } : {}),
     ...(replica < Number.POSITIVE_INFINITY ? { replica } : {})
   }
+}
+
+/** When a timer with on: 'replica' runs next at a node: when it is due, or when its failed tick is tried again. */
+export function nextAtReplica(
+  id: string,
+  versions: readonly Sibling[],
+  timer: Timer,
+  ticks: Ticks
+): Millis | undefined {
+  const due = dueAtReplica(id, timer, ticks.get(timer.name))
+  return due === undefined ? undefined : Math.max(due, ticks.get(retryName(versions, timer.name)) ?? 0)
+}
+
+/** The name under which a replica notes among its ticks when it tries a failed one again. New code finds no note, and tries at once. */
+export function retryName(versions: readonly Sibling[], name: string): string {
+  return `\0${versions.at(-1)?.code?.hash.slice(0, 8)}${name}`
 }
 
 /** The earlier of the two times. */

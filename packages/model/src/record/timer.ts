@@ -23,8 +23,10 @@ export interface Timer {
   /** The interval between ticks in milliseconds. Absent if the timer runs only once. */
   readonly every?: Millis
   readonly on: TimerPlace
-  /** How often a timer that runs only once has failed. */
+  /** How often its tick has failed in a row. `due` is then the time of the retry. */
   readonly failures?: number
+  /** With the `failures` of a repeating timer: when the tick that fails was due. The schedule continues from there. */
+  readonly scheduled?: Millis
   /** This is the default timer of an object that defines `onTimer` and sets no timer itself. */
   readonly given?: true
 }

@@ -18,6 +18,7 @@ import type { Actor, Dot, VersionVector } from '../record/version.ts'
 import type { NodeId } from '../request.ts'
 import { type Reader, WireError } from './reader.ts'
 import { TextCache } from './text-cache.ts'
+import { entriesOf, timersOf } from './timer-retries.ts'
 import type { Writer } from './writer.ts'
 
 /** A mutable version of a type, so that a decoder can add optional fields. */
@@ -91,11 +92,12 @@ const PLACES = ['primary', 'replica'] as const
  * number of timers · for each: flags (every, failures) · name · due · place (1 byte) · every · failures
  *
  * Only timers that run once have failures. On a repeating timer, `failures: 1` stands for `given`, which marks the default timer. The first
- * release passes that on unchanged.
+ * release passes that on unchanged. The failures of a repeating timer are in a further entry (`entriesOf`).
  */
 export function writeTimers(to: Writer, timers: readonly Timer[]): void {
-  to.varint(timers.length)
-  for (const { name, due, every, on, given, failures = given && 1 } of timers) {
+  const entries = entriesOf(timers)
+  to.varint(entries.length)
+  for (const { name, due, every, on, given, failures = given && 1 } of entries) {
     to.byte((every === undefined ? 0 : EVERY) | (failures === undefined ? 0 : FAILURES))
     to.text(name)
     to.varint(due)
@@ -106,7 +108,7 @@ export function writeTimers(to: Writer, timers: readonly Timer[]): void {
 }
 
 export function readTimers(from: Reader): readonly Timer[] {
-  return from.list('timers', TIMERS, () => {
+  const entries = from.list('timers', TIMERS, () => {
     const flags = from.flags('the timer', EVERY | FAILURES)
     const timer: Draft<Timer> = {
       name: from.utf8('the name of a timer', TIMER_NAME_BYTES),
@@ -121,6 +123,7 @@ export function readTimers(from: Reader): readonly Timer[] {
     }
     return timer
   })
+  return timersOf(entries)
 }
 
 /** the COORDINATE_DIMENSIONS numbers of the vector · height · error. Each is a float32, which holds them exactly; see `roundCoordinate`. */

@@ -139,7 +139,11 @@ function upgradedVersion(
 ): Sibling {
   const { handlers, state } = outcome
   // Pretend that the former code had an onTimer, so that the upgrade does not add the default timer `tick`.
-  const former = { timers, handlers: [...(version.code?.handlers ?? []), 'onTimer'] }
+  const former = {
+    timers,
+    handlers: [...(version.code?.handlers ?? []), 'onTimer'],
+    isInstance: true as const
+  }
   const code = { ...codeOf(terms), handlers }
   return { ...version, ...upgradedTimers(outcome, former, timerContext), code, state, writtenAt: now }
 }

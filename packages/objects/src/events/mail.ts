@@ -39,6 +39,14 @@ export function mailStep(ctx: EventContext<GetRequest>, { event, argument, born 
     return { do: 'fail', failure: noReceiver(bareKey(request.key), false) }
   const hasHandler =
     version?.code !== undefined && handles(version, event === 'message' ? 'onMessage' : 'onAnswer')
+  // The version that sent it had an onAnswer, so the answer waits for a deploy like one on which onAnswer throws.
+  if (
+    event === 'answer' &&
+    !hasHandler &&
+    version?.born === born &&
+    parseStub(version?.code?.source) !== undefined
+  )
+    return { do: 'fail', failure: NO_ANSWER_HANDLER }
   // An answer is dropped if its sender has no onAnswer, or has been deleted and created again: `born` is the id of its incarnation.
   if (event === 'answer' && (!hasHandler || version.born !== born))
     return { do: 'commit', edits: [], quorum, answer: ({ context }) => ({ context }) }
@@ -51,6 +59,12 @@ export function mailStep(ctx: EventContext<GetRequest>, { event, argument, born 
   const edit = ownEdit(ctx, version, outcome)
   const replies = value === undefined ? [] : [{ value, dot: version.dot }]
   return { do: 'commit', edits: edit ? [edit] : [], quorum, answer: ({ context }) => ({ context, replies }) }
+}
+
+const NO_ANSWER_HANDLER: Failure = {
+  code: 'METHOD_UNKNOWN',
+  message:
+    'this version of the class has no onAnswer. Deploy one that has, or give the answer up with "halley cancel"'
 }
 
 /** An answer that cannot be delivered fails its message. Otherwise the sender would get an error for a message that took effect. */

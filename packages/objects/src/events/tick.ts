@@ -6,7 +6,7 @@
 //             committed.
 //   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with `local`.
 //
-// A tick whose onTimer fails still counts as run, so that an error does not stop the object's timers.
+// A tick whose onTimer fails changes nothing but its timer's next due time, so that it holds up none of the object's other timers.
 import {
   type Content,
   dueAtReplica,
@@ -14,7 +14,9 @@ import {
   type Failure,
   mergeTimers,
   NOT_THE_HANDLERS_FAULT,
-  type NodeId,
+  nextAtReplica,
+  parseStub,
+  retryName,
   type Sibling,
   type Tick,
   type Ticks,
@@ -29,7 +31,9 @@ import type { TickRequest } from '../turn-request.ts'
 import { storeMergedStep } from './merge.ts'
 import {
   advance,
+  afterFailure,
   applyTimerActions,
+  retryPauseMs,
   SELECT_HANDLER,
   SELECT_TIMER,
   sorted,
@@ -59,7 +63,7 @@ function primaryStep(ctx: EventContext<TickRequest>): Step {
   if (timer === undefined || version === undefined) return storeMergedStep(ctx)
   const tick = tickOf(timer, now)
   const [outcome] = outcomes
-  if (outcome === undefined && handles(version, 'onTimer')) return invokeTick(ctx, version, tick)
+  if (outcome === undefined && takesTicks(version)) return invokeTick(ctx, version, tick)
   const after = contentAfter(ctx, version, tick, outcome)
   const isDeleted = outcome?.ok === true && outcome.deleteSelf
   const edit = {
@@ -79,7 +83,16 @@ function primaryStep(ctx: EventContext<TickRequest>): Step {
   }
 }
 
-// Without an onTimer the timer is removed, because it could never do anything.
+/** The tick of an instance without an onTimer runs, too. It fails (`checkTick`), so that it is logged and repeated. */
+function takesTicks(version: Sibling): boolean {
+  return handles(version, 'onTimer') || isInstance(version)
+}
+
+function isInstance({ code }: Sibling): boolean {
+  return parseStub(code?.source) !== undefined
+}
+
+// If no handler has run, the timer is removed, because it could never do anything.
 function contentAfter(
   ctx: EventContext,
   version: Sibling,
@@ -90,46 +103,65 @@ function contentAfter(
   const { now } = ctx
   if (outcome === undefined)
     return { content: { ...content, ...sorted((timers ?? []).filter(({ name }) => name !== tick.name)) } }
-  const withoutChanges = { ...content, ...sorted(advance(timers, tick, true, now)) }
-  if (!outcome.ok) return { content: withoutChanges }
-  const after = applyTimerActions(advance(timers, tick, false, now), outcome.timers, ctx.timerContext)
+  const failed = (violation?: Failure) => {
+    const left = afterFailure(timers, tick, isInstance(version), now)
+    const isGivenUp = left.length < (timers?.length ?? 0)
+    return { content: { ...content, ...sorted(left) }, violation: isGivenUp ? givenUp(tick) : violation }
+  }
+  if (!outcome.ok) return failed()
+  const after = applyTimerActions(advance(timers, tick), outcome.timers, ctx.timerContext)
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
   const violation = timersFull(after.timers)
-  return { content: violation === undefined ? { ...content, ...after, ...state } : withoutChanges, violation }
+  return violation === undefined ? { content: { ...content, ...after, ...state } } : failed(violation)
+}
+
+function givenUp({ name }: Tick): Failure {
+  const message = `the timer "${name}" is given up, because its last attempt has failed. Only the timers of a class are repeated until they succeed`
+  return { code: 'TIMER_INVALID', message }
 }
 
 function replicaStep(ctx: EventContext<TickRequest>): Step {
   const { live, now, ticks, outcomes, local, caller } = ctx
-  const dueTime = (timer: Timer) => dueAt(caller.id, ctx, timer)
-  const timer = earliest(mergeTimers(live), dueTime, now)
+  const id = `${caller.id}\n${ctx.request.key}`
+  const next = (timer: Timer) => (timer.on === 'replica' ? nextAtReplica(id, live, timer, ticks) : undefined)
+  const timer = earliest(mergeTimers(live), next, now)
   const version = timer === undefined ? undefined : versionWithTimer(live, timer.name)
   const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
   if (timer === undefined || version === undefined)
     return { do: 'commit', edits: [], quorum: ctx.quorum, answer }
-  const due = dueTime(timer) as number
+  const due = dueAtReplica(id, timer, ticks.get(timer.name)) as number
   const fullTick = tickOf({ ...timer, due }, now)
   // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
   const tick = ticks.has(timer.name) ? fullTick : { ...fullTick, missed: 0 }
   const [outcome] = outcomes
   const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
-  if (outcome === undefined && !selects && handles(version, 'onTimer')) return invokeTick(ctx, version, tick)
+  if (outcome === undefined && !selects && takesTicks(version)) return invokeTick(ctx, version, tick)
   const after = outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE)
   const lastDue = due + (timer.every ?? 0) * fullTick.missed
+  const retryAt = now + Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
+  const isRepeated = outcome?.ok === false && isInstance(version)
   return {
     do: 'commit',
     edits: [],
     local: after,
-    ticks: ticksAfter(ctx, timer.name, lastDue),
+    ticks: ticksAfter(
+      ctx,
+      isRepeated ? [retryName(live, timer.name), Math.round(retryAt)] : [timer.name, lastDue]
+    ),
     quorum: ctx.quorum,
     ...(selects ? { selects } : {}),
     answer
   }
 }
 
-/** A failure if a tick at a replica changed more than `local`. */
-export function checkReplicaTick({ timer }: Invocation, outcome: Outcome): Outcome {
-  if (timer?.on !== 'replica' || !outcome.ok) return outcome
-  const what = changedBy(outcome)
+/** A failure if a tick found no onTimer, or if one at a replica changed more than `local`. */
+export function checkTick({ timer, source }: Invocation, outcome: Outcome): Outcome {
+  if (timer === undefined || !outcome.ok) return outcome
+  if (!outcome.handlers.includes('onTimer') && parseStub(source) !== undefined) {
+    const message = `the timer "${timer.name}" is due, but this version of the class has no onTimer. Deploy one that has, or clear the timer in onUpgrade`
+    return { ok: false, failure: { code: 'METHOD_UNKNOWN', message }, usage: outcome.usage }
+  }
+  const what = timer.on === 'replica' ? changedBy(outcome) : undefined
   if (what === undefined) return outcome
   const message = `onTimer of a timer with on: 'replica' ${what}; it may change only local, because every replica runs it for itself`
   const failure: Failure = { code: 'STATE_NOT_REPLICAS', message }
@@ -166,16 +198,10 @@ function earliest(
   return found
 }
 
-function dueAt(self: NodeId, { request, ticks }: EventContext, timer: Timer): number | undefined {
-  return timer.on === 'replica'
-    ? dueAtReplica(`${self}\n${request.key}`, timer, ticks.get(timer.name))
-    : undefined
-}
-
-/** The ticks with the new one, without those of timers that no longer exist. */
-function ticksAfter({ live, ticks }: EventContext, name: string, lastDue: number): Ticks {
-  const names = new Set(mergeTimers(live).map((timer) => timer.name))
-  return new Map([...ticks, [name, lastDue] as const].filter(([known]) => names.has(known)))
+/** The ticks with the new entry, without those of timers that no longer exist. */
+function ticksAfter({ live, ticks }: EventContext, entry: readonly [string, number]): Ticks {
+  const names = new Set(mergeTimers(live).flatMap(({ name }) => [name, retryName(live, name)]))
+  return new Map([...ticks, entry].filter(([known]) => names.has(known)))
 }
 
 const NO_STATE = encodeValue({})

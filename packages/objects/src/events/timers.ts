@@ -31,11 +31,12 @@ export interface TimerContext {
   readonly options: TimersOptions
 }
 
-/** Maximum attempts for a timer that runs once. */
+/** Maximum attempts for a timer that runs once, unless it belongs to an instance of a class. */
 const MAX_ATTEMPTS = 5
 
 /** Delay before the second attempt. It doubles with each further one. */
 const RETRY_MS = 5_000
+const LONGEST_RETRY_MS = 300_000
 
 /** Applies the timers that a handler has set and cleared. The first timer that an object sets itself replaces its default timer. */
 export function applyTimerActions(
@@ -90,40 +91,73 @@ function hadOwnTimers(replaced: readonly Pick<Content, 'code' | 'timers'>[]): bo
 
 /**
  * The timers of an object after a deploy. It keeps those that the new code can run. For a handler that the former code did
- * not have, it gets the timer that a new object would get.
+ * not have, it gets the timer that a new object would get. Timers that have failed are due at once.
+ *
+ * An instance of a class keeps its timers even if the new code has no onTimer. They fail until a later version has one.
  */
 export function upgradedTimers(
   { handlers, timers: actions }: Pick<Succeeded, 'handlers' | 'timers'>,
-  former: { readonly timers: readonly Timer[] | undefined; readonly handlers: readonly string[] },
+  former: {
+    readonly timers: readonly Timer[] | undefined
+    readonly handlers: readonly string[]
+    readonly isInstance?: true
+  },
   timerContext: TimerContext
 ): Pick<Content, 'timers'> {
-  const kept = (former.timers ?? []).filter(({ name }) =>
-    handlers.includes(name === SELECT_TIMER ? SELECT_HANDLER : 'onTimer')
-  )
+  const kept = (former.timers ?? [])
+    .filter(({ name }) =>
+      name === SELECT_TIMER
+        ? handlers.includes(SELECT_HANDLER)
+        : former.isInstance || handlers.includes('onTimer')
+    )
+    .map((timer) =>
+      timer.failures ? { ...timer, due: Math.min(timer.due, Math.floor(timerContext.now)) } : timer
+    )
   const addedHandlers = handlers.filter((name) => !former.handlers.includes(name))
   const { timers: defaults = [] } = firstTimers({ handlers: addedHandlers }, [], timerContext)
   return applyTimerActions([...kept, ...defaults], actions, timerContext)
 }
 
-/** The timers after a tick of one of them. */
-export function advance(
-  timers: readonly Timer[] | undefined,
-  { name, due, missed }: Tick,
-  failed: boolean,
-  now: Millis
-): readonly Timer[] {
+/** The timers after a tick of one of them has run. */
+export function advance(timers: readonly Timer[] | undefined, { name, due, missed }: Tick): readonly Timer[] {
   return (timers ?? []).flatMap((timer): Timer[] => {
-    const { every, failures = 0 } = timer
     if (timer.name !== name) return [timer]
-    if (every !== undefined) return [{ ...timer, due: due + every * (missed + 1) }]
-    if (!failed || failures + 1 >= MAX_ATTEMPTS) return []
-    return [{ ...timer, due: now + RETRY_MS * 2 ** failures, failures: failures + 1 }]
+    const { failures: _, scheduled: __, ...rest } = timer
+    const { every } = timer
+    return every === undefined ? [] : [{ ...rest, due: due + every * (missed + 1) }]
   })
 }
 
+/**
+ * The timers after a tick of one of them has failed. An instance of a class repeats it until it succeeds, because a deploy may fix the
+ * class. Any other object tries a timer that runs once a few times, and skips the tick of a repeating one.
+ */
+export function afterFailure(
+  timers: readonly Timer[] = [],
+  tick: Tick,
+  isInstance: boolean,
+  now: Millis
+): readonly Timer[] {
+  const timer = timers.find(({ name }) => name === tick.name) as Timer
+  const { every, failures = 0 } = timer
+  const due = Math.round(now + retryPauseMs(RETRY_MS * 2 ** failures))
+  const withRetry = (retry: Partial<Timer>): Timer[] =>
+    timers.map((one) => (one === timer ? { ...timer, due, failures: failures + 1, ...retry } : one))
+  if (every === undefined)
+    return isInstance || failures + 1 < MAX_ATTEMPTS ? withRetry({}) : advance(timers, tick)
+  const after = withRetry({ due: Math.min(due, tick.due + every * (tick.missed + 1)), scheduled: tick.due })
+  // The retry of a repeating timer is stored like a further timer.
+  const stored = after.length + after.filter(({ scheduled }) => scheduled !== undefined).length
+  return isInstance && stored <= TIMERS ? after : advance(timers, tick)
+}
+
+export function retryPauseMs(wantedMs: Millis): Millis {
+  return Math.min(Math.max(wantedMs, RETRY_MS), LONGEST_RETRY_MS)
+}
+
 /** The tick of a timer that is due. */
-export function tickOf({ name, due, every, on }: Timer, now: Millis): Tick {
-  return { name, due, missed: missedBy(due, every, now), on }
+export function tickOf({ name, due, scheduled = due, every, on }: Timer, now: Millis): Tick {
+  return { name, due: scheduled, missed: missedBy(scheduled, every, now), on }
 }
 
 /** A failure if the handler set timers that are not allowed. */

@@ -441,6 +441,8 @@ export class Service {
     if (draft === undefined && changes.length === 0) return leader.afterConfirmation(release)
     if (requester !== undefined) requester.isLogged = true
     this.#store.append(changes, draft)
+    if (draft?.after && draft.after.code?.hash !== draft.before?.code?.hash)
+      this.#outbox.upgraded(draft.key, draft.after.born)
     // The import turns back time for the object, and brings the sends that waited then.
     if (draft !== undefined && 'restored' in request && this.#cuts.isImporting)
       this.#outbox.cancel(this.#outbox.pending.of(request.key), 'an import has replaced its sender')

@@ -175,6 +175,11 @@ export class Outbox {
     }
   }
 
+  /** The object has new code, which may take the answers on which its onAnswer has failed. */
+  upgraded(key: Key, born: string): void {
+    for (const entry of this.pending.sentBy(key, born)) entry.retry?.()
+  }
+
   #enqueue(entry: Entry): void {
     const { kind, to, from, isAnswered } = entry.envelope
     if (entry.isRemoved) return
@@ -364,7 +369,13 @@ export class Outbox {
         if (failure === undefined || (mayPass && isPassing(failure))) return done(ANSWER_PAUSE_MS)
         // A deploy may fix the handler. The sender's later answers do not wait for that.
         lane.delete(entry)
-        this.#later(this.#failed(entry, answerError(failure), 'long'), () => this.#enqueue(entry))
+        const retry = (): void => {
+          cancel()
+          entry.retry = undefined
+          this.#enqueue(entry)
+        }
+        const cancel = this.#later(this.#failed(entry, answerError(failure), 'long'), retry)
+        entry.retry = retry
         done(0)
       }
     })

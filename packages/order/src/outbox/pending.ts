@@ -39,6 +39,8 @@ export interface Entry {
   isRemoved?: true
   /** When this leader first ran its onAnswer. */
   triedSince?: Millis
+  /** Ends the pause after an onAnswer that has failed. */
+  retry?: (() => void) | undefined
   /** An earlier leader, or another cluster, may have made an attempt that it did not record. */
   isInherited?: true
   /** Since when its destination has answered nothing but 409 to this leader. */
@@ -98,6 +100,10 @@ export class Pending {
   of(key: Key): Entry[] {
     const from = bareKey(key)
     return [...this.entries].filter(({ envelope }) => envelope.from === from)
+  }
+
+  sentBy(key: Key, born: string): Iterable<Entry> {
+    return this.#bySender.get(senderOf({ from: bareKey(key), born }))?.entries ?? []
   }
 
   /** Whether the group has more than an export can have had. */
