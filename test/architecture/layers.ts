@@ -56,8 +56,8 @@ function isSharedByTests(home: Package, target: string): boolean {
   return PACKAGES.some(({ folder, layer }) => layer <= home.layer && target.startsWith(`${folder}/test/`))
 }
 
-/** The files that are imported by themselves. Browsers load them, and the indexes of their packages need Node.js. */
-const FOR_BROWSERS = new Set(['@halley/aso/remote', '@halley/model/entries'])
+/** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler into a node. */
+const SUBPATHS = new Set(['@halley/aso/construction', '@halley/aso/remote', '@halley/model/entries'])
 
 function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {
   const target = PACKAGES.find(({ name }) => specifier === name || specifier.startsWith(`${name}/`))
@@ -66,7 +66,7 @@ function packageImport({ home, isTest }: Source, specifier: string): Reason | un
     if (isTest) return undefined
     return { found: `${home.name} imports itself by name`, instead: 'use a relative import of the file' }
   }
-  if (specifier !== target.name && !FOR_BROWSERS.has(specifier)) {
+  if (specifier !== target.name && !SUBPATHS.has(specifier)) {
     return { found: `'${specifier}' reaches into ${target.name}`, instead: `import '${target.name}'` }
   }
   return mayImport(home, target, isTest) ? undefined : tooHigh(home, target)

@@ -17,7 +17,6 @@ import {
   type VersionSummary
 } from '@halley/model'
 import type { Spending } from './budgets/spending.ts'
-import { DEPLOYED } from './budgets/trust.ts'
 import type { Chains } from './chains.ts'
 import { ownedBy, type Turn } from './turn.ts'
 
@@ -58,7 +57,8 @@ function summary({ dot, kind, code, owner, state, timers, writtenAt, expiresAt }
     kind,
     ...(code === undefined ? {} : { codeHash: code.hash }),
     ...(owner === undefined ? {} : { owner }),
-    handlers: code?.handlers.filter((name) => name !== DEPLOYED) ?? [],
+    // Names in parentheses are the node's own marks.
+    handlers: code?.handlers.filter((name) => !name.startsWith('(')) ?? [],
     stateBytes: state.length,
     ...(timers === undefined ? {} : { timers }),
     writtenAt,

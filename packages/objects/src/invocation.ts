@@ -42,7 +42,7 @@ export interface Invocation {
     | 'upgrade'
     | Mail['event']
   readonly caller: Caller
-  /** The argument of a get or a delete. */
+  /** The argument of a get or a delete, or what a class is to do in an upgrade. */
   readonly payload?: EncodedValue
   /** The new object's state, for `update`. The state under the former code, for `upgrade`. The argument of `message` and `answer`. */
   readonly incoming?: EncodedValue
@@ -63,6 +63,8 @@ export interface Invocation {
   readonly withholdLocal?: true
   /** The handler runs on this node's copy alone. If it fails, it runs again after a quorum read. */
   readonly onCopyAlone?: true
+  /** The run only asks a class for its fields (events/class-upgrade.ts), and has no effects. */
+  readonly isTrial?: true
   /** What an ordered object stores beside its state, such as rows. Includes the changes of the event's earlier handlers. */
   readonly attachments?: Attachments
   /** The handler's clock, in milliseconds since the epoch. */

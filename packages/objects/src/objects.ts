@@ -43,6 +43,7 @@ import { clockFailure, lifetimeFailure } from './clock-off.ts'
 import { OBJECTS_COUNTS } from './counts.ts'
 import { packedLocal } from './edits.ts'
 import type { ObjectsEffect } from './effects.ts'
+import { withoutVoidEffects } from './events/class-upgrade.ts'
 import { namesUnknownVersions } from './events/conditions.ts'
 import { enforceRestriction, shouldDecline } from './events/direct.ts'
 import { DECLINED, needsNoHandler } from './events/get.ts'
@@ -229,7 +230,7 @@ export class Objects {
     const outcome =
       'chain' in result
         ? this.#chains.wait(turn, result, now)
-        : withoutLocal(turn.request, enforceRestriction(turn.request, result))
+        : withoutLocal(turn.request, enforceRestriction(turn.request, withoutVoidEffects(invocation, result)))
     if (outcome === undefined) return
     this.#chains.ended(id)
     this.spending.charge(spender, trigger, priceOf(invocation, outcome, turn.measured), now)

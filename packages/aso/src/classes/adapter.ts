@@ -22,7 +22,7 @@ export const isRecord = (value) => typeof value === 'object' && value !== null &
 
 const shown = (result, state) => (result === state ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#')) : result)
 ${CONSTRUCTION}
-export function adapt(Class, name, methods, clearable) {
+export function adapt(Class, name, methods, fields) {
   const own = Class.prototype
   const { ordered = !own.onMerge } = Class
   if (typeof ordered !== 'boolean') throw new TypeError(name + '.ordered must be true or false')
@@ -51,7 +51,7 @@ export function adapt(Class, name, methods, clearable) {
 
   const object = {
     [Symbol.for('halley.prototype')]: own,
-    ...construction(Class, clearable),
+    ...construction(Class, fields),
     onGet(caller) {
       const call = caller.payload
       if (!Array.isArray(call))

@@ -8,7 +8,7 @@ import { type Binding, keyOf, type Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { isTypeScript } from '../files.ts'
 import { ArgumentChecks } from './arguments.ts'
-import { checkFields, clearableFields, type Declared, renamePrivates } from './fields.ts'
+import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
 import { TypeNames } from './types.ts'
 
 export interface CompiledClass {
@@ -55,7 +55,7 @@ export async function compileClass(
   const entry = `import Class from 'halley:main'
     import { adapt, isRecord } from 'halley:adapter'
     ${checks.functions.join('\n')}
-    export default adapt(Class, ${JSON.stringify(name)}, { __proto__: null, ${methods.join(', ')} }, ${JSON.stringify(clearableFields(chain))})`
+    export default adapt(Class, ${JSON.stringify(name)}, { __proto__: null, ${methods.join(', ')} }, ${JSON.stringify(declaredFields(chain))})`
   return { name, entry }
 }
 

@@ -1,31 +1,126 @@
-// The part of the adapter (adapter.ts) that creates and upgrades an instance. The constructor runs only then.
+// The part of the adapter (adapter.ts) that creates and upgrades an instance. A node upgrades in two kinds of runs, which it tells apart by
+// their payloads (model/src/upgrade.ts):
 //
-// `clearable` names the fields that an upgrade leaves absent.
+//   TRIAL_PAYLOAD     runs the constructor, and names the fields. The node keeps the initial values, and drops all effects.
+//   an UpgradePlan    `this` holds those initial values. Applies the plan to the previous state, and runs the author's onUpgrade.
+//
+// Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
+// absent fields are not new.
+import { classNameOf, TRIAL_PAYLOAD } from '@halley/model'
 
+// The function takes its globals from `globalThis`, because it is also added to finished bundles, whose own names may hide them.
 export const CONSTRUCTION = `
-function construction(Class, clearable) {
+function construction(Class, { optional, initialised }) {
+  const { Array, Error, Object, Promise, Proxy, Uint8Array } = globalThis
   const own = Class.prototype
+  const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
+  const invalid = (message) => Object.assign(new Error(message), { code: 'VALUE_INVALID' })
+  const define = (state, field, value) => Object.defineProperty(state, field, { value, enumerable: true, writable: true, configurable: true })
 
-  const construct = (state, previous) => {
-    const fields = new Class()
+  const replace = (state, fields) => {
     for (const field of Object.keys(state)) delete state[field]
+    for (const field of Object.keys(fields)) define(state, field, fields[field])
+  }
+
+  const construct = () => {
+    const fields = new Class()
     for (const [field, value] of Object.entries(fields))
-      if (isRecord(value) && !(value instanceof Uint8Array) && (Object.getPrototypeOf(value) ?? Object.prototype) !== Object.prototype)
-        refuse('VALUE_INVALID', 'the field ' + field + ' holds an instance of a class, which cannot be stored')
-    if (previous) for (const field of clearable) delete fields[field]
-    Object.assign(state, fields, previous)
+      if (isObject(value) && !(value instanceof Uint8Array) && (Object.getPrototypeOf(value) ?? Object.prototype) !== Object.prototype)
+        throw invalid('the field ' + field + ' holds an instance of a class, which cannot be stored')
+    return fields
+  }
+
+  // A constructor may need a signed-in caller, which a sweep is not. That matters only if the instance needs an initial value.
+  const trial = (state) => {
+    let fields = {}
+    let failure
+    try {
+      fields = construct()
+    } catch (error) {
+      if (!initialised) throw error
+      failure = 'the constructor threw ' + error
+    }
+    replace(state, fields)
+    const valued = (initialised ?? []).filter((field) => Object.hasOwn(fields, field) || !memberOf(field))
+    const empty = []
+    for (const field of Object.keys(fields)) if (!valued.includes(field)) (fields[field] === undefined ? empty : valued).push(field)
+    globalThis.comet.answer({ valued, empty, optional, failure })
+  }
+
+  const memberOf = (name) => {
+    for (let at = own; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
+      if (Object.hasOwn(at, name) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, name)
+  }
+
+  const upgrade = (state, initial, previous, { fields, added, renamed, lost }, caller) => {
+    replace(state, isObject(previous) ? previous : {})
+    for (const field of added) if (Object.hasOwn(initial, field)) define(state, field, initial[field])
+    for (const [from, to] of renamed)
+      if (Object.hasOwn(state, from)) define(state, to, state[from])
+      else delete state[to]
+
+    // A stored field would hide the method or accessor that now has its name. A setter takes its value; otherwise onUpgrade has to.
+    const hiding = []
+    for (const name of Object.keys(state)) {
+      const member = fields.includes(name) || renamed.some(([from]) => from === name) ? undefined : memberOf(name)
+      if (member?.set) {
+        const value = state[name]
+        delete state[name]
+        state[name] = value
+      } else if (member) hiding.push(name)
+    }
+    const read = []
+    const given = hiding.length === 0 ? previous : new Proxy(previous, { get: (_, name) => (read.push(name), previous[name]) })
+
+    const finish = (result) => {
+      const next = result === undefined ? state : result === given ? previous : result
+      if (!isObject(next)) return next
+      for (const [from] of renamed) delete next[from]
+      for (const name of hiding.filter((name) => Object.hasOwn(next, name))) {
+        const [value, { get }] = [next[name], memberOf(name)]
+        delete next[name]
+        if (!read.includes(name) && !(get && get.call(next) === value))
+          throw invalid('the stored field ' + name + ' is now ' + (get ? 'a getter' : 'a method') + ', so its value would be lost; let onUpgrade(previous) take it from previous.' + name + ', or delete it')
+      }
+      for (const field of lost)
+        if (!Object.hasOwn(next, field))
+          throw invalid('an earlier version has removed the field ' + field + ', which must not begin again with its initial value; deploy this code with an onUpgrade that sets it')
+      return next
+    }
+    const result = own.onUpgrade?.call(state, given, caller)
+    return result instanceof Promise ? result.then(finish) : finish(result)
   }
 
   return {
     onPut(caller) {
-      construct(this)
+      replace(this, construct())
       return own.onPut?.call(this, caller)
     },
     onUpgrade(previous, caller) {
-      if (!isRecord(previous) && !own.onUpgrade) refuse('VALUE_INVALID', 'the previous state is not an object')
-      construct(this, isRecord(previous) ? previous : {})
-      return own.onUpgrade?.call(this, previous, caller)
+      const plan = caller?.payload
+      if (plan !== undefined) delete caller.payload
+      if (plan === '${TRIAL_PAYLOAD}') return trial(this)
+      if (!isObject(previous) && !own.onUpgrade) throw invalid('the previous state is not an object')
+      if (plan?.added) return upgrade(this, { ...this }, previous, plan, caller)
+      const initial = construct()
+      const fields = Object.keys(initial)
+      const added = fields.filter((field) => !optional.includes(field) && !Object.hasOwn(previous ?? {}, field))
+      return upgrade(this, initial, previous, { fields, added, renamed: [], lost: [] }, caller)
     }
   }
 }
 `
+
+/** How the bundles of earlier releases end: with their optional fields, the name of their object, and the source map. */
+const EARLIER_END =
+  /,(\[(?:"[^"]*",?)*\])\);export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
+
+/** A class that an earlier release has compiled, with the onUpgrade of this one. Any other code is returned as it is. */
+export function withCurrentUpgrade(code: string): string {
+  if (classNameOf(code) === undefined || code.includes(TRIAL_PAYLOAD)) return code
+  return code.replace(
+    EARLIER_END,
+    (end, optional, object) =>
+      `${end}${object}.onUpgrade = (${CONSTRUCTION})(${object}[globalThis.Symbol.for('halley.prototype')].constructor, { optional: ${optional} }).onUpgrade\n`
+  )
+}

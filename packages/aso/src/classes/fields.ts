@@ -34,11 +34,29 @@ export function checkFields(chain: readonly Declared[]): void {
     }
 }
 
-/**
- * The fields that may be absent from a state, because their type or the code says so. An upgrade must not take them for new ones: it would
- * give a coupon that was used up its initial value again.
- */
-export function clearableFields(chain: readonly Declared[]): string[] {
+/** What the source shows about the fields, for upgrades (construction.ts). */
+export function declaredFields(chain: readonly Declared[]): { optional: string[]; initialised: string[] } {
+  return { optional: optionalFields(chain), initialised: [...new Set(chain.flatMap(initialisedFields))] }
+}
+
+/** The fields with an initialiser, or with an assignment that the constructor always runs. */
+function initialisedFields({ node }: Declared): string[] {
+  return node.body.body.flatMap((member) => {
+    if ('value' in member)
+      return member.static || !member.value || isUndefined(withoutTypes(member.value))
+        ? []
+        : (keyOf(member) ?? [])
+    if (member.type !== 'ClassMethod' || member.kind !== 'constructor') return []
+    return member.body.body.flatMap((statement) => {
+      const one = statement.type === 'ExpressionStatement' ? statement.expression : undefined
+      const isSet = one?.type === 'AssignmentExpression' && !isUndefined(withoutTypes(one.right))
+      return (isSet && fieldOf(one.left)) || []
+    })
+  })
+}
+
+/** The fields that may be absent from a state, because their type or the code says so. */
+function optionalFields(chain: readonly Declared[]): string[] {
   const names = new Set<string | undefined>()
   const visit = (node: Node): void => {
     if ((node.type === 'ClassProperty' || node.type === 'ClassPrivateProperty') && isOptional(node))

@@ -84,7 +84,7 @@ export function run(
   const since = steadyMs()
   const answer = (outcome: Outcome | Waiting): Input => {
     counters.timings.add('handler', event, steadyMs() - since)
-    if (!('chain' in outcome)) {
+    if (!('chain' in outcome) && !invocation.isTrial) {
       const code = outcome.ok || willBeRerun(invocation, outcome) ? undefined : outcome.failure.code
       countInvocation(counters, event, code)
       counters.add('instructions', outcome.usage.instructions)
@@ -190,7 +190,7 @@ function translateOutcome(
     return 'chain' in suspended ? suspended : logRefusal(invocation, node, suspended)
   }
   const translated = withRows(outcomeOf(outcome, invocation), rows)
-  if (willBeRerun(invocation, translated)) return translated
+  if (willBeRerun(invocation, translated) || invocation.isTrial) return translated
   // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
     return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })

@@ -82,8 +82,12 @@ export class NodeClasses {
     this.#sweeps.review()
     const hashesInUse = hashesIn(records.values())
     for (const hash of hashesIn(before.values())) if (!hashesInUse.has(hash)) await this.sources.forget(hash)
+    // An upgrade also runs the code that it replaces.
+    const hasOutdated = ({ state, failures }: ClassRecord) => state === 'upgrading' || failures.length > 0
     const needed = [...records.values()].flatMap((record) =>
-      record.versions.filter(({ version, hash }) => version >= record.stable && hashesInUse.has(hash))
+      record.versions.filter(
+        ({ version, hash }) => (version >= record.stable || hasOutdated(record)) && hashesInUse.has(hash)
+      )
     )
     while (records === this.catalog.records && !stopping.aborted) {
       const fetched = await Promise.allSettled(needed.map(({ hash }) => this.sources.get(hash)))

@@ -1,7 +1,17 @@
 // Stores and fetches the source code of classes. An instance holds only a stub with the hash of its class's source, which is resolved here
 // before a handler runs. Each source is an ordered value in the cluster, and each node caches those that it has needed, in memory and on
 // disk.
-import { CodedError, type Failure, LruMap, NO_USAGE, parseStub, RESERVED_PREFIX, sha256 } from '@halley/model'
+import { withCurrentUpgrade } from '@halley/aso/construction'
+import {
+  CLASS_BYTES,
+  CodedError,
+  type Failure,
+  LruMap,
+  NO_USAGE,
+  parseStub,
+  RESERVED_PREFIX,
+  sha256
+} from '@halley/model'
 import type { Failed, Invocation } from '@halley/objects'
 import { HalleyError } from '../errors.ts'
 import type { ClassParts } from './parts.ts'
@@ -13,6 +23,8 @@ const CACHED_SOURCES = 32
 export class Sources {
   readonly #parts: ClassParts
   readonly #inMemory = new LruMap<string, string>(CACHED_SOURCES)
+  /** The code that runs upgrades, by the hash of its source. */
+  readonly #upgrading = new LruMap<string, string>(CACHED_SOURCES)
   readonly #fetching = new Map<string, Promise<string>>()
 
   constructor(parts: ClassParts) {
@@ -23,9 +35,23 @@ export class Sources {
   resolve(invocation: Invocation): Invocation | Promise<Invocation | Failed> {
     const hash = parseStub(invocation.source)?.hash
     if (hash === undefined) return invocation
-    const resolved = (source: string): Invocation => ({ ...invocation, source, hash })
+    const resolved = (source: string): Invocation => ({
+      ...invocation,
+      source: invocation.event === 'upgrade' ? this.forUpgrade(hash, source) : source,
+      hash
+    })
     const found = this.get(hash)
     return typeof found === 'string' ? resolved(found) : found.then(resolved, unavailable)
+  }
+
+  /** Gives the bundle of an earlier release today's upgrade, if it has room for that. */
+  forUpgrade(hash: string, source: string): string {
+    const known = this.#upgrading.get(hash)
+    if (known !== undefined) return known
+    const current = withCurrentUpgrade(source)
+    const code = Buffer.byteLength(current) > CLASS_BYTES ? source : current
+    this.#upgrading.set(hash, code)
+    return code
   }
 
   /** @throws HalleyError, in the promise */
@@ -90,7 +116,8 @@ function unavailable(error: unknown): Failed {
   if (!(error instanceof CodedError)) throw error
   const failure: Failure = {
     code: 'CLASS_UNAVAILABLE',
-    message: `the node of this instance cannot get the code of its class: ${error.message}`
+    message: `the node of this instance cannot get the code of its class: ${error.message}`,
+    ...(error.code === 'CLASS_UNKNOWN' ? { details: { source: 'gone' } } : {})
   }
   return { ok: false, failure, usage: NO_USAGE }
 }

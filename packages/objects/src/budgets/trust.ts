@@ -8,7 +8,7 @@ import { deploys } from '../turn-request.ts'
  * Marks deployed code. It is stored among the names of the handlers, because every release keeps those as they are, and no client can choose
  * them: the sandbox reports only names that begin with "on", and selectReplicas.
  */
-export const DEPLOYED = '(deployed)'
+const DEPLOYED = '(deployed)'
 
 /** The names to store with the code that the request brings. */
 export function storedHandlers(

@@ -10,6 +10,7 @@
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
 //   whole state.
 // - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
+// - A class upgrades as it does for its instances (class-upgrade.ts).
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
 // - No onMerge runs, because it may be the handler that the deploy fixes. Versions with the same new code are merged by the next event.
 import {
@@ -27,6 +28,7 @@ import type { Succeeded } from '../invocation.ts'
 import { siblingsFull, tooLargeForHandlers } from '../size-limits.ts'
 import { type EventContext, failPut, handles, invoke, localChange, propertiesOf, type Step } from '../step.ts'
 import { actsAsOwner } from '../turn-request.ts'
+import { classUpgrade, isClass } from './class-upgrade.ts'
 import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
 import { SELECT_HANDLER, upgradedTimers } from './timers.ts'
 
@@ -36,7 +38,7 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   const code = codeOf(request, request.code ?? '')
   const deciders = live.filter((version) => handles(version, 'onUpdate') && !actsAsOwner(ctx, version.owner))
   // The outcomes come in this order: [load], one [update] for each decider, and one upgrade for each version that is replaced.
-  const failedAt = outcomes.findIndex(({ ok }) => !ok)
+  const failedAt = outcomes.slice(0, 1 + deciders.length).findIndex(({ ok }) => !ok)
   const failing = deciders[failedAt - 1]
   if (failedAt >= 0) {
     const failStep = failPut(ctx, failedAt, failing === undefined ? 'new' : 'stored')
@@ -57,14 +59,20 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   if (decider?.code !== undefined)
     return invoke(ctx, decider.code, 'update', { state: decider.state, incoming: loaded.state })
 
-  const upgrades = laterOutcomes.slice(deciders.length)
   const newCode = { ...code, handlers: storedHandlers(ctx, loaded.handlers) }
   const former = live.filter((version) => isReplaced(version, live, newCode))
-  const next = former[upgrades.length]
-  if (next !== undefined) return upgrade(ctx, code, loaded.handlers, next)
+  const upgrades: Succeeded[] = []
+  let at = 1 + deciders.length
+  for (const version of former) {
+    const upgraded = upgrade(ctx, code, loaded.handlers, version, at)
+    if ('next' in upgraded) return upgraded.next
+    if (!upgraded.outcome.ok) return failPut({ ...ctx, outcomes: [upgraded.outcome] }, 0, 'new')
+    upgrades.push(upgraded.outcome)
+    at += upgraded.runs
+  }
   if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
   return commit(
-    ctx,
+    { ...ctx, outcomes: [...outcomes.slice(0, 1 + deciders.length), ...upgrades] },
     former.map((version, at) => ({
       supersedes: dotsOf(ctx, version),
       content: contentOf(ctx, version, upgrades[at] as Succeeded)
@@ -79,20 +87,27 @@ function isReplaced({ code }: Sibling, live: readonly Sibling[], newCode: Code):
   return code.hash !== newCode.hash || code.signature !== newCode.signature || gainsTrust
 }
 
+/** @param at the index of the upgrade's first outcome */
 function upgrade(
   ctx: EventContext<PutRequest>,
   code: ReturnType<typeof codeOf>,
   handlers: readonly string[],
-  { state, code: former }: Sibling
-): Step {
+  version: Sibling,
+  at: number
+): ReturnType<typeof classUpgrade> {
+  const { state, code: former } = version
   // Only the signature is new, or that an operator deploys the code.
   const isSameCode = former?.hash === code.hash
   const failure = former === undefined ? tooLargeForHandlers(state, ctx.options.limits.stateBytes) : undefined
-  if (failure !== undefined) return { do: 'fail', failure }
-  if (handlers.includes('onUpgrade') && !isSameCode) return invoke(ctx, code, 'upgrade', { incoming: state })
+  if (failure !== undefined) return { next: { do: 'fail', failure } }
+  if (isClass(code) && !isSameCode) return classUpgrade(ctx, version, code, at)
+  const outcome = ctx.outcomes[at]
+  if (outcome !== undefined) return { outcome, runs: 1 }
+  if (handlers.includes('onUpgrade') && !isSameCode)
+    return { next: invoke(ctx, code, 'upgrade', { incoming: state }) }
   if (former === undefined && propertiesOf({ state }) === undefined)
-    return { do: 'fail', failure: STATE_NOT_AN_OBJECT }
-  return invoke(ctx, code, 'load', { state })
+    return { next: { do: 'fail', failure: STATE_NOT_AN_OBJECT } }
+  return { next: invoke(ctx, code, 'load', { state }) }
 }
 
 function contentOf(

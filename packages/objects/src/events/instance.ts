@@ -3,7 +3,8 @@
 //   no instance      ──[put]──────┐
 //   an older version ──[upgrade]──┼──► [merge] ──► [get]: the method ──► one edit for all of it
 //   this version, or a later one ─┘
-// Brackets are runs in the sandbox. `terms` names the version of the class that the instance should have.
+// Brackets are runs in the sandbox; [upgrade] takes three (class-upgrade.ts).
+// `terms` names the version of the class that the instance should have.
 //
 // - An instance exists from its first change. If the method changes nothing, what [put] made is dropped.
 // - If [upgrade] fails, the instance keeps its version, and the method runs on that.
@@ -13,9 +14,7 @@ import {
   type Dot,
   type Failure,
   type GetRequest,
-  HEDGE_DECLINED,
   type InstanceTerms,
-  NOT_THE_HANDLERS_FAULT,
   parseStub,
   type Sibling,
   sha256,
@@ -23,9 +22,10 @@ import {
   UNSTORED
 } from '@halley/model'
 import { dotsOf, newIncarnation, tombstone } from '../edits.ts'
-import { hasSideEffects, type Outcome, type Succeeded } from '../invocation.ts'
+import { hasSideEffects, type Succeeded } from '../invocation.ts'
 import { type EventContext, invoke, localChange, refused, type Step } from '../step.ts'
 import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
+import { classUpgrade, isTransient } from './class-upgrade.ts'
 import { getStep } from './get.ts'
 import { mergeStep, storeMergedStep } from './merge.ts'
 import { firstTimers, upgradedTimers } from './timers.ts'
@@ -107,15 +107,17 @@ function upgradeStep<C extends EventContext>(
   event: (ctx: C) => Step,
   isRequired = false
 ): Step {
-  const { live, outcomes } = ctx
+  const { live } = ctx
   const older = live.filter((version) => isOlder(version, terms))
-  const next = older[outcomes.length]
   if (older.length === 0) return event(ctx)
-  if (next !== undefined) return invoke(ctx, codeOf(terms), 'upgrade', { incoming: next.state })
   const made = new Map<Sibling, readonly Dot[]>()
   const after = [...live]
-  for (const [at, version] of older.entries()) {
-    const outcome = outcomes[at] as Outcome
+  let runs = 0
+  for (const version of older) {
+    const upgrade = classUpgrade(ctx, version, codeOf(terms), runs)
+    if ('next' in upgrade) return upgrade.next
+    runs += upgrade.runs
+    const { outcome } = upgrade
     const failure = outcome.ok ? (outcome.decision === 'refuse' ? NOT_UPGRADED : undefined) : outcome.failure
     if (failure !== undefined && (isRequired || isTransient(failure))) return { do: 'fail', failure }
     if (failure !== undefined) continue
@@ -123,12 +125,7 @@ function upgradeStep<C extends EventContext>(
     after[live.indexOf(version)] = upgraded
     made.set(upgraded, dotsOf(ctx, version))
   }
-  return nextStage({ ...ctx, live: after, made }, older.length, event)
-}
-
-/** Whether the failure says nothing about the new code. */
-function isTransient({ code }: Failure): boolean {
-  return NOT_THE_HANDLERS_FAULT.has(code) || code === HEDGE_DECLINED
+  return nextStage({ ...ctx, live: after, made }, runs, event)
 }
 
 function upgradedVersion(

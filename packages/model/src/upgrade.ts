@@ -1,0 +1,89 @@
+// What a node and a compiled class tell each other when an instance upgrades, and the rule that decides which fields are new to it.
+//
+// A field that is absent from a state may be new, or used up: a method has deleted it, or set it to undefined. The state cannot tell which.
+// So the node asks both versions for their fields, and an instance remembers the fields that its earlier versions had.
+import { decodeValue, type EncodedValue } from './values/value.ts'
+
+/** The payload of an upgrade that only runs the constructor. Its reply is the ClassFields. */
+export const TRIAL_PAYLOAD = 'halley.construct'
+
+export interface ClassFields {
+  /** The fields that get an initial value. */
+  readonly valued: readonly string[]
+  /** The fields that are declared without one. */
+  readonly empty: readonly string[]
+  /** The fields that the source shows may be absent. */
+  readonly optional: readonly string[]
+  /** Why there are no initial values. */
+  readonly failure?: string
+}
+
+/** The payload of the upgrade itself. */
+export type UpgradePlan = {
+  /** All fields of the new version. */
+  readonly fields: string[]
+  /** The fields that get their initial values. */
+  readonly added: string[]
+  readonly renamed: [from: string, to: string][]
+  /** The fields that return after an upgrade has removed their values. The upgrade fails unless onUpgrade sets them. */
+  readonly lost: string[]
+}
+
+/**
+ * The fields that only earlier versions of an instance had, oldest first, in ASCII. Each name is URI-encoded, and follows `=` if the field
+ * was used up when it left the class, and `+` if it had a value.
+ */
+export type RetiredFields = string
+
+/** Undefined if the reply is not that of a trial. */
+export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | undefined {
+  const { valued, empty, optional, failure } = {
+    ...(reply && (decodeValue(reply, 'the reply') as object))
+  } as ClassFields
+  const isNames = (list: unknown): boolean =>
+    Array.isArray(list) && list.every((name) => typeof name === 'string')
+  if (![valued, empty, optional].every(isNames)) return undefined
+  return { valued, empty, optional, ...(typeof failure === 'string' ? { failure } : {}) }
+}
+
+/** The fields that have only changed their visibility, as from `count` to `#count` or `_count`. They keep their values. */
+export function renamedFields(former: readonly string[], next: readonly string[]): UpgradePlan['renamed'] {
+  const bare = (field: string): string => field.replace(/^[#_]/, '')
+  const gone = new Map(former.filter((field) => !next.includes(field)).map((field) => [bare(field), field]))
+  return next.flatMap((to): UpgradePlan['renamed'] => {
+    const from = former.includes(to) ? undefined : gone.get(bare(to))
+    return from === undefined ? [] : [[from, to]]
+  })
+}
+
+/**
+ * @param stored the names in the instance's state
+ * @param former undefined if the code of the instance's version is gone. A field then counts as new unless it is optional.
+ */
+export function planUpgrade(
+  stored: readonly string[],
+  retired: RetiredFields,
+  former: ClassFields | undefined,
+  next: ClassFields
+): { readonly plan: UpgradePlan; readonly retired: RetiredFields } {
+  const marks = new Map(retired.match(/[+=][^+=]*/g)?.map((one) => [one.slice(1), one[0]]))
+  const fields = [...next.valued, ...next.empty]
+  const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
+  const renamed = renamedFields(formerFields, fields).filter(
+    ([from]) => stored.includes(from) || former?.valued.includes(from)
+  )
+  const plan: UpgradePlan = { fields, added: [], renamed, lost: [] }
+  for (const field of next.valued) {
+    const mark = marks.get(encodeURIComponent(field))
+    marks.delete(encodeURIComponent(field))
+    if (stored.includes(field) || former?.valued.includes(field) || renamed.some(([, to]) => to === field))
+      continue
+    const isOptional = next.optional.includes(field)
+    const wasDeclared = former?.empty.includes(field)
+    if (mark === '+' && !isOptional && !wasDeclared) plan.lost.push(field)
+    else if (mark === undefined && !(isOptional && wasDeclared !== false)) plan.added.push(field)
+  }
+  for (const field of former?.valued ?? [])
+    if (!next.valued.includes(field)) marks.set(encodeURIComponent(field), stored.includes(field) ? '+' : '=')
+  return { plan, retired: Array.from(marks, ([name, mark]) => mark + name).join('') }
+}

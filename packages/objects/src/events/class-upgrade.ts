@@ -1,0 +1,114 @@
+// Upgrades one version of an object to the code of a class, in three runs of the sandbox:
+//
+//   [trial of the former code] ──► [trial of the new code] ──► [upgrade]
+//
+// A trial runs the constructor, to learn the fields and their initial values. Its rows, timers and sends are dropped, because they happened
+// when the instance was created. model/src/upgrade.ts decides from both trials which fields are new.
+import {
+  type Code,
+  classFieldsOf,
+  classNameOf,
+  encodeValue,
+  type Failure,
+  HANDLER_CHARACTERS,
+  HANDLERS,
+  HEDGE_DECLINED,
+  NOT_THE_HANDLERS_FAULT,
+  parseStub,
+  planUpgrade,
+  type RetiredFields,
+  type Sibling,
+  TRIAL_PAYLOAD
+} from '@halley/model'
+import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
+import { type EventContext, invoke, propertiesOf, type Step } from '../step.ts'
+
+export interface Upgraded {
+  /** Its `handlers` are the names to store, which include the instance's retired fields. */
+  readonly outcome: Outcome
+  /** How many of the event's outcomes the upgrade has used. */
+  readonly runs: number
+}
+
+const TRIAL = { isTrial: true, payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) } as const
+
+/** @param from the index of the upgrade's first outcome */
+export function classUpgrade(
+  ctx: EventContext,
+  version: Sibling,
+  code: Omit<Code, 'handlers'>,
+  from: number
+): { readonly next: Step } | Upgraded {
+  const { code: formerCode, state: incoming } = version
+  const hasFormer = formerCode !== undefined && isClass(formerCode)
+  const outcomes = ctx.outcomes.slice(from)
+  const [former, trial, upgrade] = hasFormer ? outcomes : [undefined, ...outcomes]
+  const ended = (outcome: Outcome, runs: number): Upgraded => ({ outcome, runs: runs + Number(hasFormer) })
+
+  if (hasFormer && former === undefined) return { next: invoke(ctx, formerCode, 'upgrade', TRIAL) }
+  // Faulty or missing former code must not block the deploy that replaces it.
+  if (former?.ok === false && isTransient(former.failure) && former.failure.details?.source !== 'gone')
+    return ended(former, 0)
+  if (trial === undefined) return { next: invoke(ctx, code, 'upgrade', TRIAL) }
+  if (!trial.ok) return ended(trial, 1)
+
+  const fields = classFieldsOf(trial.reply)
+  // An earlier release has compiled this code, and it plans the upgrade itself.
+  if (fields === undefined)
+    return upgrade === undefined ? { next: invoke(ctx, code, 'upgrade', { incoming }) } : ended(upgrade, 2)
+  const { plan, retired } = planUpgrade(
+    Object.keys(propertiesOf(version) ?? {}),
+    retiredIn(formerCode),
+    former?.ok ? classFieldsOf(former.reply) : undefined,
+    fields
+  )
+  if (fields.failure !== undefined && plan.added.length > 0) {
+    const message = `the new field ${plan.added[0]} has no initial value, because ${fields.failure}`
+    return ended({ ok: false, failure: { code: 'HANDLER_THREW', message }, usage: trial.usage }, 1)
+  }
+  if (upgrade === undefined)
+    return {
+      next: invoke(ctx, code, 'upgrade', { incoming, state: trial.state, payload: encodeValue(plan) })
+    }
+  return ended(upgrade.ok ? { ...upgrade, handlers: withRetired(upgrade.handlers, retired) } : upgrade, 2)
+}
+
+export function isClass({ source }: Pick<Code, 'source'>): boolean {
+  return (parseStub(source) ?? classNameOf(source)) !== undefined
+}
+
+/** Whether the failure says nothing about the code. */
+export function isTransient({ code }: Failure): boolean {
+  return NOT_THE_HANDLERS_FAULT.has(code) || code === HEDGE_DECLINED
+}
+
+/** The outcome without its effects, if it is that of a trial, or of an upgrade that was refused. The event continues after both. */
+export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcome: Outcome): Outcome {
+  if (event !== 'upgrade' || !outcome.ok || (isTrial !== true && outcome.decision !== 'refuse'))
+    return outcome
+  const { replies: _, timers: __, attached: ___, sends: ____, ...rest }: Succeeded = outcome
+  return { ...rest, deleteSelf: false, local: local ?? NO_LOCAL_STATE, localChanged: false }
+}
+
+const NO_LOCAL_STATE = encodeValue({})
+
+/**
+ * Retired fields are stored in pieces among the names of the handlers, like the mark of deployed code (budgets/trust.ts): every release
+ * keeps and exports those as they are, and methods cannot see them.
+ */
+const RETIRED = '(had)'
+const PIECE = HANDLER_CHARACTERS - RETIRED.length
+
+function retiredIn(code: Code | undefined): RetiredFields {
+  const pieces = code?.handlers.filter((name) => name.startsWith(RETIRED)) ?? []
+  return pieces.map((piece) => piece.slice(RETIRED.length)).join('')
+}
+
+/** There is room for about 1,200 characters, and the oldest fields make way. One name is left for the mark of deployed code. */
+function withRetired(handlers: readonly string[], retired: RetiredFields): readonly string[] {
+  const room = Math.max(0, HANDLERS - 1 - handlers.length) * PIECE
+  const names = [...handlers]
+  for (let at = Math.max(0, retired.length - room); at < retired.length; at += PIECE)
+    names.push(RETIRED + retired.slice(at, at + PIECE))
+  return names
+}

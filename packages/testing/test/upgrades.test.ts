@@ -1,0 +1,177 @@
+// What a deploy does to the fields of an instance, for each ordinary edit of its class.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import type { Value } from '@halley/model'
+import { classCode } from '../../../test/support/class-code.ts'
+import { createTestNetwork } from '../src/index.ts'
+
+/** A network with the class `shop`, to which each version adds `show()`. */
+async function start(common = '') {
+  const webhooks: unknown[] = []
+  const receive = (request: unknown) => void webhooks.push(request)
+  const network = await createTestNetwork({
+    nodes: 1,
+    n: 1,
+    r: 1,
+    w: 1,
+    story: false,
+    webhooks: { out: { receive } }
+  })
+  const node = network.nodes[0]!
+  const { classes } = node
+  const codeOf = (members: string) =>
+    classCode(`export default class Shop { ${members}\n${common}\n show() { return { ...this } } }`)
+  /** The messages of the upgrades that failed. */
+  const swept = async () => {
+    await network.until(async () => (await classes.list())[0]?.state === 'current')
+    return (await classes.status('shop')).failures.map(({ message }) => message).join()
+  }
+  const deploy = async (members: string, percent = 100) => {
+    await classes.deploy('shop', { code: await codeOf(members), percent })
+    return swept()
+  }
+  const rollback = () => classes.rollback('shop').then(swept)
+  const call = async (method: string, ...args: Value[]) =>
+    (await classes.call('shop', 'one', method, args)).value
+  return {
+    network,
+    node,
+    webhooks,
+    codeOf,
+    swept,
+    deploy,
+    rollback,
+    call,
+    [Symbol.asyncDispose]: network.close
+  }
+}
+
+const VOUCHER = `next = 'FIRST'; later = []; take() { this.next = this.later.shift() }`
+
+for (const ordered of [true, false])
+  test(`a deploy adds new fields, and not those that were used up (ordered: ${ordered})`, async () => {
+    await using shop = await start(`static ordered = ${ordered}`)
+    await shop.deploy(VOUCHER)
+    await shop.call('take')
+    await shop.deploy(`${VOUCHER}; coupon?: string = 'NEW'`)
+    assert.deepEqual(await shop.call('show'), { later: [], coupon: 'NEW' })
+    await shop.deploy('later = []')
+    assert.equal(await shop.deploy(VOUCHER), '')
+    assert.deepEqual(await shop.call('show'), { later: [], coupon: 'NEW' })
+  })
+
+test('a field of a version that the instance has skipped is new to it', async () => {
+  await using shop = await start('n = 0; add() { this.n++ }')
+  await shop.deploy('')
+  await shop.call('add')
+  assert.match(await shop.deploy('gift = 1; onUpgrade() { return null }'), /returned null/)
+  await shop.deploy('')
+  await shop.deploy('gift = 2')
+  assert.deepEqual(await shop.call('show'), { n: 1, gift: 2 })
+})
+
+test('a rollback after a rename fails by name, also in another cluster, until onUpgrade sets the field', async () => {
+  await using shop = await start()
+  const credit = 'credit = 100; spend() { this.credit = 0 }'
+  await shop.deploy(credit)
+  await shop.call('spend')
+  await shop.deploy(
+    'balance = 100; onUpgrade(previous) { this.balance = previous.credit; delete this.credit }'
+  )
+  await using other = await start()
+  let next: string | undefined
+  do {
+    const page = await shop.node.ordered.export(next)
+    for (const { key, versions } of page.objects) await other.node.ordered.import(key, versions)
+    next = page.next
+  } while (next !== undefined)
+  for (const one of [shop, other]) {
+    assert.match(await one.rollback(), /removed the field credit/)
+    assert.deepEqual(await one.call('show'), { balance: 0 })
+    await one.deploy(`${credit}; onUpgrade(previous) { this.credit = previous.balance; delete this.balance }`)
+    assert.deepEqual(await one.call('show'), { credit: 0 })
+  }
+  assert.doesNotMatch(JSON.stringify(await shop.node.ordered.inspect('shop/one')), /balance/)
+})
+
+test('a member that changes its kind keeps its value, or the upgrade fails by name', async () => {
+  const edits: [members: string, expected: number | RegExp][] = [
+    ['#count = 0; read() { return this.#count }', 7],
+    ['private _count = 0; get count() { return this._count } read() { return this.count }', 7],
+    ['n = 0; set count(n) { this.n = n } get count() { return this.n } read() { return this.count }', 7],
+    [
+      'n = 0; onUpgrade({ count }) { this.n = count } count() { return this.n } read() { return this.count() }',
+      7
+    ],
+    ['onUpgrade() { delete this.count } get count() { return 1 } read() { return this.count }', 1],
+    ['get count() { return 3 + 4 } read() { return this.count }', 7],
+    ['get count() { return 0 } onUpgrade() {}', /field count is now a getter/],
+    ['count() {}', /field count is now a method/]
+  ]
+  for (const [at, [members, expected]] of edits.entries()) {
+    await using shop = await start()
+    await shop.deploy('count = 0; set() { this.count = 7 } read() { return this.count }')
+    await shop.call('set')
+    const failure = await shop.deploy(members)
+    assert.match(failure, typeof expected === 'number' ? /^$/ : expected, members)
+    assert.equal(await shop.call('read'), typeof expected === 'number' ? expected : 7, members)
+    if (at > 1) continue
+    await shop.rollback()
+    assert.deepEqual(await shop.call('show'), { count: 7 })
+  }
+})
+
+test('the rows, timers and webhooks of a constructor happen once, and those of a refused upgrade never', async () => {
+  await using shop = await start(`ticks = 0
+    constructor() { comet.rows.put('name', 'guest'); comet.setTimer('t', { after: '1m' }); comet.webhook('out') }
+    onTimer() { this.ticks++ }
+    rename() { comet.rows.put('name', 'Ann') }
+    name() { return comet.rows.get('name') }`)
+  await shop.deploy('')
+  await shop.call('rename')
+  await shop.network.advance('2m')
+  await shop.deploy('rows = comet.rows.count()')
+  await shop.deploy(`onUpgrade() { comet.webhook('out'); return null }`)
+  await shop.call('rename')
+  await shop.deploy('')
+  await shop.network.advance('2m')
+  assert.deepEqual(
+    [await shop.call('name'), await shop.call('show'), shop.webhooks.length],
+    ['Ann', { ticks: 1, rows: 1 }, 1]
+  )
+})
+
+test('a constructor that needs a user fails a sweep only if there is a new field', async () => {
+  await using shop = await start('owner = comet.caller.user.toUpperCase(); n = 0; add() { this.n++ }')
+  await shop.deploy('')
+  await shop.node.as('ann').object('shop', 'one').add!()
+  assert.equal(await shop.deploy('other() {}'), '')
+  assert.match(
+    await shop.deploy('gift = 1'),
+    /new field gift has no initial value, because the constructor threw TypeError/
+  )
+  assert.deepEqual(await shop.node.as('bob').object('shop', 'one').show!(), { owner: 'ANN', n: 1, gift: 1 })
+})
+
+test('the bundle of an earlier release upgrades in the same way, in both directions', async () => {
+  await using shop = await start()
+  const code = readFileSync(new URL('vouchers-687cd01b.txt', import.meta.url), 'utf8')
+  await shop.node.classes.deploy('shop', { code })
+  assert.deepEqual([await shop.call('take'), await shop.call('take')], ['FIRST', 'SECOND'])
+  await shop.deploy(`${VOUCHER}; gift = 1`)
+  assert.deepEqual(await shop.call('show'), { later: [], gift: 1 })
+  assert.equal(await shop.rollback(), '')
+  assert.deepEqual([await shop.call('take'), await shop.call('greeted')], ['none', 1])
+})
+
+test('a class that is a single object upgrades in the same way', async () => {
+  await using shop = await start(`constructor() { comet.webhook('out') }`)
+  const { ordered } = shop.node
+  await ordered.deploy('single', { code: await shop.codeOf(VOUCHER) })
+  await ordered.get('single', { payload: ['take'] })
+  await ordered.deploy('single', { code: await shop.codeOf(`${VOUCHER}; gift = 1`) })
+  await shop.network.advance('1m')
+  assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { later: [], gift: 1 })
+  assert.equal(shop.webhooks.length, 1)
+})
