@@ -57,7 +57,11 @@ function isSharedByTests(home: Package, target: string): boolean {
 }
 
 /** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler into a node. */
-const SUBPATHS = new Set(['@halley/aso/construction', '@halley/aso/remote', '@halley/model/entries'])
+export const SUBPATHS: ReadonlyMap<string, string> = new Map([
+  ['@halley/aso/construction', 'packages/aso/src/classes/construction.ts'],
+  ['@halley/aso/remote', 'packages/aso/src/remote.ts'],
+  ['@halley/model/entries', 'packages/model/src/entries.ts']
+])
 
 function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {
   const target = PACKAGES.find(({ name }) => specifier === name || specifier.startsWith(`${name}/`))

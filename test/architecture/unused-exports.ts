@@ -3,6 +3,7 @@
 // An import by a test counts, and so does an export from the package's index.ts. An exported type may also be needed by a signature in its
 // own file, so it counts as used if the file mentions it.
 import { fileOf } from './cycles.ts'
+import { SUBPATHS } from './layers.ts'
 import type { Complaint, Source } from './packages.ts'
 
 /** @param others files that belong to no package, but import from packages */
@@ -13,7 +14,7 @@ export function checkUnusedExports(
   const used = new Set<string>()
   for (const { path, imports } of [...sources, ...others]) {
     for (const { specifier, names } of imports)
-      for (const name of names) used.add(`${fileOf(path, specifier)} ${name}`)
+      for (const name of names) used.add(`${SUBPATHS.get(specifier) ?? fileOf(path, specifier)} ${name}`)
   }
   const candidates = sources.filter(
     ({ path, isTest }) => !isTest && path.includes('/src/') && !path.endsWith('/index.ts')

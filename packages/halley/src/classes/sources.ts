@@ -37,7 +37,7 @@ export class Sources {
     if (hash === undefined) return invocation
     const resolved = (source: string): Invocation => ({
       ...invocation,
-      source: invocation.event === 'upgrade' ? this.forUpgrade(hash, source) : source,
+      source: invocation.event === 'upgrade' ? this.#forUpgrade(hash, source) : source,
       hash
     })
     const found = this.get(hash)
@@ -45,7 +45,7 @@ export class Sources {
   }
 
   /** Gives the bundle of an earlier release today's upgrade, if it has room for that. */
-  forUpgrade(hash: string, source: string): string {
+  #forUpgrade(hash: string, source: string): string {
     const known = this.#upgrading.get(hash)
     if (known !== undefined) return known
     const current = withCurrentUpgrade(source)
