@@ -1,6 +1,6 @@
 // @halley/client: the client for web pages and other programs, which talks to a node's gateway. Start reading at client.ts.
 export type { Remote, Watched } from '@halley/aso/remote'
-export type { Rules } from '@halley/model/entries'
+export type { Guest, Rules } from '@halley/model/entries'
 export { Client, type ClientOptions, createClient } from './client.ts'
 export { HalleyError } from './errors.ts'
 export type { JwtSource } from './jwt.ts'

@@ -35,8 +35,9 @@ import { findClass, postWebhook } from './adapters/mail.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
 import { orderEvent, writeOrder } from './adapters/order-disk.ts'
-import { refusalLog, validate } from './adapters/owned.ts'
+import { refusalLog } from './adapters/owned.ts'
 import { faultLog } from './adapters/peer-faults.ts'
+import { Validators } from './adapters/validators.ts'
 import type { NodeClasses } from './classes/classes.ts'
 import { STOPPED_MIDWAY, STOPPING } from './errors.ts'
 import type { UntimedEvent } from './health/event-monitor.ts'
@@ -77,6 +78,7 @@ export class Driver {
   #isHeld = false
   readonly #logFault = faultLog((entry) => this.#init.log?.(entry), steadyMs)
   readonly #logRefusal = refusalLog((entry) => this.#init.log?.(entry), steadyMs)
+  readonly #validators = new Validators({ invoke: (run) => this.#init.sandbox.invoke(run) }, steadyMs)
   readonly #stopWatchingClock: () => void
   readonly #tracer: RequestTracer
   /** For each peer, when the node was last told that a large message is being transferred. */
@@ -337,7 +339,7 @@ export class Driver {
           remedy: 'This is a bug in Halley. Please report it, with the lines of this log around it'
         })
       case 'owned.validate':
-        return this.#feedWhenDone(validate(sandbox, effect))
+        return this.#feedWhenDone(this.#validators.validate(effect))
       case 'owned.refused':
         return this.#logRefusal(effect)
       case 'peer.addresses':

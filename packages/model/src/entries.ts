@@ -30,10 +30,21 @@ export interface Rules {
   readonly validator?: string
   /** These users may write nothing, even if they are among the writers. */
   readonly banned?: readonly string[]
+  /** The bytes that all entries of one guest may take, as `Guest` counts them. Default: all the room of the guests. */
+  readonly guestBytes?: number
+}
+
+/** A guest that takes room in a key. */
+export interface Guest {
+  readonly author: string
+  /** How many entries it has, with its deletions and those that a reader cannot open. */
+  readonly entries: number
+  /** What these take: their names and bodies, and 256 bytes each for the author, the signature and the rest. */
+  readonly bytes: number
 }
 
 /** Rules as the owner signs them. */
-export interface SignedRules extends Rules {
+export interface SignedRules extends Omit<Rules, 'guestBytes'> {
   readonly history?: RulesHistory
 }
 
@@ -63,6 +74,9 @@ export const ENTRY_NAME_BYTES = 128
 
 /** Bytes for the entries of a key, besides its rules. Guests cannot take the members' room. Together they fit into one value of 1 MiB. */
 export const ENTRY_ROOM = { member: 320 * 1024, guest: 600 * 1024, stranger: 0 } as const
+
+/** Each new entry of a guest costs a signature check and a run of the validator, so one put has at most this many. */
+export const GUEST_ENTRIES_PER_PUT = 64
 
 /** An entry takes this much besides its name and body. */
 const ENTRY_OVERHEAD_BYTES = 256
@@ -168,17 +182,54 @@ export function rulesOf(entries: readonly SignedEntry[]): SignedRules {
   return (latest && parseRules(latest.body)) ?? {}
 }
 
+// Earlier releases take rules with an unknown property for a forgery. So `guestBytes` is signed as a comment at the end of the validator.
+const GUEST_BYTES = /\n\/\/ guestBytes: (\d{1,16})$/
+
+/** Rules in the form in which they are signed. */
+export function signedRules({ guestBytes, ...rules }: Rules): SignedRules {
+  if (guestBytes === undefined || rules.validator === undefined) return rules
+  return { ...rules, validator: `${rules.validator}\n// guestBytes: ${guestBytes}` }
+}
+
+/** The inverse of `signedRules`, without the history. */
+export function plainRules({ history: _, ...rules }: SignedRules): Rules {
+  const comment = GUEST_BYTES.exec(rules.validator ?? '')
+  if (comment === null) return rules
+  return { ...rules, validator: comment.input.slice(0, comment.index), guestBytes: Number(comment[1]) }
+}
+
+const userSets = new WeakMap<readonly string[], ReadonlySet<string>>()
+
+/** A key may have thousands of entries, and over a thousand bans. */
+function lists(users: readonly string[] | undefined, user: string): boolean {
+  if (users === undefined) return false
+  if (!userSets.has(users)) userSets.set(users, new Set(users))
+  return userSets.get(users)?.has(user) === true
+}
+
 export function standingOf(
   key: string,
   { writers, banned, validator, history }: SignedRules,
   { author, name, seq }: Pick<SignedEntry, 'author' | 'name' | 'seq'>
 ): Standing {
   if (author === ownerOf(key)) return 'member'
-  if (banned?.includes(author) || seq <= (history?.banned?.[author] ?? 0)) return 'stranger'
-  if (writers?.includes(author) && seq > (history?.writers?.[author] ?? 0)) return 'member'
+  if (lists(banned, author) || seq <= (history?.banned?.[author] ?? 0)) return 'stranger'
+  if (lists(writers, author) && seq > (history?.writers?.[author] ?? 0)) return 'member'
   return validator === undefined || name === '' || seq <= (history?.guests ?? 0) ? 'stranger' : 'guest'
 }
 
 export function bytesOfEntry({ name, body }: SignedEntry): number {
   return ENTRY_OVERHEAD_BYTES + bytesOfText(name) + bytesOfText(body)
+}
+
+/** The guests among the authors, those that take the most room first. @param entries one for each slot */
+export function guestsOf(key: string, rules: SignedRules, entries: readonly SignedEntry[]): Guest[] {
+  const guests = new Map<string, Guest>()
+  for (const entry of entries) {
+    if (standingOf(key, rules, entry) !== 'guest') continue
+    const { author } = entry
+    const before = guests.get(author) ?? { entries: 0, bytes: 0 }
+    guests.set(author, { author, entries: before.entries + 1, bytes: before.bytes + bytesOfEntry(entry) })
+  }
+  return [...guests.values()].sort((a, b) => b.bytes - a.bytes)
 }

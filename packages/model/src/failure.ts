@@ -208,7 +208,7 @@ export const FAILURES = {
   },
   RECORD_FULL: {
     means:
-      'all versions of the object together take more than a node keeps, or too many databases have written it',
+      'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](owned.md#defending-a-guest-book) has no room for the entry',
     advice:
       'Get the object, and put a smaller value with the context of that answer. If it has code, deploy code that keeps less. If that does not help, use a new key.',
     retry: false

@@ -44,6 +44,8 @@ export type ReplicationEffect =
       readonly key: Key
       readonly source: string
       readonly entry: SignedEntry
+      /** Whose share of the sandbox it takes: a node, or the address of a client. Undefined for this node's own work. */
+      readonly from: string | undefined
     }
 
   // ── for this node's operators ──

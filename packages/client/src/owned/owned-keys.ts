@@ -7,11 +7,13 @@ import {
   compareEntries,
   ENTRY_BODY_BYTES,
   ENTRY_NAME_BYTES,
+  type Guest,
+  guestsOf,
   isOversized,
   latestEntries,
   ownerOf,
   parseEntries,
-  parseRules,
+  plainRules,
   type Rules,
   rulesOf,
   type SignedEntry,
@@ -26,7 +28,7 @@ import { newId, type User } from '../user.ts'
 import { fromJson, toJson, type Value } from '../values.ts'
 import { Cipher, Signatures, sign, type UnsignedEntry } from './cryptography.ts'
 import { History, type Memory, missingIn, type Seen } from './memory.ts'
-import { highestFloor, withHistory } from './rules.ts'
+import { areRules, highestFloor, nextRules } from './rules.ts'
 import type { EntrySource } from './source.ts'
 
 export interface OwnedKeysOptions {
@@ -68,6 +70,8 @@ export interface OwnedResult<T = Value, E = Value> extends Partial<Omit<OwnedEnt
   /** The named entries, the earliest first. */
   readonly entries: readonly OwnedEntry<E>[]
   readonly rules: Rules
+  /** With a validator: all guests that take room, the largest first, also those whose entries are deletions or were skipped. */
+  readonly guests?: readonly Guest[]
   /** Entries that were left out, because they could not be decrypted or decoded. */
   readonly skipped: number
   /** Entries of guests that were left out, because their signature is invalid. Usually that means that the gateway lies. */
@@ -89,10 +93,12 @@ interface Verified {
   readonly forged: number
 }
 
-type Accepted = Verified & Pick<OwnedResult, 'missing'>
+type Accepted = Verified & Pick<OwnedResult, 'missing'> & { readonly stored: Verified['entries'] }
 
 /** With `seq`, it was made for the entries that every home has shown just now. */
 type Content = Pick<SignedEntry, 'kind' | 'body'> & { readonly seq?: number }
+
+type ContentOf = (place: Pick<SignedEntry, 'author' | 'name'>, cipher?: Cipher) => Promise<Content>
 
 /** A writer's sequence number is not followed beyond this, so that no writer can use up the owner's. */
 const HIGHEST_FOLLOWED = 2 ** 52
@@ -177,22 +183,32 @@ export class OwnedKeys {
 
   /** The owner replaces the rules. Entries that the new ones do not permit are removed. */
   share(key: string, rules: Rules, { signal }: Pick<OwnedWatchOptions, 'signal'> = {}): Promise<OwnedWrite> {
-    return this.#write(key, { signal }, async ({ author }) => {
-      if (author !== ownerOf(key)) throw new HalleyError('NOT_A_WRITER', 'only the owner can share a key')
-      // JSON has silently dropped a validator that is a function.
-      const isWhole = typeof rules?.validator !== 'function' && rules?.validator !== ''
-      if (!isWhole || parseRules(JSON.stringify(rules)) === undefined)
-        throw new HalleyError(
-          'REQUEST_INVALID',
-          'rules have `writers` and `banned`, which are lists of user ids, and `validator`, which is source code'
-        )
-      // Only the rules have to be current: the owner must be able to revoke a writer whose entries are missing.
-      const seen = this.#history.of(key).rules ?? 0
-      const { entries } = await this.#verify(key, await this.#source.read(key, { everyHome: true, signal }))
-      const replaced = entries.find(({ kind }) => kind === 'rules')?.seq ?? 0
-      if (replaced < seen) throw steppedBack()
-      const seq = Math.max(Math.floor(wallMs()), replaced + 1)
-      return { kind: 'rules', body: JSON.stringify(withHistory(rules, seq, entries)), seq }
+    return this.#inTurn(key, async () => {
+      // Bans that do not fit into one set of rules take several.
+      const applied = new Set<string>()
+      let isComplete = true
+      const contentOf = async ({ author }: Pick<SignedEntry, 'author'>): Promise<Content> => {
+        if (author !== ownerOf(key)) throw new HalleyError('NOT_A_WRITER', 'only the owner can share a key')
+        if (!areRules(rules))
+          throw new HalleyError(
+            'REQUEST_INVALID',
+            'rules have `writers` and `banned`, which are lists of user ids, `validator`, which is source code, and `guestBytes`, a whole number'
+          )
+        // Only the rules have to be current: the owner must be able to revoke a writer whose entries are missing.
+        const seen = this.#history.of(key).rules ?? 0
+        const { entries } = await this.#verify(key, await this.#source.read(key, { everyHome: true, signal }))
+        const replaced = entries.find(({ kind }) => kind === 'rules')?.seq ?? 0
+        if (replaced < seen) throw steppedBack()
+        const seq = Math.max(Math.floor(wallMs()), replaced + 1)
+        const next = nextRules(rules, seq, entries, applied)
+        for (const user of next.rules.banned ?? []) applied.add(user)
+        isComplete = next.isComplete
+        return { kind: 'rules', body: JSON.stringify(next.rules), seq }
+      }
+      for (;;) {
+        const written = await this.#writeNow(key, { signal }, contentOf)
+        if (isComplete) return written
+      }
     })
   }
 
@@ -201,31 +217,32 @@ export class OwnedKeys {
     this.#history.forget(key)
   }
 
-  #write(
-    key: string,
-    options: OwnedPutOptions,
-    contentOf: (place: Pick<SignedEntry, 'author' | 'name'>, cipher?: Cipher) => Promise<Content>
-  ): Promise<OwnedWrite> {
-    const write = async () => {
-      const cipher = await prepare(key, options, 'name')
-      const { name = '' } = options
-      if (this.#user === undefined)
-        throw new HalleyError('REQUEST_INVALID', 'only a client with a `user` can write an owned key')
-      if (typeof name !== 'string' || !name.isWellFormed())
-        throw new HalleyError('REQUEST_INVALID', 'the name of an entry is text')
-      const place = { author: this.#user.id, name }
-      const entry = { ...place, ...(await contentOf(place, cipher)) }
-      if (isOversized(entry)) {
-        const message = `an entry has at most ${ENTRY_BODY_BYTES} bytes as JSON, or encrypted in base64, and its name ${ENTRY_NAME_BYTES}`
-        throw new HalleyError('VALUE_TOO_LARGE', message, { allowed: ENTRY_BODY_BYTES })
-      }
-      return { name, seq: await this.#store(key, this.#user, entry, options) }
-    }
+  #write(key: string, options: OwnedPutOptions, contentOf: ContentOf): Promise<OwnedWrite> {
+    return this.#inTurn(key, () => this.#writeNow(key, options, contentOf))
+  }
+
+  #inTurn(key: string, write: () => Promise<OwnedWrite>): Promise<OwnedWrite> {
     const written = (this.#writes.get(key) ?? Promise.resolve()).then(write, write)
     const forget = () => this.#writes.get(key) === written && this.#writes.delete(key)
     this.#writes.set(key, written)
     written.then(forget, forget)
     return written
+  }
+
+  async #writeNow(key: string, options: OwnedPutOptions, contentOf: ContentOf): Promise<OwnedWrite> {
+    const cipher = await prepare(key, options, 'name')
+    const { name = '' } = options
+    if (this.#user === undefined)
+      throw new HalleyError('REQUEST_INVALID', 'only a client with a `user` can write an owned key')
+    if (typeof name !== 'string' || !name.isWellFormed())
+      throw new HalleyError('REQUEST_INVALID', 'the name of an entry is text')
+    const place = { author: this.#user.id, name }
+    const entry = { ...place, ...(await contentOf(place, cipher)) }
+    if (isOversized(entry)) {
+      const message = `an entry has at most ${ENTRY_BODY_BYTES} bytes as JSON, or encrypted in base64, and its name ${ENTRY_NAME_BYTES}`
+      throw new HalleyError('VALUE_TOO_LARGE', message, { allowed: ENTRY_BODY_BYTES })
+    }
+    return { name, seq: await this.#store(key, this.#user, entry, options) }
   }
 
   // Another device or writer may have a clock that is ahead. The first attempt shows every write that was complete when this one began, so
@@ -282,6 +299,7 @@ export class OwnedKeys {
     const outdated = new Set(gaps.map(({ slot }) => slot))
     return {
       ...verified,
+      stored: verified.entries,
       entries: verified.entries.filter((entry) => !outdated.has(slotOf(entry))),
       missing: gaps.map(({ author, name, seq }) => ({ author, name, seq }))
     }
@@ -345,10 +363,10 @@ function nextSeq(entry: Omit<UnsignedEntry, 'seq'>, seen: Seen): number {
 /** An entry that cannot be opened is skipped, so that no writer can make the key unreadable. */
 async function resultOf<T, E>(
   key: string,
-  { entries, rules: signed, forged, missing }: Accepted,
+  { entries, stored, rules: signed, forged, missing }: Accepted,
   cipher?: Cipher
 ): Promise<OwnedResult<T, E>> {
-  const { history: _, ...rules } = signed
+  const rules = plainRules(signed)
   const failures: { readonly author: string; readonly error: HalleyError }[] = []
   let skipped = 0
   const open = async <V>(entry: SignedEntry): Promise<OwnedEntry<V> | undefined> => {
@@ -377,7 +395,8 @@ async function resultOf<T, E>(
   const isEmpty = latest === undefined && named.length === 0
   for (const { author, error } of failures)
     if (error.code === 'DECRYPTION_FAILED' && (isEmpty || author === ownerOf(key))) throw error
-  const rest = { entries: named, rules, skipped, forged, missing }
+  const guests = rules.validator !== undefined && { guests: guestsOf(key, signed, stored) }
+  const rest = { entries: named, rules, ...guests, skipped, forged, missing }
   if (latest === undefined) return { found: false, ...rest }
   return { found: true, author: latest.author, seq: latest.seq, value: latest.value, ...rest }
 }

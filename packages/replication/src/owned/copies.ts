@@ -5,23 +5,14 @@
 //
 // A write never merges version vectors, which anybody could forge. Its entries are joined with those of the copy (verifier.ts), and the
 // result replaces the copy. A join may wait for a validator, so each key has one join at a time. Writes that arrive meanwhile share the next.
-import {
-  decodeEntries,
-  type Failure,
-  type Key,
-  type NodeId,
-  type ObjectRecord,
-  type SignedEntry,
-  sameRecord,
-  TransitMap
-} from '@halley/model'
+import { type Failure, type Key, type NodeId, type ObjectRecord, sameRecord, TransitMap } from '@halley/model'
 import type { Change, Writer } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { OwnedRecords } from '../rpc.ts'
-import { type EntryVerifier, type Joined, SUPERSEDED } from './verifier.ts'
+import { SUPERSEDED } from './admission.ts'
+import type { EntryVerifier, Joined, Offer, Work } from './verifier.ts'
 
-interface Write {
-  readonly entries: readonly SignedEntry[]
+interface Write extends Offer {
   readonly change: Change
   readonly writer: Writer
 }
@@ -43,7 +34,7 @@ export class OwnedCopies implements OwnedRecords {
   }
 
   received(from: NodeId, key: Key, record: ObjectRecord, done: (verified?: ObjectRecord) => void): void {
-    this.#verifier.run(this.#verifier.verify(key, record), (verified) => {
+    this.#verifier.run(this.#verifier.verify(key, record), { from }, (verified) => {
       if (!('code' in verified)) return done(verified)
       this.#verifier.report(key, from, verified)
       done()
@@ -51,26 +42,36 @@ export class OwnedCopies implements OwnedRecords {
   }
 
   settle(key: Key, record: ObjectRecord, done: (settled: ObjectRecord | Failure) => void): void {
-    this.#verifier.run(this.#verifier.settle(key, record), done)
+    this.#verifier.run(this.#verifier.settle(key, record), { from: undefined }, done)
   }
 
   write(key: Key, change: Change, writer: Writer): void {
     const { record, edits, local, from } = change
     const verifier = this.#verifier
     if (record === undefined || edits !== undefined || local !== undefined) return writer.refused(UNSIGNED)
-    verifier.run(
-      from === undefined ? verifier.settle(key, record) : verifier.verify(key, record),
-      (verified) => {
-        if ('code' in verified) {
-          verifier.report(key, from, verified)
-          return writer.refused(verified)
+    const refused = (failure: Failure): void => writer.refused(failure)
+    const onCopy = (copy: { record: ObjectRecord }): void =>
+      verifier.run(this.#offerOf(key, record, from, copy.record), { from }, (offer) => {
+        if ('code' in offer) {
+          verifier.report(key, from, offer)
+          return refused(offer)
         }
-        const entries = verified.siblings.flatMap(({ state }) => decodeEntries(key, state) ?? [])
         const queue = this.#queues.get(key)
-        if (queue === undefined) this.#join(key, [{ entries, change, writer }])
-        else queue.push({ entries, change, writer })
-      }
-    )
+        if (queue === undefined) this.#join(key, [{ ...offer, change, writer }])
+        else queue.push({ ...offer, change, writer })
+      })
+    this.#replica.read(key, { onCopy, refused })
+  }
+
+  /** A record of this node's own may have several versions, which it has read from the homes. */
+  *#offerOf(
+    key: Key,
+    record: ObjectRecord,
+    from: NodeId | undefined,
+    copy: ObjectRecord
+  ): Work<Offer | Failure> {
+    const offered = from === undefined ? yield* this.#verifier.settle(key, record) : record
+    return yield* this.#verifier.sift(key, offered, copy)
   }
 
   #join(key: Key, writes: readonly Write[]): void {
@@ -90,7 +91,8 @@ export class OwnedCopies implements OwnedRecords {
     }
     const onCopy = ({ record }: { record: ObjectRecord }): void => {
       const incoming = writes.flatMap(({ entries }) => entries)
-      this.#verifier.run(this.#verifier.join(key, record, incoming), (joined) => {
+      const asker = { from: writes[0]?.change.from }
+      this.#verifier.run(this.#verifier.join(key, record, incoming), asker, (joined) => {
         if ('code' in joined) return refused(joined)
         const isUnchanged = sameRecord(joined.record, record)
         for (const write of writes) this.#store(key, write, joined, isUnchanged, ended)
@@ -103,7 +105,7 @@ export class OwnedCopies implements OwnedRecords {
   // behind sends such entries too, and would otherwise keep trying.
   #store(
     key: Key,
-    { entries, change, writer }: Write,
+    { entries, refusals: leftOut, change, writer }: Write,
     joined: Joined,
     isUnchanged: boolean,
     ended: () => void
@@ -111,9 +113,9 @@ export class OwnedCopies implements OwnedRecords {
     const { record: _, ...rest } = change
     const { from } = change
     const lost = entries.filter(({ signature }) => !joined.kept.has(signature))
-    const refusals = lost.flatMap(({ signature }) => joined.dropped.get(signature) ?? [])
-    const full = refusals.find(({ code }) => code === 'RECORD_FULL')
-    const refusal = full ?? refusals[0] ?? (isUnchanged && lost.length > 0 ? SUPERSEDED : undefined)
+    const all = [...leftOut, ...lost.map(({ signature }) => joined.dropped.get(signature) ?? SUPERSEDED)]
+    const full = all.find(({ code }) => code === 'RECORD_FULL')
+    const refusal = full ?? all.find((one) => one !== SUPERSEDED) ?? (isUnchanged ? all[0] : undefined)
     if (refusal !== undefined && from !== undefined) this.#verifier.report(key, from, refusal)
     this.#replica.write(
       key,

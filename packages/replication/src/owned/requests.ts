@@ -2,7 +2,7 @@
 // coordinator would be one more node to trust.
 //
 //   get   read a quorum, verifying each answer ──► join ──► answer
-//   put   check the signatures ──► read a quorum, for the rules ──► join ──► write to the homes ──► answer with the joined entries
+//   put   read a quorum, for the rules ──► admit ──► verify ──► join ──► write to the homes ──► answer with the joined entries
 //
 // A put is idempotent, so it needs neither permission nor a memory of answers.
 import {
@@ -18,10 +18,7 @@ import {
   type Quorum,
   type ReadObject,
   type ReadScope,
-  rulesOf,
   type SignedEntry,
-  signedKey,
-  standingOf,
   TransitMap
 } from '@halley/model'
 import { QuorumWrite, quorumUnmet, type Recipient } from '../coordinate/quorum-write.ts'
@@ -31,7 +28,8 @@ import type { Handoff } from '../hints/handoff.ts'
 import type { PreferenceList } from '../preference-lists.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
-import { type EntryVerifier, type Joined, SUPERSEDED } from './verifier.ts'
+import { refusalForRoom, SUPERSEDED } from './admission.ts'
+import { type EntryVerifier, entriesOfPut, type Joined } from './verifier.ts'
 
 export interface OwnedRequestsInit {
   readonly self: NodeId
@@ -52,6 +50,14 @@ export interface OwnedRequestsInit {
 type Answer = (response: ClientResponse) => void
 type ReadEffect = ReplicationEffect & { type: 'reconciled' | 'unread' }
 
+/** A put in flight. Its read may miss concurrent puts, and each of them would find the same room free. */
+interface Put {
+  /** Its own entries, once it writes them. */
+  written: readonly SignedEntry[]
+  /** Those that concurrent puts of this node write. */
+  readonly concurrent: SignedEntry[]
+}
+
 const UNSUPPORTED: Failure = {
   code: 'REQUEST_INVALID',
   message: 'this is an owned key, which takes only signed entries, without any options; see docs/owned.md'
@@ -60,6 +66,7 @@ const UNSUPPORTED: Failure = {
 export class OwnedRequests {
   readonly #init: OwnedRequestsInit
   readonly #reads = new TransitMap<number, (effect: ReadEffect) => void>()
+  readonly #puts = new TransitMap<Key, Set<Put>>()
   /** The turns of the objects core count upwards from 1. */
   #nextTurn = -1
 
@@ -67,12 +74,12 @@ export class OwnedRequests {
     this.#init = init
   }
 
-  /** @param from the address of the client, for the log */
+  /** @param from the address of the client */
   start(request: ClientRequest, from: string | undefined, answer: Answer): void {
     const { op: _, key, ...terms } = request
     const hasOnly = (...names: string[]): boolean => Object.keys(terms).every((name) => names.includes(name))
     // A liar can answer quickly with an old version. A watcher's get follows the report of a newer one, which it must not miss.
-    if (request.op === 'get' && hasOnly('everyHome', 'watching')) this.#get(key, !hasOnly(), answer)
+    if (request.op === 'get' && hasOnly('everyHome', 'watching')) this.#get(key, !hasOnly(), from, answer)
     else if (request.op === 'put' && (hasOnly('value') || request.restored !== undefined))
       this.#put(request, from, answer)
     else answer({ ok: false, failure: UNSUPPORTED })
@@ -94,10 +101,10 @@ export class OwnedRequests {
     this.#init.read(turn, key, scope)
   }
 
-  #get(key: Key, everyone: boolean, answer: Answer): void {
+  #get(key: Key, everyone: boolean, from: string | undefined, answer: Answer): void {
     const { verifier } = this.#init
     this.#read(key, { everyone, maybeNew: false, narrow: true }, answer, (read) =>
-      verifier.run(verifier.settle(key, read.record), (record) => {
+      verifier.run(verifier.settle(key, read.record), { from }, (record) => {
         if ('code' in record) return answer({ ok: false, failure: record })
         const replies = record.siblings.map(({ state, dot }) => ({ value: state, dot }))
         answer({ ...this.#success(record), op: 'get', replies })
@@ -105,20 +112,35 @@ export class OwnedRequests {
     )
   }
 
-  #put({ key, value, restored }: PutRequest, from: string | undefined, answer: Answer): void {
+  #put({ key, value, restored }: PutRequest, from: string | undefined, respond: Answer): void {
     const { verifier, options, now } = this.#init
     const until = now() + options.requestTimeoutMs
+    const puts = this.#puts.get(key) ?? new Set()
+    const put: Put = { written: [], concurrent: [...puts].flatMap(({ written }) => written) }
+    this.#puts.set(key, puts.add(put))
+    const answer: Answer = (response) => {
+      if (puts.delete(put) && puts.size === 0) this.#puts.delete(key)
+      respond(response)
+    }
     const refuse = (failure: Failure): void => {
       verifier.report(key, from, failure)
       answer({ ok: false, failure })
     }
-    const entries = verifier.authenticate(key, value ?? restored?.siblings[0]?.state ?? new Uint8Array(0))
+    const entries = entriesOfPut(key, value ?? restored?.siblings[0]?.state ?? new Uint8Array(0))
     if ('code' in entries) return refuse(entries)
-    this.#read(key, { everyone: false, maybeNew: true, narrow: true }, answer, ({ record, list }) =>
-      verifier.run(verifier.joinPut(key, record, entries), (joined) => {
+    const isImport = restored !== undefined
+    this.#read(key, { everyone: false, maybeNew: true, narrow: true }, answer, ({ record, list }) => {
+      const work = isImport
+        ? verifier.joinImport(key, record, entries)
+        : verifier.joinPut(key, record, entries)
+      verifier.run(work, { from, isLate: () => !isImport && now() >= until }, (joined) => {
         if ('code' in joined) return refuse(joined)
-        const refusal = refusalOf(key, entries, joined, restored !== undefined)
+        const refusal =
+          refusalOf(entries, joined, isImport) ??
+          (isImport ? undefined : crowdedOut(key, entries, joined, put))
         if (refusal !== undefined) return refuse(refusal)
+        put.written = entries
+        for (const other of puts) other.concurrent.push(...entries)
         const [version] = joined.record.siblings
         const written = version === undefined ? { dots: [] } : { dots: [version.dot], value: version.state }
         this.#write(key, verifier.recordOfPut(key, joined, entries), list, until, (failure) =>
@@ -127,7 +149,7 @@ export class OwnedRequests {
           )
         )
       })
-    )
+    })
   }
 
   /** Unlike the coordinator of an ordinary write, this node keeps a copy only if it is a home, or stands in for one. */
@@ -186,19 +208,24 @@ export class OwnedRequests {
 
 /** A put stores all its entries or none. An import skips those that were superseded or revoked since the export. */
 function refusalOf(
-  key: Key,
   entries: readonly SignedEntry[],
   { kept, dropped }: Joined,
   isImport: boolean
 ): Failure | undefined {
-  // An author whose clock is behind has to sign again, or the entry would count as one from before its present rights.
-  const rules = rulesOf([...kept.values()])
-  const standing = (entry: SignedEntry, seq = entry.seq) =>
-    standingOf(signedKey(key), rules, { ...entry, seq })
-  if (!isImport && entries.some((entry) => standing(entry) !== standing(entry, Number.POSITIVE_INFINITY)))
-    return SUPERSEDED
   return entries
     .filter(({ signature }) => !kept.has(signature))
     .map(({ signature }) => dropped.get(signature) ?? SUPERSEDED)
     .find(({ code }) => !isImport || code === 'RECORD_FULL')
+}
+
+/** Whether concurrent puts have taken the room that this one has found free. */
+function crowdedOut(
+  key: Key,
+  entries: readonly SignedEntry[],
+  { held }: Joined,
+  { concurrent }: Put
+): Failure | undefined {
+  // Concurrent rules that ban the author are no matter of room. The homes apply them.
+  const others = concurrent.filter(({ kind }) => kind !== 'rules')
+  return others.length === 0 ? undefined : refusalForRoom(key, [...held, ...others], entries)
 }

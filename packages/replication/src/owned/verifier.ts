@@ -1,21 +1,23 @@
 // Decides which entries of an owned key (model/entries.ts) are authentic and permitted, and joins records. Start here for this folder:
 //
 //   verifier.ts   what may enter
+//   admission.ts  what a put has to meet before its signatures are checked
+//   room.ts       what fits
 //   copies.ts     the two places where records enter: this node's disk, and the answer to a read
 //   requests.ts   the gets and puts of this node's clients
 //
 // A record is valid by itself or not at all: its entries are signed, and permitted by the rules among them. Honest nodes have no others.
 // Two valid records may still disagree, so a join takes the later rules, drops what these do not permit, and keeps the latest of each slot.
 //
-// The cheap checks come first (form, size, standing), then signatures, then the owner's validator, and the first failure ends the work.
+// The cheap checks come first (form, size, standing, room). Then each entry that could be accepted has its signature checked and, if it is a
+// guest's, goes to the owner's validator. The rules are the first, and the first failure ends the work.
 // Results are cached, so a node checks an entry once, however many copies and gets carry it.
 import {
-  bytesOfEntry,
+  compareEntries,
   decodeEntries,
   EMPTY_RECORD,
   ENTRY_BODY_BYTES,
   ENTRY_NAME_BYTES,
-  ENTRY_ROOM,
   type EncodedValue,
   type Failure,
   isOversized,
@@ -31,12 +33,13 @@ import {
   sha256,
   signedKey,
   signedText,
-  slotOf,
   standingOf,
   TransitMap
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
+import { notAWriter, refusalOfPut, SUPERSEDED } from './admission.ts'
+import { FULL, Room } from './room.ts'
 
 export interface EntryVerifierInit {
   readonly isSigned: (user: string, text: string, signature: string) => boolean
@@ -47,13 +50,31 @@ export interface EntryVerifierInit {
 /** What a validator says of an entry. With `fault` it could not be run, and the entry may be valid. */
 export type Verdict = { readonly refusal?: string } | { readonly fault: string }
 
-type Question = Omit<ReplicationEffect & { type: 'owned.validate' }, 'type' | 'id'>
+type Question = Omit<ReplicationEffect & { type: 'owned.validate' }, 'type' | 'id' | 'from'>
 
 /** A computation that waits for validators. `run` executes it. */
 export type Work<T> = Generator<Question, T, string | undefined>
 
+/** For whom a computation runs. */
+export interface Asker {
+  /** A node, or the address of a client. Undefined for this node's own work. */
+  readonly from: string | undefined
+  /** Whether nobody waits for the result any more. */
+  readonly isLate?: () => boolean
+}
+
+/** What another node's record has for a copy. */
+export interface Offer {
+  /** They are authentic. */
+  readonly entries: readonly SignedEntry[]
+  /** Why the record's other entries are left out. */
+  readonly refusals: readonly Failure[]
+}
+
 export interface Joined {
   readonly record: ObjectRecord
+  /** The entries that the versions had before. */
+  readonly held: readonly SignedEntry[]
   /** Its entries, by their signatures. */
   readonly kept: ReadonlyMap<string, SignedEntry>
   /** Why entries were dropped, by their signatures. All others that are not kept were superseded. */
@@ -63,8 +84,8 @@ export interface Joined {
 /** The size of each cache. An item takes about 150 bytes, and that of a state its key as well. */
 const CACHED = 32_768
 
-/** Computations that may wait for validators, in all and for one key. Each holds a record or two. */
-const WAITING = { all: 256, ofKey: 64 }
+/** More than the entries of one key. The message of a refusal has up to 2 KB. */
+const CACHED_REFUSALS = 4_096
 
 const COUNTER_OF = {
   SIGNATURE_INVALID: 'ownedForged',
@@ -81,9 +102,12 @@ export class EntryVerifier {
   readonly #authentic = new LruMap<string, true>(CACHED)
   /** The hashes of a validator with an entry that it has accepted. */
   readonly #accepted = new LruMap<string, true>(CACHED)
+  /** The same for refused entries, with the message. */
+  readonly #refused = new LruMap<string, string>(CACHED_REFUSALS)
   /** Valid states by their hashes, each with the only key that its signatures fit. */
   readonly #valid = new LruMap<string, { readonly key: Key; readonly writtenAt: number }>(CACHED)
-  readonly #waiting = new TransitMap<number, { readonly key: Key; resume(verdict: Verdict): void }>()
+  /** The driver bounds their number, by answering with a fault. */
+  readonly #waiting = new TransitMap<number, (verdict: Verdict) => void>()
   #nextQuestion = 0
 
   constructor(init: EntryVerifierInit) {
@@ -91,26 +115,23 @@ export class EntryVerifier {
   }
 
   /** Executes the work. `done` is called at once unless a validator has to run. */
-  run<T>(work: Work<T>, done: (result: T | Failure) => void, refusal?: string): void {
+  run<T>(work: Work<T>, asker: Asker, done: (result: T | Failure) => void, refusal?: string): void {
     const step = work.next(refusal)
     if (step.done) return done(step.value)
-    const { key } = step.value
-    const ofKey = [...this.#waiting.values()].filter((other) => other.key === key).length
-    if (this.#waiting.size >= WAITING.all || ofKey >= WAITING.ofKey)
-      return done(busy('too many entries wait'))
+    if (asker.isLate?.()) return done(busy('the request has run out of time; a retry continues its work'))
     const id = this.#nextQuestion++
-    const resume = (verdict: Verdict): void =>
-      'fault' in verdict ? done(busy(verdict.fault)) : this.run(work, done, verdict.refusal)
-    this.#waiting.set(id, { key, resume })
+    this.#waiting.set(id, (verdict) =>
+      'fault' in verdict ? done(busy(verdict.fault)) : this.run(work, asker, done, verdict.refusal)
+    )
     this.#init.counts.add('ownedValidations')
-    this.#init.emit({ type: 'owned.validate', id, ...step.value })
+    this.#init.emit({ type: 'owned.validate', id, ...step.value, from: asker.from })
   }
 
   /** Answers `owned.validate`. */
   validated(id: number, verdict: Verdict): void {
-    const waiting = this.#waiting.get(id)
+    const resume = this.#waiting.get(id)
     this.#waiting.delete(id)
-    waiting?.resume(verdict)
+    resume?.(verdict)
   }
 
   /** Counts a refusal, and reports it for the log. @param from the node, or the address of the client */
@@ -128,44 +149,87 @@ export class EntryVerifier {
     return siblings.length > 1 ? MALFORMED : yield* this.#verifyState(key, only.state)
   }
 
+  /** The entries of another node's record that the copy could accept. No work is spent on the others. */
+  *sift(key: Key, { siblings: [only, ...more] }: ObjectRecord, copy: ObjectRecord): Work<Offer | Failure> {
+    if (only === undefined) return { entries: [], refusals: [] }
+    const sent = more.length > 0 ? MALFORMED : entriesOfRecord(key, only.state)
+    if ('code' in sent) return sent
+    const own = yield* this.#entriesOf(key, copy)
+    const [sentRules, ownRules] = [sent, own].map((entries) => entries.find(({ kind }) => kind === 'rules'))
+    const order =
+      sentRules && ownRules ? compareEntries(sentRules, ownRules) : sentRules ? 1 : ownRules ? -1 : 0
+    // Later rules may remove any entry of the copy, so none of these supersedes another or takes room.
+    const held = order > 0 ? [] : own
+    const rules = rulesOf([...held, ...sent])
+    const room = new Room(key, rules, held)
+    const [entries, refusals]: [SignedEntry[], Failure[]] = [[], []]
+    for (const entry of room.ordered(sent)) {
+      const obstacle = obstacleTo(key, rules, room, entry)
+      const isDoubtful = obstacle === undefined && !isSame(entry, room.rivalOf(entry))
+      const failure = isDoubtful ? yield* this.#failureOf(key, rules, entry) : undefined
+      // An honest node with earlier rules has entries that the present validator refuses.
+      if (failure !== undefined && (failure === FORGED || order >= 0)) return failure
+      const refusal = obstacle ?? failure
+      if (refusal !== undefined) refusals.push(refusal)
+      else if (room.take(entry)) entries.push(entry)
+    }
+    return { entries, refusals }
+  }
+
   /**
    * Joins the versions of a record that this node has read or stored. An invalid version is skipped: an earlier release may have stored it.
    * @param more further entries, which have to be authentic
    */
   *join(key: Key, { siblings }: ObjectRecord, more: readonly SignedEntry[] = []): Work<Joined> {
-    const entries: SignedEntry[] = []
+    const versions: SignedEntry[][] = []
     for (const { state } of siblings)
-      if (!('code' in (yield* this.#verifyState(key, state))))
-        entries.push(...(decodeEntries(key, state) ?? []))
-    entries.push(...more)
+      if (!('code' in (yield* this.#verifyState(key, state)))) versions.push(decodeEntries(key, state) ?? [])
+    const held = versions.flat()
+    const entries = [...held, ...more]
     const rules = rulesOf(entries)
+    // Other keys can push verdicts out of the cache. The guests of a valid version with this validator need none.
+    const accepted = new Set(versions.flatMap((version) => acceptedIn(key, version, rules.validator)))
     const dropped = new Map<string, Failure>()
     const permitted: SignedEntry[] = []
     for (const entry of new Map(entries.map((one) => [one.signature, one])).values()) {
-      const refusal = yield* this.#refusalOf(key, rules, entry)
+      const refusal = yield* this.#refusalOf(key, rules, entry, accepted.has(entry.signature))
       if (refusal === undefined) permitted.push(entry)
       else dropped.set(entry.signature, refusal)
     }
     // When there is not room for all, those that came first stay, so that a flood cannot displace them.
-    const isFull = withoutRoom(key, rules, latestEntries(permitted)).length > 0
-    for (const { signature } of isFull ? withoutRoom(key, rules, permitted) : []) dropped.set(signature, FULL)
+    const room = new Room(key, rules)
+    if (new Room(key, rules).overflow(latestEntries(permitted)).length > 0)
+      for (const entry of permitted) if (!room.take(entry)) dropped.set(entry.signature, FULL)
     const kept = latestEntries(permitted.filter(({ signature }) => !dropped.has(signature)))
     return {
       record: this.#recordOf(key, kept),
+      held,
       kept: new Map(kept.map((entry) => [entry.signature, entry])),
       dropped
     }
   }
 
-  /** A join with a client's entries. Rules whose validator does not load are refused first, because they would remove all guests' entries. */
+  /** A join with a client's entries, which ends at the first of them that cannot be stored. */
   *joinPut(key: Key, record: ObjectRecord, put: readonly SignedEntry[]): Work<Joined | Failure> {
-    for (const entry of put) {
-      const { validator: source } = rulesOf([entry])
-      const refusal = source === undefined ? undefined : yield { key, source, entry }
-      if (refusal !== undefined)
-        return { code: 'CODE_INVALID', message: `the validator does not load: ${refusal}` }
+    const settled = yield* this.settle(key, record)
+    const held = yield* this.#entriesOf(key, settled)
+    const refusal = refusalOfPut(key, held, put)
+    if (refusal !== undefined) return refusal
+    const rules = rulesOf([...held, ...put])
+    for (const entry of rulesFirst(put)) {
+      const failure = (yield* this.#failureOf(key, rules, entry)) ?? (yield* loadFailureOf(key, entry))
+      if (failure !== undefined) return failure
     }
-    return yield* this.join(key, record, put)
+    return yield* this.join(key, settled, put)
+  }
+
+  /** A join with the entries of an export, which may have been superseded or revoked since. */
+  *joinImport(key: Key, record: ObjectRecord, entries: readonly SignedEntry[]): Work<Joined | Failure> {
+    for (const entry of entries) {
+      const failure = this.#isAuthentic(key, entry) ? yield* loadFailureOf(key, entry) : FORGED
+      if (failure !== undefined) return failure
+    }
+    return yield* this.join(key, record, entries)
   }
 
   /** A join of a record with at most one version, which is usual, without decoding it. */
@@ -190,31 +254,21 @@ export class EntryVerifier {
     )
   }
 
-  /** The entries that a client has sent, if they are well formed and signed. */
-  authenticate(key: Key, state: EncodedValue): SignedEntry[] | Failure {
-    const entries = decodeEntries(key, state)
-    if (entries === undefined || entries.length === 0) return MALFORMED
-    if (entries.some(isOversized)) return OVERSIZED
-    return entries.every((entry) => this.#isAuthentic(key, entry)) ? entries : FORGED
+  *#entriesOf(key: Key, record: ObjectRecord): Work<SignedEntry[]> {
+    const { siblings } = yield* this.settle(key, record)
+    return siblings.flatMap(({ state }) => decodeEntries(key, state) ?? [])
   }
 
   *#verifyState(key: Key, state: EncodedValue): Work<ObjectRecord | Failure> {
     const hash = sha256(state)
     const valid = this.#valid.get(hash)
     if (valid?.key === key) return ownedRecordOf(key, state, hash, valid.writtenAt)
-    const sent = decodeEntries(key, state)
-    if (sent === undefined) return MALFORMED
-    if (sent.some(isOversized)) return OVERSIZED
-    const entries = latestEntries(sent)
+    const entries = entriesOfRecord(key, state)
+    if ('code' in entries) return entries
     const rules = rulesOf(entries)
-    const stranger = entries.find((entry) => standingOf(signedKey(key), rules, entry) === 'stranger')
-    if (stranger !== undefined) return notAWriter(stranger)
-    if (withoutRoom(key, rules, entries).length > 0) return FULL
-    if (entries.length < sent.length) return MALFORMED
-    if (!entries.every((entry) => this.#isAuthentic(key, entry))) return FORGED
-    for (const entry of entries) {
-      const refusal = yield* this.#refusalOf(key, rules, entry)
-      if (refusal !== undefined) return refusal
+    for (const entry of rulesFirst(entries)) {
+      const failure = yield* this.#failureOf(key, rules, entry)
+      if (failure !== undefined) return failure
     }
     return this.#recordOf(key, entries)
   }
@@ -237,17 +291,28 @@ export class EntryVerifier {
     return true
   }
 
-  /** Why the rules do not permit an authentic entry. */
-  *#refusalOf(key: Key, rules: SignedRules, entry: SignedEntry): Work<Failure | undefined> {
+  /** The expensive checks of one entry. */
+  *#failureOf(key: Key, rules: SignedRules, entry: SignedEntry): Work<Failure | undefined> {
+    return this.#isAuthentic(key, entry) ? yield* this.#refusalOf(key, rules, entry) : FORGED
+  }
+
+  /** Why the rules do not permit an authentic entry. @param isAccepted by their validator */
+  *#refusalOf(
+    key: Key,
+    rules: SignedRules,
+    entry: SignedEntry,
+    isAccepted = false
+  ): Work<Failure | undefined> {
     const standing = standingOf(signedKey(key), rules, entry)
-    if (standing !== 'guest') return standing === 'member' ? undefined : notAWriter(entry)
+    if (standing === 'stranger') return notAWriter(entry)
+    if (standing === 'member' || isAccepted) return undefined
     const source = rules.validator as string
     const hash = sha256(this.#hashOf(source) + signedText(signedKey(key), entry))
     if (this.#accepted.get(hash)) return undefined
-    const refusal = yield { key, source, entry }
-    if (refusal !== undefined) return { code: 'REFUSED', message: refusal }
-    this.#accepted.set(hash, true)
-    return undefined
+    const refusal = this.#refused.get(hash) ?? (yield { key, source, entry })
+    if (refusal === undefined) this.#accepted.set(hash, true)
+    else this.#refused.set(hash, refusal)
+    return refusal === undefined ? undefined : { code: 'REFUSED', message: refusal }
   }
 
   /** The entries of a record share their validator, which is hashed once. */
@@ -259,20 +324,58 @@ export class EntryVerifier {
   }
 }
 
-/** The entries that do not fit when they are stored in this order. */
-function withoutRoom(key: Key, rules: SignedRules, entries: readonly SignedEntry[]): SignedEntry[] {
-  const left = { ...ENTRY_ROOM }
-  const taken = new Map<string, number>()
-  return entries.filter((entry) => {
-    if (entry.kind === 'rules') return false
-    const standing = standingOf(signedKey(key), rules, entry)
-    const bytes = bytesOfEntry(entry)
-    const growth = Math.max(0, bytes - (taken.get(slotOf(entry)) ?? 0))
-    if (growth > left[standing]) return true
-    left[standing] -= growth
-    taken.set(slotOf(entry), (taken.get(slotOf(entry)) ?? 0) + growth)
-    return false
-  })
+/** The entries that a client has sent, if they have the right form and size. */
+export function entriesOfPut(key: Key, state: EncodedValue): SignedEntry[] | Failure {
+  const entries = decodeEntries(key, state)
+  if (entries === undefined || entries.length === 0) return MALFORMED
+  return entries.some(isOversized) ? OVERSIZED : entries
+}
+
+/** The entries of a state, if it passes the cheap checks. */
+function entriesOfRecord(key: Key, state: EncodedValue): SignedEntry[] | Failure {
+  const sent = decodeEntries(key, state)
+  if (sent === undefined) return MALFORMED
+  if (sent.some(isOversized)) return OVERSIZED
+  const entries = latestEntries(sent)
+  const rules = rulesOf(entries)
+  const stranger = entries.find((entry) => standingOf(signedKey(key), rules, entry) === 'stranger')
+  if (stranger !== undefined) return notAWriter(stranger)
+  if (new Room(key, rules).overflow(entries).length > 0) return FULL
+  return entries.length < sent.length ? MALFORMED : entries
+}
+
+/** Why a copy with this room would not take the entry, even if it is authentic. */
+function obstacleTo(key: Key, rules: SignedRules, room: Room, entry: SignedEntry): Failure | undefined {
+  if (standingOf(signedKey(key), rules, entry) === 'stranger') return notAWriter(entry)
+  if (room.isSuperseded(entry)) return SUPERSEDED
+  return room.fits(entry) ? undefined : FULL
+}
+
+function isSame(entry: SignedEntry, rival: SignedEntry | undefined): boolean {
+  return rival?.kind === entry.kind && rival.body === entry.body && compareEntries(rival, entry) === 0
+}
+
+/** Until the rules are known to be authentic, the standing of all other entries is only a claim. */
+function rulesFirst(entries: readonly SignedEntry[]): SignedEntry[] {
+  return entries.toSorted((a, b) => Number(b.kind === 'rules') - Number(a.kind === 'rules'))
+}
+
+/** The signatures of the entries that the validator is known to accept. @param version is valid */
+function acceptedIn(key: Key, version: readonly SignedEntry[], validator: string | undefined): string[] {
+  const rules = rulesOf(version)
+  if (validator === undefined || rules.validator !== validator) return []
+  return version
+    .filter((entry) => standingOf(signedKey(key), rules, entry) === 'guest')
+    .map(({ signature }) => signature)
+}
+
+/** Rules whose validator does not load are refused, because they would remove all guests' entries. */
+function* loadFailureOf(key: Key, entry: SignedEntry): Work<Failure | undefined> {
+  const { validator: source } = rulesOf([entry])
+  const refusal = source === undefined ? undefined : yield { key, source, entry }
+  return refusal === undefined
+    ? undefined
+    : { code: 'CODE_INVALID', message: `the validator does not load: ${refusal}` }
 }
 
 const MALFORMED: Failure = {
@@ -290,21 +393,6 @@ const OVERSIZED: Failure = {
   code: 'VALUE_TOO_LARGE',
   message: `an entry has at most ${ENTRY_BODY_BYTES} bytes, and its name ${ENTRY_NAME_BYTES}`,
   details: { allowed: ENTRY_BODY_BYTES }
-}
-
-const FULL: Failure = {
-  code: 'RECORD_FULL',
-  message: `the key has no room for the entry: its owner and writers have ${ENTRY_ROOM.member} bytes, and its guests ${ENTRY_ROOM.guest}`
-}
-
-export const SUPERSEDED: Failure = {
-  code: 'SUPERSEDED',
-  message:
-    'the key has a later entry with this author and name, or rules that have ended its author’s earlier entries'
-}
-
-function notAWriter({ author }: SignedEntry): Failure {
-  return { code: 'NOT_A_WRITER', message: `the rules of the key do not let ${author} write this entry` }
 }
 
 function busy(cause: string): Failure {

@@ -20,20 +20,20 @@ const OWNED_KEYS: readonly Mutation[] = [
   {
     what: 'takes the entries of another node without checking their signatures',
     file: 'replication/src/owned/verifier.ts',
-    find: 'if (!entries.every((entry) => this.#isAuthentic(key, entry))) return FORGED',
-    replace: ''
+    find: 'return this.#isAuthentic(key, entry) ? yield* this.#refusalOf(key, rules, entry) : FORGED',
+    replace: 'return yield* this.#refusalOf(key, rules, entry)'
   },
   {
     what: 'takes an entry that the validator refuses',
     file: 'replication/src/owned/verifier.ts',
-    find: "if (refusal !== undefined) return { code: 'REFUSED', message: refusal }",
-    replace: ''
+    find: "return refusal === undefined ? undefined : { code: 'REFUSED', message: refusal }",
+    replace: 'return undefined'
   },
   {
     what: 'keeps the entries of a revoked writer',
     file: 'replication/src/owned/verifier.ts',
-    find: 'const refusal = yield* this.#refusalOf(key, rules, entry)\n      if (refusal === undefined) permitted',
-    replace: 'const refusal = undefined\n      if (refusal === undefined) permitted'
+    find: 'const refusal = yield* this.#refusalOf(key, rules, entry, accepted.has(entry.signature))',
+    replace: 'const refusal = undefined'
   },
   {
     what: 'merges the version vectors of owned keys',

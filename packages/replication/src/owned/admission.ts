@@ -1,0 +1,110 @@
+// What a client's node checks of a put before it spends a signature check or a validator on it.
+//
+// Some of these limits hold only here: the entries of guests in one put, padding, and `guestBytes`. Homes must not apply them. Which of a
+// guest's entries exceeds its share depends on the order of arrival, and earlier releases know none of them, so copies would differ for ever.
+import {
+  type Failure,
+  GUEST_ENTRIES_PER_PUT,
+  guestsOf,
+  type Key,
+  latestEntries,
+  ModelError,
+  parseJson,
+  plainRules,
+  rulesOf,
+  type SignedEntry,
+  signedKey,
+  standingOf,
+  toJson
+} from '@halley/model'
+import { FULL, Room } from './room.ts'
+
+export const SUPERSEDED: Failure = {
+  code: 'SUPERSEDED',
+  message:
+    'the key has a later entry with this author and name, or rules that have ended its author’s earlier entries'
+}
+
+export function notAWriter({ author }: SignedEntry): Failure {
+  return { code: 'NOT_A_WRITER', message: `the rules of the key do not let ${author} write this entry` }
+}
+
+/**
+ * Why the put cannot be stored as a whole, even if it is authentic. Forged rules among its entries gain nothing: their signature is next.
+ * @param held what the key has
+ */
+export function refusalOfPut(
+  key: Key,
+  held: readonly SignedEntry[],
+  put: readonly SignedEntry[]
+): Failure | undefined {
+  const rules = rulesOf([...held, ...put])
+  const standing = (entry: SignedEntry, seq = entry.seq) =>
+    standingOf(signedKey(key), rules, { ...entry, seq })
+  // An author whose clock is behind has to sign again, or the entry would count as one from before its present rights.
+  if (put.some((entry) => standing(entry) !== standing(entry, Number.POSITIVE_INFINITY))) return SUPERSEDED
+  const stranger = put.find((entry) => standing(entry) === 'stranger')
+  if (stranger !== undefined) return notAWriter(stranger)
+  const latest = new Set(latestEntries([...held, ...put]).map(({ signature }) => signature))
+  if (put.some(({ signature }) => !latest.has(signature))) return SUPERSEDED
+  const known = new Set(held.map(({ signature }) => signature))
+  const ofGuests = put.filter((entry) => standing(entry) === 'guest' && !known.has(entry.signature))
+  if (ofGuests.length > GUEST_ENTRIES_PER_PUT) return tooMany(ofGuests.length)
+  return refusalForRoom(key, held, put) ?? (ofGuests.some(isPadded) ? PADDED : undefined)
+}
+
+/** Whether the put exceeds the key's room, or a guest's share of it. A guest that is over its share may still shrink its entries. */
+export function refusalForRoom(
+  key: Key,
+  held: readonly SignedEntry[],
+  put: readonly SignedEntry[]
+): Failure | undefined {
+  const all = [...held, ...put]
+  const rules = rulesOf(all)
+  if (new Room(key, rules, held).overflow(put).length > 0) return FULL
+  const allowed = plainRules(rules).guestBytes
+  if (allowed === undefined) return undefined
+  const authors = new Set(put.map(({ author }) => author))
+  const guestsIn = (entries: readonly SignedEntry[]) =>
+    guestsOf(signedKey(key), rules, latestEntries(entries.filter(({ author }) => authors.has(author))))
+  const before = new Map(guestsIn(held).map(({ author, bytes }) => [author, bytes]))
+  const over = guestsIn(all).find(({ author, bytes }) => bytes > Math.max(allowed, before.get(author) ?? 0))
+  if (over === undefined) return undefined
+  return {
+    code: 'RECORD_FULL',
+    message: `the entries of ${over.author} would take ${over.bytes} bytes, and the rules of the key give each guest ${allowed}`,
+    details: { used: over.bytes, allowed }
+  }
+}
+
+/** Leaves room for the spaces and line breaks that JSON libraries write. */
+const PADDING = { factor: 2, bytes: 256 }
+
+/**
+ * A validator sees a value, but its text is stored. Whitespace, repeated properties or trailing zeros can make that a thousand times as
+ * long. Escapes count as one character, because many libraries write them for all text that is not ASCII.
+ */
+function isPadded({ kind, body }: SignedEntry): boolean {
+  if (kind !== 'value' || body.length <= PADDING.bytes) return false
+  try {
+    const compact = JSON.stringify(toJson(parseJson(body, 'the value')))
+    return body.replace(/\\u[\da-f]{4}/gi, '_').length > PADDING.factor * compact.length + PADDING.bytes
+  } catch (error) {
+    // Such an entry is refused with this error's message when it is validated.
+    if (error instanceof ModelError) return false
+    throw error
+  }
+}
+
+const PADDED: Failure = {
+  code: 'REFUSED',
+  message: 'the JSON of a guest’s entry is far longer than its value needs; write it without padding'
+}
+
+function tooMany(used: number): Failure {
+  return {
+    code: 'VALUE_TOO_LARGE',
+    message: `a put has at most ${GUEST_ENTRIES_PER_PUT} new entries of guests, and this one has ${used}; send several`,
+    details: { used, allowed: GUEST_ENTRIES_PER_PUT }
+  }
+}

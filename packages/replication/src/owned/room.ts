@@ -1,0 +1,83 @@
+// The room that the entries of an owned key take (ENTRY_ROOM). It needs neither signatures nor the validator, so it is asked before them.
+import {
+  bytesOfEntry,
+  compareEntries,
+  ENTRY_ROOM,
+  type Failure,
+  type Key,
+  type SignedEntry,
+  type SignedRules,
+  signedKey,
+  slotOf,
+  standingOf
+} from '@halley/model'
+
+export const FULL: Failure = {
+  code: 'RECORD_FULL',
+  message: `the key has no room for the entry: its owner and writers have ${ENTRY_ROOM.member} bytes, and its guests ${ENTRY_ROOM.guest}. A get lists the \`guests\` that take room, and the owner can ban them`
+}
+
+export class Room {
+  readonly #key: string
+  readonly #rules: SignedRules
+  readonly #left: Record<keyof typeof ENTRY_ROOM, number> = { ...ENTRY_ROOM }
+  readonly #slots = new Map<string, SignedEntry>()
+
+  /** @param held take their room in this order, as far as they fit */
+  constructor(key: Key, rules: SignedRules, held: readonly SignedEntry[] = []) {
+    this.#key = signedKey(key)
+    this.#rules = rules
+    for (const entry of held) this.take(entry)
+  }
+
+  /** The entry with the same author and name. */
+  rivalOf(entry: SignedEntry): SignedEntry | undefined {
+    return this.#slots.get(slotOf(entry))
+  }
+
+  isSuperseded(entry: SignedEntry): boolean {
+    const rival = this.rivalOf(entry)
+    return rival !== undefined && compareEntries(rival, entry) > 0
+  }
+
+  /** The bytes that the entry would add to its standing's room. Negative if it replaces a larger one. */
+  growthBy(entry: SignedEntry): number {
+    if (entry.kind === 'rules' || this.isSuperseded(entry)) return 0
+    const rival = this.rivalOf(entry)
+    const isFreed = rival !== undefined && this.#standingOf(rival) === this.#standingOf(entry)
+    return bytesOfEntry(entry) - (isFreed ? bytesOfEntry(rival) : 0)
+  }
+
+  fits(entry: SignedEntry): boolean {
+    return this.growthBy(entry) <= this.#left[this.#standingOf(entry)]
+  }
+
+  /** Returns false, and does nothing, if the entry does not fit. */
+  take(entry: SignedEntry): boolean {
+    if (!this.fits(entry)) return false
+    if (this.isSuperseded(entry)) return true
+    const rival = this.rivalOf(entry)
+    this.#slots.set(slotOf(entry), entry)
+    if (entry.kind === 'rules') return true
+    if (rival !== undefined) this.#left[this.#standingOf(rival)] += bytesOfEntry(rival)
+    this.#left[this.#standingOf(entry)] -= bytesOfEntry(entry)
+    return true
+  }
+
+  /** The entries that do not fit, after the others have taken their room. */
+  overflow(entries: readonly SignedEntry[]): SignedEntry[] {
+    return this.ordered(entries).filter((entry) => !this.take(entry))
+  }
+
+  /** The rules, then the entries that need no room and may free some, then the others. */
+  ordered(entries: readonly SignedEntry[]): SignedEntry[] {
+    const rank = (entry: SignedEntry): number =>
+      entry.kind === 'rules' ? 0 : this.growthBy(entry) > 0 ? 2 : 1
+    const ranks = entries.map(rank)
+    return [0, 1, 2].flatMap((next) => entries.filter((_, at) => ranks[at] === next))
+  }
+
+  #standingOf(entry: SignedEntry) {
+    return standingOf(this.#key, this.#rules, entry)
+  }
+}
