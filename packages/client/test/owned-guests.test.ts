@@ -141,8 +141,13 @@ test('guests write while a visitor floods the slow validators of made-up owners'
     await as(user).share(key, { validator: slow })
     for (const entry of await entriesOf(eve, key, 60)) puts.push([key, entry])
   }
-  const flood = puts.map(([key, entry]) => put(key, [entry]))
-  await Promise.race(flood)
+  // Together, the waves exceed the node's requests in flight.
+  const flood: Promise<string>[] = []
+  while (puts.length > 0) {
+    const wave = puts.splice(0, 100).map(([key, entry]) => put(key, [entry]))
+    flood.push(...wave)
+    await wave.at(-1)
+  }
   for (let at = 0; at < 5; at++) await as(bob).add(book, HELLO)
   assert.deepEqual(new Set(await Promise.all(flood)), new Set(['REFUSED', 'BUSY']))
 })

@@ -44,8 +44,8 @@ const TRIALS = 4
 /** After a slow run, trials have priority for this many times as long. */
 const QUICK_WEIGHT = 3
 
-/** Questions that may wait. Each holds a record or two. */
-const WAITING = 256
+/** Questions that may wait. Each holds a record or two, and often one of the node's 256 requests in flight, most of which slow ones must leave free. */
+const WAITING = { quick: 256, slow: 64 }
 
 export class Validators {
   readonly #sandbox: Pick<Sandbox, 'invoke'>
@@ -76,9 +76,8 @@ export class Validators {
   #enqueue(queue: NestedQueue<Job>, job: Job): void {
     const { from = '', key } = job.question
     queue.push([from, ownerOf(signedKey(key)) as string, key], job)
-    if (this.#quick.size + this.#slow.size <= WAITING) return
-    const longer = this.#quick.size > this.#slow.size ? this.#quick : this.#slow
-    longer.shed()?.answer({ fault: 'too many entries wait' })
+    const allowed = queue === this.#slow ? WAITING.slow : WAITING.quick
+    if (queue.size > allowed) queue.shed()?.answer({ fault: 'too many entries wait' })
   }
 
   #dispatch(): void {
