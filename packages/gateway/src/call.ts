@@ -6,10 +6,12 @@
 //                                                  fast-path.ts      a repeated simple request
 //                                                  socket-session.ts a message on a WebSocket
 //   admission/      admit.ts decides whether the request may run: stopping, Host and Origin, token, right
+//                   limited.ts refuses it if it is too large to parse
 //   routes/         check the Call (parsing/), ask the node, and return an Answer or throw (errors/)
 //   adapters/       write the Answer
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
+import type { BodyLimit } from './limits.ts'
 import type { RouteDescription } from './routes/description.ts'
 
 export interface Route {
@@ -24,8 +26,8 @@ export interface Route {
   readonly isFast?: true
   /** A WebSocket carries this route whatever right it needs. Without this, it only carries routes that need `read` or no right. */
   readonly isOnSockets?: true
-  /** Replaces GATEWAY_LIMITS.bodyBytes. */
-  readonly bodyBytes?: number
+  /** Default: BODY_LIMITS.usual. */
+  readonly bodyLimit?: BodyLimit
 }
 
 export interface Call {
@@ -50,10 +52,12 @@ export interface Call {
   readonly signal: () => AbortSignal
 }
 
-export type Body =
-  | { readonly type: 'code' | 'json'; readonly text: string }
-  /** The body of a WebSocket message, which was parsed with the message. */
-  | { readonly type: 'parsed'; readonly json: unknown }
+export interface Body {
+  readonly type: 'code' | 'json'
+  readonly text: string
+  /** How many values the text has as JSON. */
+  readonly values: number
+}
 
 /** Has at most one of `body`, `content` and `changes`. */
 export interface Answer {

@@ -13,7 +13,7 @@ import {
 const KiB = 1024
 
 export const GATEWAY_LIMITS = {
-  /** Maximum size of a body: the largest value with every byte written as a JSON escape (`\u001f`), plus 64 KiB. */
+  /** Maximum size of a body with an object (BODY_LIMITS): the largest value with every byte written as a JSON escape (`\u001f`), plus 64 KiB. */
   bodyBytes: 6 * 1024 * KiB + 64 * KiB,
   /**
    * Maximum size of the request line and headers together: a key and a payload with every byte percent-encoded, a context
@@ -80,6 +80,24 @@ export const GATEWAY_LIMITS = {
   /** Time for requests in flight to finish when the gateway stops. It exceeds the node's request timeout. */
   graceMs: 10_000
 } as const
+
+/** What a route accepts as its body. */
+export interface BodyLimit {
+  readonly bytes: number
+  /** JSON values (parsing/outline.ts). Each takes at least a byte when it is encoded. */
+  readonly values: number
+}
+
+export const BODY_LIMITS = {
+  /** A few options. It applies to each route that names no other. */
+  usual: { bytes: 64 * KiB, values: 1_024 },
+  /** The arguments of a call, with every byte written as an escape, plus 64 KiB for whitespace. */
+  call: { bytes: 7 * PAYLOAD_BYTES, values: PAYLOAD_BYTES },
+  /** All entries of an owned key. They are text, which escapes make three times as long at most. An entry has 7 values in 150 bytes. */
+  entries: { bytes: 3 * PLAIN_VALUE_BYTES + 64 * KiB, values: 64 * KiB },
+  code: { bytes: GATEWAY_LIMITS.bodyBytes, values: 1_024 },
+  object: { bytes: GATEWAY_LIMITS.bodyBytes, values: PLAIN_VALUE_BYTES + 1_024 }
+} as const satisfies Record<string, BodyLimit>
 
 assert(GATEWAY_LIMITS.bodyBytes >= 6 * Math.max(PLAIN_VALUE_BYTES, CODE_BYTES + VALUE_BYTES))
 assert(GATEWAY_LIMITS.headerBytes >= 3 * (KEY_BYTES + PAYLOAD_BYTES) + 16 * KiB)

@@ -15,8 +15,10 @@ import { serveHttp } from './adapters/fastify.ts'
 import { Sockets } from './adapters/sockets.ts'
 import { parseCertificate } from './admission/certificate.ts'
 import { pageChecker } from './admission/foreign-pages.ts'
+import { limited } from './admission/limited.ts'
 import { namedProxies } from './admission/proxies.ts'
 import { readReloaded } from './admission/reloaded.ts'
+import { ParsedValues } from './admission/sizes.ts'
 import { parseTokens } from './admission/tokens.ts'
 import { type ConnectionCounts, Connections } from './connections/connections.ts'
 import { Incidents } from './connections/incidents.ts'
@@ -92,8 +94,11 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   ])
   const warnings = new Warnings(node, tokens, certificate)
   let tracker: TrackerControl | undefined
+  const parsed = new ParsedValues()
   const routes = new RouteTable(
-    allRoutes(node, { metrics, hour, warnings, http }, watches.signal, () => tracker)
+    allRoutes(node, { metrics, hour, warnings, http }, watches.signal, () => tracker).map((route) =>
+      limited(route, parsed)
+    )
   )
   const failed = (error: unknown) => {
     const answer = errorAnswer(error, onFault)

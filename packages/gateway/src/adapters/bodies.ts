@@ -4,6 +4,7 @@ import { decodeText } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Body } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
+import { outlineOf } from '../parsing/outline.ts'
 
 const TYPES = {
   'application/json': 'json',
@@ -35,7 +36,10 @@ export function decodeBodies(app: FastifyInstance): void {
 export function bodyOf(headers: IncomingHttpHeaders, bytes: Buffer | null): Body | undefined {
   if (bytes === null || bytes.length === 0) return undefined
   const [type = ''] = headers['content-type']?.split(';') ?? []
-  return { type: TYPES[type.trim().toLowerCase() as keyof typeof TYPES], text: decodeBody(headers, bytes) }
+  const text = decodeBody(headers, bytes)
+  // A route that expects JSON parses the text whatever its type.
+  const kind = TYPES[type.trim().toLowerCase() as keyof typeof TYPES]
+  return { type: kind, text, values: kind === 'code' && !/^\s*[[{]/.test(text) ? 0 : outlineOf(text).values }
 }
 
 function decodeBody(headers: IncomingHttpHeaders, bytes: Buffer): string {

@@ -2,9 +2,10 @@
 // route, and turns the Answer into fastify's reply. ../call.ts defines both types.
 //
 // The hooks take `done` instead of being `async`, which saves a promise for each hook and request.
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { errorCodes, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
+import { bodyLimitOf, bodyTooLarge } from '../admission/sizes.ts'
 import { Credential } from '../admission/tokens.ts'
 import { type Answer, type Body, type Call, type Route, splitUrl } from '../call.ts'
 import { deliverEarlyAnswers } from '../connections/early-answers.ts'
@@ -71,14 +72,14 @@ function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets)
     send(reply, changes ? await asEventStream(changes, request.raw, endpoint) : answered)
   }
   for (const route of endpoint.routes.all) {
-    const { method, path, about, handlesHead, bodyBytes } = route
+    const { method, path, about, handlesHead } = route
     app.route({
       method: handlesHead ? [method, 'HEAD'] : method,
       url: path,
       config: { about },
       // A HEAD request for an endless answer would never finish.
       exposeHeadRoute: !about.isEndless,
-      ...(bodyBytes === undefined ? {} : { bodyLimit: bodyBytes }),
+      bodyLimit: bodyLimitOf(route).bytes,
       // An `async` handler would have to wait until the reply has been sent, which is expensive.
       handler: (request, reply) => {
         serve(route, request, reply)
@@ -128,7 +129,10 @@ function fail(reply: FastifyReply, error: unknown, { failed }: Endpoint, sockets
 
 /** Answers the errors that occur before a route runs. */
 function answerErrors(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
-  app.setErrorHandler((error, _, reply) => fail(reply, error, endpoint, sockets))
+  app.setErrorHandler((error, { routeOptions }, reply) => {
+    const isTooLarge = error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE
+    fail(reply, isTooLarge ? bodyTooLarge(routeOptions.bodyLimit) : error, endpoint, sockets)
+  })
   app.setNotFoundHandler(({ method, url }, reply) => {
     const error = endpoint.routes.missing(method, splitUrl(url).path)
     if (error.details.allowed !== undefined) reply.header('allow', error.details.allowed)

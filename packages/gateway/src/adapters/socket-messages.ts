@@ -1,6 +1,9 @@
 // Parses the messages that a client sends on a WebSocket. socket-session.ts shows the protocol.
 import { isPlainObject, ModelError } from '@halley/model'
+import type { Body } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
+import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
+import { outlineOf, startOfProperty } from '../parsing/outline.ts'
 import type { RouteDescription } from '../routes/description.ts'
 
 export interface Message {
@@ -10,10 +13,15 @@ export interface Message {
   readonly method?: string
   readonly path?: string
   readonly headers?: Readonly<Record<string, unknown>>
-  readonly body?: unknown
+  /** It is not parsed before its route has accepted its size. */
+  readonly body?: Body
+  /** With a body: the text of all else. */
+  readonly envelope?: string
 }
 
-const IS_VALID: Readonly<Record<keyof Message, (thing: unknown) => boolean>> = {
+type Property = Exclude<keyof Message, 'envelope'>
+
+const IS_VALID: Readonly<Record<Property, (thing: unknown) => boolean>> = {
   token: (thing) => typeof thing === 'string',
   cancel: Number.isSafeInteger,
   id: Number.isSafeInteger,
@@ -23,8 +31,36 @@ const IS_VALID: Readonly<Record<keyof Message, (thing: unknown) => boolean>> = {
   body: () => true
 }
 
-/** @throws GatewayError JSON_INVALID, ModelError REQUEST_INVALID */
+const PROPERTIES = Object.keys(IS_VALID).length
+
+/** @throws GatewayError JSON_INVALID, HEADERS_TOO_LARGE, ModelError REQUEST_INVALID */
 export function readMessage(text: string): Message {
+  const start = startOfProperty(text, 'body', PROPERTIES)
+  if (start === undefined) {
+    const message = readEnvelope(text)
+    // The name was written with escapes.
+    return 'body' in message ? withBody(message, text, JSON.stringify(message.body)) : message
+  }
+  const { end, values } = outlineOf(text, start)
+  const envelope = `${text.slice(0, start)}0${text.slice(end)}`
+  return withBody(readEnvelope(envelope), envelope, text.slice(start, end), values)
+}
+
+function withBody(
+  message: Message,
+  envelope: string,
+  text: string,
+  values = outlineOf(text).values
+): Message {
+  return { ...message, envelope, body: { type: 'json', text, values } }
+}
+
+function readEnvelope(text: string): Message {
+  const [allowed, { values }] = [GATEWAY_LIMITS.headerBytes, BODY_LIMITS.usual]
+  if (text.length > allowed || (text.length > values && outlineOf(text).values > values)) {
+    const message = `besides its body, the message has more than ${allowed} bytes or ${values} values`
+    throw new GatewayError('HEADERS_TOO_LARGE', message, { allowed })
+  }
   let json: unknown
   try {
     json = JSON.parse(text)
@@ -33,7 +69,7 @@ export function readMessage(text: string): Message {
   }
   if (!isPlainObject(json)) throw new ModelError('REQUEST_INVALID', 'a message has to be a JSON object')
   for (const name of Object.keys(json)) {
-    const isValid = Object.hasOwn(IS_VALID, name) ? IS_VALID[name as keyof Message] : undefined
+    const isValid = Object.hasOwn(IS_VALID, name) ? IS_VALID[name as Property] : undefined
     if (isValid?.(json[name]) !== true)
       throw new ModelError(
         'REQUEST_INVALID',

@@ -18,6 +18,7 @@ import { ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { WebSocket } from 'ws'
 import { admit, checkPublic } from '../admission/admit.ts'
+import { bodyLimitOf, bodyTooLarge, largestBodyOf } from '../admission/sizes.ts'
 import { Credential, type Need } from '../admission/tokens.ts'
 import { type Answer, type Call, type Route, type State, splitUrl } from '../call.ts'
 import type { Connection } from '../connections/connections.ts'
@@ -74,6 +75,8 @@ export class Session {
   #credential = new Credential(undefined)
   /** Bytes received of the current message. Until there is a valid token: of all messages. */
   #arrivingBytes = 0
+  /** The largest body that the token may send on any route. */
+  #bodyBytes = Number.POSITIVE_INFINITY
   /** Whether the last read completed a message. */
   #hasMessage = false
   /** Set if the token is invalid. The connection then ends as soon as its writes are answered. */
@@ -164,7 +167,7 @@ export class Session {
         if (!this.#outbox.isOpen) pending.cancel()
       }
       if (match !== undefined && !pending.isCancelled) {
-        const call = this.#toCall(pending, match, query, message, text)
+        const call = this.#toCall(pending, match, query, message)
         pending.mayHaveActed = !match.route.about.isEndless
         answer = await match.route.answer(call)
         if (answer.content !== undefined)
@@ -208,11 +211,13 @@ export class Session {
     }
   }
 
-  #toCall({ id, signal }: Pending, match: Match, query: string, message: Message, text: string): Call {
+  #toCall({ id, signal }: Pending, match: Match, query: string, message: Message): Call {
     const { about } = match.route
-    const { method = 'GET', body } = message
-    // As over HTTP, a repeated name or a number that would be rounded is an error.
-    if (body !== undefined) parseStrictJson(text, 'the message')
+    const { method = 'GET', body, envelope } = message
+    const { bytes } = bodyLimitOf(match.route)
+    if (body !== undefined && Buffer.byteLength(body.text) > bytes) throw bodyTooLarge(bytes)
+    // A repeated name could be a second body, or a second condition.
+    if (envelope !== undefined) parseStrictJson(envelope, 'the message')
     const headers = readHeaders(about, message.headers ?? {})
     const { token } = this.#credential
     if (token !== undefined) headers.authorization = `Bearer ${token}`
@@ -223,7 +228,7 @@ export class Session {
       params: decodeParams(match),
       query,
       headers,
-      body: body === undefined ? undefined : { type: 'parsed', json: body },
+      body,
       address: this.#opening.address,
       isVisitor: () => this.#credential.isVisitor(this.#endpoint.tokens?.()),
       signal
@@ -276,6 +281,7 @@ export class Session {
     const credential = this.#credential
     if (tokens === undefined || credential.token === undefined || !connections.isTrusted(this.#connection))
       return
+    this.#bodyBytes = largestBodyOf(credential.grant(tokens())?.right)
     this.#revoked = credential.grant(tokens()) === undefined ? credential.invalid() : undefined
     for (const pending of this.#inFlight.values()) {
       const refusal = pending.isCancelled ? undefined : credential.refusal(pending.needs, tokens())
@@ -307,6 +313,9 @@ export class Session {
     connections.hold(this.#connection, change)
     if (!isTrusted && this.#arrivingBytes > GATEWAY_LIMITS.strangerBytes)
       this.#fail(this.#credential.invalid())
+    // Merely receiving a long message takes milliseconds.
+    else if (this.#arrivingBytes > this.#bodyBytes + GATEWAY_LIMITS.headerBytes)
+      this.#fail(bodyTooLarge(this.#bodyBytes))
   }
 
   /** Closes an idle connection. A busy one is pinged, and cut off if the client has not responded by the next check. */

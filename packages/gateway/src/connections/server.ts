@@ -8,7 +8,7 @@ import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import type { IsProxy } from '../admission/proxies.ts'
 import { errorAnswer } from '../errors/error-answers.ts'
 import { GatewayError } from '../errors/errors.ts'
-import { GATEWAY_LIMITS } from '../limits.ts'
+import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
 import { drained } from './early-answers.ts'
 import { Upgradable } from './upgrades.ts'
@@ -26,7 +26,7 @@ export function createServer(
   onFault: (fault: unknown) => void,
   certificate?: SecureContextOptions
 ): FastifyInstance {
-  const { bodyBytes, headerBytes, headersMs, requestMs, slowCheckMs, keepAliveMs } = GATEWAY_LIMITS
+  const { headerBytes, headersMs, requestMs, slowCheckMs, keepAliveMs } = GATEWAY_LIMITS
   // By default Node.js pools 1,000 parsers, each of which retains the unfinished headers of its last connection.
   setMaxIdleHTTPParsers(32)
   const http = {
@@ -36,7 +36,7 @@ export function createServer(
     IncomingMessage: Upgradable
   }
   return fastify({
-    bodyLimit: bodyBytes,
+    bodyLimit: BODY_LIMITS.usual.bytes,
     requestTimeout: requestMs,
     keepAliveTimeout: keepAliveMs,
     forceCloseConnections: 'idle',

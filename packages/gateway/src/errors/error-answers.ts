@@ -66,10 +66,6 @@ function knownError(thrown: unknown): HalleyError | GatewayError | ModelError | 
 function fromFramework(thrown: unknown): GatewayError | undefined {
   const { code, statusCode } = thrown as { code?: unknown; statusCode?: unknown }
   switch (code) {
-    case 'FST_ERR_CTP_BODY_TOO_LARGE': {
-      const allowed = GATEWAY_LIMITS.bodyBytes
-      return new GatewayError('BODY_TOO_LARGE', `the body is larger than ${allowed} bytes`, { allowed })
-    }
     case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
       return new GatewayError(
         'MEDIA_TYPE_UNSUPPORTED',

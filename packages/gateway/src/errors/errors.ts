@@ -70,8 +70,8 @@ export const GATEWAY_ERRORS = {
     retry: false
   },
   BODY_TOO_LARGE: {
-    means: 'the body is larger than any object can be; details: allowed (bytes)',
-    advice: 'Split the value over several objects.',
+    means: 'the body is larger than its route accepts; details: allowed (bytes)',
+    advice: 'Split the value over several objects, or the arguments over several calls.',
     retry: false
   },
   KEY_TOO_LARGE: {

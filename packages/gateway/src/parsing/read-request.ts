@@ -180,7 +180,7 @@ function checkProperties(call: Call, body: Body, advice = ''): Record<string, un
 }
 
 export function jsonOf(body: Body): unknown {
-  return body.type === 'parsed' ? body.json : parseStrictJson(body.text, 'the body')
+  return parseStrictJson(body.text, 'the body')
 }
 
 // A repeated name or a number that would be rounded is an error, so that nothing is lost silently. `fromJson` limits the nesting.

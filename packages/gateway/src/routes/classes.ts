@@ -3,6 +3,7 @@
 import { CLASS_BYTES } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Call, Route } from '../call.ts'
+import { BODY_LIMITS } from '../limits.ts'
 import { invalid, readFlag, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
@@ -134,7 +135,7 @@ function route(
     status: 200,
     body: await bodyOf(call.params[0] ?? '', readQuery(call), call)
   })
-  return { method, path, about, answer }
+  return { method, path, about, answer, ...(about === DEPLOY && { bodyLimit: BODY_LIMITS.code }) }
 }
 
 function readCode(call: Call): string {

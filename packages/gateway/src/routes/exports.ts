@@ -11,7 +11,7 @@ import {
   type HalleyNode
 } from 'halley'
 import type { Route } from '../call.ts'
-import { GATEWAY_LIMITS } from '../limits.ts'
+import { BODY_LIMITS } from '../limits.ts'
 import { readFlag, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
@@ -93,7 +93,7 @@ const IMPORT: RouteDescription = {
 }
 
 /** With concurrent versions, an object can be four times the maximum size. */
-const BODY_BYTES = 4 * GATEWAY_LIMITS.bodyBytes
+const BODY_LIMIT = { bytes: 4 * BODY_LIMITS.object.bytes, values: 4 * BODY_LIMITS.object.values }
 
 const COPY: RouteDescription = {
   does: 'Copies the database of this node, while it is in use. [`halley backup`](backup.md) turns the answer into a data folder.',
@@ -127,7 +127,7 @@ export function exportRoutes(node: HalleyNode): Route[] {
       method: 'POST',
       path: '/v1/import',
       about: IMPORT,
-      bodyBytes: BODY_BYTES,
+      bodyLimit: BODY_LIMIT,
       answer: async (call) => {
         const { ifNoneMatch } = readQuery(call)
         if (ifNoneMatch !== undefined && ifNoneMatch !== '*')

@@ -3,6 +3,7 @@
 import { fromJson, PAYLOAD_BYTES, sha256, type Value, WAIT_MS } from '@halley/model'
 import { type CallOptions, type Classes, HalleyError, toJson } from 'halley'
 import type { Answer, Call, Route, State } from '../call.ts'
+import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, invalid, jsonOf, parseStrictJson, readQuery } from '../parsing/read-request.ts'
 import { requestIdOptions } from '../parsing/request-ids.ts'
 import { retryOptions } from '../parsing/retries.ts'
@@ -77,6 +78,7 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       method: 'POST',
       path,
       about: CALL,
+      bodyLimit: BODY_LIMITS.call,
       isOnSockets: true,
       isFast: true,
       answer: (call) => callMethod(classes, call)

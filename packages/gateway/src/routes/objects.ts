@@ -15,6 +15,7 @@ import { type GetResult, type Inspection, type ObjectStore, showDot, toJson, typ
 import type { Answer, Call, Route } from '../call.ts'
 import { ObjectNotFound } from '../errors/errors.ts'
 import { endOfRound } from '../event-loop.ts'
+import { BODY_LIMITS } from '../limits.ts'
 import {
   hasTag,
   isSet,
@@ -278,8 +279,21 @@ const DELETE: RouteDescription = {
 /** @param path of one object, such as `/v1/objects/:key` */
 export function objectRoutes(path: string, store: ObjectStore, nodeId: string): Route[] {
   const routes: Route[] = [
-    { method: 'PUT', path, about: PUT, isFast: true, answer: (call) => put(store, call) },
-    { method: 'POST', path: `${path}/code`, about: DEPLOY, answer: (call) => deploy(store, call) },
+    {
+      method: 'PUT',
+      path,
+      about: PUT,
+      bodyLimit: BODY_LIMITS.object,
+      isFast: true,
+      answer: (call) => put(store, call)
+    },
+    {
+      method: 'POST',
+      path: `${path}/code`,
+      about: DEPLOY,
+      bodyLimit: BODY_LIMITS.code,
+      answer: (call) => deploy(store, call)
+    },
     // HEAD must not run `onGet`, and fastify's own HEAD route would send `Content-Length: 0` where the length is unknown.
     { method: 'GET', path, about: GET, handlesHead: true, isFast: true, answer: (call) => get(store, call) },
     { method: 'GET', path: `${path}/inspect`, about: INSPECT, answer: (call) => inspect(store, call) },

@@ -1,6 +1,7 @@
 // The operator's routes for messages and webhooks: cancelling them, and what backups and imports need to keep them consistent.
 import type { CancelOptions, CutOptions, ExportedSend, OrderedObjects } from 'halley'
 import type { Route } from '../call.ts'
+import { BODY_LIMITS } from '../limits.ts'
 import { readKey, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { ORDERED_PATH } from './key-spaces.ts'
@@ -69,6 +70,7 @@ export function outboxRoutes(ordered: OrderedObjects): Route[] {
       method: 'POST',
       path: '/v1/sends',
       about: SENDS,
+      bodyLimit: BODY_LIMITS.object,
       answer: async (call) => {
         const { sends } = readProperties(call, 'an import needs a body: {"sends": […]}')
         await ordered.importSends(sends as ExportedSend[])

@@ -2,6 +2,7 @@
 import { ENTRY_BODY_BYTES, ENTRY_NAME_BYTES, type SignedEntry } from '@halley/model'
 import type { OwnedEntries } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
+import { BODY_LIMITS } from '../limits.ts'
 import { readFlag, readKey, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { withPatches } from './differences.ts'
@@ -81,7 +82,14 @@ const WATCH_OWNED: RouteDescription = {
 export function ownedRoutes(owned: OwnedEntries, stopping: AbortSignal): Route[] {
   return [
     { method: 'GET', path: PATH, about: GET, answer: (call) => get(owned, call) },
-    { method: 'PUT', path: PATH, about: PUT, isOnSockets: true, answer: (call) => put(owned, call) },
+    {
+      method: 'PUT',
+      path: PATH,
+      about: PUT,
+      bodyLimit: BODY_LIMITS.entries,
+      isOnSockets: true,
+      answer: (call) => put(owned, call)
+    },
     {
       method: 'GET',
       path: `${PATH}/watch`,

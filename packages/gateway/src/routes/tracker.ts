@@ -26,7 +26,7 @@ export interface TrackerControl {
 }
 
 /** Two million info-hashes as a JSON list, or a million with a name after each. */
-const LIST_BYTES = 96 * 1_024 * 1_024
+const LIST_LIMIT = { bytes: 96 * 1_024 * 1_024, values: 4 * 1_024 * 1_024 }
 const MAX_LIMIT = 10_000
 
 const URL = 'http://127.0.0.1:7070/v1/tracker'
@@ -187,7 +187,7 @@ export function trackerRoutes(control: () => TrackerControl | undefined): Route[
     method,
     path: `/v1/tracker/${path}`,
     about,
-    ...(about === REPLACE || about === CHANGE ? { bodyBytes: LIST_BYTES } : {}),
+    ...(about === REPLACE || about === CHANGE ? { bodyLimit: LIST_LIMIT } : {}),
     answer: async (call) => {
       readQuery(call)
       const tracker = control()

@@ -1,0 +1,56 @@
+// Measures JSON text without parsing it. Parsing takes about 50 bytes of heap for each value, and `{},` is a value in three bytes. So the
+// gateway counts values first, and refuses a text that has more than its route could accept.
+//
+// The text need not be valid. The parser decides that later, and builds no more values than were counted.
+
+const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c]
+const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d]
+const SPACE = 0x20
+
+export interface Outline {
+  /** Where the value ends: at the comma or bracket that follows it, or at the end of the text. */
+  readonly end: number
+  /** The value itself, and all that it contains. Names of properties do not count. */
+  readonly values: number
+}
+
+/** The outline of the value that begins at `from`. */
+export function outlineOf(text: string, from = 0): Outline {
+  let [values, depth, isOpened] = [1, 0, false]
+  for (let at = from; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code <= SPACE) continue
+    const closes = code === CLOSE_ARRAY || code === CLOSE_OBJECT
+    if (depth === 0 && (closes || code === COMMA)) return { end: at, values }
+    if (code === COMMA || (isOpened && !closes)) values++
+    isOpened = code === OPEN_ARRAY || code === OPEN_OBJECT
+    if (isOpened) depth++
+    else if (closes) depth--
+    else if (code === QUOTE) at = endOfString(text, at)
+  }
+  return { end: text.length, values }
+}
+
+/** Where the value of an object's property begins. Undefined if it has none among its first `most`. */
+export function startOfProperty(text: string, name: string, most: number): number | undefined {
+  for (let [at, left] = [0, most]; left > 0; left--) {
+    const start = text.indexOf('"', at)
+    if (start < 0) return undefined
+    at = endOfString(text, start) + 1
+    const isWanted = at - start === name.length + 2 && text.startsWith(name, start + 1)
+    while (text.charCodeAt(at) <= SPACE) at++
+    if (text.charCodeAt(at++) !== COLON) return undefined
+    if (isWanted) return at
+    at = outlineOf(text, at).end
+  }
+  return undefined
+}
+
+function endOfString(text: string, start: number): number {
+  for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
+    let from = end
+    while (text.charCodeAt(from - 1) === BACKSLASH) from--
+    if ((end - from) % 2 === 0) return end
+  }
+  return text.length
+}
