@@ -1,6 +1,7 @@
 // Users who sign in, or whom an operator acts as, on their way from the library, the client, HTTP and the command line to the handlers. There
 // are more nodes than copies, so some requests pass a node that is neither the coordinator nor a home.
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -77,6 +78,21 @@ for (const isOrdered of [false, true]) {
       0
     ])
     await assert.rejects(at('d').get(key, { jwt: await idp.sign('ann') }), { code: 'SIGN_IN_UNSUPPORTED' })
+  })
+
+  test(`${space}: handlers see 200 groups, as Entra lists them, and an id of 64 bits`, async (t) => {
+    const code =
+      'export default { onGet({ claims }) { return [claims.groups.length, String(claims.tenant)] } }'
+    await at('a').deploy('groups', { code })
+    const groups = Array.from({ length: 200 }, () => randomUUID())
+    const more = `"aio":"${'x'.repeat(1_000)}","tenant":1234567890123456789`
+    const jwt = await idp.signText('ann', `"groups":${JSON.stringify(groups)},${more}`)
+    const wanted = [200, '1234567890123456789']
+    for (const name of 'abc') assert.deepEqual((await at(name).get('groups', { jwt })).value, wanted)
+    assert.deepEqual((await inSpace(clientOf(t, { jwt })).watch('groups').next()).value?.value, wanted)
+    assert.partialDeepStrictEqual(await (await http('groups', { 'halley-jwt': jwt })).json(), {
+      value: wanted
+    })
   })
 
   test(`${space}: a retry with a fresh JWT gets the first answer, and another user does not`, async () => {

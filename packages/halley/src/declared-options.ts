@@ -50,7 +50,7 @@ export interface DeclaredOptions {
   readonly jwtKeys?: string
   /** With `jwtKeys`: the exact issuer (iss) of these JWTs. */
   readonly jwtIssuer?: string
-  /** With `jwtKeys`: an audience (aud) that these JWTs may be for. A list. */
+  /** With `jwtKeys`: the name of your application or API at the provider, which these JWTs have as their audience (aud). A list. */
   readonly jwtAudience?: readonly string[]
   /** Number of threads that run handlers. From 1 to 64. Default: one fewer than the cores, at least 1. */
   readonly workers?: number

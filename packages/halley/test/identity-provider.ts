@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { wallMs } from '@halley/clock'
-import { type CryptoKey, exportJWK, generateKeyPair, type JWK, SignJWT } from 'jose'
+import { CompactSign, type CryptoKey, exportJWK, generateKeyPair, type JWK, SignJWT } from 'jose'
 
 export const ISSUER = 'https://login.example/'
 export const AUDIENCE = 'seats'
@@ -65,6 +65,15 @@ export class IdentityProvider {
     const { key, alg, kid } = this.#signer as Signer
     return new SignJWT({ iss: ISSUER, aud: AUDIENCE, sub, exp: inSeconds(3_600), ...claims })
       .setProtectedHeader({ alg, kid, ...header })
+      .sign(key)
+  }
+
+  /** Signs claims that JavaScript cannot write. @param claims as JSON, without the braces */
+  signText(sub: string, claims: string): Promise<string> {
+    const { key, alg, kid } = this.#signer as Signer
+    const usual = JSON.stringify({ iss: ISSUER, aud: AUDIENCE, sub, exp: inSeconds(3_600) })
+    return new CompactSign(Buffer.from(`{${claims},${usual.slice(1)}`))
+      .setProtectedHeader({ alg, kid })
       .sign(key)
   }
 

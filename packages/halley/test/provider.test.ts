@@ -62,7 +62,7 @@ describe('an identity provider', { concurrency: true }, () => {
       [idp.sign('ann', { exp: undefined }), /"exp"/],
       [idp.sign('ann', { nbf: inSeconds(600) }), /not valid yet/],
       [idp.sign(''), /names no user/],
-      [idp.sign('ann', { groups: 'x'.repeat(7_000) }), /at most 8192 characters/],
+      [idp.sign('ann', { groups: 'x'.repeat(25_000) }), /at most 32768 characters/],
       [idp.sign('ann', { nested: JSON.parse('{"__proto__": {"admin": true}}') }), /__proto__/]
     ]
     await Promise.all(
@@ -75,6 +75,42 @@ describe('an identity provider', { concurrency: true }, () => {
         code: 'JWT_EXPIRED'
       })
     assert.equal(stranger.fetches, 0)
+  })
+
+  it('accepts the default tokens of Keycloak for this application only', async (t) => {
+    await using idp = await IdentityProvider.start()
+    const events: string[] = []
+    const provider = await opened(t, idp.options, events)
+    for (const aud of ['account', ['account'], ['realm-management', 'account']]) {
+      await provider.verify(await idp.sign('ann', { aud, azp: AUDIENCE }))
+      await assert.rejects(provider.verify(await idp.sign('ann', { aud, azp: 'wiki' })), {
+        code: 'JWT_INVALID',
+        message: /issued to "wiki". Ask the provider for a token whose audience is "seats"$/
+      })
+    }
+    assert.deepEqual(events, [])
+    await opened(t, { ...idp.options, jwtAudience: ['account'] }, events)
+    assert.deepEqual(events, ['jwt-audience-shared'])
+  })
+
+  it('keeps all digits of integers in claims', async (t) => {
+    await using idp = await IdentityProvider.start()
+    const provider = await opened(t, idp.options)
+    const text =
+      '"ids":[9007199254740991,9007199254740993,-1234567890123456789,1234567890123456789.0,1.5,1e30]'
+    const { login } = await provider.verify(await idp.signText('ann', text))
+    assert.partialDeepStrictEqual(decodeValue(login.claims as Uint8Array), {
+      ids: [9007199254740991, 9007199254740993n, -1234567890123456789n, 1234567890123456789n, 1.5, 1e30]
+    })
+  })
+
+  it('lets requests with a new JWT continue in their order', async (t) => {
+    await using idp = await IdentityProvider.start()
+    const provider = await opened(t, idp.options)
+    const [jwt, places] = [await idp.sign('ann'), Array.from({ length: 200 }, (_, at) => at)]
+    const order: number[] = []
+    await Promise.all(places.map((at) => provider.verify(jwt).then(() => order.push(at))))
+    assert.deepEqual(order, places)
   })
 
   it('learns a new key with one fetch, and forgets a withdrawn one', async (t) => {

@@ -106,12 +106,18 @@ export const IDEMPOTENCY_KEY_CHARACTERS = 255
 /** Longest proof of a user, in characters. Usual ones have 350. */
 export const PROOF_CHARACTERS = 1_024
 
-/** Longest JWT of an identity provider. Usual ones have 1,000 characters, and proxies allow about this much in a header. */
-export const JWT_CHARACTERS = 8 * KiB
+/**
+ * Longest JWT of an identity provider. Usual ones have 1,000 characters. Entra lists up to 200 groups, which makes 12,000 with their ids,
+ * and 25,000 with names of 80 characters.
+ */
+export const JWT_CHARACTERS = 32 * KiB
 
 /** The largest claims of a user, encoded, and the longest name: an issuer's URL, and a subject of at most 255 characters. */
-export const CLAIMS_BYTES = 8 * KiB
+export const CLAIMS_BYTES = 32 * KiB
 export const USER_BYTES = KiB
+
+/** The largest claims that nodes without the form `largeClaims` read. */
+export const SMALL_CLAIMS_BYTES = 8 * KiB
 
 /** Longest signature of code, in characters. A public key and an Ed25519 signature take 130 in base64url. */
 export const SIGNATURE_CHARACTERS = 160

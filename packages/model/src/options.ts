@@ -181,7 +181,7 @@ export const NODE_OPTIONS = {
   jwtAudience: {
     flag: '--jwt-audience <audience>',
     type: 'list',
-    text: 'with `jwtKeys`: an audience (aud) that these JWTs may be for'
+    text: 'with `jwtKeys`: the name of your application or API at the provider, which these JWTs have as their audience (aud)'
   },
   workers: {
     flag: '--workers <count>',

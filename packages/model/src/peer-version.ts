@@ -58,7 +58,9 @@ export const FORMS = {
   /** The notes `claim`, `pledge` and `release`, by which nodes agree on who creates the groups. */
   pledges: 21,
   /** Leaders keep the revisions that an import has raised. */
-  raised: 22
+  raised: 22,
+  /** A login whose claims are larger than SMALL_CLAIMS_BYTES. */
+  largeClaims: 23
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

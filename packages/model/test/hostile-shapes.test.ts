@@ -155,7 +155,7 @@ describe('a message is refused', () => {
     ['with too long an address', from({ address: 'x'.repeat(65) })],
     ['with too long a capability', from({ capability: 'x'.repeat(161) })],
     ['with a login that looks like a public key', from({ login: { user: 'x'.repeat(43) } })],
-    ['with too many claims', from({ login: { user: 'ann', claims: new Uint8Array(8_193) } })],
+    ['with too many claims', from({ login: { user: 'ann', claims: new Uint8Array(32_769) } })],
     ['with too long a proof', from({ proof: 'x'.repeat(1_025) })],
     [
       'that replies by too long a capability',

@@ -18,6 +18,7 @@
 //   classes            the event of an instance           none: CLASS_UNAVAILABLE
 //   owned              reads and copies of owned keys     none: it would merge them unverified. Other nodes stand in for it
 //   cuts               cuts, and an operator's sends      none: OUTBOX_UNSUPPORTED
+//   largeClaims        a user with large claims           none: SIGN_IN_UNSUPPORTED
 //   full               the flag `full` of a record        the record without it
 //
 // Optional features are simply not used with such a peer: see request/plan.ts, and replication/src/watch.
@@ -34,6 +35,7 @@ import {
   type Message,
   type NodeId,
   OUTCOME_UNKNOWN,
+  SMALL_CLAIMS_BYTES,
   toLegacyResponse,
   VALUE_BYTES
 } from '@halley/model'
@@ -103,9 +105,23 @@ function adaptRequest(
 }
 
 /** A request with a login is not sent to a peer that cannot read it. Without its user, it would run as an anonymous one. */
-function loginRefusal(to: NodeId, { login }: Caller, lacks: PeerForms['lacks']): Failure | undefined {
-  if (login === undefined || !lacks(to, FORMS.login)) return undefined
+function loginRefusal(to: NodeId, caller: Caller, lacks: PeerForms['lacks']): Failure | undefined {
+  if (caller.login === undefined) return undefined
+  if (!lacks(to, FORMS.login)) return claimsRefusal(() => [to], caller, lacks)
   const message = `${to} decides about the object, and runs an older version of Halley, which would not see the user; nothing was done. Update that node`
+  return { code: 'SIGN_IN_UNSUPPORTED', message }
+}
+
+/** @param readers the nodes that may get the request */
+export function claimsRefusal(
+  readers: () => readonly NodeId[],
+  { login }: Caller,
+  lacks: PeerForms['lacks']
+): Failure | undefined {
+  if ((login?.claims?.length ?? 0) <= SMALL_CLAIMS_BYTES) return undefined
+  const older = readers().find((node) => lacks(node, FORMS.largeClaims))
+  if (older === undefined) return undefined
+  const message = `the user's claims take more than ${SMALL_CLAIMS_BYTES} bytes, which ${older} cannot read, because it runs an older version of Halley; nothing was done. Update that node`
   return { code: 'SIGN_IN_UNSUPPORTED', message }
 }
 

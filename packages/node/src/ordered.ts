@@ -20,7 +20,7 @@ import { type Electorate, failuresSurvived, Order, type OrderDisk, type OrderedE
 import { REPLICATION_COUNTS, type Replication } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import { GROUP_FORM, type PeerForms } from './older-peers.ts'
+import { claimsRefusal, GROUP_FORM, type PeerForms } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
 import type { Proofs } from './request/proofs.ts'
 
@@ -129,9 +129,13 @@ export class Ordered {
 
   /** Starts a request from one of this node's clients or watchers. */
   start(id: number, request: ClientRequest, caller: Caller): void {
+    const { electorate, lacks, answer } = this.#init
+    // Any node may lead the group, or pass the request on.
+    const failure = claimsRefusal(() => [...electorate().nodes, ...this.#ringMembers], caller, lacks)
+    if (failure !== undefined) return answer(id, { ok: false, failure })
     const cancel = this.order.request(request, caller, (response) => {
       this.#requests.delete(id)
-      this.#init.answer(id, response)
+      answer(id, response)
     })
     this.#requests.set(id, cancel)
   }

@@ -243,6 +243,22 @@ it('a request with a login is refused, not sent to a node that would not see its
   assert.deepEqual(sent(FORMS.login), request)
 })
 
+it('large claims are not sent to a node that cannot read them', () => {
+  const sent = (bytes: number, forms: number) => {
+    const caller = { id: 'A', login: { user: 'ann', claims: new Uint8Array(bytes) } }
+    const request = { type: 'request', id: 1, request: LOOK, caller } as const
+    const adapted = adapt('B', request, {
+      lacks: (_, form) => form > forms,
+      reads: (_, form) => form <= forms
+    })
+    return 'code' in adapted ? adapted.code : 'sent'
+  }
+  assert.deepEqual(
+    [sent(8_192, FORMS.largeClaims - 1), sent(8_193, FORMS.largeClaims - 1), sent(8_193, FORMS.largeClaims)],
+    ['sent', 'SIGN_IN_UNSUPPORTED', 'sent']
+  )
+})
+
 it('a node that moves on to the next coordinator does not have a handler count twice', () => {
   let onRun = () => {}
   const { cluster, count } = counting(() => onRun())

@@ -1,15 +1,18 @@
 // A development identity provider for `halley dev`: it issues JWTs for any user, so that a page can be tried as different users. Its key
 // exists only in this process.
 import { generateKeyPairSync } from 'node:crypto'
-import { isPlainObject, ModelError, parseJson, toJson, type Value } from '@halley/model'
+import { wallMs } from '@halley/clock'
+import { isPlainObject, ModelError, parseJson } from '@halley/model'
 import type { CreateNodeOptions } from 'halley'
-import { SignJWT } from 'jose'
+import { CompactSign } from 'jose'
 
 /** Where the page server offers the public key to the node. */
 export const KEYS_PATH = '/.halley/keys.json'
 
 /** Methods see the user `ann` as `dev#ann`. */
 const ISSUER = 'dev'
+
+const VALID_SECONDS = 7 * 24 * 3_600
 
 interface Acting {
   readonly user?: string
@@ -44,9 +47,13 @@ export class SignIn {
       ? parseJson(query.get('claims') ?? '{}', '?claims')
       : (this.#usual.claims ?? {})
     if (!isPlainObject(claims)) throw new ModelError('VALUE_INVALID', '?claims is not a JSON object')
-    return new SignJWT({ ...(toJson(claims as Value) as object), sub: user, iss: ISSUER, aud: ISSUER })
-      .setProtectedHeader({ alg: 'EdDSA' })
-      .setExpirationTime('7d')
-      .sign(this.#keys.privateKey)
+    const exp = Math.floor(wallMs() / 1_000) + VALID_SECONDS
+    const text = JSON.stringify({ ...claims, sub: user, iss: ISSUER, aud: ISSUER, exp }, withAllDigits)
+    return new CompactSign(Buffer.from(text)).setProtectedHeader({ alg: 'EdDSA' }).sign(this.#keys.privateKey)
   }
+}
+
+/** Writes a big integer as providers do: as a JSON number. TypeScript does not know `JSON.rawJSON` yet. */
+function withAllDigits(_: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? Reflect.get(JSON, 'rawJSON')(String(value)) : value
 }

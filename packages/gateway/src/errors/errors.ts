@@ -24,7 +24,7 @@ export const GATEWAY_ERRORS = {
   ORIGIN_FOREIGN: {
     means: 'a web page sent the request, and the node does not allow its origin; details: origin',
     advice:
-      'Start the node with `--allow-origin` and the origin of the page, or send the request from a program.',
+      'If the page is your own, start the node with `--allow-origin` and its origin. Otherwise send the request from a program.',
     retry: false
   },
   TOKEN_INVALID: {

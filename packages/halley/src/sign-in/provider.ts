@@ -30,6 +30,16 @@ const UNENCRYPTED = {
   remedy: 'Give --jwt-keys an https URL, or a file'
 } as const
 
+/** Keycloak gives this audience to the access tokens of all applications in a realm. Only `azp` says which application a token is for. */
+const REALM_AUDIENCE = 'account'
+
+const SHARED_AUDIENCE = {
+  level: 'warn',
+  event: 'jwt-audience-shared',
+  message: `Keycloak gives the audience "${REALM_AUDIENCE}" to every application of a realm, so each of them can sign in here as its users`,
+  remedy: 'Give --jwt-audience the client id of your application instead'
+} as const
+
 interface Verified {
   readonly login: Login
   readonly expiresAt: Millis
@@ -42,6 +52,8 @@ export class Provider implements SignIn {
   readonly #issuer: string
   readonly #audiences: readonly string[]
   readonly #verified = new LruMap<string, Verified>(CACHED_JWTS)
+  /** Requests with the same JWT share one check, so they continue in the order in which they came. */
+  readonly #verifying = new Map<string, Promise<Verified>>()
 
   /** A node starts while its provider is down, but not with a bad file. @throws HalleyError PROVIDER_INVALID */
   static async open(options: CreateNodeOptions, log: (event: UntimedEvent) => void): Promise<Provider> {
@@ -53,6 +65,7 @@ export class Provider implements SignIn {
       throw new HalleyError('PROVIDER_INVALID', message)
     }
     if (/^http:\/\/(?!(?:localhost|127\.0\.0\.1|\[::1\])[:/])/i.test(jwtKeys)) log(UNENCRYPTED)
+    if (audiences.includes(REALM_AUDIENCE)) log(SHARED_AUDIENCE)
     const keySet = new KeySet(jwtKeys, log)
     const read = keySet.refresh()
     if (!keySet.isRemote) await read
@@ -79,7 +92,7 @@ export class Provider implements SignIn {
   async verify(jwt: string): Promise<Verified> {
     const cached = this.#verified.get(jwt)
     const verified =
-      cached !== undefined && cached.keys === this.#keySet.keys ? cached : await this.#verify(jwt)
+      cached !== undefined && cached.keys === this.#keySet.keys ? cached : await this.#verifyOnce(jwt)
     if (wallMs() >= verified.expiresAt) throw expired(verified.expiresAt)
     if (verified !== cached) this.#verified.set(jwt, verified)
     return verified
@@ -90,6 +103,12 @@ export class Provider implements SignIn {
       const { expiresAt } = await this.verify(jwt)
       await sleep(Math.min(RECHECK_MS, expiresAt - wallMs()), signal)
     }
+  }
+
+  #verifyOnce(jwt: string): Promise<Verified> {
+    const verifying = this.#verifying.get(jwt) ?? this.#verify(jwt).finally(() => this.#verifying.delete(jwt))
+    this.#verifying.set(jwt, verifying)
+    return verifying
   }
 
   async #verify(jwt: string, isRefreshed = false): Promise<Verified> {
@@ -113,20 +132,41 @@ export class Provider implements SignIn {
     try {
       const claims = await claimsOf(jwt, keys)
       if (claims === undefined) return undefined
-      const { iss, sub, exp = 0, aud = claims.azp ?? claims.client_id } = claims
+      const { iss, sub, exp = 0 } = claims
       if (iss !== this.#issuer)
         throw invalid(`its issuer is ${JSON.stringify(iss)}, and this node expects "${this.#issuer}"`, 'iss')
-      if (![aud].flat().some((name) => this.#audiences.includes(name as string)))
-        throw invalid(
-          `its audience is ${JSON.stringify(aud) ?? 'missing'}, which --jwt-audience lacks`,
-          'aud'
-        )
+      if (!audiencesOf(claims).some((name) => this.#audiences.includes(name as string)))
+        throw invalid(wrongAudience(claims, this.#audiences), 'aud')
       if (typeof sub !== 'string' || sub === '') throw invalid('it names no user in "sub"', 'sub')
-      return { login: loginOf(`${iss}#${sub}`, claims), expiresAt: exp * 1_000, keys }
+      return { login: loginOf(`${iss}#${sub}`, exactClaimsOf(jwt)), expiresAt: exp * 1_000, keys }
     } catch (error) {
       throw refusalOf(error)
     }
   }
+}
+
+/** The applications that a JWT is for. If `aud` does not tell, that is the one to which it was issued. */
+function audiencesOf({ aud = [], azp, client_id }: JWTPayload): unknown[] {
+  const named = [aud].flat()
+  return named.length === 0 || named.includes(REALM_AUDIENCE) ? [...named, azp ?? client_id] : named
+}
+
+/** It does not suggest accepting the JWT's audience, which would let in the tokens of other applications. */
+function wrongAudience({ aud, azp, client_id }: JWTPayload, expected: readonly string[]): string {
+  const client = azp ?? client_id
+  const issued = client === undefined ? '' : `, and it was issued to ${JSON.stringify(client)}`
+  const names = expected.map((name) => JSON.stringify(name)).join(' or ')
+  return `its audience is ${JSON.stringify(aud) ?? 'missing'}${issued}. Ask the provider for a token whose audience is ${names}`
+}
+
+/** The claims of a verified JWT, with a bigint for each integer that a number cannot hold. Rounding would make two ids of 64 bits equal. */
+function exactClaimsOf(jwt: string): unknown {
+  const text = new TextDecoder().decode(Buffer.from(jwt.split('.')[1] as string, 'base64url'))
+  return JSON.parse(text, (_, value: unknown, context?: { readonly source?: string }) => {
+    const isRounded = typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER
+    const digits = isRounded ? /^(-?\d+)(?:\.0+)?$/.exec(context?.source ?? '')?.[1] : undefined
+    return digits === undefined ? value : BigInt(digits)
+  })
 }
 
 /** The claims of a JWT that one of the keys has signed, or undefined. Keys that the JWT itself brings or links to are ignored. */
