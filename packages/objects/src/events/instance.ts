@@ -32,7 +32,7 @@ import { firstTimers, upgradedTimers } from './timers.ts'
 
 type Context = EventContext<GetRequest>
 
-function isInstance({ code }: Sibling): boolean {
+export function isInstance({ code }: Sibling): boolean {
   return parseStub(code?.source) !== undefined
 }
 

@@ -28,6 +28,7 @@ import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { siblingsFull } from '../size-limits.ts'
 import { type EventContext, handles, invoke, localChange, type Step } from '../step.ts'
 import type { TickRequest } from '../turn-request.ts'
+import { isInstance } from './instance.ts'
 import { storeMergedStep } from './merge.ts'
 import {
   advance,
@@ -86,10 +87,6 @@ function primaryStep(ctx: EventContext<TickRequest>): Step {
 /** The tick of an instance without an onTimer runs, too. It fails (`checkTick`), so that it is logged and repeated. */
 function takesTicks(version: Sibling): boolean {
   return handles(version, 'onTimer') || isInstance(version)
-}
-
-function isInstance({ code }: Sibling): boolean {
-  return parseStub(code?.source) !== undefined
 }
 
 // If no handler has run, the timer is removed, because it could never do anything.
