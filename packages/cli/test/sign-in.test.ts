@@ -84,7 +84,8 @@ for (const isOrdered of [false, true]) {
     const code =
       'export default { onGet({ claims }) { return [claims.groups.length, String(claims.tenant)] } }'
     await at('a').deploy('groups', { code })
-    const groups = Array.from({ length: 200 }, () => randomUUID())
+    // With names instead of ids, the JWT is longer than all that a connection may send before its token.
+    const groups = Array.from({ length: 200 }, () => randomUUID().padEnd(80, 'x'))
     const more = `"aio":"${'x'.repeat(1_000)}","tenant":1234567890123456789`
     const jwt = await idp.signText('ann', `"groups":${JSON.stringify(groups)},${more}`)
     const wanted = [200, '1234567890123456789']
