@@ -1,5 +1,7 @@
 // The faults that can be injected into a cluster of real nodes. Each returns a function that heals it.
+import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import type { Prng } from '@halley/model'
 import { backUp } from './backups.ts'
@@ -344,6 +346,8 @@ const olderCopy: Fault = {
     const heal = async (): Promise<void> => {
       await cluster.kill(name)
       copyFolder(copy, folder)
+      // A log that began after the copy does not belong to it. The node would refuse to start, and ask for this.
+      if (!existsSync(join(copy, 'halley.log'))) await rm(join(folder, 'halley.log'), { force: true })
       await rm(copy, { recursive: true })
       await cluster.up(name)
     }
