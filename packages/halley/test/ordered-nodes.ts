@@ -117,8 +117,11 @@ export class Nodes {
     return groups
   }
 
-  /** Creates the object `tickets`, and waits for whole groups. */
+  /** Creates the object `tickets`, and waits for whole groups, and for a ring that has every node. */
   async found(members = 3): Promise<void> {
+    const knowsAll = (node: HalleyNode): boolean =>
+      (node.ring()?.members.length ?? this.all.length) >= this.all.length
+    await until(() => this.all.every(knowsAll), 'all nodes to be in the ring')
     await eventually(() => (this.all[0] as HalleyNode).ordered.deploy('tickets', { code: TICKETS }))
     await this.whole(members)
   }
