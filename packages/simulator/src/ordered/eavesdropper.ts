@@ -46,8 +46,6 @@ export class Eavesdropper {
   readonly violations: Violation[] = []
   readonly ways = new Set<OrderedWay>()
   readonly changes: MemberChange[] = []
-  /** When each founding was first mentioned. */
-  readonly foundings = new Map<string, Millis>()
   readonly #histories = new Map<string, GroupHistory>()
   readonly #notice: (moment: Moment) => void
   readonly #rolledBack: readonly NodeId[]
@@ -63,7 +61,6 @@ export class Eavesdropper {
     this.#at = at
     const packet = decodePacket(body)
     if (packet === undefined) return this.#violated('unbroken', `${from} sent notes that cannot be decoded`)
-    if (packet.founding && !this.foundings.has(packet.founding.id)) this.foundings.set(packet.founding.id, at)
     for (const note of packet.notes) {
       if (note.type === 'ask' && note.origin !== from) this.ways.add('relay')
       if (note.type === 'raft')

@@ -80,16 +80,6 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     return at < 0 ? undefined : `w${at} has not seen the last write`
   })
 
-  // A cluster in which every node has lost its disk cannot know that it had groups, and begins anew.
-  const [, refoundedAt] = eavesdropper.foundings.values()
-  if (
-    refoundedAt !== undefined &&
-    plan.nodes.slice(0, plan.founders).every((node) => faults.harms.includes(node))
-  ) {
-    faults.recoveries.push({ at: refoundedAt, groups: 'all' })
-    faults.recoveries.sort((a, b) => a.at - b.at)
-  }
-
   const unbalanced = unwell.length === 0 && aftermath.hasLostNothing ? (bank?.check() ?? []) : []
 
   const recoveriesOf = (key: string): Recovery[] =>

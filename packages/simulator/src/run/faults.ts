@@ -11,7 +11,7 @@ const OPERATOR_MS = 10_000
 /** The faults by which a node loses data. */
 const HARMS: ReadonlySet<FaultStep['do']> = new Set(['die', 'remove', 'restore', 'wipe', 'damage'])
 
-/** An operator has forced a recovery of these groups of ordered objects, or has founded all of them. */
+/** An operator has forced a recovery of these groups of ordered objects. With 'all', they are founded anew. */
 export interface Recovery {
   readonly at: Millis
   readonly groups: 'all' | readonly number[]
@@ -89,7 +89,7 @@ export class Faults {
       case 'join':
         return this.#join(step.node, step.via)
       case 'die':
-        return this.#crash(step.node, true)
+        return this.#destroy(() => this.#crash(step.node, true))
       case 'leave':
         return this.#world.leave(step.node, step.node)
       case 'remove':
@@ -171,8 +171,17 @@ export class Faults {
     const host = this.#at(node)
     if (host === undefined || host.gone || host.left) return
     this.#crash(node)
-    replace()
+    this.#destroy(replace)
     this.#start(node)
+  }
+
+  /** A cluster that loses the last disk that knows of its groups cannot know that it had any, and begins empty. */
+  #destroy(disk: () => void): void {
+    const isFounded = (): boolean =>
+      [...this.#world.hosts.values()].some(({ gone, disk }) => !gone && disk.order.read('F') !== undefined)
+    const wasFounded = isFounded()
+    disk()
+    if (wasFounded && !isFounded()) this.recoveries.push({ at: this.#world.agenda.now, groups: 'all' })
   }
 
   // A suspended machine is also cut off, because on a real network, connections to it would break.

@@ -386,6 +386,12 @@ export class World {
     return { founder, isAlone: this.hosts.size === 1 }
   }
 
+  /** If only strangers are left, they agree on an id of their own. */
+  #hasClusterId(id: NodeId): boolean {
+    const isMember = ({ id, gone }: Host): boolean => !gone && !this.#strangers.has(id)
+    return !this.#strangers.has(id) || ![...this.hosts.values()].some(isMember)
+  }
+
   #broken(node: NodeId): void {
     this.#calls.broken(node)
     this.#watchers.broken(node)
@@ -449,7 +455,7 @@ export class World {
       return
     }
     this.trace.add(to, { type: 'received', from, message })
-    if (message.type === 'ordered' && !this.#strangers.has(from) && this.#strangers.delete(to))
+    if (message.type === 'ordered' && this.#hasClusterId(from) && this.#strangers.delete(to))
       host.feedBeginnings()
     host.take({ type: 'message.received', from, message })
   }
