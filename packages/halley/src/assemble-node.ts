@@ -23,7 +23,7 @@ import {
 import { type Input, Node, seatsOn } from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
-import { AddressBook } from './adapters/address-book.ts'
+import { AddressBook, byNode } from './adapters/address-book.ts'
 import { classPartsOf } from './adapters/class-parts.ts'
 import { beginningsOf, clusterOptions, clusterSettings, forgetMaker } from './adapters/cluster.ts'
 import { hasOnlyIdentity, prepareDataFolder } from './adapters/data-folder.ts'
@@ -102,9 +102,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   closers.push(async () => poster?.close())
 
   const addressBook = new AddressBook(storage, () => counters.add('addressBookFailures'))
-  const electorate = new ElectorateFile(storage, [...addressBook.nodes.keys()], () =>
-    counters.add('addressBookFailures')
-  )
+  // Only its bootstrap addresses tell a node that has lost its database that there are others, which may have groups.
+  const known = (isWiped ? byNode(options.bootstrap ?? []) : addressBook.nodes).keys()
+  const electorate = new ElectorateFile(storage, [...known], () => counters.add('addressBookFailures'))
   const boot = firstMessageId()
   const trust = trustOf(options, [...addressBook.nodes.values()].flat())
   const node = new Node({

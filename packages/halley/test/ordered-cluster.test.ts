@@ -1,6 +1,7 @@
 // The groups of ordered objects among real nodes: their founding, their members, and their recovery.
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { openLmdbStorage } from '@halley/storage'
 import { eventually, until } from '../../../test/support/wait.ts'
@@ -67,6 +68,21 @@ test('a minority creates no groups, also after a restart, until an operator says
   assert.deepEqual(await nodes.at('b').ordered.recover(), { founded: true, groups: [] })
   await nodes.whole(2)
 })
+
+for (const placement of ['xor', 'ring'] as const)
+  test(`${placement}: a node that has lost its database creates no groups with a newcomer while the others are down`, async () => {
+    await using nodes = new Nodes({ placement })
+    await nodes.start('abc')
+    await nodes.found()
+    assert.equal(await nodes.draw('a'), 1)
+    const bootstrap = nodes.at('a').addresses()
+    await nodes.stop()
+    await rm(join(nodes.folderOf('b'), 'halley.mdb'))
+    await nodes.start('b', { ...IMPATIENT, bootstrap })
+    await nodes.start('d', IMPATIENT)
+    const get = (name: string) => nodes.at(name).ordered.get('tickets')
+    await Promise.all([...'bd'].map((name) => assert.rejects(get(name), { code: 'FOUNDER_UNREACHABLE' })))
+  })
 
 test('two foundings that meet are logged, and each side keeps its own objects', async () => {
   await using nodes = new Nodes()

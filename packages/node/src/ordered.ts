@@ -79,6 +79,8 @@ export class Ordered {
   constructor(init: OrderedInit) {
     const { self, objects, replication, membership, proofs, reads, lacks, now, nextTurn } = init
     this.#init = init
+    const hasLeft = (node: NodeId): boolean =>
+      membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
     this.order = new Order({
       ...init,
       placement: {
@@ -88,10 +90,15 @@ export class Ordered {
         readsPledges: (node) => node === self || reads(node, FORMS.pledges),
         lacksPledges: (node) => node !== self && lacks(node, FORMS.pledges),
         isMisfit: init.isMisfit,
-        hasLeft: (node) =>
-          membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
+        hasLeft
       },
-      electorate: () => ({ ...init.electorate(), ...(membership() && { nodes: this.#ringMembers }) }),
+      electorate: () => {
+        const electorate = init.electorate()
+        if (membership() === undefined) return electorate
+        // With its database, a node has lost the members of its ring.
+        const met = electorate.mayHaveForgotten ? electorate.nodes.filter((node) => !hasLeft(node)) : []
+        return { ...electorate, nodes: [...new Set([...this.#ringMembers, ...met])] }
+      },
       prove: (request, caller) => proofs.prove(request, caller),
       mayExport: (node) => mayExport(init.options, node),
       run: (event) => {

@@ -93,7 +93,8 @@ export class AddressBook {
   }
 }
 
-function byNode(addresses: readonly string[]): Map<string, readonly string[]> {
+/** Groups addresses by the id that they end in. Those without one are left out. */
+export function byNode(addresses: readonly string[]): Map<string, readonly string[]> {
   const clean = addresses.map((address) => address.trim())
   const nodes = Map.groupBy(clean, (address) => /\/p2p\/([^/]+)$/.exec(address)?.[1] ?? '')
   nodes.delete('')

@@ -13,7 +13,7 @@ export class ElectorateFile {
   #written: string | undefined
 
   /**
-   * @param known the nodes of the address book, for a folder of a version that stored no electorate
+   * @param known the electorate of a database that has none stored
    * @param onFailure called if the disk refuses the electorate. The next update tries again
    */
   constructor(storage: Storage, known: readonly string[], onFailure: () => void) {

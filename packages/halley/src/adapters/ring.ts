@@ -8,6 +8,7 @@ import type { MemberView, RingView } from '../api.ts'
 import { HalleyError } from '../errors.ts'
 import { type CreateNodeOptions, isLoopback } from '../options.ts'
 import { OWN_VERSION, versionOf } from '../versions.ts'
+import { byNode } from './address-book.ts'
 
 /**
  * @param held how many copies, and seats in groups of ordered objects, the disk holds
@@ -53,7 +54,7 @@ export function ringStart(
     ...(zone === undefined ? {} : { zone }),
     addresses: advertisable(network.addresses())
   }
-  const seeds = bootstrap.flatMap((address) => /\/p2p\/([^/]+)$/.exec(address.trim())?.[1] ?? [])
+  const seeds = [...byNode(bootstrap).keys()]
   return {
     type: 'membership.started',
     start: { profile, seeds, rejoin, ...(stored === undefined ? {} : { membership: stored }) }
