@@ -45,6 +45,8 @@ export const ORDER_DEFAULTS: OrderTuning = {
 export const ORDER_COUNTS = {
   orderedChanges: 'changes of ordered objects that this node has committed as the leader of their group',
   orderedRepeats: 'retries of ordered requests that were answered from the receipt of an earlier attempt',
+  receiptsRefused:
+    'ordered requests that got `BUSY` because the answers that are kept for retries fill `--storage`, or their address’s share of it',
   orderedRefusals:
     'ordered requests and calls of this node’s clients that no leader answered in time. `halley groups` shows whether a group lacks its majority; if none does, the leaders are overloaded',
   messagesDelivered:

@@ -84,6 +84,8 @@ export class Cluster {
   isCut: (from: NodeId, to: NodeId) => boolean = () => false
   /** Whether events wait for ever, as behind a long queue. */
   isStuck = false
+  /** Stands in for the handlers of requests. */
+  run = run
   /** Why the event of a message or an answer fails, if it does. */
   mailFailure: (argument: Uint8Array) => Failure | undefined = () => undefined
   /** All notes that the nodes have sent. */
@@ -200,7 +202,7 @@ export class Cluster {
 
   #run(event: OrderedEvent): void {
     if (this.isStuck) return
-    if (!('mail' in event.request)) return run(event)
+    if (!('mail' in event.request)) return this.run(event)
     const failure = event.request.mail && this.mailFailure(event.request.mail.argument)
     if (failure !== undefined) return event.end({ ok: false, failure })
     const replies = [{ value: encodeValue(++this.#messages), dot: { actor: BORN, counter: 1 } }]
@@ -225,7 +227,7 @@ export class Cluster {
   }
 }
 
-function run(event: OrderedEvent): void {
+export function run(event: OrderedEvent): void {
   const { request } = event
   const found = event.read()
   if (request.op === 'tick') return event.end(undefined)

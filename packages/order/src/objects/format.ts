@@ -8,6 +8,7 @@
 //   o key                 an object: the id of its code, and a record with one version, without the code
 //   w time key            the object has to be woken then: a timer is due, or its lifetime ends
 //   r generation name     the receipt of a request (receipts.ts)
+//   t                     bytes that the receipts take, if they are many (receipt-room.ts)
 //   u owner               bytes that the objects of an owner take;  `u` alone: those of all
 //   x life name           an attachment of an object, such as a row (attached.ts);  `x life \0 table`: the totals of a table
 //   g life                the attachments of this life are garbage
@@ -40,6 +41,7 @@ export const KEYS = {
   uses: 'h',
   wake: 'w',
   receipt: 'r',
+  receiptBytes: 't',
   usage: 'u',
   attached: 'x',
   garbage: 'g',
@@ -113,6 +115,17 @@ export const ATTACHMENT: Format<Uint8Array> = {
     return bytes.subarray(1)
   }
 }
+
+export const RECEIPT_BYTES = format<Readonly<Record<'generation' | 'current' | 'previous', number>>>(
+  (to, { generation, current, previous }) => {
+    for (const number of [generation, current, previous]) to.varint(number)
+  },
+  (from) => ({
+    generation: from.varint('the generation', 0, HIGHEST_SUM),
+    current: from.varint('bytes', 0, HIGHEST_SUM),
+    previous: from.varint('bytes', 0, HIGHEST_SUM)
+  })
+)
 
 export interface Receipt {
   /** Of the request, to notice another one with the same id. */

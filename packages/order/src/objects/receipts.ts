@@ -3,9 +3,11 @@
 //
 // An answer without a change gets a receipt as well, if another attempt may be on its way. Otherwise the client could be told "refused",
 // and the late attempt could succeed afterwards. Only the first attempt at a get that changes nothing needs none, so plain reads write
-// nothing.
+// nothing. A large answer without a change is stored only while there is plenty of room. Otherwise its receipt only says that the request
+// has no effect. A retry then runs again, and fails if it would have one.
 //
 // Receipts are stored by generations of the group's age. The current and the previous generation are consulted; older ones are removed.
+// receipt-room.ts bounds their size.
 import {
   type Attempt,
   awaitsLateReply,
@@ -14,6 +16,7 @@ import {
   type ClientResponse,
   digestOfRequest,
   FAILURES,
+  type Failure,
   type FailureCode,
   idReused,
   type Millis,
@@ -26,8 +29,10 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS, RECEIPT } from './format.ts'
-import type { Store } from './store.ts'
+import { RESERVED_BYTES, ReceiptRoom, SMALL_RECEIPT_BYTES } from './receipt-room.ts'
+import type { Store, StoreInit } from './store.ts'
 
 /** A request with an id. */
 export interface IdentifiedRequest {
@@ -41,6 +46,24 @@ export interface IdentifiedRequest {
 /** Receipts that one entry removes. */
 const SWEEP_BATCH = 1_000
 
+/** Stands in a receipt for an answer that was not kept. A leader of an earlier version gives it to the client. */
+const NOT_KEPT: ClientResponse = {
+  ok: false,
+  failure: { ...OUTCOME_UNKNOWN, details: { ...OUTCOME_UNKNOWN.details, answer: 'dropped' } }
+}
+
+/** Whether a response from `find` means that the request may run again, but must have no effect. */
+export function isNotKept(response: ClientResponse): boolean {
+  return !response.ok && response.failure.code === 'TIMEOUT' && response.failure.details?.answer === 'dropped'
+}
+
+export const NO_ROOM: Failure = {
+  code: 'BUSY',
+  message:
+    'the answers that are kept for retries fill the storage of the leader’s node, or this address’s share of it; nothing was done. They expire within minutes',
+  details: { retryAfterMs: 10_000 }
+}
+
 export function identify(request: ClientRequest, caller: Caller, attempt: Attempt): IdentifiedRequest {
   const hashed = (name: string): string => Buffer.from(sha256(name), 'hex').toString('latin1', 0, 16)
   return { request, caller, attempt, names: namesOfAttempt(caller, attempt).map(hashed) }
@@ -49,13 +72,29 @@ export function identify(request: ClientRequest, caller: Caller, attempt: Attemp
 export class Receipts {
   readonly #store: Store
   readonly #keptMs: Millis
+  readonly #room: ReceiptRoom
   /** The oldest generation that may have receipts. */
   #oldest: number | undefined
 
-  constructor(store: Store, keptMs: Millis) {
+  constructor(
+    store: Store,
+    { options, groups, elsewhere }: Pick<StoreInit, 'options' | 'groups' | 'elsewhere'>
+  ) {
     this.#store = store
-    this.#keptMs = keptMs
+    this.#keptMs = options.receiptMs
+    this.#room = new ReceiptRoom({
+      stored: unlessDamaged(() => store.view.read(KEYS.receiptBytes)),
+      allowed: options.storageBytes,
+      groups,
+      elsewhere,
+      generation: () => this.#generation
+    })
     this.#oldest = this.#findOldest()
+  }
+
+  /** Whether they take room that other groups may need. */
+  get areMany(): boolean {
+    return this.#room.bytes > RESERVED_BYTES
   }
 
   /** The answer to the request, if it must not be run. @throws Damaged */
@@ -72,25 +111,33 @@ export class Receipts {
     return (attempt.elapsedMs ?? 0) >= this.#keptMs ? { ok: false, failure: OUTCOME_UNKNOWN } : undefined
   }
 
-  /** The changes that store the request's receipt; none if it needs none. */
+  /** The changes that store the request's receipt; none if it needs none, and undefined if it has no room. */
   issue(
     { request, caller, attempt, names }: IdentifiedRequest,
     response: ClientResponse,
     hasEffect: boolean
-  ): Change[] {
+  ): Change[] | undefined {
     const isRead = request.op === 'get' && (attempt.elapsedMs === 0 || isLargeValue(response))
     if (!hasEffect && (isRead || !isFinal(response))) return []
     const capability = awaitsLateReply(response) ? caller.capability : undefined
-    const receipt = RECEIPT.encode({ digest: digestOfRequest(request, attempt), response, capability })
+    const digest = digestOfRequest(request, attempt)
+    const whole = RECEIPT.encode({ digest, response, capability })
+    const isKept = hasEffect || whole.length <= SMALL_RECEIPT_BYTES || this.#room.isPlenty(whole.length)
+    const receipt = isKept ? whole : RECEIPT.encode({ digest, response: NOT_KEPT, capability: undefined })
     const generation = this.#generation
+    const changes = names.map((name): Change => [KEYS.receipt + numberKey(generation) + name, receipt])
+    // A deletion is always possible. Each needs an object, whose creation was not forced.
+    if (!this.#room.take(caller.address, changes, hasEffect && request.op === 'delete')) return undefined
     this.#oldest ??= generation
-    return names.map((name) => [KEYS.receipt + numberKey(generation) + name, receipt])
+    return [...changes, ...this.#room.changes()]
   }
 
   /** Removes some receipts that have expired. Returns whether more may be left. */
   sweep(): boolean {
     const kept = this.#generation - 1
     const hasExpired = this.#oldest !== undefined && this.#oldest < kept
+    const counted = this.#room.changes()
+    if (counted.length > 0) this.#store.append(counted)
     if (!hasExpired) return false
     const changes: Change[] = []
     for (const [key] of this.#store.view.scan({

@@ -23,6 +23,7 @@ import {
   NO_TOTALS,
   type NodeId,
   type ObjectRecord,
+  OUTCOME_UNKNOWN,
   type ReadObject,
   type Sending,
   type Sibling
@@ -48,7 +49,7 @@ import { pageOfSends } from '../outbox/saved.ts'
 import { allVoters, nodeOf } from '../raft/members.ts'
 import { Cuts, NO_CUTS, viewAt } from './cuts.ts'
 import { stage, stagedFor } from './imports.ts'
-import { type IdentifiedRequest, identify, Receipts } from './receipts.ts'
+import { type IdentifiedRequest, identify, isNotKept, NO_ROOM, Receipts } from './receipts.ts'
 import { RowPages } from './row-pages.ts'
 import { type Draft, Store, type StoreInit } from './store.ts'
 import { Wakes } from './wakes.ts'
@@ -99,6 +100,8 @@ interface Run {
   readonly waiting: (() => void)[]
   /** For the event of a message or an answer. */
   readonly mail?: MailEvent
+  /** An earlier attempt was answered without an effect, so this one must have none. */
+  isRerun?: true
   draft?: Draft
   /** The event's messages and webhooks. */
   sent?: { readonly key: Key; readonly born: string; readonly sending: Sending }
@@ -147,7 +150,7 @@ export class Service {
       })
     )
     this.#rowPages = new RowPages(this.#store)
-    this.#receipts = new Receipts(this.#store, init.options.receiptMs)
+    this.#receipts = new Receipts(this.#store, init)
     this.#wakes = new Wakes(this.#store, (key) => {
       const run = { requester: undefined, identified: undefined, actions: [], waiting: [] }
       this.#begin(run, { op: 'tick', key, on: 'primary' }, { id: init.self })
@@ -181,11 +184,15 @@ export class Service {
     return this.#outbox.pending.backlog
   }
 
-  /** Watches and cuts need heartbeats to end in time. A timer or a send needs them so that a dead leader is replaced before it is due. */
+  /**
+   * Watches and cuts need heartbeats to end in time. A timer or a send needs them so that a dead leader is replaced before it is due.
+   * Receipts need them to expire.
+   */
   get mayRest(): boolean {
     return (
       this.#askers.size + this.#outbox.pending.entries.size + this.#cuts.size === 0 &&
       this.#store.clock.isKnown &&
+      !this.#receipts.areMany &&
       this.#wakes.dueIn > 2 * this.#init.options.restMs
     )
   }
@@ -272,7 +279,8 @@ export class Service {
     const found = this.#readOrRetire(() => ({ response: this.#receipts.find(identified) }))
     if ('code' in found) return this.#fail(requester, found)
     const { response } = found
-    if (response !== undefined) {
+    if (response !== undefined && isNotKept(response)) run.isRerun = true
+    else if (response !== undefined) {
       this.#init.counts.add('orderedRepeats')
       return this.#confirm(requester, { kind: 'response', response, isRecorded: true })
     }
@@ -420,21 +428,26 @@ export class Service {
   }
 
   #conclude(
-    { requester, identified, draft, actions, mail, sent }: Run,
+    { requester, identified, isRerun, draft, actions, mail, sent }: Run,
     request: EventRequest,
     response: ClientResponse | undefined
   ): void {
     const { leader, counts, log } = this.#init
+    const hasEffect = draft !== undefined || sent !== undefined || actions.length > 0
+    if (isRerun && hasEffect) return this.#fail(requester, OUTCOME_UNKNOWN)
+    const receipt =
+      identified && response && !isRerun ? this.#receipts.issue(identified, response, hasEffect) : []
+    if (receipt === undefined) {
+      counts.add('receiptsRefused')
+      return this.#fail(requester, NO_ROOM)
+    }
     const added = sent && this.#outbox.add(sent.key, sent.born, sent.sending, log.last.index + 1)
     if (added !== undefined) actions.push(added.committed)
-    const hasEffect = draft !== undefined || actions.length > 0
-    const receipt: Change[] =
-      identified && response ? this.#receipts.issue(identified, response, hasEffect) : []
     const release = (): void => {
       if (draft !== undefined) counts.add('orderedChanges')
       for (const action of actions) action()
       if (requester && response)
-        this.#answer(requester, { kind: 'response', response, isRecorded: receipt.length > 0 })
+        this.#answer(requester, { kind: 'response', response, isRecorded: isRerun ?? receipt.length > 0 })
     }
     const mailed = (response && mail?.conclude(response, sent !== undefined)) ?? []
     const changes = [...receipt, ...(added?.changes ?? []), ...mailed]

@@ -1,0 +1,127 @@
+// Bounds the disk space of receipts (receipts.ts). They cannot be dropped early, or a retry would run twice. So a request whose receipt has
+// no room is refused, and its changes are discarded.
+//
+// The receipts of all groups at a node may take as much as its objects may, and each group has RESERVED_BYTES in any case. An address is
+// refused when it holds four times what is still free, and for a large receipt when it holds as much as is free. So other addresses still
+// find room, and so do small answers at the same address.
+import { type Source, sourceOf } from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
+import { KEYS, RECEIPT_BYTES } from './format.ts'
+
+/** About 10,000 receipts of small answers. */
+export const RESERVED_BYTES = 2 * 1024 * 1024
+
+/** A receipt above this size is large. */
+export const SMALL_RECEIPT_BYTES = 1_024
+
+/** The count is stored when it has changed by this much, so that few entries carry it. */
+const STORED_EVERY_BYTES = 16 * 1024
+
+/** What the database needs for a pair, besides its key and value. */
+const OVERHEAD_BYTES = 32
+
+export interface RoomInit {
+  /** The stored count of this group. */
+  readonly stored: Uint8Array | undefined
+  readonly elsewhere: (key: string) => readonly Uint8Array[]
+  readonly allowed: number
+  readonly groups: number
+  readonly generation: () => number
+}
+
+/** The receipts of one generation. A new leader knows only their sum. */
+interface Tally {
+  bytes: number
+  readonly bySource: Map<Source, number>
+}
+
+export class ReceiptRoom {
+  readonly #init: RoomInit
+  #generation: number
+  #current: Tally
+  #previous: Tally
+  #storedBytes: number
+
+  constructor(init: RoomInit) {
+    const { generation, current, previous } = countOf(init.stored)
+    this.#init = init
+    this.#generation = generation
+    this.#current = tally(current)
+    this.#previous = tally(previous)
+    this.#storedBytes = current + previous
+  }
+
+  /** Of this group's receipts that have not expired. */
+  get bytes(): number {
+    const passed = this.#init.generation() - this.#generation
+    if (passed > 0) {
+      this.#previous = passed === 1 ? this.#current : tally(0)
+      this.#current = tally(0)
+      this.#generation += passed
+    }
+    return this.#current.bytes + this.#previous.bytes
+  }
+
+  /** Whether a receipt of this size leaves most of the group's part free. */
+  isPlenty(bytes: number): boolean {
+    return this.bytes + bytes <= this.#part / 4
+  }
+
+  /** Counts a receipt, unless it has no room. @param isForced it is counted in any case */
+  take(address: string | undefined, receipt: readonly Change[], isForced: boolean): boolean {
+    const bytes = receipt.reduce(
+      (sum, [key, value]) => sum + key.length + (value?.length ?? 0) + OVERHEAD_BYTES,
+      0
+    )
+    const [here, source] = [this.bytes + bytes, sourceOf(address)]
+    const heldNow = (this.#current.bySource.get(source) ?? 0) + bytes
+    const held = address === undefined ? 0 : heldNow + (this.#previous.bySource.get(source) ?? 0)
+    const needed = (receipt[0]?.[1]?.length ?? 0) > SMALL_RECEIPT_BYTES ? held : held / 4
+    // While no group has more than its part, the node as a whole is within the limit.
+    const isSure = here + needed <= this.#part
+    if (!isForced && !isSure && here + needed > this.#allowedHere) return false
+    this.#current.bytes += bytes
+    this.#current.bySource.set(source, heldNow)
+    return true
+  }
+
+  /** The change that stores the count, if that is due. It has to be appended. */
+  changes(): Change[] {
+    const { bytes } = this
+    const isEmptied = bytes === 0 && this.#storedBytes > 0
+    if (!isEmptied && Math.abs(bytes - this.#storedBytes) < STORED_EVERY_BYTES) return []
+    this.#storedBytes = bytes
+    const count = {
+      generation: this.#generation,
+      current: this.#current.bytes,
+      previous: this.#previous.bytes
+    }
+    return [[KEYS.receiptBytes, isEmptied ? null : RECEIPT_BYTES.encode(count)]]
+  }
+
+  get #part(): number {
+    return Math.max(RESERVED_BYTES, this.#init.allowed / this.#init.groups)
+  }
+
+  get #allowedHere(): number {
+    const { elsewhere, allowed } = this.#init
+    const counts = elsewhere(KEYS.receiptBytes).map(countOf)
+    return counts.reduce((left, { current, previous }) => left - current - previous, allowed)
+  }
+}
+
+function tally(bytes: number): Tally {
+  return { bytes, bySource: new Map() }
+}
+
+/** A damaged count starts again from 0. That only makes the limit more generous. */
+function countOf(stored: Uint8Array | undefined): ReturnType<typeof RECEIPT_BYTES.decode> {
+  return (
+    (stored && unlessDamaged(() => RECEIPT_BYTES.decode(stored))) ?? {
+      generation: 0,
+      current: 0,
+      previous: 0
+    }
+  )
+}
