@@ -1,6 +1,8 @@
 // Parsers for command-line arguments, which run before a command does anything. If one refuses an argument, commander (the library that
 // reads the command line) prints which it is, and the exit code is 2.
+import { existsSync } from 'node:fs'
 import { isIP } from 'node:net'
+import { extname, resolve } from 'node:path'
 import {
   decodeContext,
   ModelError,
@@ -57,6 +59,19 @@ export function checkContext(
     if (!(error instanceof ModelError)) throw error
     command.error(`error: option '${option} <token>': ${error.message}`)
   }
+}
+
+/** Ends the command if the key is another file of the same kind: the shell has then made two arguments of a pattern such as `*.ts`. */
+export function refuseFileAsKey(command: Command, key: string, file: string | undefined): void {
+  const kindOf = (path: string) =>
+    extname(path)
+      .toLowerCase()
+      .replace(/^\.[cm]?[jt]s$/, 'script')
+  if (file === undefined || kindOf(key) === '' || kindOf(key) !== kindOf(file)) return
+  if (existsSync(key) && resolve(key) !== resolve(file))
+    command.error(
+      `error: ${key} is a file, but would be the key for ${file}; give one key and one file. If you mean this key, run the command in another folder`
+    )
 }
 
 /** The hash of an object's code. It may begin with `sha256`, as `inspect` prints it. */

@@ -51,11 +51,21 @@ export function showKind({ ordered }: Pick<ClassView, 'ordered'>): string {
 }
 
 /** A row for each method, to be aligned. */
-export function methodRows(methods: readonly MethodView[]): (readonly [string, string])[] {
-  const shown = methods.map(({ name, parameters }) => printableLine(`${name}(${parameters.join(', ')})`))
+export function methodRows(
+  methods: readonly MethodView[],
+  newMethods: readonly string[] = []
+): (readonly [string, string])[] {
+  const shown = methods.map(({ name, parameters }) =>
+    printableLine(`${name}(${parameters.join(', ')})${newMethods.includes(name) ? '  (new)' : ''}`)
+  )
   return (shown.length === 0 ? ['none'] : shown).map((text, at) => [at === 0 ? 'methods' : '', text])
 }
 
 export function showClass(view: ClassView): string {
-  return aligned([['version', showVersion(view)], ['kind', showKind(view)], ...methodRows(view.methods)])
+  const methods = methodRows(view.methods, view.newMethods)
+  return aligned([['version', showVersion(view)], ['kind', showKind(view)], ...methods])
+}
+
+export function showWarnings(warnings: readonly string[] = []): string[] {
+  return warnings.map((warning) => printableLine(`warning: ${warning}`))
 }

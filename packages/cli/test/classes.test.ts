@@ -134,6 +134,41 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
   })
 })
 
+test('deploy takes several classes, and never a file as a key', async (t) => {
+  const node = await createNode({ n: 1, r: 1, w: 1 })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop().then(() => node.stop()))
+  const folder = temporaryFolder(t)
+  const inFolder = (arg: string) => (arg.includes('.') ? join(folder, arg) : arg)
+  const halley = (...args: string[]) => captured(...args.map(inFolder), '--node', gateway.url)
+  const deployed = async () => (await node.classes.list()).map(({ name }) => name)
+  for (const name of ['lot.ts', 'lot.mts', 'wallet.ts']) await writeFile(inFolder(name), counter('gone() {}'))
+  for (const name of ['a.js', 'b.ts']) await writeFile(inFolder(name), 'export default {}')
+  for (const name of ['a.json', 'b.json']) await writeFile(inFolder(name), '1')
+
+  for (const [line, message] of [
+    ['deploy lot.ts wallet.ts a.js', /a\.js has no "export default class"/],
+    ['deploy lott.ts wallet.ts', /lott\.ts/],
+    ['deploy lot.ts lot.mts', /would both be the class lot/],
+    ['deploy lot.ts wallet.ts --name one', /is for one class/],
+    ['deploy lot.ts a.js', /lot\.ts is a file, but would be the key/],
+    ['put --code a.js b.ts', /b\.ts is a file/],
+    ['put --value-file a.json b.json', /b\.json is a file/]
+  ] as const) {
+    const { code, err } = await halley(...line.split(' '))
+    assert.notEqual(code, 0, line)
+    assert.match(err, message)
+  }
+  assert.deepEqual(await deployed(), [])
+
+  const first = await halley('deploy', 'lot.ts', 'wallet.ts')
+  assert.deepEqual([await deployed(), first.err, /\(new\)/.test(first.out)], [['lot', 'wallet'], '', false])
+  await writeFile(inFolder('lot.ts'), counter('reset() {}'))
+  const { out, err } = await halley('deploy', 'lot.ts')
+  assert.deepEqual(out.match(/\S+ +\(new\)/g), ['reset()  (new)'])
+  assert.match(err, /^warning: clients can no longer call gone/)
+})
+
 test('try calls the methods of a new instance', async (t) => {
   const file = await classFile(t, counter('onPut() { this.count = 1 }\n  onTimer() { this.count++ }'))
   const json = async (...args: string[]) => JSON.parse((await captured('try', file, ...args, '--json')).out)

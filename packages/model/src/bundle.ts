@@ -18,3 +18,26 @@ export function isBundle(code: string): boolean {
 export function classNameOf(code: string): string | undefined {
   return CLASS.exec(code)?.[1]
 }
+
+/** What the bundler has to tell the author. It is a comment in the bundle, so that every way to deploy can report it, and only once. */
+export interface BundleWarning {
+  /** A `change` says that an earlier release compiled the same files differently. It concerns only those who have deployed them before. */
+  readonly kind: 'warning' | 'change'
+  readonly message: string
+}
+
+/** The comments for the end of a bundle's code. */
+export function warningLines(warnings: readonly BundleWarning[]): string {
+  const lines = warnings.map(({ kind, message }) => `// halley ${kind}: ${message.replace(/\s+/g, ' ')}\n`)
+  return [...new Set(lines)].sort().join('')
+}
+
+export function warningsIn(code: string): BundleWarning[] {
+  return Array.from(
+    isBundle(code) ? code.matchAll(/^\/\/ halley (warning|change): (.*)$/gm) : [],
+    (found) => ({
+      kind: found[1] as BundleWarning['kind'],
+      message: found[2] as string
+    })
+  )
+}

@@ -2,6 +2,7 @@
 //
 //   // halley bundle of class Seats       the header (packages/model/src/bundle.ts)
 //   var Seats=class{…};export{…};         the code, with its names but without spaces
+//   // halley warning: …                  what a deploy reports, if anything
 //   //# sourceMappingURL=data:…           the places in the author's files, for errors
 //
 // The bundle is the same in every folder, because hashes identify code. esbuild derives names from paths, and settings from the
@@ -9,7 +10,7 @@
 import { realpath } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { basename, dirname, resolve } from 'node:path'
-import { bundleHeader } from '@halley/model'
+import { bundleHeader, warningLines } from '@halley/model'
 import { type BuildFailure, build, type Loader, type Message, type PluginBuild, transform } from 'esbuild'
 import { ADAPTER } from '../classes/adapter.ts'
 import { compileClass } from '../classes/compile.ts'
@@ -64,7 +65,7 @@ export async function bundle(file: string, text: string, onImport?: (path: strin
     minifyWhitespace: true,
     sourcemap: 'external'
   })
-  return bundleHeader(className) + code + inlineMap(map, ownName)
+  return bundleHeader(className) + code + warningLines(sources.warnings) + inlineMap(map, ownName)
 }
 
 /** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */

@@ -1,6 +1,7 @@
 // The source files that go into one object's bundle (bundle.ts): resolves, reads and parses each at most once, and names it independently
 // of where the project is.
 import { basename, dirname, relative, resolve, sep } from 'node:path'
+import type { BundleWarning } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
 import type MagicString from 'magic-string'
 import { packageOf, readSource } from '../files.ts'
@@ -12,6 +13,8 @@ export class Sources {
   readonly root: string
   /** Texts that the bundler takes in place of the files, by path. */
   readonly rewritten = new Map<string, MagicString>()
+  /** What a deploy of the bundle reports. Each says what to do. */
+  readonly warnings: BundleWarning[] = []
   readonly #texts = new Map<string, Promise<string>>()
   readonly #modules = new Map<string, Module>()
   readonly #onImport: ((path: string) => void) | undefined

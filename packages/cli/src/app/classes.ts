@@ -3,9 +3,10 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Classes } from 'halley'
-import { latestVersion, nameOfFile } from '../classes.ts'
+import { latestVersion, nameOfFile, showWarnings } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { readText } from '../files.ts'
+import { printableLine } from '../print.ts'
 import { Saves, savedCode } from '../trial/saved-code.ts'
 
 export interface Project {
@@ -68,7 +69,10 @@ export async function keepDeployed(
       throw new CliError('FILE_INVALID', `${file} cannot give a class its name: ${why}`, { file })
     }
     fileByName.set(name, file)
-    onDeployed(`deployed ${file} as ${name}, version ${latestVersion(await classes.deploy(name, { code }))}`)
+    const view = await classes.deploy(name, { code })
+    const opened = view.newMethods?.length ? `; clients can now call ${view.newMethods.join(', ')}` : ''
+    onDeployed(printableLine(`deployed ${file} as ${name}, version ${latestVersion(view)}${opened}`))
+    for (const line of showWarnings(view.warnings)) onDeployed(line)
   }
   const follow = (file: string): Promise<void> => {
     const first = Promise.withResolvers<void>()

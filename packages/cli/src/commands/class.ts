@@ -7,7 +7,7 @@ import type { Command } from 'commander'
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { classArgument } from '../arguments.ts'
 import { ask, type Target } from '../ask.ts'
-import { classPath, latestVersion, showClass, showKind, showVersion } from '../classes.ts'
+import { classPath, latestVersion, showClass, showKind, showVersion, showWarnings } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { example, integerOption, type NodeOptions, withNode } from '../options.ts'
 import { columns, grouped, plural, printableLine } from '../print.ts'
@@ -122,6 +122,7 @@ function addRollback(parent: Command, terminal: Terminal): Command {
       const hash = view.versions.at(-1)?.hash
       const first = view.versions.find((one) => one.hash === hash)?.version
       terminal.out(`${name} runs the code of version ${options.to ?? first} again\n${showClass(view)}`)
+      for (const line of showWarnings(view.warnings)) terminal.err(line)
     })
   return example(command, 'halley class rollback seats', 'halley class rollback seats --to 3')
 }

@@ -12,6 +12,7 @@ import {
   type OptionValue,
   pinArgument,
   type QuorumArguments,
+  refuseFileAsKey,
   tokenArgument
 } from '../arguments.ts'
 import { conditionQuery, type Reply } from '../ask.ts'
@@ -70,6 +71,7 @@ export function addPut(program: Command, terminal: Terminal): void {
         command.error('error: nothing to put: give --code FILE, --value JSON or --value-file FILE')
       }
       const { context, pin, update, ifMatch } = options
+      for (const file of [options.code, options.valueFile]) refuseFileAsKey(command, key, file)
       checkContext(command, key, context)
       checkContext(command, key, ifMatch, '--if-match')
       const [condition] = conditionQuery(options)

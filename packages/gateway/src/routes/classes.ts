@@ -19,6 +19,11 @@ const VIEW = {
   methods: 'of each public method: `name` and `parameters`',
   state: '`current`, or `upgrading` or `removing` until the sweep has finished'
 }
+const DEPLOYED = {
+  ...VIEW,
+  newMethods: 'names of the public methods that the version before did not have',
+  warnings: '[what might surprise](versions.md#warnings) in this step, each as a sentence'
+}
 
 const DEPLOY: RouteDescription = {
   does: 'Creates a class, or gives it a new version. The body is the compiled class as `text/javascript`, or JSON with the property below. `halley deploy` compiles and sends it.',
@@ -28,7 +33,7 @@ const DEPLOY: RouteDescription = {
   body: { code: `what \`readObject\` gives for the file of the class, at most ${CLASS_BYTES} bytes` },
   assumedType: 'text/javascript',
   statuses: { 200: 'the version is durable; instances upgrade from now on' },
-  answer: VIEW,
+  answer: DEPLOYED,
   errors: ['a body', 'a class', 'CODE_INVALID', 'CODE_TOO_LARGE'],
   example: '-X PUT http://127.0.0.1:7070/v1/classes/seats --data-binary @seats.compiled.js'
 }
@@ -41,7 +46,7 @@ const ROLLBACK: RouteDescription = {
     version: 'the version whose code is deployed. Default: the one before the latest change of the code'
   },
   statuses: { 200: 'as for a deploy' },
-  answer: VIEW,
+  answer: DEPLOYED,
   errors: ['a body', 'a class'],
   example: "http://127.0.0.1:7070/v1/classes/seats/rollback -H 'content-type: application/json' -d '{}'"
 }

@@ -95,6 +95,10 @@ export interface ClassView {
   readonly methods: readonly MethodView[]
   /** `upgrading`, `removing`: the sweep has not finished. */
   readonly state: 'current' | 'upgrading' | 'removing'
+  /** From a deploy or a rollback: the public methods that the version before did not have. A first version has none. */
+  readonly newMethods?: readonly string[]
+  /** From a deploy or a rollback: what might surprise the author in this step, each with advice. */
+  readonly warnings?: readonly string[]
 }
 
 export interface FailedUpgrade {

@@ -18,6 +18,7 @@ import type {
 } from './api.ts'
 import { Calls, receiverOf, usable } from './calls.ts'
 import { Catalog, type Records } from './catalog.ts'
+import { changesOf, type Version } from './changes.ts'
 import { FailingTimers } from './failing-timers.ts'
 import type { ClassParts } from './parts.ts'
 import {
@@ -27,6 +28,7 @@ import {
   latestOf,
   rollbackTarget,
   rolledBack,
+  takesCalls,
   targetOf,
   versionReader,
   viewOf
@@ -116,8 +118,22 @@ export class NodeClasses {
         percent
       )
     // A deploy that is refused must leave no source behind.
-    change((await this.catalog.read()).records.get(name))
-    return viewOf(name, await this.sources.store(code, () => this.catalog.update(name, change)))
+    const before = (await this.catalog.read()).records.get(name)
+    change(before)
+    const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
+    const changes = await changesOf(this.#parts, name, former, { ...description, code })
+    const record = await this.sources.store(code, () => this.catalog.update(name, change))
+    return { ...viewOf(name, record), ...changes }
+  }
+
+  /** Missing code must not block the deploy that replaces it. */
+  async #latestVersion(record: ClassRecord): Promise<Version> {
+    try {
+      return { ...record, code: await this.sources.get(latestOf(record).hash) }
+    } catch (error) {
+      if (!(error instanceof HalleyError)) throw error
+      return { ...record, code: undefined }
+    }
   }
 
   /** Loads the code, and asks for its kind and its methods. A compiled class answers a get whose payload is an empty array with these. */

@@ -7,7 +7,7 @@ import { type ClassVersion, sha256, stubOf } from '@halley/model'
 import { HalleyError } from '../errors.ts'
 import type { ClassView, FailedUpgrade, MethodView, VersionView } from './api.ts'
 
-export interface ClassRecord extends Omit<ClassView, 'name' | 'state'> {
+export interface ClassRecord extends Omit<ClassView, 'name' | 'state' | 'newMethods' | 'warnings'> {
   /** A removed class keeps its latest version, so that a new class of that name continues the count. */
   readonly state: ClassView['state'] | 'removed'
   /** The instances that the last sweep failed to upgrade. */

@@ -1,0 +1,153 @@
+// What a deploy tells its author: the methods that clients can now call, and what might surprise in the step from one version to the next.
+//
+// The node compares the versions, because only it has the former code. It runs their constructors as trials, whose effects are dropped
+// (objects/src/events/class-upgrade.ts). A constructor that fails there, for example without a signed-in caller, shows nothing.
+import { withCurrentUpgrade } from '@halley/aso/construction'
+import {
+  type ClassFields,
+  classFieldsOf,
+  decodeValue,
+  encodeValue,
+  NO_ATTACHMENTS,
+  orderedKey,
+  planUpgrade,
+  sha256,
+  TRIAL_PAYLOAD,
+  warningsIn
+} from '@halley/model'
+import type { Invocation, Succeeded } from '@halley/objects'
+import type { ClassView } from './api.ts'
+import type { ClassParts } from './parts.ts'
+import type { Description } from './record.ts'
+
+export interface Version extends Description {
+  /** Undefined if the cluster cannot supply it. */
+  readonly code: string | undefined
+}
+
+/** A version whose constructor has run. */
+interface Tried {
+  readonly outcome: Succeeded
+  readonly fields: ClassFields
+  upgrade(given: Partial<Invocation>): Promise<Succeeded | undefined>
+}
+
+type Parts = Pick<ClassParts, 'self' | 'wall' | 'evaluate'>
+
+/** @param former undefined for a new class */
+export async function changesOf(
+  parts: Parts,
+  name: string,
+  former: Version | undefined,
+  next: Version & { readonly code: string }
+): Promise<Pick<ClassView, 'newMethods' | 'warnings'>> {
+  const methodsOf = ({ methods }: Version) => methods.map((method) => method.name)
+  const newMethods = without(methodsOf(next), methodsOf(former ?? next))
+  const closed = without(methodsOf(former ?? next), methodsOf(next))
+  const warnings = bundlerWarnings(former?.code, next.code)
+  if (closed.length > 0)
+    warnings.push(`clients can no longer call ${closed.join(', ')}; if some still do, roll back`)
+  if (former === undefined || former.code === next.code) return { newMethods, warnings }
+  const [before, after] = [await tried(parts, name, former), await tried(parts, name, next)]
+  if (before !== undefined && after !== undefined)
+    warnings.push(
+      ...addedEffects(before.outcome, after.outcome),
+      ...removedHandlers(before.outcome, after.outcome),
+      ...(await fieldWarnings(before, after))
+    )
+  return { newMethods, warnings }
+}
+
+/** The warnings in the code that the author has not had with the former version. */
+function bundlerWarnings(former: string | undefined, code: string): string[] {
+  const isFromEarlierRelease = former?.includes(TRIAL_PAYLOAD) === false
+  const applying = warningsIn(code).filter(({ kind }) => kind === 'warning' || isFromEarlierRelease)
+  return without(
+    applying.map(({ message }) => message),
+    warningsIn(former ?? '').map(({ message }) => message)
+  )
+}
+
+async function tried(
+  { self, wall, evaluate }: Parts,
+  name: string,
+  { code, ordered }: Version
+): Promise<Tried | undefined> {
+  if (code === undefined) return undefined
+  const source = withCurrentUpgrade(code)
+  const key = `${name}/trial`
+  const upgrade = async (given: Partial<Invocation>): Promise<Succeeded | undefined> => {
+    const outcome = await evaluate({
+      ...(ordered ? { key: orderedKey(key), attachments: NO_ATTACHMENTS } : { key }),
+      ...{ source, hash: sha256(source), event: 'upgrade', isTrial: true, caller: { id: self } },
+      ...{ time: wall(), seed: () => name, ...given }
+    })
+    return outcome.ok && !('chain' in outcome) ? outcome : undefined
+  }
+  const outcome = await upgrade({ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) })
+  const fields = classFieldsOf(outcome?.reply)
+  return outcome && fields && { outcome, fields, upgrade }
+}
+
+function addedEffects(before: Succeeded, after: Succeeded): string[] {
+  const timersOf = ({ timers = [] }: Succeeded) =>
+    timers.flatMap(({ type, name }) => (type === 'set' ? `the timer ${name}` : []))
+  const hasMore = (kind: 'attached' | 'sends') => (after[kind]?.length ?? 0) > (before[kind]?.length ?? 0)
+  const added = [
+    ...without(timersOf(after), timersOf(before)),
+    ...(hasMore('attached') ? ['rows'] : []),
+    ...(hasMore('sends') ? ['messages or webhooks'] : [])
+  ]
+  if (added.length === 0) return []
+  return [
+    `what the constructor now adds (${added.join(', ')}) reaches only new instances; for existing ones, add it in onUpgrade`
+  ]
+}
+
+function removedHandlers(before: Succeeded, after: Succeeded): string[] {
+  const advice: Record<string, string> = {
+    onTimer: 'timers that are set keep failing; clear them in onUpgrade with comet.clearTimer(name)',
+    onAnswer: 'answers to earlier sends fail; keep an empty onAnswer until they have arrived'
+  }
+  return without(before.handlers, after.handlers).flatMap((handler) =>
+    handler in advice ? `${handler} is gone, so ${advice[handler]}` : []
+  )
+}
+
+async function fieldWarnings(before: Tried, after: Tried): Promise<string[]> {
+  const { added } = planOf(before, after)
+  return [
+    ...added
+      .filter((field) => after.fields.optional.includes(field))
+      .map(
+        (field) =>
+          `existing instances get the initial value of the new optional field ${field}; if they should not, delete it in onUpgrade`
+      ),
+    ...(await deletedFields(before, after)).map(
+      (field) =>
+        `onUpgrade deletes the field ${field}, so a rollback would fail for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
+    )
+  ]
+}
+
+function planOf(from: Tried, to: Tried) {
+  return planUpgrade(from.fields.valued, '', from.fields, to.fields).plan
+}
+
+/** The fields that a new instance of one version needs, and loses in the upgrade to the other. */
+async function deletedFields(from: Tried, to: Tried): Promise<string[]> {
+  const plan = planOf(from, to)
+  const kept = [...plan.fields, ...plan.renamed.map(([field]) => field), ...from.fields.optional]
+  const gone = without(from.fields.valued, kept)
+  if (gone.length === 0) return []
+  const upgraded = await to.upgrade({
+    incoming: from.outcome.state,
+    state: to.outcome.state,
+    payload: encodeValue(plan)
+  })
+  return upgraded ? without(gone, Object.keys(decodeValue(upgraded.state, 'the state') ?? {})) : []
+}
+
+function without(names: readonly string[], others: readonly string[]): string[] {
+  return names.filter((name) => !others.includes(name))
+}

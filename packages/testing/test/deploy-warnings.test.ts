@@ -1,0 +1,51 @@
+// What a deploy tells its author about the step from one version to the next.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { after, test } from 'node:test'
+import { warningLines } from '@halley/model'
+import { classCode } from '../../../test/support/class-code.ts'
+import { createTestNetwork } from '../src/index.ts'
+
+const network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
+after(network.close)
+const { classes } = network.nodes[0]!
+
+const codeOf = (members: string) => classCode(`export default class Shop { ${members} }`)
+
+test('each surprising edit has its warning, and an ordinary one has none', async () => {
+  const effects = `comet.setTimer('sweep', { every: '1h' }); comet.rows.put('a', 1); comet.send('shop/b').hello()`
+  const edits = [
+    ['n = 1; a() {}', [], /^$/],
+    ['n = 1; m = 2; a() {} b() {} private c() {}', ['b'], /^$/],
+    ['n = 1; a() {} private b() {}', [], /^clients can no longer call b; [^\n]*$/],
+    ['n = 1; a() {} note?: string = "x"', [], /^existing instances get .* optional field note; [^\n]*$/],
+    ['count = 1; a() {} onUpgrade() { delete this.n }', [], /^onUpgrade deletes the field n, [^\n]*$/],
+    [
+      `count = 1; a() {} constructor() { ${effects} } onTimer() {} onAnswer() {}`,
+      [],
+      /^what the constructor now adds \(the timer sweep, rows, messages or webhooks\) [^\n]*$/
+    ],
+    [`#count = 1; a() {} constructor() { ${effects} }`, [], /^onTimer is gone.*\nonAnswer is gone[^\n]*$/]
+  ] as const
+  for (const [members, methods, expected] of edits) {
+    const { newMethods, warnings = [] } = await classes.deploy('shop', { code: await codeOf(members) })
+    assert.deepEqual(newMethods, methods, members)
+    assert.match(warnings.join('\n'), expected)
+  }
+})
+
+test("the bundler's warnings appear once, and its changes only after an earlier release", async () => {
+  const lines = warningLines([
+    { kind: 'warning', message: 'look\nhere' },
+    { kind: 'change', message: 'it differs' }
+  ])
+  const deploy = async (name: string, members: string) => {
+    const { warnings = [] } = await classes.deploy(name, { code: (await codeOf(members)) + lines })
+    return warnings.filter((warning) => !warning.startsWith('clients'))
+  }
+  assert.deepEqual([await deploy('new', ''), await deploy('new', 'a() {}')], [['look here'], []])
+  await classes.deploy('old', {
+    code: readFileSync(new URL('vouchers-687cd01b.txt', import.meta.url), 'utf8')
+  })
+  assert.deepEqual(await deploy('old', ''), ['it differs', 'look here'])
+})
