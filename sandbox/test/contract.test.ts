@@ -153,9 +153,11 @@ test('own properties of this are exactly the state', async () => {
   assert.deepEqual(outcome.reply, [['z'], false, '{"z":1}'])
 })
 
-test('a rewritten but equal state is not a change', async () => {
-  const code = `export default { onGet () { const { a, b } = this; delete this.a; delete this.b; this.b = b; this.a = a } }`
-  assert.equal((await ok({ code, event: event('get'), state: { a: 1.5, b: 'x' } })).stateChanged, false)
+test('a rewritten but equal state is not a change, but another order of its keys is', async () => {
+  const code = `export default { onGet () { const { a, b } = this; delete this.a; delete this.b; this.b = b; this.c = undefined; this.a = a } }`
+  assert.equal((await ok({ code, event: event('get'), state: { b: 'x', a: 1.5 } })).stateChanged, false)
+  const { stateChanged, state } = await ok({ code, event: event('get'), state: { a: 1.5, b: 'x' } })
+  assert.deepEqual([stateChanged, Object.keys(state!)], [true, ['b', 'a']])
 })
 
 test('delete: only false vetoes', async () => {

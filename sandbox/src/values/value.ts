@@ -68,7 +68,7 @@ export function setOwn(object: Record<string, Value>, key: string, value: Value)
   }
 }
 
-/** Deep equality of values. The order of an object's keys does not matter. */
+/** Deep equality of values. The order of an object's keys counts, because programs can see it. */
 export function sameValue(a: Value, b: Value): boolean {
   if (Object.is(a, b)) return true
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false
@@ -83,10 +83,10 @@ export function sameValue(a: Value, b: Value): boolean {
       a.every((item, index) => sameValue(item, b[index]!))
     )
   }
-  const keys = Object.keys(a)
+  const [keys, others] = [Object.keys(a), Object.keys(b)]
   return (
-    keys.length === Object.keys(b).length &&
-    keys.every((key) => Object.hasOwn(b, key) && sameValue(a[key]!, b[key]!))
+    keys.length === others.length &&
+    keys.every((key, index) => key === others[index] && sameValue(a[key]!, b[key]!))
   )
 }
 
