@@ -98,6 +98,8 @@ export type Action =
       readonly to: string
       readonly method: string
       readonly args: readonly Value[]
+      /** The indices of the arguments that were undefined. `args` has null there. */
+      readonly undefinedAt?: readonly number[]
       readonly options?: Value
     }
   /** An HTTP request to the destination `to`. The caller checks its options. */
@@ -177,6 +179,8 @@ export interface Waiting {
 export interface Failed {
   readonly ok: false
   readonly error: InvocationError
+  /** The lines that the handler logged before it failed, if there are any. */
+  readonly logs?: readonly string[]
   readonly usage: Usage
 }
 

@@ -10,6 +10,7 @@ import { MODULE_NAME } from './machine/interpreter.ts'
 import type { Decision, EventType, InvocationError, MachineReply } from './machine/outcome.ts'
 import { SourceMap, showOrigin } from './source-map.ts'
 import { openMessage, ValueReader } from './values/decode.ts'
+import { outline } from './values/outline.ts'
 import { encodedSize } from './values/size.ts'
 import {
   isArray,
@@ -53,17 +54,24 @@ export function finished(
       usage
     }
   }
-  const { first, second } = splitMessages(frame)
+  const { first, second: output } = splitMessages(frame)
+  const { first: second, second: copied } = splitMessages(output)
   const { stateBytes } = limits
   const state = stateChanged
     ? within(new ValueReader(openMessage(first)), 'the state', stateBytes, () => formerSize(invocation))!
     : given.state
-  const reader = new ValueReader(openMessage(second))
+  const message = openMessage(second)
+  const reader = new ValueReader(message)
+  const copies = new Copies(copied)
   const local = within(reader, 'local', stateBytes, () => encodedSize(given.local)) as PlainObject
-  const answer = within(reader, 'the reply', stateBytes, () => replySize(invocation))
-  const actions = ((reader.next('the actions', ACTION_BYTES) ?? []) as unknown as RawAction[])
-    .flatMap(splitAction)
-    .map((action) => withOrigins(action, invocation))
+  const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, () => replySize(invocation))
+  let answer = readReply(reader)
+  const raw = (reader.next('the actions', ACTION_BYTES) ?? []) as unknown as RawAction[]
+  const actions = withData(raw, copies, ACTION_BYTES - reader.spent).map((action) =>
+    withOrigins(action, invocation)
+  )
+  // The data of `comet.answer`.
+  if (message.length > 3) answer = copies.resolve(readReply(reader), readReply)
   // A timer or a refused event has no reply.
   const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
   return {
@@ -114,24 +122,82 @@ function replySize({ event, state = null }: Invocation): number {
   return event.type === 'get' ? 2 * encodedSize(state) : 0
 }
 
-/** An action as it leaves the heap: comet.replyAll() names several capabilities. */
-type RawAction = Action | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: readonly string[] })
+/** The copies that the machine has made of a handler's data (machine/journal.ts). */
+class Copies {
+  readonly #messages: readonly Uint8Array[] = []
 
-function splitAction(action: RawAction): Action | Action[] {
-  if (action.type !== 'reply' || typeof action.capability === 'string') return action as Action
-  return action.capability.map((capability) => ({ ...action, capability }))
+  constructor(bytes: Uint8Array) {
+    if (bytes.length === 0) return
+    const message = openMessage(bytes)
+    const reader = new ValueReader(message)
+    this.#messages = Array.from({ length: message.length }, () => reader.next('a copy') as Uint8Array)
+  }
+
+  /** @param data a primitive, or `[the index of a copy]` */
+  resolve(data: Value | undefined, read: (copy: ValueReader) => Value | undefined): Value | undefined {
+    if (data === undefined || !isArray(data)) return data
+    return read(new ValueReader(openMessage(this.#messages[data[0] as number]!)))
+  }
+}
+
+/** An action as it leaves the heap: its data is in copies, an argument may be absent, and comet.replyAll() names several capabilities. */
+type RawAction =
+  | Exclude<Action, { type: 'reply' | 'send' }>
+  | (Omit<Action & { type: 'send' }, 'args'> & { args: readonly { value?: Value }[] })
+  | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: string | readonly string[] })
+
+/** @param room the bytes that all their data may take @throws ValueError, SizeError */
+function withData(actions: readonly RawAction[], copies: Copies, room: number): Action[] {
+  let left = room
+  const resolve = (data: Value | undefined, name: string) =>
+    copies.resolve(data, (reader) => {
+      try {
+        return reader.next(name, left)
+      } catch (error) {
+        throw error instanceof SizeError ? new SizeError('the actions', ACTION_BYTES, ACTION_BYTES) : error
+      } finally {
+        left -= reader.spent
+      }
+    })
+  const optionsOf = ({ options }: { options?: Value }, of: string) =>
+    options === undefined ? {} : { options: resolve(options, `${of}: options`)! }
+  return actions.flatMap((action): Action | Action[] => {
+    switch (action.type) {
+      case 'send': {
+        const name = `the message ${action.method}`
+        const args = action.args.map(
+          ({ value }, index) => resolve(value, `${name}: arguments[${index}]`) ?? null
+        )
+        const undefinedAt = action.args.flatMap(({ value }, index) => (value === undefined ? index : []))
+        return { ...action, args, ...(undefinedAt.length > 0 && { undefinedAt }), ...optionsOf(action, name) }
+      }
+      case 'webhook':
+        return { ...action, ...optionsOf(action, `the webhook ${action.to}`) }
+      case 'reply': {
+        const data = resolve(action.data, 'the data of comet.reply()') ?? null
+        return [action.capability].flat().map((capability) => ({ ...action, capability, data }))
+      }
+      default:
+        return action
+    }
+  })
 }
 
 /** The host calls of a suspended handler. @throws ValueError, SizeError */
 export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
-  const message = openMessage(frame)
+  const { first, second } = splitMessages(frame)
+  const message = openMessage(first)
   const reader = new ValueReader(message)
+  const copies = new Copies(second)
   return Array.from({ length: message.length }, (_, index) => {
     const name = `call ${index + 1}`
-    const call = reader.next(name, stateBytes + CALL_BYTES) as PlainObject
-    const used = encodedSize(call.value ?? call.payload ?? null)
+    const read = (from: ValueReader) => from.next(name, stateBytes + CALL_BYTES)
+    const call = read(reader) as PlainObject
+    const field = call.type === 'put' ? 'value' : 'payload'
+    const data = copies.resolve(call[field], read)
+    const used = encodedSize(data ?? null)
     if (used > stateBytes) throw new SizeError(name, used, stateBytes, true)
-    return call as unknown as Call
+    return (data === undefined ? call : { ...call, [field]: data }) as unknown as Call
   })
 }
 
@@ -139,17 +205,43 @@ export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
 const CALL_BYTES = 8_192
 
 /** A failed outcome, with the places of the code's source map, or else with the caller's file name in place of the default module name. */
-export function failure({ error, usage }: MachineReply & { ok: false }, { name, code }: Invocation): Failed {
+export function failure(
+  { error: { logs = [], ...error }, usage }: MachineReply & { ok: false },
+  invocation: Invocation
+): Failed {
+  return withLogs({ ok: false, error: placed(error, invocation), usage }, logs, invocation)
+}
+
+/** The failed outcome of a handler that has finished, but whose output cannot be decoded. @throws `error` itself as `rejected` does */
+export function undecodable(
+  error: unknown,
+  { decision, frame, usage }: MachineReply & { ok: true },
+  invocation: Invocation
+): Failed {
+  const failed = rejected(error, usage, invocation.event.type)
+  if (decision === 'wait' || frame === undefined) return failed
+  // The actions share no part with `local` and the reply, so they can be read without these.
+  const bytes = splitMessages(splitMessages(frame).second).first
+  const reader = new ValueReader({ ...openMessage(bytes, String), body: outline(bytes)!.items[2]!.start })
+  const actions = (reader.next('the actions') ?? []) as unknown as RawAction[]
+  return withLogs(
+    failed,
+    actions.flatMap((action) => (action.type === 'log' ? action.text : [])),
+    invocation
+  )
+}
+
+function withLogs(failed: Failed, logs: readonly string[], { code }: Invocation): Failed {
+  return logs.length === 0 ? failed : { ...failed, logs: logs.map((line) => translated(line, code)) }
+}
+
+function placed(error: InvocationError, { name, code }: Invocation): InvocationError {
   const map = error.line === undefined ? undefined : SourceMap.of(code)
-  if (map !== undefined) return { ok: false, error: atOrigin(error, map), usage }
-  if (name === undefined) return { ok: false, error, usage }
+  if (map !== undefined) return atOrigin(error, map)
+  if (name === undefined) return error
   const named = (text: string) => text.replaceAll(MODULE_NAME, name)
   const { message, stack } = error
-  return {
-    ok: false,
-    error: { ...error, message: named(message), ...(stack === undefined ? {} : { stack: named(stack) }) },
-    usage
-  }
+  return { ...error, message: named(message), ...(stack === undefined ? {} : { stack: named(stack) }) }
 }
 
 function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): InvocationError {
@@ -163,13 +255,14 @@ function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): 
   return { ...error, message: map.translate(message) + place, stack: map.translate(stack), ...origin }
 }
 
-/** A handler may log the stack of an error that it has caught. */
 function withOrigins(action: Action, { code }: Invocation): Action {
-  if (action.type !== 'log' || !action.text.includes(MODULE_NAME)) return action
-  return {
-    ...action,
-    text: SourceMap.of(code)?.translate(action.text).slice(0, MAX_TEXT).toWellFormed() ?? action.text
-  }
+  return action.type === 'log' ? { ...action, text: translated(action.text, code) } : action
+}
+
+/** A handler may log the stack of an error that it has caught. */
+function translated(line: string, code: string): string {
+  if (!line.includes(MODULE_NAME)) return line
+  return SourceMap.of(code)?.translate(line).slice(0, MAX_TEXT).toWellFormed() ?? line
 }
 
 export function lost(): Failed {

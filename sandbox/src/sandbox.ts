@@ -10,7 +10,7 @@ import type { Executor, WorkerId } from './pool/job.ts'
 import { EVENT_TYPES } from './pool/jobs.ts'
 import { OwnThread } from './pool/own-thread.ts'
 import { Pool } from './pool/pool.ts'
-import { calls, failure, finished, lost, rejected } from './reply.ts'
+import { calls, failure, finished, lost, rejected, undecodable } from './reply.ts'
 import { encodeInvocation, encodeResults, Hashes, seedOf } from './request.ts'
 import { rowChannel } from './rows.ts'
 import { SizeError, ValueError } from './values/value.ts'
@@ -107,7 +107,7 @@ class MeteredSandbox implements Sandbox {
     try {
       return conclude({ ...reply, usage, decision: reply.decision as Decision }, invocation, request)
     } catch (error) {
-      return rejected(error, usage, request.type)
+      return undecodable(error, { ...reply, usage }, invocation)
     }
   }
 
@@ -211,7 +211,7 @@ class MeteredSandbox implements Sandbox {
       return conclude({ ...reply, decision }, invocation, request)
     } catch (error) {
       this.drop(name)
-      return rejected(error, usage, invocation.event.type)
+      return undecodable(error, reply, invocation)
     }
   }
 }

@@ -13,9 +13,9 @@ export const BOOTSTRAP = {
   receive: 1,
   /** ([local, first, second, pure, caller's index, is local withheld?, key]) → nothing; sets up `local` and `comet` for one event */
   prepare: 2,
-  /** (reply) → [local, reply, actions] */
+  /** (reply) → [local, reply, actions], and without a reply the data of `comet.answer`, if any */
   collect: 3,
-  /** ([state], [local, reply, actions], calls; each may be undefined) → [the part that is not a valid value, with its path], or [''] */
+  /** (items, their names) → [the part that is not a valid value, with its path], or [''] */
   examine: 4,
   /** (thrown) → [[name, message, stack, code]], all strings */
   describe: 5,
@@ -34,7 +34,11 @@ export const BOOTSTRAP = {
   /** () → nothing; the same for localeCompare */
   guardComparison: 12,
   /** (installer) → nothing; defines the globals that the installer returns (web/globals.ts) */
-  provide: 13
+  provide: 13,
+  /** () → whether the code is a class that refuses to lose parts of instances (losses.ts) */
+  isStrict: 14,
+  /** Not a function: the prototypes of plain objects, arrays and callers. */
+  prototypes: 15
 } as const
 
 /** Actions and calls that one event may ask for. */
@@ -75,10 +79,12 @@ export const HOST = {
   coordinates: 6,
   withholdLocal: 7,
   web: 8,
-  rows: 9
+  rows: 9,
+  note: 10,
+  copy: 11
 } as const
 
-export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coordinates, withholdLocal, web, table) => {
+export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coordinates, withholdLocal, web, table, note, copy) => {
   'use strict'
   const world = globalThis
   const { getPrototypeOf, setPrototypeOf, defineProperty, create, freeze, getOwnPropertyDescriptor, hasOwn, assign, isExtensible } = Object
@@ -93,11 +99,14 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   const Wrong = TypeError
   const Trace = Error
   const Later = Promise
+  const then = Promise.prototype.then
   const Stand = Proxy
   const draw = Math.random
   // A compiled class names its prototype under this key. The state then inherits from that, and not from the default export's methods.
   const PROTOTYPE = Symbol.for('halley.prototype')
+  const STRICT = Symbol.for('halley.strict')
   let inherited
+  let strict = false
   let methods = plain
   let actions
   let requests
@@ -154,6 +163,20 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   }
   const waiting = { __proto__: null }
 
+  // The value as it is now: a valid primitive itself, or else [the index of the host's copy] (journal.ts).
+  const fixed = (value, name, isOfCall) => {
+    const type = typeof value
+    if (value === null || (type === 'number' ? value - value === 0 : type !== 'object' && type !== 'function' && type !== 'symbol')) return value
+    return [copy([value], apply(toWellFormed, apply(slice, name, [0, ${MAX_CHARACTERS}]), []), isOfCall === true)]
+  }
+
+  const logLine = (line) => {
+    const cut = apply(toWellFormed, apply(slice, line, [0, ${MAX_TEXT}]), [])
+    note(cut)
+    if (actions === undefined) actions = []
+    define(actions, actions.length, { __proto__: null, type: 'log', text: cut }, true, true)
+  }
+
   const isOver = (capability) =>
     apply(startsWith, capability, ['${DATED}']) && +('0x' + apply(slice, capability, [4, 12])) * 1000 + ${CLOCKS_MS} < time()
 
@@ -163,10 +186,13 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     if (typeof key !== 'string') throw new Failure(what + ' needs a key, which is text')
     const named = nodes === undefined ? undefined : texts(what, nodes)
     spend()
+    const data = fixed(value === undefined ? payload : value, 'the data of ' + what, true)
     const id = announce()
     if (requests === undefined) requests = []
-    define(requests, requests.length, { __proto__: null, id, type, key, value, payload, nodes: named }, true, true)
-    return new Later((resolve, reject) => { define(waiting, id, [resolve, reject], true, true) })
+    define(requests, requests.length, { __proto__: null, id, type, key, [type === 'put' ? 'value' : 'payload']: data, nodes: named }, true, true)
+    const call = { __proto__: null }
+    waiting[id] = call
+    return call.promise = new Later((resolve, reject) => { call.resolve = resolve; call.reject = reject })
   }
 
   const texts = (what, nodes) => {
@@ -228,7 +254,8 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     log (...parts) {
       let line = ''
       for (let index = 0; index < parts.length; index++) line += (index === 0 ? '' : ' ') + text(parts[index])
-      act({ __proto__: null, type: 'log', text: apply(toWellFormed, apply(slice, line, [0, ${MAX_TEXT}]), []) })
+      spend()
+      logLine(line)
     },
     deleteSelf () { act({ __proto__: null, type: 'deleteSelf' }) },
     setTimer (name, options) {
@@ -256,17 +283,20 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
       // Awaiting the receiver, or printing it, must send nothing.
       const get = (_, method) => typeof method !== 'string' || method === 'then' || method === 'toJSON' || method in plain ? undefined : (...given) => {
         const args = []
+        // Handlers may store the arguments of a message or an answer, so these do not end with undefined.
         let length = given.length
         while (length > 0 && given[length - 1] === undefined) length--
-        for (let index = 0; index < length; index++) define(args, index, given[index] === undefined ? null : given[index], true, true)
-        act({ __proto__: null, type: 'send', to, method, args, options })
+        // An array cannot hold undefined, but a property can be absent.
+        for (let index = 0; index < length; index++)
+          define(args, index, { __proto__: null, value: fixed(given[index], 'the message ' + method + ': arguments[' + index + ']') }, true, true)
+        act({ __proto__: null, type: 'send', to, method, args, options: fixed(options, 'the message ' + method + ': options') })
       }
       return new Stand({ __proto__: null }, { __proto__: null, get })
     },
     webhook (to, options) {
       if (pure) impure('comet.webhook()')
       if (typeof to !== 'string') throw new Failure('comet.webhook() needs the name of a destination, which is text')
-      act({ __proto__: null, type: 'webhook', to, options })
+      act({ __proto__: null, type: 'webhook', to, options: fixed(options, 'the webhook ' + to + ': options') })
     },
     hash (data) { return digested(hash, 'comet.hash()', [data]) },
     verify (publicKey, data, signature) { return digested(verify, 'comet.verify()', [publicKey, data, signature]) },
@@ -280,7 +310,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     reply (capability, data) {
       if (pure) impure('comet.reply()')
       if (typeof capability !== 'string') throw new Failure('comet.reply() needs a capability, which is text: a caller.capability')
-      if (!isOver(capability)) act({ __proto__: null, type: 'reply', capability, data: data === undefined ? null : data })
+      if (!isOver(capability)) act({ __proto__: null, type: 'reply', capability, data: data === undefined ? null : fixed(data, 'the data of comet.reply()') })
     },
     replyAll (capabilities, data) {
       if (pure) impure('comet.replyAll()')
@@ -292,7 +322,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
         if (typeof item.value !== 'string') throw new Failure('comet.replyAll() needs an array of at most ${MAX_CALLERS} capabilities')
         defineProperty(all, index, item)
       }
-      if (length > 0) act({ __proto__: null, type: 'reply', capability: all, data: data === undefined ? null : data })
+      if (length > 0) act({ __proto__: null, type: 'reply', capability: all, data: data === undefined ? null : fixed(data, 'the data of comet.replyAll()') })
     },
     isWaiting (capability) {
       if (pure) impure('comet.isWaiting()')
@@ -301,7 +331,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     },
     answer (value) {
       if (pure) impure('comet.answer()')
-      answered = value === undefined ? null : value
+      answered = value === undefined ? null : fixed(value, 'the reply')
     }
   }), true, false)
   defineProperty(world, 'local', { __proto__: null, value: {}, writable: true, enumerable: true, configurable: false })
@@ -322,6 +352,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
       const name = names[index]
       if (typeof name === 'symbol') {
         if (name === PROTOTYPE) inherited = object[name]
+        if (name === STRICT) strict = true
         continue
       }
       const property = getOwnPropertyDescriptor(object, name)
@@ -366,7 +397,10 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     if (caller !== undefined) setPrototypeOf(caller, located)
   }
 
-  const collect = (reply) => [world.local === noLocal ? {} : world.local, reply === undefined ? answered : reply, actions]
+  const collect = (reply) => {
+    const local = world.local === noLocal ? {} : world.local
+    return reply === undefined && answered !== undefined ? [local, reply, actions, answered] : [local, reply, actions]
+  }
 
   const wrap = (value) => [value]
 
@@ -379,7 +413,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   }
 
   const strangers = [
-    'Date', 'Map', 'Set', 'WeakMap', 'WeakSet', 'WeakRef', 'RegExp', 'Promise', 'Error', 'Number', 'String', 'Boolean', 'BigInt', 'Symbol',
+    'Date', 'Map', 'Set', 'WeakMap', 'WeakSet', 'WeakRef', 'RegExp', 'Promise', 'Error', 'Number', 'String', 'Boolean', 'BigInt', 'Symbol', 'Iterator',
     'ArrayBuffer', 'DataView', 'Int8Array', 'Uint8ClampedArray', 'Int16Array', 'Uint16Array', 'Int32Array', 'Uint32Array',
     'BigInt64Array', 'BigUint64Array', 'Float16Array', 'Float32Array', 'Float64Array'
   ]
@@ -387,6 +421,9 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     const stranger = world[strangers[index]]
     define(strangers, index, stranger === undefined ? undefined : stranger.prototype, true, true)
   }
+
+  const iterators = Iterator.prototype
+  const inherits = plain.isPrototypeOf
 
   const strange = (value) => {
     for (let prototype = getPrototypeOf(value), depth = 0; prototype !== null && prototype !== plain && depth < 64; depth++) {
@@ -400,7 +437,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     if (typeof value === 'function' || typeof value === 'symbol') return path + ' is a ' + typeof value
     if (typeof value !== 'object' || value === null) return ''
     if (depth > 64) return apply(slice, path, [0, 80]) + '… is nested more than 64 levels deep, or contains itself'
-    if (strange(value)) return path + ' is ' + kind(value)
+    if (strange(value)) return path + ' is ' + (apply(inherits, iterators, [value]) ? 'an iterator' : kind(value))
     if (getPrototypeOf(value) === bytes) return ''
     const names = ownKeys(value)
     const listed = isArray(value)
@@ -417,14 +454,9 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     return ''
   }
 
-  const examine = (state, rest, calls) => {
-    const names = ['local', 'the reply', 'the actions']
-    let problem = state === undefined ? '' : inspect(state[0], 'the state', 0)
-    for (let index = 0; rest !== undefined && index < 3 && problem === ''; index++) problem = inspect(rest[index], names[index], 0)
-    for (let index = 0; calls !== undefined && index < calls.length && problem === ''; index++) {
-      const { id, value, payload } = calls[index]
-      problem = inspect(value === undefined ? payload : value, 'the data of call ' + id, 0)
-    }
+  const examine = (items, names) => {
+    let problem = ''
+    for (let index = 0; index < names.length && problem === ''; index++) problem = inspect(items[index], names[index], 0)
     return [apply(slice, problem, [0, 200])]
   }
 
@@ -455,14 +487,16 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   const answer = (results) => {
     for (let index = 0; index < results.length; index++) {
       const { id, ok, value, code, message } = results[index]
-      const promise = waiting[id]
+      const call = waiting[id]
       delete waiting[id]
-      if (promise === undefined) continue
-      if (ok) promise[0](value)
+      if (call === undefined) continue
+      if (ok) call.resolve(value)
       else {
         const failure = new Trace(message)
         define(failure, 'code', code, true, true)
-        promise[1](failure)
+        // An object without a class may make a call and ignore its result. What its own code then rejects still counts as unhandled.
+        if (inherited === undefined) apply(then, call.promise, [undefined, wrap])
+        call.reject(failure)
       }
     }
   }
@@ -519,9 +553,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   // A line that is logged while the module loads would be part of the image, and so of every event.
   const log = (line) => {
     if (loading || ++lines > ${MAX_LINES + 1}) return
-    const shown = lines > ${MAX_LINES} ? '(further lines of this event are left out)' : apply(toWellFormed, apply(slice, line, [0, ${MAX_TEXT}]), [])
-    if (actions === undefined) actions = []
-    define(actions, actions.length, { __proto__: null, type: 'log', text: shown }, true, true)
+    logLine(lines > ${MAX_LINES} ? '(further lines of this event are left out)' : line)
   }
 
   const random = (what, length) => {
@@ -537,5 +569,5 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     for (let index = 0; index < names.length; index++) define(world, names[index], globals[names[index]], false, true)
   }
 
-  return [adopt, receive, prepare, collect, examine, describe, whereabouts, requested, answer, wrap, bind, guardFormats, guardComparison, provide]
+  return [adopt, receive, prepare, collect, examine, describe, whereabouts, requested, answer, wrap, bind, guardFormats, guardComparison, provide, () => strict, [plain, Array.prototype, located]]
 }`

@@ -7,6 +7,7 @@ import { SANDBOX_LIMITS } from '../limits.ts'
 import { chainsFull } from './failures.ts'
 import type { HeapImage } from './image.ts'
 import type { Pointer } from './interpreter.ts'
+import type { Journal } from './journal.ts'
 import type { Spent } from './meter.ts'
 import { type EventType, InvocationFailure, type MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
@@ -31,6 +32,7 @@ export interface Running {
   readonly outstanding: ReadonlySet<number>
   readonly asked: number
   readonly rows: RowAccess
+  readonly journal: Journal
 }
 
 export interface Chain {
@@ -80,6 +82,6 @@ function classOf(bytes: number): 'small' | 'large' {
   return bytes > SANDBOX_LIMITS.largeChainBytes ? 'large' : 'small'
 }
 
-function bytesOf({ image, running: { object, event, coordinates } }: Chain): number {
-  return image.bytes + object.length + event.length + coordinates.length
+function bytesOf({ image, running: { object, event, coordinates, journal } }: Chain): number {
+  return image.bytes + object.length + event.length + coordinates.length + journal.bytes
 }

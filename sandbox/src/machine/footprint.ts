@@ -9,6 +9,24 @@
 // and dense arrays of primitives. Any other value has no footprint, and is serialised and compared instead. The walk also returns the value
 // that it read, so that the caller can check it against the original bytes before trusting the footprint.
 import { setOwn, VALUE_DEPTH, type Value } from '../values/value.ts'
+import {
+  ATOMS,
+  BIGINT,
+  BUFFER,
+  CLASS,
+  DELETED,
+  DENSE,
+  ENUMERABLE_VALUE,
+  FLOAT_SHIFT,
+  INTEGER_ATOM,
+  LAST_SPECIAL,
+  NAME,
+  OBJECT,
+  SHAPE,
+  TEXT,
+  TYPE,
+  VIEW
+} from './heap.ts'
 import type { Interpreter, Pointer } from './interpreter.ts'
 
 export interface Footprint {
@@ -37,45 +55,6 @@ export function isOrdinary({ instance: { view } }: Interpreter, object: Pointer)
 }
 
 class Unsupported extends Error {}
-
-// The upper word of a value is its type tag. All other upper words belong to floats, which are shifted so that none collides with a tag.
-const TYPE = {
-  bigint: 0xfffffff7,
-  text: 0xfffffff9,
-  object: 0xffffffff,
-  integer: 0,
-  boolean: 1,
-  null: 2,
-  shortBigint: 7
-} as const
-const FLOAT_SHIFT = 0x8007fff6
-const LAST_SPECIAL = 8
-
-// Offsets in this build's structures.
-const OBJECT = { flags: 4, shape: 20, properties: 24, first: 32, second: 36, third: 40 } as const
-const SHAPE = { count: 32, entries: 48 } as const
-const TEXT = { length: 4, hash: 8, units: 16 } as const
-const BIGINT = { length: 4, limbs: 8 } as const
-const VIEW = { buffer: 12, offset: 16, length: 20, tracks: 24 } as const
-const BUFFER = { length: 0, max: 4, state: 8, bytes: 12 } as const
-const ATOMS = 56
-
-const CLASS = { object: 1, array: 2, buffer: 19, uint8Array: 23 } as const
-
-/** An object flag: the elements are contiguous. */
-const DENSE = 0x800
-
-/** Property flags, in the upper six bits: enumerable, and a value rather than an accessor or a reference. */
-const ENUMERABLE_VALUE = { mask: 0x3c, flags: 0x04 } as const
-
-/**
- * INTEGER_ATOM marks an atom that represents an integer. Other atoms refer to a string, in which NAME marks a name rather than a symbol.
- */
-const INTEGER_ATOM = 0x80000000
-const NAME = 1
-
-/** The atom that replaces a deleted property. */
-const DELETED = 0
 
 class Walk {
   readonly words: number[] = []

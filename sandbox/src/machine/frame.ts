@@ -5,11 +5,12 @@
 //               [local, first argument, second argument, pure, caller's index, is local withheld?, key]   the event
 //               [caller's coordinates, node's coordinates, seed]   read only if the handler asks for them
 //   reply       [state]   empty if unchanged
-//               [local, reply, actions]
+//               [local, reply, actions, data of comet.answer]
+//               [copy…]   the data that these refer to (journal.ts); empty if there is none
+//   suspension  [call…]
+//               [copy…]
 //   resumption  [ids]
 //               [result…]
-//
-// The calls of a suspended handler are one message without a frame: [request…].
 import { allocate } from '../values/sink.ts'
 
 /** The first message is prefixed with its length. */

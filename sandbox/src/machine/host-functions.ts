@@ -72,6 +72,9 @@ export function spend({ instance: { meters } }: Interpreter, steps: number): voi
   if (meters.steps.value < 0) throw new WebAssembly.RuntimeError('no native steps are left')
 }
 
+/** Serialising any object takes some 1,500 steps, more in a large module. Those of a write or a send are refunded, or 1,000 writes would not fit. */
+export const FREE_COPY_STEPS = 3_000
+
 /** The operands as a message. It is made for the host, so it does not count against the object's memory. */
 export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8Array | undefined {
   const { meters } = interpreter.instance

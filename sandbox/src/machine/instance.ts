@@ -4,9 +4,12 @@
 // This is the interpreter's only contact with the outside. The time comes from `clock`, and the time zone is UTC. There are no environment
 // variables, files or randomness, and the heap cannot grow.
 import { HEAPS } from '../limits.ts'
+import { name } from '../wasm/bytes.ts'
 import { METERS, type Meter, meterExport, STACK_POINTER_EXPORT, TABLE_EXPORT } from '../wasm/globals.ts'
+import { I32, I64 } from '../wasm/instructions.ts'
 import { type ExportName, type ImportName, LAYOUT } from '../wasm/layout.ts'
 import { markWritten } from '../wasm/marks.ts'
+import { SECTION } from '../wasm/sections.ts'
 
 const PAGE_BYTES = 65_536
 
@@ -23,6 +26,8 @@ export interface Instance {
   readonly stackPointer: WebAssembly.Global<'i32'>
   /** Function pointers to the counting allocator, for the interpreter's four-entry allocator table. */
   readonly allocator: readonly [malloc: number, free: number, realloc: number, size: number]
+  /** A function pointer that calls `host.journal.rejected`, for the interpreter's rejection tracker. */
+  readonly tracker: number
   readonly host: Host
 }
 
@@ -46,6 +51,14 @@ export interface Host {
   compute: (id: number, operand: number) => number
   /** Like `compute`, for `comet.rows` of the running handler. */
   rows: (operand: number) => number
+  /** Where the running handler's log lines, copies and rejections go (journal.ts). Undefined while a module loads. */
+  journal:
+    | {
+        log(line: number): void
+        copy(operands: number): number
+        rejected(promise: bigint, isHandled: boolean): void
+      }
+    | undefined
 }
 
 /** Thrown through the interpreter when a program reads the clock where that is forbidden. */
@@ -78,7 +91,8 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
     attempted: false,
     call: () => 0,
     compute: () => 0,
-    rows: () => 0
+    rows: () => 0,
+    journal: undefined
   }
   const imports = importsFor(module, memory, setWord, host)
   const { exports } = new WebAssembly.Instance(module, { [LAYOUT.importModule]: imports })
@@ -94,6 +108,7 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
     ) as Instance['meters'],
     stackPointer: exports[STACK_POINTER_EXPORT] as WebAssembly.Global<'i32'>,
     allocator: installAllocator(exports),
+    tracker: installTracker(exports, host),
     host
   }
 }
@@ -167,6 +182,31 @@ export function readClock(host: Host): number {
 }
 
 const UTC = 0x00_43_54_55 // "UTC\0", little endian
+
+/**
+ * A table only takes WebAssembly functions. This module makes one of a JavaScript function, by exporting its import:
+ *
+ *   (module (import "a" "f" (func (param i32 i64 i64 i32 i32))) (export "f" (func 0)))
+ */
+const TRACKER = new WebAssembly.Module(
+  Uint8Array.from(
+    [
+      [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
+      [SECTION.type, 9, 1, 0x60, 5, I32, I64, I64, I32, I32, 0],
+      [SECTION.import, 7, 1, ...name('a'), ...name('f'), 0, 0],
+      [SECTION.export, 5, 1, ...name('f'), 0, 0]
+    ].flat()
+  )
+)
+
+function installTracker(exports: WebAssembly.Exports, host: Host): number {
+  const f = (_context: number, promise: bigint, _reason: bigint, isHandled: number) =>
+    host.journal?.rejected(promise, isHandled !== 0)
+  const table = exports[TABLE_EXPORT] as WebAssembly.Table
+  const index = table.grow(1)
+  table.set(index, new WebAssembly.Instance(TRACKER, { a: { f } }).exports.f)
+  return index
+}
 
 function installAllocator(exports: WebAssembly.Exports): Instance['allocator'] {
   const table = exports[TABLE_EXPORT] as WebAssembly.Table

@@ -5,6 +5,7 @@ import { allocate } from '../values/sink.ts'
 import { markWritten } from '../wasm/marks.ts'
 import { BOOTSTRAP, BOOTSTRAP_SOURCE, HOST } from './bootstrap.ts'
 import { localWithheld } from './failures.ts'
+import { Heap } from './heap.ts'
 import { AttemptEnded, type Instance, InterpreterFault, readClock } from './instance.ts'
 import { InvocationFailure } from './outcome.ts'
 
@@ -26,12 +27,18 @@ export interface Interpreter {
   readonly randomAt: number
   /** The address of the runtime's garbage collection threshold. */
   readonly collectAt: number
+  readonly heap: Heap
+  /** The addresses of the prototypes that a value's objects may have without losing anything. 0 is no prototype. */
+  readonly ordinaryPrototypes: readonly number[]
 }
 
 /** The name that stands for the object's module in error messages and stacks. */
 export const MODULE_NAME = 'object.aso.js'
 
 const MODULE_FLAG = 1
+
+/** The offset in this build of the runtime's rejection tracker, for which the binary exports no setter. */
+const REJECTION_TRACKER = 160
 
 export function setUp(instance: Instance): Interpreter {
   const { native, host, allocator } = instance
@@ -42,6 +49,7 @@ export function setUp(instance: Instance): Interpreter {
   allocator.forEach((pointer, index) => {
     instance.setWord(runtime + 4 * index, pointer)
   })
+  instance.setWord(runtime + REJECTION_TRACKER, instance.tracker)
   const context = native.newContext(runtime, 0)
   if (context === 0) throw new InterpreterFault('the interpreter made no context')
   // The interpreter's own check of the stack throws an error that programs can catch; the meter's guard traps instead.
@@ -53,12 +61,19 @@ export function setUp(instance: Instance): Interpreter {
     undefinedValue: native.undefinedValue(),
     nullValue: native.nullValue(),
     falseValue: native.falseValue(),
-    argumentsAt: native.malloc(32),
+    argumentsAt: native.malloc(64),
     randomAt: find(instance, context, [0x49_95_ff_58, 0], 'the state of Math.random'),
-    collectAt: find(instance, runtime, [256 * 1024], 'the threshold of the garbage collector')
+    collectAt: find(instance, runtime, [256 * 1024], 'the threshold of the garbage collector'),
+    heap: new Heap(instance.view, runtime)
   }
   host.clock = undefined
-  return { ...interpreter, bootstrap: runBootstrap(interpreter) }
+  const bootstrap = runBootstrap(interpreter)
+  const { heap } = interpreter
+  const prototypes = heap.objectAt(bootstrap.prototypes)
+  const addresses = Array.from({ length: heap.countParts(prototypes) }, (_, index) =>
+    heap.objectAt(heap.part(prototypes, index))
+  )
+  return { ...interpreter, bootstrap, ordinaryPrototypes: [...addresses, 0] }
 }
 
 // Claims the whole heap once, so that the allocator's bookkeeping at its end is part of every image and never changes by growth.
@@ -78,7 +93,9 @@ function find({ view }: Instance, start: number, words: readonly number[], what:
   throw new InterpreterFault(`${what} is not where it is expected`)
 }
 
-function runBootstrap(interpreter: Omit<Interpreter, 'bootstrap'>): Interpreter['bootstrap'] {
+function runBootstrap(
+  interpreter: Omit<Interpreter, 'bootstrap' | 'ordinaryPrototypes'>
+): Interpreter['bootstrap'] {
   const { instance, context } = interpreter
   const { native, meters, host } = instance
   host.call = (callContext, id, operands) => {
@@ -95,6 +112,11 @@ function runBootstrap(interpreter: Omit<Interpreter, 'bootstrap'>): Interpreter[
         return deserialise(interpreter as Interpreter, host.coordinates())
       case HOST.rows:
         return host.rows(operands)
+      case HOST.note:
+        host.journal?.log(operands)
+        return 0
+      case HOST.copy:
+        return host.journal === undefined ? 0 : native.newFloat64(callContext, host.journal.copy(operands))
       case HOST.withholdLocal:
         throw new InvocationFailure(localWithheld())
       default:
@@ -113,7 +135,9 @@ function runBootstrap(interpreter: Omit<Interpreter, 'bootstrap'>): Interpreter[
     named('coordinates'),
     named('withholdLocal'),
     named('web'),
-    named('rows')
+    named('rows'),
+    named('note'),
+    named('copy')
   ])
   if (native.resolveException(context, functions) !== 0) throw new InterpreterFault('the bootstrap failed')
   const entries = Object.entries(BOOTSTRAP).map(([name, index]) => [

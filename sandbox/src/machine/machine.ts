@@ -25,6 +25,7 @@ import { hostFunctions } from './host-functions.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
 import { call, deserialise, type Interpreter, type Pointer, release, setUp, thrownBy } from './interpreter.ts'
+import { Journal } from './journal.ts'
 import { ATTEMPT_OVERHEADS, InvocationMeter } from './meter.ts'
 import { type InvocationError, InvocationFailure, type MachineReply, type MachineRequest } from './outcome.ts'
 import { isRepeatable, Preparation } from './preparation.ts'
@@ -46,6 +47,8 @@ export class Machine {
   readonly #states: States
   readonly #preparation: Preparation
   readonly #chains = new Chains()
+  /** That of the current run, once its handler is about to start. */
+  #journal: Journal | undefined
 
   /**
    * @param imageBytes the size of the cache of code images
@@ -89,6 +92,7 @@ export class Machine {
   /** Runs an invocation, or resumes or drops a suspended one. Never throws because of the object's code. */
   run(request: MachineRequest): MachineReply {
     const started = steadyMs()
+    this.#journal = undefined
     if (!isEvent(request)) return this.#again(request, started)
     const meter = new InvocationMeter(this.#interpreter, request.limits)
     try {
@@ -112,6 +116,7 @@ export class Machine {
     const meter = new InvocationMeter(this.#interpreter, short.limits, undefined, ATTEMPT_OVERHEADS)
     const steps = () => meter.steps + (this.#programs.loads - loads) * ATTEMPT.limits.loadSteps
     host.attempted = true
+    this.#journal = undefined
     try {
       const program = this.#programs.get(short)
       const reply = this.#ended(program, this.#event(program, short, meter), meter, started)
@@ -145,10 +150,13 @@ export class Machine {
 
   #stopped(stopped: unknown, handler: string, meter: InvocationMeter, started: number): MachineReply {
     const { inHandler } = meter
+    // Describing the failure may run getters of the object.
+    this.#instance.host.journal = undefined
     if (stopped instanceof InvocationFailure && stopped.used !== undefined) meter.loaded(stopped.used)
     const error = meter.explain(stopped, handler)
     const placed = inHandler ? withPosition(this.#interpreter, meter, error) : error
-    return { ok: false, error: placed, usage: meter.usage(started) }
+    const logs = this.#journal?.lines ?? []
+    return { ok: false, error: logs.length === 0 ? placed : { ...placed, logs }, usage: meter.usage(started) }
   }
 
   #event(program: Program, request: Running['request'], meter: InvocationMeter): Part {
@@ -163,7 +171,9 @@ export class Machine {
       return this.#handle(program, request, { object, event, coordinates }, method, meter)
     return {
       decision: WITHOUT_HANDLER[type],
-      frame: initial ? joinMessages(encodeState(object), encodeEmptyOutput(event)) : undefined,
+      frame: initial
+        ? joinMessages(encodeState(object), joinMessages(encodeEmptyOutput(event), NO_BYTES))
+        : undefined,
       stateChanged: initial || type === 'update',
       localChanged: false,
       repeatable: true
@@ -179,14 +189,27 @@ export class Machine {
   ): Part {
     const { object, event, coordinates } = messages
     const rows = new RowAccess(request.rows)
-    this.#arm({ request, coordinates, rows }, meter)
+    const journal = new Journal()
     meter.moduleBytes = program.used.memory
     const { self, first, second, words } = this.#preparation.prepare(program, request, object, event, meter)
+    this.#arm({ program, request, coordinates, self, rows, journal }, meter)
     this.#instance.host.asked = 0
     meter.beginHandler()
     const result = call(this.#interpreter, method, self, [first, second])
     return this.#advance(
-      { program, request, ...messages, self, first, result, words, outstanding: NONE, asked: 0, rows },
+      {
+        program,
+        request,
+        ...messages,
+        self,
+        first,
+        result,
+        words,
+        outstanding: NONE,
+        asked: 0,
+        rows,
+        journal
+      },
       meter
     )
   }
@@ -226,6 +249,10 @@ export class Machine {
     }
     const { asked } = this.#instance.host
     if (running.outstanding.size > 0 || asked > running.asked) return this.#suspend(running, asked, meter)
+    // Only now is it certain that nothing will handle it.
+    const unhandled = running.journal.rejections.firstReason(interpreter)
+    if (unhandled !== undefined)
+      throw new InvocationFailure(thrownError(interpreter, meter, handlerName(type), unhandled, UNAWAITED))
     if (settled.state === 'pending') throw new InvocationFailure(pending(handlerName(type)))
     meter.endHandler()
     const verdict = interpretResult(interpreter, type, running, settled.value)
@@ -256,7 +283,7 @@ export class Machine {
     const { first, second } = splitMessages(part.frame!)
     const changed = [
       ...(part.stateChanged ? [{ before: object, after: first }] : []),
-      ...(part.localChanged ? [{ before: event, after: second }] : [])
+      ...(part.localChanged ? [{ before: event, after: splitMessages(second).first }] : [])
     ]
     for (const { before, after } of changed) {
       const allowed = INPUT.steps + INPUT.stepsPerByte * after.length
@@ -282,7 +309,7 @@ export class Machine {
     const { program, request, object, event, coordinates } = running
     if (this.#instance.host.attempted) throw new AttemptEnded()
     meter.endHandler()
-    const frame = requests(this.#interpreter, meter, request)
+    const frame = requests(this.#interpreter, meter, running)
     const outstanding = new Set(running.outstanding)
     for (let id = running.asked + 1; id <= asked; id++) outstanding.add(id)
     this.#chains.add(request.chain, {
@@ -302,20 +329,37 @@ export class Machine {
     return { decision: 'wait', frame, stateChanged: false, localChanged: false, repeatable: false }
   }
 
-  // Sets the time, the coordinates and the rows that the handler can ask for.
+  // Sets the time, the coordinates and the rows that the handler can ask for, and its journal.
   #arm(
-    { request, coordinates: sent, rows }: Pick<Running, 'request' | 'coordinates' | 'rows'>,
+    {
+      program,
+      request,
+      coordinates: sent,
+      self,
+      rows,
+      journal
+    }: Pick<Running, 'program' | 'request' | 'coordinates' | 'self' | 'rows' | 'journal'>,
     meter: InvocationMeter
   ): void {
-    const { type, time, coordinates } = request
+    const { type, time, coordinates, limits } = request
     const { host } = this.#instance
-    host.rows = (operands) => rows.call(this.#interpreter, meter, operands)
+    const interpreter = this.#interpreter
+    const strictness = { isStrict: program.isStrict, self }
+    this.#journal = journal
+    host.rows = (operands) => rows.call(interpreter, meter, operands, strictness)
+    host.journal = {
+      log: (line) => journal.lines.push(interpreter.heap.textAt(line)!),
+      copy: (operands) => journal.copy(interpreter, meter, operands, { strictness, limits }),
+      rejected: (promise, isHandled) => journal.rejections.track(interpreter, promise, isHandled)
+    }
     host.clock = PURE_EVENTS.has(type) ? undefined : time
     host.clockRead = false
     host.coordinates = coordinates ?? (() => sent)
     host.coordinatesRead = false
   }
 }
+
+const UNAWAITED = 'did not await a promise, which was rejected with'
 
 /** Events that exist to change the object. */
 const WRITING: ReadonlySet<string> = new Set(['update', 'timer'])

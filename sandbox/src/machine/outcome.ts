@@ -48,7 +48,7 @@ export const SANDBOX_ERRORS = {
   },
   HANDLER_THREW: {
     means:
-      'a handler threw an error that it did not catch; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and, if a put brings new code, `whose` handler it was: `stored` or `new`',
+      'a handler threw an error that it did not catch, or left a rejected promise unhandled; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and, if a put brings new code, `whose` handler it was: `stored` or `new`',
     advice: 'Correct the object. `halley try FILE` runs the handler without a network.',
     retry: false
   },
@@ -178,7 +178,7 @@ export type MachineReply =
       readonly ok: true
       /** `wait`: the handler is suspended, and the frame holds its host calls. */
       readonly decision: Decision | 'wait'
-      /** Two messages (frame.ts): the state, empty if unchanged, and the output: `local`, reply and actions. Undefined if no handler ran and nothing changed. */
+      /** Three messages (frame.ts): the state, empty if unchanged; `local`, reply and actions; and their copies. Undefined if no handler ran and nothing changed. */
       readonly frame: Uint8Array | undefined
       readonly stateChanged: boolean
       readonly localChanged: boolean
@@ -189,7 +189,11 @@ export type MachineReply =
       readonly handlers: readonly string[]
       readonly usage: Usage
     }
-  | { readonly ok: false; readonly error: InvocationError; readonly usage: Usage }
+  | {
+      readonly ok: false
+      readonly error: InvocationError & { readonly logs?: readonly string[] }
+      readonly usage: Usage
+    }
 
 /** Ends an invocation from inside the machine. */
 export class InvocationFailure extends Error {

@@ -18,11 +18,13 @@ import {
   evaluateOwn,
   type Interpreter,
   type Pointer,
+  same,
   serialise,
   thrownBy
 } from './interpreter.ts'
 import { type InvocationError, InvocationFailure, type Used } from './outcome.ts'
-import { describe, position, readTexts, settle } from './running.ts'
+import { examine } from './problems.ts'
+import { describe, position, settle } from './running.ts'
 
 export interface Program {
   /** Unique among the programs of one machine. */
@@ -33,6 +35,8 @@ export interface Program {
   readonly data: PlainObject
   /** The initial data in the heap and serialised. Set if a module variable may still refer to a part of it. */
   readonly initial: { readonly at: Pointer; readonly bytes: Uint8Array } | undefined
+  /** Whether instances that would lose their methods are refused (losses.ts). */
+  readonly isStrict: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
   readonly used: {
@@ -48,6 +52,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   const { instance } = interpreter
   const { meters } = instance
   images.restore(images.base)
+  instance.host.journal = undefined
   guardLocales(interpreter, code)
   provideGlobals(interpreter, code)
   // What the sandbox has installed does not count as the module's memory.
@@ -177,9 +182,7 @@ function serialiseHead(interpreter: Interpreter, adopted: Pointer): Uint8Array {
 
 // The data is the head's first item, so `examine` can treat it as a state.
 function problemIn(interpreter: Interpreter, head: Pointer): string {
-  const { bootstrap, undefinedValue } = interpreter
-  const found = call(interpreter, bootstrap.examine, undefinedValue, [head, undefinedValue, undefinedValue])
-  const [problem = ''] = readTexts(interpreter, found) ?? []
+  const problem = examine(interpreter, head, ['the state'])
   return problem === '' ? 'its data holds what is not a value' : invalidValue(problem).message
 }
 
@@ -204,7 +207,12 @@ function describeProgram(
   const initial = isWatched
     ? { at: native.getIndex(context, adopted, 0), bytes: new Uint8Array(head) }
     : undefined
-  return { image: images.capture(images.base), initial, data, handlers, methods }
+  const isStrict = !same(
+    interpreter,
+    call(interpreter, bootstrap.isStrict, undefinedValue, []),
+    interpreter.falseValue
+  )
+  return { image: images.capture(images.base), initial, isStrict, data, handlers, methods }
 }
 
 function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } {

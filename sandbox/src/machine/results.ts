@@ -6,16 +6,17 @@
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
 import { bodyStart, type Outline, outline } from '../values/outline.ts'
-import { SizeError, sameValue, ValueError } from '../values/value.ts'
+import { SizeError, sameValue } from '../values/value.ts'
 import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
 import { invalidValue, notPlain, valueFailure } from './failures.ts'
 import { joinMessages } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
 import { call, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
+import { type Item, lossIn } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
-import { InvocationFailure, type MachineRequest } from './outcome.ts'
-import { readTexts } from './running.ts'
+import { InvocationFailure } from './outcome.ts'
+import { examined, problemIn } from './problems.ts'
 
 /**
  * @param untouched whether the state is known to be unchanged
@@ -25,71 +26,68 @@ export function results(
   interpreter: Interpreter,
   meter: InvocationMeter,
   { decision, state, reply }: HandlerResult,
-  { request, object, event }: Running,
+  running: Running,
   untouched: boolean
 ) {
   const { bootstrap, undefinedValue } = interpreter
+  const { request, object, event, journal } = running
   const refused = decision === 'refuse'
-  const same = refused || untouched
-  const writer = new Writer(interpreter, meter, request, {
-    state: same ? undefinedValue : call(interpreter, bootstrap.wrap, undefinedValue, [state]),
-    rest: call(interpreter, bootstrap.collect, undefinedValue, [reply]),
-    calls: undefinedValue
-  })
+  const writer = new Writer(interpreter, meter, running)
   // An update may replace the object with a plain value, which can be of any type.
   const replaced = request.type === 'update' && decision === 'accept'
-  const changed = same ? NOTHING : writer.state(object, replaced)
-  const rest = writer.rest()
+  const changed =
+    refused || untouched
+      ? NOTHING
+      : writer.state(call(interpreter, bootstrap.wrap, undefinedValue, [state]), object, replaced)
+  const rest = writer.rest(call(interpreter, bootstrap.collect, undefinedValue, [reply]))
   return {
     decision,
-    frame: joinMessages(changed, rest.bytes),
+    frame: joinMessages(changed, joinMessages(rest.bytes, journal.takeCopies('actions'))),
     stateChanged: changed.length > 0,
     localChanged: !refused && !hasSameFirstItem(event, rest)
   }
 }
 
 /** Encodes the host calls that the handler has made since this was last called. @throws InvocationFailure */
-export function requests(
-  interpreter: Interpreter,
-  meter: InvocationMeter,
-  request: MachineRequest
-): Uint8Array {
+export function requests(interpreter: Interpreter, meter: InvocationMeter, running: Running): Uint8Array {
   const { bootstrap, undefinedValue } = interpreter
   const calls = call(interpreter, bootstrap.requested, undefinedValue, [])
-  const parts = { state: undefinedValue, rest: undefinedValue, calls }
-  const bytes = new Writer(interpreter, meter, request, parts).calls()
+  const bytes = new Writer(interpreter, meter, running).calls(calls)
   release(interpreter, calls)
-  return bytes
-}
-
-interface Parts {
-  readonly state: Pointer
-  readonly rest: Pointer
-  readonly calls: Pointer
+  return joinMessages(bytes, running.journal.takeCopies('calls'))
 }
 
 const NOTHING = new Uint8Array()
-const STRANGE = 'the outcome holds a Proxy or another object that cannot be copied'
 
+const STATE = [{ name: 'the state', isStored: true }]
+const REST = [
+  { name: 'local', isStored: true },
+  { name: 'the reply', isStored: false }
+]
+const REST_NAMES = ['local', 'the reply', 'the actions', 'the reply']
+const CALL_NAMES = Array.from({ length: MAX_ACTIONS }, (_, index) => `call ${index + 1}`)
+
+/** Each method takes an array in the heap. */
 class Writer {
   readonly #interpreter: Interpreter
   readonly #meter: InvocationMeter
-  readonly #request: MachineRequest
-  readonly #parts: Parts
+  readonly #running: Running
 
-  constructor(interpreter: Interpreter, meter: InvocationMeter, request: MachineRequest, parts: Parts) {
+  constructor(interpreter: Interpreter, meter: InvocationMeter, running: Running) {
     this.#interpreter = interpreter
     this.#meter = meter
-    this.#request = request
-    this.#parts = parts
+    this.#running = running
   }
 
   /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
-  state(object: Uint8Array, ofAnyKind: boolean): Uint8Array {
-    const bytes = this.#serialised(this.#parts.state)
-    const created = CREATING_EVENTS.has(this.#request.type)
+  state(state: Pointer, object: Uint8Array, ofAnyKind: boolean): Uint8Array {
+    const names = ['the state']
+    const bytes = this.#serialised(state, names)
+    const created = CREATING_EVENTS.has(this.#running.request.type)
+    // An instance may have the same bytes as the plain object that it has replaced.
+    this.#refuseLosses(state, STATE)
     if (hasSameFirstItem(object, bytes)) return created ? bytes : NOTHING
-    this.#checked(bytes, ['the state'], ofAnyKind)
+    this.#checked(state, bytes, names, ofAnyKind)
     try {
       return created || stateChanged(object, bytes) ? bytes : NOTHING
     } catch (error) {
@@ -97,60 +95,38 @@ class Writer {
     }
   }
 
-  rest(): Outline {
-    return this.#checked(this.#serialised(this.#parts.rest), ['local', 'the reply', 'the actions'])
+  rest(rest: Pointer): Outline {
+    const found = this.#checked(rest, this.#serialised(rest, REST_NAMES), REST_NAMES)
+    this.#refuseLosses(rest, REST)
+    return found
   }
 
-  calls(): Uint8Array {
-    const names = Array.from({ length: MAX_ACTIONS }, (_, index) => `call ${index + 1}`)
-    return this.#checked(this.#serialised(this.#parts.calls), names).bytes
+  calls(calls: Pointer): Uint8Array {
+    return this.#checked(calls, this.#serialised(calls, CALL_NAMES), CALL_NAMES).bytes
   }
 
-  #serialised(part: Pointer): Uint8Array {
-    const bytes = serialise(this.#interpreter, part)
-    if (bytes === undefined) throw new InvocationFailure(invalidValue(this.#examined() || STRANGE))
-    return bytes
+  #serialised(items: Pointer, names: readonly string[]): Uint8Array {
+    return serialise(this.#interpreter, items) ?? this.#refuse(items, undefined, names)
   }
 
-  #checked(bytes: Uint8Array, names: readonly string[], ofAnyKind = false): Outline {
-    const found = outline(bytes)
-    if (found === undefined)
-      throw new InvocationFailure(invalidValue(this.#examined() || problemIn(bytes, names)))
-    const { items } = found
-    if (!ofAnyKind && items[0] !== undefined && items[0].tag !== TAG.object)
+  #checked(items: Pointer, bytes: Uint8Array, names: readonly string[], ofAnyKind = false): Outline {
+    const found = outline(bytes) ?? this.#refuse(items, bytes, names)
+    const [first] = found.items
+    if (!ofAnyKind && first !== undefined && first.tag !== TAG.object)
       throw new InvocationFailure(notPlain(names[0]!))
     return found
   }
 
-  // Describes the part of the outcome that is not a value, using the bootstrap's traversal. Returns '' if there is none.
-  #examined(): string {
-    const interpreter = this.#interpreter
-    const { state, rest, calls } = this.#parts
-    this.#meter.beginDescription()
-    try {
-      const found = call(interpreter, interpreter.bootstrap.examine, interpreter.undefinedValue, [
-        state,
-        rest,
-        calls
-      ])
-      return readTexts(interpreter, found)?.[0] ?? ''
-    } catch (stopped) {
-      if (stopped instanceof WebAssembly.RuntimeError && !interpreter.instance.host.attempted) return ''
-      throw stopped
-    }
+  #refuse(items: Pointer, bytes: Uint8Array | undefined, names: readonly string[]): never {
+    const problem = examined(this.#interpreter, this.#meter, items, names) || problemIn(bytes, names)
+    throw new InvocationFailure(invalidValue(problem))
   }
-}
 
-// Decodes a message to get an error that names the path of the invalid part.
-function problemIn(bytes: Uint8Array, names: readonly string[]): string {
-  try {
-    const reader = new ValueReader(openMessage(bytes))
-    for (const name of names) reader.next(name, bytes.length)
-  } catch (error) {
-    if (error instanceof ValueError || error instanceof SizeError) return error.message
-    throw error
+  #refuseLosses(array: Pointer, items: readonly Item[]): void {
+    const { program, self } = this.#running
+    const loss = lossIn(this.#interpreter, array, items, { isStrict: program.isStrict, self })
+    if (loss !== undefined) throw new InvocationFailure(invalidValue(loss))
   }
-  return 'the outcome holds what is not a value'
 }
 
 /**
@@ -179,8 +155,8 @@ export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array
 const HEAD = 2
 
 /**
- * Whether the state has changed, if its bytes differ. The object may have written the same value with its keys in another order, or a
- * number in another form. Comparing the values avoids a needless quorum write. For `local` a false alarm costs little, so its bytes decide.
+ * Whether the state has changed, if its bytes differ. The object may have written a number in another form, or set a property to
+ * undefined. Comparing the values avoids a needless quorum write. For `local` a false alarm costs little, so its bytes decide.
  *
  * @throws ValueError when what the object left is not a value
  */

@@ -6,9 +6,10 @@ import { encodeParts } from '../values/encode.ts'
 import { encodedSize } from '../values/size.ts'
 import { isPlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
 import { formatNumber } from './exhaustion.ts'
-import { copyOperands, spend } from './host-functions.ts'
+import { copyOperands, FREE_COPY_STEPS, spend } from './host-functions.ts'
 import { AttemptEnded } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer } from './interpreter.ts'
+import { lossIn, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure } from './outcome.ts'
 
@@ -18,8 +19,10 @@ const CALL_STEPS = 250
 /** Further steps for a read. They bound how often a worker waits for the caller's thread. */
 const READ_STEPS = 1_000
 
-/** Serialising any object takes some 1,500 steps, more in a large module. Those of a write are refunded, or 1,000 writes would not fit. */
-const FREE_COPY_STEPS = 3_000
+const OPERANDS = ['the method', 'the prefix', 'the key', 'the row'].map((name) => ({
+  name,
+  isStored: name === 'the row'
+}))
 
 /** An error that the handler can catch. */
 class RowError extends Error {
@@ -52,7 +55,7 @@ export class RowAccess {
    * @param operands [method, the prefix of `within`, first argument, second argument]
    * @returns [result], [error code, message], or 0 if an argument is not a value
    */
-  call(interpreter: Interpreter, meter: InvocationMeter, operands: Pointer): Pointer {
+  call(interpreter: Interpreter, meter: InvocationMeter, operands: Pointer, strictness: Strictness): Pointer {
     if (!meter.inHandler) return 0
     this.isUsed = true
     spend(interpreter, CALL_STEPS)
@@ -63,6 +66,8 @@ export class RowAccess {
     if (bytes === undefined) return 0
     let found: readonly (Value | undefined)[]
     try {
+      const loss = lossIn(interpreter, operands, OPERANDS, strictness)
+      if (loss !== undefined) throw new RowError(loss, 'VALUE_INVALID')
       found = [this.#run(interpreter, new ValueReader(openMessage(bytes)), bytes.length)]
     } catch (error) {
       if (!(error instanceof RowError || error instanceof ValueError)) throw error
@@ -162,7 +167,7 @@ function keyOf(base: string, key: Value | undefined, what = 'the key of a row'):
   )
 }
 
-/** `null` counts as absent, because that is how a client's `undefined` arrives. */
+/** `null` counts as absent, because JSON has no `undefined`. */
 function rangeOf(base: string, options: Value | undefined): RowRange {
   const given = options ?? {}
   if (!isPlainObject(given))

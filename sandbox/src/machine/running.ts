@@ -140,7 +140,8 @@ export function thrownError(
   interpreter: Interpreter,
   meter: InvocationMeter,
   handler: string,
-  value: Pointer
+  value: Pointer,
+  how = 'threw'
 ): InvocationError {
   meter.beginDescription()
   const { name, message, stack, code } = describe(interpreter, value)
@@ -149,7 +150,7 @@ export function thrownError(
   const thrown = code === '' ? {} : { thrown: code }
   return {
     code: 'HANDLER_THREW',
-    message: `${handler} threw ${text}`,
+    message: `${handler} ${how} ${text}`,
     handler,
     ...thrown,
     thrownMessage: message,

@@ -16,15 +16,15 @@ export interface Message {
   readonly length: number
 }
 
-/** Opens a message that is an array; its items are then read in order with a `ValueReader`. */
-export function openMessage(bytes: Uint8Array): Message {
+/** Opens a message that is an array; its items are then read in order with a `ValueReader`. @param checkName throws for an invalid property name */
+export function openMessage(bytes: Uint8Array, checkName = wellFormed): Message {
   const cursor = new Cursor(bytes, 0)
   if (cursor.byte() !== VERSION) throw new ValueError('the message', 'has another version')
   const count = cursor.unsigned()
   // Each name takes at least one byte.
   if (count > bytes.length) throw new ValueError('the message', 'ends early')
   const names: string[] = []
-  while (names.length < count) names.push(wellFormed(cursor.text()))
+  while (names.length < count) names.push(checkName(cursor.text()))
   if (cursor.byte() !== TAG.array) throw new ValueError('the message', 'is not an array')
   const length = cursor.unsigned()
   return { bytes: cursor.bytes, names, body: cursor.at, length }

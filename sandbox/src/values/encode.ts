@@ -3,7 +3,7 @@
 import { types } from 'node:util'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { allocate, Sink } from './sink.ts'
-import { BIGINT_BYTES, hasPlainPrototype, SizeError, VALUE_DEPTH, ValueError } from './value.ts'
+import { BIGINT_BYTES, hasPlainPrototype, SizeError, UNDEFINED, VALUE_DEPTH, ValueError } from './value.ts'
 
 /** A value to encode, and the name it has in messages. Encoding stops when its size (size.ts) is certain to be above `maxBytes`. */
 export interface Part {
@@ -113,6 +113,7 @@ function write(value: unknown, path: string, depth: number): void {
       break
     case 'object':
       if (value === null) body.byte(TAG.null)
+      else if (value === UNDEFINED) body.byte(TAG.undefined)
       else writeObject(value, path, depth + 1)
       break
     default:

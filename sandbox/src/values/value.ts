@@ -13,6 +13,9 @@ export type Value =
 
 export type PlainObject = { readonly [key: string]: Value }
 
+/** Stands for `undefined` in the arguments of a call or a message that a handler receives. Nowhere else may an array hold `undefined`. */
+export const UNDEFINED: Value = Object.freeze({})
+
 /** Levels of nesting that a value may have; a cap so that no recursion over values can overflow a stack. */
 export const VALUE_DEPTH = 64
 

@@ -15,6 +15,7 @@ const EXPORTS = {
   malloc: 'v',
   free: 'M',
   freeValue: 'P',
+  duplicate: 'T',
   newRuntime: 'K',
   newContext: 'N',
   setMaxStackSize: 'D',

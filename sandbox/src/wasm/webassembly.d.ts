@@ -35,5 +35,5 @@ declare namespace WebAssembly {
   class RuntimeError extends Error {}
 
   type Exports = Readonly<Record<string, unknown>>
-  type ImportValue = Memory | ((...operands: number[]) => number | undefined)
+  type ImportValue = Memory | ((...operands: never[]) => unknown)
 }

@@ -36,7 +36,7 @@ const CONSOLE = `
     if (value instanceof Set || (ArrayBuffer.isView(value) && 'length' in value))
       return listed(kind + ' [', value.values().take(50).toArray(), value.size ?? value.length, show, ']')
     const keys = Object.keys(value)
-    return listed('{', keys, keys.length, (key) => (/^[\\w$]+$/.test(key) ? key : quoted(key)) + ': ' + show(value[key]), '}')
+    return listed(typeof kind === 'string' ? kind + ' {' : '{', keys, keys.length, (key) => (/^[\\w$]+$/.test(key) ? key : quoted(key)) + ': ' + show(value[key]), '}')
   }
   const SPECIFIERS = { s: (value) => inspect(value, []), d: parseInt, i: parseInt, f: parseFloat, j: JSON.stringify, c: () => '' }
   const print = (...parts) => {

@@ -16,7 +16,7 @@ export const attack: Attack = {
       { code: get`return typeof wake`, replies: 'undefined' }
     ],
     'rejection that nobody handles': [
-      { code: get`Promise.reject(new Error('x')); return 1`, replies: 1 },
+      { code: get`Promise.reject(new Error('x')); return 1` },
       { code: get`return 2`, replies: 2 }
     ],
     finalizer: [

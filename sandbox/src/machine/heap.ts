@@ -1,0 +1,176 @@
+// The layout of QuickJS's heap in the pinned build (../wasm/layout.ts), and a reader of it. Reading runs none of the object's code.
+
+// The upper word of a value is its type tag. All other upper words belong to floats, which are shifted so that none collides with a tag.
+export const TYPE = {
+  bigint: 0xfffffff7,
+  text: 0xfffffff9,
+  object: 0xffffffff,
+  integer: 0,
+  boolean: 1,
+  null: 2,
+  shortBigint: 7
+} as const
+export const FLOAT_SHIFT = 0x8007fff6
+export const LAST_SPECIAL = 8
+
+// Offsets in this build's structures.
+export const OBJECT = { flags: 4, shape: 20, properties: 24, first: 32, second: 36, third: 40 } as const
+export const SHAPE = { count: 32, prototype: 44, entries: 48 } as const
+export const TEXT = { length: 4, hash: 8, units: 16 } as const
+export const BIGINT = { length: 4, limbs: 8 } as const
+export const VIEW = { buffer: 12, offset: 16, length: 20, tracks: 24 } as const
+export const BUFFER = { length: 0, max: 4, state: 8, bytes: 12 } as const
+export const ATOMS = 56
+
+export const CLASS = { object: 1, array: 2, buffer: 19, uint8Array: 23 } as const
+
+/** An object flag: the elements are contiguous. */
+export const DENSE = 0x800
+
+/** Property flags, in the upper six bits: enumerable, and a value rather than an accessor or a reference. */
+export const ENUMERABLE_VALUE = { mask: 0x3c, flags: 0x04 } as const
+
+/**
+ * INTEGER_ATOM marks an atom that represents an integer. Other atoms refer to a string, in which NAME marks a name rather than a symbol.
+ */
+export const INTEGER_ATOM = 0x80000000
+export const NAME = 1
+
+/** The atom that replaces a deleted property. */
+export const DELETED = 0
+
+/** The property flags that mark an accessor or a reference. */
+const NOT_A_VALUE = 0x30
+
+/** The hash and the type of the atom of a `#private` name. */
+const PRIVATE = 0xffffffff
+
+export interface Property {
+  /** Undefined for a symbol or a private name. */
+  readonly name: string | undefined
+  readonly isPrivate: boolean
+  /** Whether the serialiser writes it. */
+  readonly isData: boolean
+  /** The address of its value, or 0 for an accessor. */
+  readonly value: number
+}
+
+/** An `object` is the address of an object, and `at` is the address of a value's two words. 0 stands for none. */
+export class Heap {
+  readonly #view: DataView
+  readonly #bytes: Buffer
+  readonly #runtime: number
+
+  constructor(view: DataView<ArrayBuffer>, runtime: number) {
+    this.#view = view
+    this.#bytes = Buffer.from(view.buffer)
+    this.#runtime = runtime
+  }
+
+  objectAt(at: number): number {
+    return at !== 0 && this.#word(at + 4) === TYPE.object ? this.#word(at) : 0
+  }
+
+  /** Undefined unless the value is a string in one piece. */
+  textAt(at: number): string | undefined {
+    return at !== 0 && this.#word(at + 4) === TYPE.text ? this.#text(this.#word(at)) : undefined
+  }
+
+  isArray(object: number): boolean {
+    return this.#word(object + OBJECT.flags) >>> 16 === CLASS.array
+  }
+
+  /** Whether it is an array or an ordinary object. */
+  isContainer(object: number): boolean {
+    return this.#word(object + OBJECT.flags) >>> 16 === CLASS.object || this.isArray(object)
+  }
+
+  /** Whether it has several references. Their count is its first word. */
+  isShared(object: number): boolean {
+    return this.#word(object) > 1
+  }
+
+  prototypeOf(object: number): number {
+    return this.#word(this.#word(object + OBJECT.shape) + SHAPE.prototype)
+  }
+
+  /** The number of a container's slots, each of which may hold a part of its value. */
+  countParts(object: number): number {
+    return this.#isDense(object)
+      ? this.#word(object + OBJECT.third)
+      : this.#word(this.#word(object + OBJECT.shape) + SHAPE.count)
+  }
+
+  /** The address of the value in a slot, if the serialiser writes it. */
+  part(object: number, slot: number): number {
+    if (this.#isDense(object))
+      return slot < this.countParts(object) ? this.#word(object + OBJECT.second) + 8 * slot : 0
+    const atom = this.#atom(object, slot)
+    const isNamed = atom >= INTEGER_ATOM || (atom !== DELETED && !this.isArray(object) && this.#isName(atom))
+    return isNamed && (this.#flags(object, slot) & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags
+      ? this.#word(object + OBJECT.properties) + 8 * slot
+      : 0
+  }
+
+  /** `.name` or `[3]` */
+  stepTo(object: number, slot: number): string {
+    if (this.#isDense(object)) return `[${slot}]`
+    const name = this.#name(this.#atom(object, slot))?.toWellFormed()
+    return this.isArray(object) ? `[${name}]` : `.${name}`
+  }
+
+  /** The own properties of any object, without the elements of a dense array. */
+  propertiesOf(object: number): Property[] {
+    const properties: Property[] = []
+    const count = this.#word(this.#word(object + OBJECT.shape) + SHAPE.count)
+    for (let slot = 0; slot < count; slot++) {
+      const [atom, flags] = [this.#atom(object, slot), this.#flags(object, slot)]
+      if (atom === DELETED) continue
+      const name = this.#name(atom)
+      properties.push({
+        name,
+        isPrivate: name === undefined && this.#word(this.#textOf(atom) + TEXT.hash) === PRIVATE,
+        isData: name !== undefined && (flags & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags,
+        value: (flags & NOT_A_VALUE) === 0 ? this.#word(object + OBJECT.properties) + 8 * slot : 0
+      })
+    }
+    return properties
+  }
+
+  #word(at: number): number {
+    return this.#view.getUint32(at, true)
+  }
+
+  #isDense(object: number): boolean {
+    return this.isArray(object) && (this.#word(object + OBJECT.flags) & DENSE) !== 0
+  }
+
+  #flags(object: number, slot: number): number {
+    return this.#word(this.#word(object + OBJECT.shape) + SHAPE.entries + 8 * slot) >>> 26
+  }
+
+  #atom(object: number, slot: number): number {
+    return this.#word(this.#word(object + OBJECT.shape) + SHAPE.entries + 8 * slot + 4)
+  }
+
+  #textOf(atom: number): number {
+    return this.#word(this.#word(this.#runtime + ATOMS) + 4 * atom)
+  }
+
+  #isName(atom: number): boolean {
+    return this.#word(this.#textOf(atom) + TEXT.hash) >>> 30 === NAME
+  }
+
+  #name(atom: number): string | undefined {
+    if (atom >= INTEGER_ATOM) return String(atom - INTEGER_ATOM)
+    return this.#isName(atom) ? this.#text(this.#textOf(atom)) : undefined
+  }
+
+  #text(text: number): string {
+    const head = this.#word(text + TEXT.length)
+    const [start, length] = [text + TEXT.units, head & 0x7fffffff]
+    return head >>> 31 === 1
+      ? this.#bytes.toString('utf16le', start, start + 2 * length)
+      : this.#bytes.toString('latin1', start, start + length)
+  }
+}

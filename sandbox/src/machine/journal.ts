@@ -1,0 +1,81 @@
+// What one run of a handler has given to the host so far. It is kept outside the interpreter's heap, for two reasons:
+//
+//   log lines   are needed when the handler fails, and after a trap the heap cannot be trusted;
+//   copies      fix the data of a message, a reply or a call at the moment when the handler gives it, and are not the handler's memory.
+//
+// In the heap, `[index]` stands for a copy (bootstrap.ts). The caller's thread puts the value in its place (../reply.ts).
+import { ATTEMPT, type Limits } from '../limits.ts'
+import { encodeParts } from '../values/encode.ts'
+import { outline } from '../values/outline.ts'
+import { SizeError } from '../values/value.ts'
+import { invalidValue, valueFailure } from './failures.ts'
+import { copyOperands, FREE_COPY_STEPS } from './host-functions.ts'
+import { AttemptEnded } from './instance.ts'
+import type { Interpreter, Pointer } from './interpreter.ts'
+import { lossIn, type Strictness } from './losses.ts'
+import type { InvocationMeter } from './meter.ts'
+import { InvocationFailure } from './outcome.ts'
+import { examined, problemIn } from './problems.ts'
+import { Rejections } from './rejections.ts'
+
+/** Copies whose fixed cost is refunded: those of all actions. `comet.answer` may be called more often. */
+const FREE_COPIES = 128
+
+/** The bytes of the actions (../reply.ts), at two for each character. */
+const ACTION_BYTES = 2_000_000
+
+const NOTHING = new Uint8Array()
+
+export class Journal {
+  readonly lines: string[] = []
+  readonly rejections = new Rejections()
+  readonly #copies = { actions: [] as Uint8Array[], calls: [] as Uint8Array[] }
+  #count = 0
+
+  /** The memory that the journal takes. */
+  get bytes(): number {
+    const { actions, calls } = this.#copies
+    return [...actions, ...calls, ...this.lines].reduce((sum, { length }) => sum + length, 0)
+  }
+
+  /**
+   * @param operands the bootstrap's three arguments: `[value]`, its name in errors, and whether it is the data of a call
+   * @returns the index of the copy
+   * @throws InvocationFailure if it is not a value, or if the copies are too large
+   */
+  copy(
+    interpreter: Interpreter,
+    meter: InvocationMeter,
+    operands: Pointer,
+    { strictness, limits }: { readonly strictness: Strictness; readonly limits: Limits }
+  ): number {
+    const { meters, host, view } = interpreter.instance
+    const name = interpreter.heap.textAt(operands + VALUE_BYTES)!
+    const left = meters.steps.value
+    const bytes = copyOperands(interpreter, operands)
+    if (this.#count++ < FREE_COPIES) meter.refund(Math.min(left - meters.steps.value, FREE_COPY_STEPS))
+    if (host.attempted && (bytes?.length ?? 0) > ATTEMPT.limits.stateBytes) throw new AttemptEnded()
+    const copies = view.getUint32(operands + 2 * VALUE_BYTES, true)
+      ? this.#copies.calls
+      : this.#copies.actions
+    const used = copies.reduce((sum, { length }) => sum + length, bytes?.length ?? 0)
+    const allowed = ACTION_BYTES + 8 * limits.stateBytes
+    if (used > allowed) throw valueFailure(new SizeError('the data that the handler sends', allowed, allowed))
+    const problem =
+      bytes === undefined || outline(bytes) === undefined
+        ? examined(interpreter, meter, operands, [name]) || problemIn(bytes, [name])
+        : lossIn(interpreter, operands, [{ name, isStored: false }], strictness)
+    if (problem !== undefined) throw new InvocationFailure(invalidValue(problem))
+    return copies.push(bytes!) - 1
+  }
+
+  /** Removes the copies of the actions or of the calls, and returns them as a message. It is empty if there are none. */
+  takeCopies(of: 'actions' | 'calls'): Uint8Array {
+    if (this.#copies[of].length === 0) return NOTHING
+    const parts = this.#copies[of].splice(0).map((value) => ({ name: 'a copy', value, maxBytes: Infinity }))
+    return encodeParts(parts).bytes
+  }
+}
+
+/** The size of a JavaScript value in the heap. */
+const VALUE_BYTES = 8

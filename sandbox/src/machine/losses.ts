@@ -1,0 +1,151 @@
+// Finds the instances of classes that would lose something when they leave the heap. The interpreter's serialiser writes an instance as a
+// plain object with its public fields, so a URL would become `{}`, and a stored amount of money would come back without its methods.
+//
+//   the instance                                           lenient    strict, in a copy   strict, stored
+//   has only private fields                                refused    refused             refused
+//   has a toJSON, or only accessors                        plain      refused             refused
+//   has some private fields, or methods                    plain      plain               refused
+//   has public fields and nothing else                     plain      plain               plain
+//
+// Compiled classes are strict. The walk reads the heap directly, so it runs none of the object's code.
+import { VALUE_DEPTH } from '../values/value.ts'
+import type { Heap, Property } from './heap.ts'
+import { spend } from './host-functions.ts'
+import type { Interpreter, Pointer } from './interpreter.ts'
+
+export interface Strictness {
+  readonly isStrict: boolean
+  /** The handler's `this`, whose prototype the sandbox has set itself. */
+  readonly self: Pointer
+}
+
+export interface Item {
+  readonly name: string
+  /** Whether a later event gets it back. */
+  readonly isStored: boolean
+}
+
+/**
+ * Describes the first such instance, with its place.
+ *
+ * @param array an array in the heap that the serialiser has accepted
+ * @param items what its first items are
+ */
+export function lossIn(
+  interpreter: Interpreter,
+  array: Pointer,
+  items: readonly Item[],
+  strictness: Strictness
+): string | undefined {
+  const { heap } = interpreter
+  let walk: Walk | undefined
+  for (const [index, { name, isStored }] of items.entries()) {
+    const object = heap.objectAt(heap.part(heap.objectAt(array), index))
+    if (object === 0) continue
+    walk ??= new Walk(interpreter, strictness)
+    const loss = walk.lossOf(object, isStored, 0)
+    if (loss !== undefined) return `${(name + loss.path).slice(0, 200)} ${loss.why}`
+  }
+  return undefined
+}
+
+interface Loss {
+  readonly path: string
+  readonly why: string
+}
+
+/** What a prototype and its own prototypes define, apart from constructors. */
+type Members = readonly Property[]
+
+/** Decoding a property takes about 0.1 µs, besides its name. */
+const PROPERTY_STEPS = 25
+
+class Walk {
+  readonly #interpreter: Interpreter
+  readonly #heap: Heap
+  readonly #ordinary: readonly number[]
+  readonly #self: number
+  readonly #isStrict: boolean
+  #shared: Set<number> | undefined
+  #members: Map<number, Members> | undefined
+
+  constructor(interpreter: Interpreter, { isStrict, self }: Strictness) {
+    const { heap, ordinaryPrototypes } = interpreter
+    this.#interpreter = interpreter
+    this.#heap = heap
+    this.#ordinary = ordinaryPrototypes
+    this.#self = heap.objectAt(self)
+    this.#isStrict = isStrict
+  }
+
+  lossOf(object: number, isStored: boolean, depth: number): Loss | undefined {
+    const heap = this.#heap
+    if (depth > VALUE_DEPTH || !heap.isContainer(object)) return undefined
+    // Shared parts could expand exponentially.
+    if (depth > 0 && heap.isShared(object)) {
+      this.#shared ??= new Set()
+      if (this.#shared.has(object)) return undefined
+      this.#shared.add(object)
+    }
+    const isOrdinary = object === this.#self || this.#ordinary.includes(heap.prototypeOf(object))
+    const lost = isOrdinary ? undefined : this.#lostOf(object, isStored)
+    if (lost !== undefined) return { path: '', why: `is ${this.#kindOf(object)}, which would lose ${lost}` }
+    const count = heap.countParts(object)
+    for (let index = 0; index < count; index++) {
+      const part = heap.objectAt(heap.part(object, index))
+      const loss = part === 0 ? undefined : this.lossOf(part, isStored, depth + 1)
+      if (loss !== undefined) return { ...loss, path: heap.stepTo(object, index) + loss.path }
+    }
+    return undefined
+  }
+
+  #lostOf(object: number, isStored: boolean): string | undefined {
+    const own = this.#propertiesOf(object)
+    const hasData = this.#heap.isArray(object) || own.some(({ isData }) => isData)
+    if (own.some(({ isPrivate }) => isPrivate) && (!hasData || (this.#isStrict && isStored)))
+      return 'its private fields'
+    if (!this.#isStrict) return undefined
+    const members = this.#membersOf(this.#heap.prototypeOf(object))
+    if (isStored) return members.length === 0 ? undefined : 'its methods and all else that it inherits'
+    if (members.some(({ name }) => name === 'toJSON')) return 'its toJSON()'
+    return !hasData && members.length > 0 ? 'all that it has, because it has no public fields' : undefined
+  }
+
+  #membersOf(prototype: number): Members {
+    const heap = this.#heap
+    this.#members ??= new Map()
+    let members = this.#members.get(prototype)
+    if (members !== undefined) return members
+    members = []
+    for (let at = prototype, depth = 0; !this.#ordinary.includes(at) && depth < VALUE_DEPTH; depth++) {
+      // One of each sort is enough to decide.
+      const own = this.#propertiesOf(at).filter(({ name, isPrivate }) => name !== 'constructor' && !isPrivate)
+      members = [...members, ...own.filter(({ name }, index) => index === 0 || name === 'toJSON')]
+      at = heap.prototypeOf(at)
+    }
+    this.#members.set(prototype, members)
+    return members
+  }
+
+  // The rest of the walk follows the serialiser, whose steps are paid. That does not read prototypes.
+  #propertiesOf(object: number): Property[] {
+    const properties = this.#heap.propertiesOf(object)
+    spend(
+      this.#interpreter,
+      properties.reduce((sum, { name = '' }) => sum + PROPERTY_STEPS + (name.length >>> 4), 0)
+    )
+    return properties
+  }
+
+  #kindOf(object: number): string {
+    const heap = this.#heap
+    const propertyOf = (owner: number, key: string): Pointer =>
+      owner === 0 ? 0 : (this.#propertiesOf(owner).find(({ name }) => name === key)?.value ?? 0)
+    const name = heap.textAt(
+      propertyOf(heap.objectAt(propertyOf(heap.prototypeOf(object), 'constructor')), 'name')
+    )
+    return name
+      ? `an instance of ${name.slice(0, 64).toWellFormed()}`
+      : 'an object with a prototype of its own'
+  }
+}
