@@ -56,11 +56,13 @@ function isSharedByTests(home: Package, target: string): boolean {
   return PACKAGES.some(({ folder, layer }) => layer <= home.layer && target.startsWith(`${folder}/test/`))
 }
 
-/** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler into a node. */
+/** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler or interpreter into a node. */
 export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/aso/construction', 'packages/aso/src/classes/construction.ts'],
   ['@halley/aso/remote', 'packages/aso/src/remote.ts'],
-  ['@halley/model/entries', 'packages/model/src/entries.ts']
+  ['@halley/model/arguments', 'packages/model/src/arguments.ts'],
+  ['@halley/model/entries', 'packages/model/src/entries.ts'],
+  ['@halley/sandbox/values', 'sandbox/src/values/value.ts']
 ])
 
 function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {

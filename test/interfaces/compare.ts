@@ -48,6 +48,9 @@ function isKept(name: string, old: Line, present: Line): boolean {
   const mayLack = (line: Line) => line.mark === '?'
   // An argument may become optional, because callers can still pass it.
   if (mayLack(old) !== mayLack(present) && !(name.endsWith(')') && mayLack(present))) return false
+  // For the same reason, the elements of an argument may become optional.
+  if (/\(\d+\)$/.test(name) && present.type === old.type.replace(/^(ReadonlyArray<.*)>$/, '$1 | undefined>'))
+    return true
   // A union of string literals may gain members.
   const known = new Set(present.type.match(WORD))
   return (

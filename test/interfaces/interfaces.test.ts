@@ -77,6 +77,13 @@ describe('a report breaks an older one', () => {
     ['not where something is new', 'a: x', 'a: x\nb: y\nO.c!: z', false],
     ['not where there is one word more', 'a?: "x" | "y"', 'a?: "x" | "w" | "y"', false],
     ['not where an argument may be left out', 'f(1)!: number', 'f(1)?: number', false],
+    ['where a result may hold undefined', 'f(): ReadonlyArray<x>', 'f(): ReadonlyArray<x | undefined>', true],
+    [
+      'not where an argument may hold undefined',
+      'f(1)?: ReadonlyArray<x>',
+      'f(1)?: ReadonlyArray<x | undefined>',
+      false
+    ],
     ['not where there is another option', 'O.a!: x', 'O.a!: x\nO.b?: y', false]
   ]
   for (const [what, before, now, breaks] of cases)

@@ -61,13 +61,9 @@ export function remote<T>({ call, watch }: Transport): Remote<T> {
   const get = (target: object, name: string | symbol): unknown => {
     if (typeof name !== 'string' || name in target || NOT_METHODS.some((one) => one === name))
       return Reflect.get(target, name)
-    return Object.assign((...args: unknown[]) => call(name, sent(args)), {
-      watch: (...args: unknown[]) => watch(name, sent(args))
+    return Object.assign((...args: unknown[]) => call(name, args), {
+      watch: (...args: unknown[]) => watch(name, args)
     })
   }
   return new Proxy({}, { get }) as Remote<T>
-}
-
-function sent(args: readonly unknown[]): unknown[] {
-  return args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1).map((arg) => arg ?? null)
 }

@@ -195,7 +195,7 @@ const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong:
     ]
   ],
   ['a: Uint8Array, ...b: T[]', [[new Uint8Array(1), 1, 2]], [[[0]], [new Uint8Array(1), 1, '2']]],
-  ['a: string | undefined, b = 1', [[null], ['x', 2]], [[], ['x', 'y']]],
+  ['a: string | undefined, b = 1', [[null], [], ['x', 2]], [['x', 'y']]],
   ['a: Far, b: unknown', [[1, null]], [[1]]],
   ['a: Packaged, b: Broken, c: model.Missing', [[1, 1, 1]], []],
   ['a: Note', [[{ title: 'x', at: { x: 1 } }]], [[{ title: 1 }], [{ title: 'x', at: {} }]]],

@@ -2,7 +2,7 @@
 // objects (key-space.ts) and for classes (instances.ts) share this.
 import { steadyMs } from '@halley/clock'
 import { type HttpRequest, pause, type Reply, type RequestOptions, type Transport } from './connection.ts'
-import { checked, errorOf, foundOrNot, HalleyError } from './errors.ts'
+import { checked, errorOf, foundOrNot, HalleyError, knowsNoUndefined } from './errors.ts'
 import { askWithJwt, type JwtSource } from './jwt.ts'
 import { applyPatch } from './patch.ts'
 import { States } from './states.ts'
@@ -25,9 +25,11 @@ export interface CallerInit {
   readonly timeoutMs: number
 }
 
+type WatchRequest = Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
+
 interface Watch<State> {
   /** What it throws ends the loop. */
-  request(): Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
+  request(): WatchRequest & { readonly earlier?: WatchRequest | undefined }
   /** Accompanies an error that comes before the first state. */
   readonly initial: State
   decode(body: Reply['body']): State
@@ -69,7 +71,7 @@ export class Caller {
     ended: AbortSignal,
     states: States<State>
   ): Promise<void> {
-    const { path, headers, signed } = request()
+    let asked = request()
     let last: Record<string, string> = {}
     /** The JSON of the last value. */
     let json: unknown
@@ -107,13 +109,15 @@ export class Caller {
       if (!isInterrupted) silence = setTimeout(interrupted, this.#timeoutMs)
       hasBegun = false
       try {
+        const { path, headers, signed } = asked
         await this.ask({ method: 'GET', path, headers: { ...headers, ...patches, ...last } }, signed, terms)
       } catch (error) {
         const code = error instanceof HalleyError ? error.code : ''
         // The node also ends a watch whose JWT is no longer valid. It resumes if there is a fresh one.
         const isLost = WATCH_LOST.test(code) || (hasBegun && code.startsWith('JWT_'))
+        if (asked.earlier !== undefined && knowsNoUndefined(error)) asked = asked.earlier
         // A node of an earlier version sends only whole values.
-        if (code === 'REQUEST_INVALID' && 'halley-patches' in patches) patches = {}
+        else if (code === 'REQUEST_INVALID' && 'halley-patches' in patches) patches = {}
         else if (!isLost && !signal.aborted) throw error
       } finally {
         clearTimeout(silence)

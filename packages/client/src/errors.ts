@@ -95,3 +95,10 @@ export function checked<T extends Answer>(reply: T): T {
 export function foundOrNot<T extends Answer>(reply: T): T {
   return reply.status === 404 && errorOf(reply).code === 'NOT_FOUND' ? reply : checked(reply)
 }
+
+/** Whether a call or a watch was refused because a node of an earlier version does not know the query parameter `undefined`. */
+export function knowsNoUndefined(error: unknown): boolean {
+  return (
+    error instanceof HalleyError && error.code === 'REQUEST_INVALID' && error.message.includes('"undefined"')
+  )
+}

@@ -1,9 +1,10 @@
 // Implements `client.object(…)`: calls and watches the methods of a class's instance. To nodes, a call is a get of the key `CLASS/ID` with
 // the payload `[method, ...arguments]`, and that is what a user signs.
 import { type Remote, remote, type Watched } from '@halley/aso/remote'
+import { markUndefined, withoutUndefined } from '@halley/model/arguments'
 import { Caller, type CallerInit } from './caller.ts'
 import { CLASSES_PATH } from './connection.ts'
-import { HalleyError } from './errors.ts'
+import { HalleyError, knowsNoUndefined } from './errors.ts'
 import { checkGuards, checkKey } from './limits.ts'
 import type { ObjectOptions } from './types.ts'
 import { hexOf } from './user.ts'
@@ -23,12 +24,20 @@ export class Instances {
   object<T>(name: string, id: string, options: ObjectOptions): Remote<T> {
     checkGuards(options, 'call')
     return remote({
-      call: async (method, args) => this.#call(name, requestOf(name, id, method, args), options),
+      call: async (method, args) => {
+        const [request, earlier] = requestsOf(name, id, method, args)
+        try {
+          return await this.#call(name, request, options)
+        } catch (error) {
+          if (earlier === undefined || !knowsNoUndefined(error)) throw error
+          return this.#call(name, earlier, options)
+        }
+      },
       watch: (method, args) =>
         this.#caller.watch<{ readonly value?: unknown; readonly error?: HalleyError }>({
           request: () => {
-            const { path, body, signed } = requestOf(name, id, method, args)
-            return { path: `${path}?args=${encodeURIComponent(JSON.stringify(body))}`, signed }
+            const [request, earlier] = requestsOf(name, id, method, args)
+            return { ...watchOf(request), earlier: earlier && watchOf(earlier) }
           },
           initial: {},
           decode: ({ value }) => ({ value: fromJson(value) }),
@@ -39,12 +48,11 @@ export class Instances {
 
   async #call(
     name: string,
-    { path, body, signed }: ReturnType<typeof requestOf>,
+    { path, query, body, signed }: CallRequest,
     { wait, signal }: ObjectOptions
   ): Promise<unknown> {
-    const query =
-      wait === undefined ? '' : `?wait=${encodeURIComponent(typeof wait === 'number' ? `${wait}ms` : wait)}`
-    const reply = await this.#caller.ask({ method: 'POST', path: path + query, body }, signed, {
+    const target = withQuery(path, { ...query, wait: typeof wait === 'number' ? `${wait}ms` : wait })
+    const reply = await this.#caller.ask({ method: 'POST', path: target, body }, signed, {
       isRepeatable: false,
       isUnhedged: this.#alwaysWritable.has(name),
       // Anonymous visitors share a token, so nodes require ids that the others cannot guess.
@@ -59,13 +67,47 @@ export class Instances {
   }
 }
 
+type CallRequest = ReturnType<typeof requestOf>
+
+/** The request and, if it has undefined arguments, the one for nodes of earlier versions. */
+function requestsOf(
+  name: string,
+  id: string,
+  method: string,
+  args: readonly unknown[]
+): [CallRequest, CallRequest?] {
+  const request = requestOf(name, id, method, args)
+  return args.includes(undefined) ? [request, requestOf(name, id, method, withoutUndefined(args))] : [request]
+}
+
 function requestOf(name: string, id: string, method: string, args: readonly unknown[]) {
   if (typeof name !== 'string' || name === '' || method === '')
     throw new HalleyError('REQUEST_INVALID', 'a call needs the names of a class and a method')
   checkKey(id)
   const key = `${name}/${id}`
   checkKey(key)
-  const body = toJson(args, 'the arguments', 'payload') as unknown[]
+  const absent = args.flatMap((arg, index) => (arg === undefined ? index : []))
+  const body = toJson(
+    args.map((arg) => arg ?? null),
+    'the arguments',
+    'payload'
+  ) as unknown[]
+  const payload = [
+    method,
+    ...markUndefined(body.map((json, index) => (args[index] === undefined ? undefined : json)))
+  ]
   const path = CLASSES_PATH + [name, id, method].map(encodeURIComponent).join('/')
-  return { path, body, signed: { op: 'get', key, payload: [method, ...body] } as const }
+  const query = absent.length === 0 ? {} : { undefined: absent.join() }
+  return { path, query, body, signed: { op: 'get', key, payload } as const }
+}
+
+function watchOf({ path, query, body, signed }: CallRequest) {
+  return { path: withQuery(path, { args: JSON.stringify(body), ...query }), signed }
+}
+
+function withQuery(path: string, query: Record<string, string | undefined>): string {
+  const parts = Object.entries(query).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
+  )
+  return parts.length === 0 ? path : `${path}?${parts.join('&')}`
 }

@@ -27,6 +27,7 @@ const source = (members = '') => `export default class Counter {
   read() { return this.count }
   even() { return this.count % 2 ? this.fail('NO_MAJORITY') : this.count }
   echo(...args) { return args }
+  kinds(...args) { return args.map(String).join() }
   who() { return [comet.caller.user ?? null, comet.caller.claims?.role ?? null] }
   fail(code?: string) { throw Object.assign(new Error('it failed, at length'), { code }) }
   spin() { for (;;) this.count = Math.abs(this.count) }
@@ -41,6 +42,7 @@ interface Counter {
   read(): number
   even(): number
   echo(...args: unknown[]): unknown[]
+  kinds(...args: unknown[]): string
   who(): unknown
   fail(code?: string): void
   spin(): void
@@ -114,19 +116,24 @@ test('classes', async (t) => {
     await t.test(`${name}: methods get their arguments and their user through every node`, async (t) => {
       const user = await createUser()
       const jwt = await provider.sign('ann', { role: 'usher' })
-      const args = [1n, new Uint8Array([1]), { $bytes: 'text' }, null, 'é']
+      const args = [1n, new Uint8Array([1]), { $bytes: 'text' }, { $undefined: true }, null, 'é']
       for (const [at, { url }] of proxies.entries()) {
         const as = (options: ClientOptions) =>
           connect(t, { nodes: url, ...options }).object<Counter>(name, 'a/é ?%')
         const signed = as({ user })
         assert.equal(await signed.add(), at + 1)
         assert.deepEqual(await signed.echo(...args), args)
+        assert.equal(await signed.kinds(undefined, null, undefined), 'undefined,null,undefined')
+        assert.deepEqual((await signed.kinds.watch(undefined, 1).next()).value, { value: 'undefined,1' })
         assert.deepEqual(await signed.who(), [user.id, null])
         assert.deepEqual((await signed.who.watch().next()).value, { value: [user.id, null] })
         assert.deepEqual(await as({ jwt }).who(), [`${ISSUER}#ann`, 'usher'])
         assert.deepEqual((await as({ jwt }).who.watch().next()).value, { value: [`${ISSUER}#ann`, 'usher'] })
       }
       assert.deepEqual((await curl(`POST /${name}/a/who?user=bob`, 'operator')).json.value, ['bob', null])
+      const kinds = `POST /${name}/a/kinds?undefined=1`
+      assert.equal((await curl(kinds, 'writer', '[null, null]')).json.value, 'null,undefined')
+      assert.equal(await refusal(kinds, 'writer', '[null, 1]'), '400 ARGUMENTS_INVALID')
       const expired = await provider.sign('ann', { exp: 1 })
       await assert.rejects(connect(t, { jwt: expired }).object<Counter>(name, 'a').who(), {
         code: 'JWT_EXPIRED'

@@ -176,6 +176,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     self: identity.id,
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
+    readByAll: () => driver.readByAll(),
     announce: () => driver.announce()
   })
   const stopClasses = async (): Promise<void> => stopping.abort()

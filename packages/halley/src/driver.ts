@@ -9,6 +9,7 @@ import {
   decodeMessage,
   encodeMessage,
   encodeMessageInPieces,
+  FIRST_RELEASE,
   FORMS,
   type GetRequest,
   type Key,
@@ -43,6 +44,7 @@ import { STOPPED_MIDWAY, STOPPING } from './errors.ts'
 import type { UntimedEvent } from './health/event-monitor.ts'
 import type { Refusals } from './health/refusals.ts'
 import { isWaitedFor, type RequestName, RequestTracer } from './health/request-tracer.ts'
+import { readByAll } from './versions.ts'
 import type { Poster } from './webhooks/poster.ts'
 
 export interface DriverInit extends HandlerParts {
@@ -193,6 +195,11 @@ export class Driver {
     const { versions } = this.#init.node.peers
     for (const { id, connected } of this.#network?.peers() ?? [])
       if (connected && versions.formsOf([id]) >= FORMS.classes) this.#announceTo(id)
+  }
+
+  /** The latest form that all members read. */
+  readByAll(): number {
+    return this.#network === undefined ? FIRST_RELEASE.forms : readByAll(this.#init.node, this.#network)
   }
 
   #announceTo(peer: NodeId): void {

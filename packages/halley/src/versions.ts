@@ -7,24 +7,32 @@ import type { Node } from '@halley/node'
 import manifest from '../package.json' with { type: 'json' }
 import type { ProgramsView } from './api.ts'
 
+type Peers = Pick<Network, 'self' | 'peers'>
+
 export const OWN_VERSION = ownPeerVersion(manifest.version)
 
 /** In a ring, all other members count, including those that are down. In the overlay, the connected nodes count. */
-export function programsView({ membership, peers }: Node, network: Network): ProgramsView {
+export function programsView(node: Node, network: Network): ProgramsView {
+  const { membership, peers } = node
   const others = othersOf(membership, network)
   const byVersion = Map.groupBy(others, (id) => JSON.stringify(peers.versions.of(id) ?? {}))
   return {
     ...OWN_VERSION,
-    readByAll: Math.min(OWN_VERSION.forms, peers.versions.formsOf(others)),
+    readByAll: readByAll(node, network),
     others: [...byVersion].map(([json, { length }]) => ({ ...JSON.parse(json), nodes: length }))
   }
+}
+
+/** The latest form that this node and those others read. */
+export function readByAll({ membership, peers }: Node, network: Peers): number {
+  return Math.min(OWN_VERSION.forms, peers.versions.formsOf(othersOf(membership, network)))
 }
 
 export function versionOf(peer: PeerVersion | undefined): { readonly version?: string } {
   return peer === undefined ? {} : { version: peer.version }
 }
 
-function othersOf(membership: Node['membership'], network: Network): readonly NodeId[] {
+function othersOf(membership: Node['membership'], network: Peers): readonly NodeId[] {
   if (membership === undefined) return network.peers().flatMap(({ id, connected }) => (connected ? [id] : []))
   return membership.members.flatMap(({ id, status }) =>
     id !== network.self && status === 'joined' ? [id] : []

@@ -5,6 +5,8 @@
 //   values/        states, payloads and replies: their types, their bytes, and their form in JSON
 //   wire/          messages and records as bytes
 //   collections/   a few data structures for the cores
+
+export * from './arguments.ts'
 export * from './attachments.ts'
 export * from './attempt.ts'
 export * from './bundle.ts'

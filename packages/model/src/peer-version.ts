@@ -60,7 +60,9 @@ export const FORMS = {
   /** Leaders keep the revisions that an import has raised. */
   raised: 22,
   /** A login whose claims are larger than SMALL_CLAIMS_BYTES. */
-  largeClaims: 23
+  largeClaims: 23,
+  /** The mark of an undefined argument, in calls and messages (arguments.ts). */
+  undefinedArguments: 24
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

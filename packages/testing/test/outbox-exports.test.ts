@@ -18,9 +18,10 @@ const ACCOUNT = await classCode(`import { comet, Refusal } from 'halley-dht/obje
       const amount = 1 + (this.sent % 9)
       this.balance -= amount
       comet.rows.put('to/' + to + '/' + String(++this.sent).padStart(5, '0'), amount)
-      comet.send('account/' + to, { context: amount }).deposit(amount, this.sent)
+      comet.send('account/' + to, { context: amount }).deposit(amount, undefined, this.sent)
     }
-    deposit(amount, number) {
+    deposit(amount, note, number) {
+      if (note !== undefined) this.isGarbled = true
       if (amount === 7) throw new Refusal('UNLUCKY')
       const from = 'from/' + comet.caller.object
       if (comet.rows.get(from) >= number) this.isOutOfOrder = true
@@ -42,6 +43,7 @@ interface Books {
   readonly sent: number
   readonly rows: number
   readonly isOutOfOrder?: true
+  readonly isGarbled?: true
   readonly reported?: unknown
 }
 
@@ -101,7 +103,9 @@ async function imported(network: TestNetwork, { objects, sends }: Awaited<Return
     books.reduce((sum, { balance }) => sum + balance, 0),
     1_000 * IDS.length
   )
-  assert.ok(books.every(({ sent, rows, isOutOfOrder }) => sent === rows && !isOutOfOrder))
+  assert.ok(
+    books.every(({ sent, rows, isOutOfOrder, isGarbled }) => sent === rows && !isOutOfOrder && !isGarbled)
+  )
   return books
 }
 

@@ -4,6 +4,8 @@
 // The sandbox gives the state the prototype under `halley.prototype`. So `this` is an instance of the class in every handler, and nothing
 // is copied.
 //
+// With `halley.strict`, the sandbox refuses instances of other classes that would lose their methods or private fields.
+//
 // A method that returns `this` does not reveal the fields that were `#private`.
 //
 // `methods` has an entry for each public method: [parameters, fewest arguments, most arguments, check]. `check` returns the index of the
@@ -40,6 +42,7 @@ export function adapt(Class, name, methods, fields) {
   }
 
   const run = (state, method, entry, args) => {
+    while (args.length > entry[2] && args.at(-1) === undefined) args.pop()
     const wrong = args.length < entry[1] || args.length > entry[2] ? -1 : entry[3]?.(args)
     if (wrong !== undefined)
       refuse('ARGUMENTS_INVALID', method + '(' + entry[0].join(', ') + ') ' + (wrong < 0
@@ -51,6 +54,7 @@ export function adapt(Class, name, methods, fields) {
 
   const object = {
     [Symbol.for('halley.prototype')]: own,
+    [Symbol.for('halley.strict')]: true,
     ...construction(Class, fields),
     onGet(caller) {
       const call = caller.payload
@@ -69,6 +73,8 @@ export function adapt(Class, name, methods, fields) {
       if (!received[method] && own.onMessage) return own.onMessage.call(this, message, caller)
       if (!received[method] || !senders[method].some((one) => one === '*' || one === message.class))
         refuse('SENDER_REFUSED', name + ' takes no message ' + method + ' from ' + (message.class ? 'the class ' + message.class : 'objects without a class') + '; see its static senders')
+      // A message omits the undefined arguments at its end.
+      while (message.args.length < received[method][1]) message.args.push(undefined)
       return run(this, method, received[method], message.args)
     },
     onUpdate: () => null

@@ -47,18 +47,20 @@ export class ArgumentChecks {
     const parameters = method.params
       .filter((one) => one.type !== 'Identifier' || one.name !== 'this')
       .map((one) => parameterOf(one, module))
-    const checks = parameters.map(({ type, isOptional, isRest }, index) => {
+    const mayBeOmitted = parameters.map(
+      ({ type, isOptional, isRest }) =>
+        !isRest &&
+        (isOptional || this.#alternatives(type, scope).some(({ node }) => node.type === 'TSUndefinedKeyword'))
+    )
+    const checks = parameters.map(({ type, isRest }, index) => {
       const value = isRest ? `a.slice(${index})` : `a[${index}]`
       const test = this.#test(type, value, scope)
-      // JSON has no undefined, so null stands for it, unless the type has a null of its own.
-      const admits = (keyword: Node['type']) =>
-        this.#alternatives(type, scope).some((one) => one.node.type === keyword)
-      const mayBeOmitted = !isRest && (isOptional || admits('TSUndefinedKeyword'))
-      const omit = mayBeOmitted && !admits('TSNullKeyword') ? `${value} ??= undefined;` : ''
-      if (test === ANY) return omit
-      return `${omit} if (${mayBeOmitted ? `${value} !== undefined && ` : ''}!(${test})) return ${index};`
+      if (test === ANY) return ''
+      if (!mayBeOmitted[index]) return `if (!(${test})) return ${index};`
+      // JSON has no undefined, so null stands for it where the type has no null.
+      return `if (${value} !== undefined && !(${test})) { if (${value} !== null) return ${index}; ${value} = undefined }`
     })
-    const fewest = parameters.findLastIndex(({ isOptional, isRest }) => !isOptional && !isRest) + 1
+    const fewest = parameters.findLastIndex(({ isRest }, index) => !mayBeOmitted[index] && !isRest) + 1
     const most = parameters.at(-1)?.isRest ? 'Infinity' : parameters.length
     const check = checks.some(Boolean) ? `(a) => { ${checks.join(' ')} }` : ''
     return `[${JSON.stringify(parameters.map(({ text }) => text))}, ${fewest}, ${most}, ${check}]`

@@ -16,6 +16,11 @@ export const METHOD_PATH = '/v1/classes/:class/:id/:method'
 
 const PATH = { class: 'name of the class', id: 'name of the instance', method: 'name of a public method' }
 
+const UNDEFINED_QUERY = {
+  undefined:
+    'the indices of the arguments that are `undefined`, such as `0,2`. The JSON has `null` in their places'
+}
+
 const CALL: RouteDescription = {
   does: `Calls a method of an instance of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the method throws has the status 422, its own \`code\` and \`message\`, and the name of the \`method\`.`,
   right: 'write',
@@ -23,11 +28,12 @@ const CALL: RouteDescription = {
   path: PATH,
   query: {
     wait: `how long to wait if the method replies later, such as \`60s\`, at most ${WAIT_MS / 60_000} minutes`,
+    ...UNDEFINED_QUERY,
     ...ACTING_QUERY
   },
   headers: {
     'Halley-Proof':
-      'a [user’s](client.md#users) signature of a get of the key `CLASS/ID`, with the payload `[method, ...arguments]`',
+      'a [user’s](client.md#users) signature of a get of the key `CLASS/ID`, with the payload `[method, ...arguments]`, in which `{"$undefined": true}` stands for `undefined`',
     ...JWT_HEADER,
     ...RETRY_HEADERS,
     'Idempotency-Key': `${RETRY_HEADERS['Idempotency-Key']}. With the right \`call\` and no user, it has to be a UUID or 32 hex digits`,
@@ -58,7 +64,7 @@ const WATCH_METHOD: RouteDescription = {
   does: 'Watches a method that only reads: sends its result, and then each different one, as server-sent events (`text/event-stream`).',
   isForVisitors: true,
   path: PATH,
-  query: { args: 'a JSON array of the arguments. Default: none', ...ACTING_QUERY },
+  query: { args: 'a JSON array of the arguments. Default: none', ...UNDEFINED_QUERY, ...ACTING_QUERY },
   headers: WATCH_HEADERS,
   answer: {
     value: 'the result',
@@ -101,8 +107,9 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
 
 async function callMethod(classes: Classes, call: Call): Promise<Answer> {
   const [name = '', id = '', method = ''] = call.params
-  const options = readCall(call)
-  const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body))
+  const query = readQuery(call)
+  const options = readCall(call, query)
+  const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
   try {
     const { value, ...work } = await classes.call(name, id, method, args, options)
     return { status: 200, body: { value: toJson(value), ...work } }
@@ -118,7 +125,7 @@ async function* resultsOf(
 ): AsyncGenerator<State, void, void> {
   const [name = '', id = '', method = ''] = call.params
   const query = readQuery(call)
-  const args = argumentsOf(parseStrictJson(query.args ?? '[]', 'the parameter "args"'))
+  const args = argumentsOf(parseStrictJson(query.args ?? '[]', 'the parameter "args"'), query)
   const results = classes.watch(name, id, method, args, { ...callerOptions(call, query), signal })
   try {
     for await (const { value = null, revision, error } of results) {
@@ -135,10 +142,9 @@ async function* resultsOf(
 /** A UUID, or as many hex digits. */
 const UNGUESSABLE = /^(?:[0-9a-f]-?){32,}$/i
 
-function readCall(call: Call): CallOptions {
+function readCall(call: Call, query: Record<string, string>): CallOptions {
   if ((call.headers['if-match'] ?? call.headers['if-none-match']) !== undefined)
     throw invalid('a call has no If-Match or If-None-Match; let the method check its condition, and throw')
-  const query = readQuery(call)
   const { wait } = query
   const options = {
     ...callerOptions(call, query),
@@ -162,9 +168,22 @@ function readCall(call: Call): CallOptions {
   return { ...options, requestId: call.id, isVisitor: true }
 }
 
-function argumentsOf(json: unknown): readonly Value[] {
-  if (Array.isArray(json)) return fromJson(json) as Value[]
-  throw new HalleyError('ARGUMENTS_INVALID', 'the arguments are a JSON array, such as [12] or [{"seat": 12}]')
+function argumentsOf(json: unknown, query: Record<string, string>): readonly (Value | undefined)[] {
+  if (!Array.isArray(json))
+    throw new HalleyError(
+      'ARGUMENTS_INVALID',
+      'the arguments are a JSON array, such as [12] or [{"seat": 12}]'
+    )
+  const args = fromJson(json) as (Value | undefined)[]
+  for (const index of query.undefined?.split(',') ?? []) {
+    if (!/^\d+$/.test(index) || args[Number(index)] !== null)
+      throw new HalleyError(
+        'ARGUMENTS_INVALID',
+        'the parameter `undefined` lists the indices of arguments that are null in the JSON, such as 0,2'
+      )
+    args[Number(index)] = undefined
+  }
+  return args
 }
 
 /** The error as the client may see it. A visitor learns nothing about the source of the class. */

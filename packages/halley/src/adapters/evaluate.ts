@@ -5,12 +5,17 @@ import {
   type Attachments,
   bareKey,
   type Coordinate,
+  classNameOf,
   codeLimits,
   decodeValue,
+  FORMS,
+  isPlainObject,
+  markUndefined,
   NO_USAGE,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
   RowTransaction,
+  unmarkUndefined,
   type Value
 } from '@halley/model'
 import type { Network } from '@halley/network'
@@ -26,16 +31,21 @@ import {
   willBeRerun
 } from '@halley/objects'
 import type {
+  Action,
   CallResult,
+  Failed,
+  Finished,
   Sandbox,
   SandboxEvent,
   Invocation as SandboxInvocation,
   Outcome as SandboxOutcome
 } from '@halley/sandbox'
+import { UNDEFINED } from '@halley/sandbox/values'
 import type { GetCache } from '../caches/get-cache.ts'
 import { type Counters, countInvocation } from '../counters.ts'
 import type { Logs } from '../logs.ts'
 import type { Operators } from '../operators.ts'
+import { readByAll } from '../versions.ts'
 import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
 import { outcomeOf, refused, usageOf, withRows } from './outcomes.ts'
 
@@ -53,6 +63,8 @@ export interface NodeFacts {
   readonly logs?: Logs | undefined
   /** The cache of gets. If absent, every handler runs. */
   readonly recollections?: GetCache | undefined
+  /** The latest form that all members read. Default: this node's own. */
+  readonly readByAll?: (() => number) | undefined
 }
 
 /** The parts of a node that run handlers. */
@@ -91,7 +103,16 @@ export function run(
     }
     return { type: 'sandbox.finished', turn: effect.turn, outcome }
   }
-  const facts = { id, address, coordinates, operators, logs, whereabouts, recollections: getCache }
+  const facts = {
+    id,
+    address,
+    coordinates,
+    operators,
+    logs,
+    whereabouts,
+    recollections: getCache,
+    readByAll: () => readByAll(node, network)
+  }
   const found = evaluate(sandbox, asked, facts)
   return found instanceof Promise ? found.then(answer) : answer(found)
 }
@@ -189,7 +210,7 @@ function translateOutcome(
     const suspended = toWaiting(sandbox, outcome, privileged)
     return 'chain' in suspended ? suspended : logRefusal(invocation, node, suspended)
   }
-  const translated = withRows(outcomeOf(outcome, invocation), rows)
+  const translated = withRows(outcomeOf(withMarks(outcome, node), invocation), rows)
   if (willBeRerun(invocation, translated) || invocation.isTrial) return translated
   // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
@@ -200,6 +221,20 @@ function translateOutcome(
   if (outcome.ok && outcome.repeatable && outcome.actions.length === 0)
     node.recollections?.note(invocation, node, result)
   return result
+}
+
+/** Marks the undefined arguments of messages. Any member may have to deliver one, so they stay null until all know the mark. */
+function withMarks(outcome: Finished | Failed, { readByAll }: NodeFacts): Finished | Failed {
+  if (!outcome.ok || !outcome.actions.some(({ type }) => type === 'send')) return outcome
+  const marked = (action: Action): Action => {
+    if (action.type !== 'send') return action
+    const args = markUndefined(
+      action.args.map((arg, index) => (action.undefinedAt?.includes(index) ? undefined : arg))
+    )
+    const isSame = args.every((arg, index) => arg === action.args[index])
+    return isSame || (readByAll?.() ?? Infinity) < FORMS.undefinedArguments ? action : { ...action, args }
+  }
+  return { ...outcome, actions: outcome.actions.map(marked) }
 }
 
 /** Logs why the outcome of a handler that ended without an error was refused. */
@@ -230,7 +265,7 @@ function toWaiting(
 }
 
 function eventOf(
-  { event, caller, payload, incoming, siblings, neighbors, timer, time, seed }: Invocation,
+  { event, source, caller, payload, incoming, siblings, neighbors, timer, time, seed }: Invocation,
   { whereabouts }: NodeFacts
 ): SandboxEvent {
   const { depth: _, proof: __, attempt: ___, login, ...cached } = caller
@@ -239,17 +274,29 @@ function eventOf(
     caller: {
       ...cached,
       ...(login?.claims === undefined ? {} : { claims: decodeValue(login.claims, 'the set of claims') }),
-      ...(payload === undefined ? {} : { payload: decodeValue(payload, 'the payload', PAYLOAD_BYTES) })
+      ...(payload === undefined ? {} : { payload: payloadOf(payload, source) })
     },
-    ...(incoming === undefined
-      ? {}
-      : { incoming: decodeValue(incoming, 'the incoming state', PLAIN_VALUE_BYTES) }),
+    ...(incoming === undefined ? {} : { incoming: incomingOf(incoming, event) }),
     ...(siblings === undefined ? {} : { siblings: siblings.map(siblingOf) }),
     ...(neighbors === undefined ? {} : { neighbors: describeNodes(neighbors, whereabouts) }),
     ...(timer === undefined ? {} : { timer: { ...timer } }),
     time,
     seed: seed()
   }
+}
+
+/** The payload of an instance is `[method, ...arguments]`. */
+function payloadOf(payload: Uint8Array, source: string): Value {
+  const value = decodeValue(payload, 'the payload', PAYLOAD_BYTES)
+  return Array.isArray(value) && classNameOf(source) !== undefined ? unmarkUndefined(value, UNDEFINED) : value
+}
+
+function incomingOf(incoming: Uint8Array, event: Invocation['event']): Value {
+  const value = decodeValue(incoming, 'the incoming state', PLAIN_VALUE_BYTES)
+  const isMail = event === 'message' || event === 'answer'
+  return isMail && isPlainObject(value) && Array.isArray(value.args)
+    ? { ...value, args: unmarkUndefined(value.args, UNDEFINED) }
+    : value
 }
 
 function siblingOf({ state, version, writtenAt }: MergedVersion): Value {

@@ -32,7 +32,7 @@ export interface Classes {
     name: string,
     id: string,
     method: string,
-    args?: readonly Value[],
+    args?: readonly (Value | undefined)[],
     options?: CallOptions
   ): Promise<CallResult>
   /**
@@ -43,7 +43,7 @@ export interface Classes {
     name: string,
     id: string,
     method: string,
-    args?: readonly Value[],
+    args?: readonly (Value | undefined)[],
     options?: Omit<WatchOptions, 'payload' | 'pin'>
   ): AsyncGenerator<Watched<Value> & Pick<CallResult, 'revision'>, void, void>
 }

@@ -3,15 +3,19 @@
 // catalog (catalog.ts). The object's coordinator creates or upgrades the instance if needed (objects/src/events/instance.ts).
 import {
   CodedError,
+  decodeValue,
   encodeValue,
+  FORMS,
   type InstanceTerms,
   instanceKey,
   LruMap,
+  markUndefined,
   type Rate,
   type Source,
   sourceOf,
   TokenBucket,
-  type Value
+  type Value,
+  withoutUndefined
 } from '@halley/model'
 import type { ClassResult } from '@halley/node'
 import { abortable } from '../abortable.ts'
@@ -30,6 +34,8 @@ const ADDRESSES = 10_000
 /** Errors that waiting cannot cure, so they end a watch. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
 
+type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
+
 export class Calls {
   readonly #parts: ClassParts
   readonly #catalog: Catalog
@@ -41,7 +47,8 @@ export class Calls {
   }
 
   readonly call: Classes['call'] = async (name, id, method, args = [], { isVisitor, ...options } = {}) => {
-    const { client, key, payload, terms } = await this.#prepare(name, id, method, args)
+    const payload = this.#payloadOf(method, args, options)
+    const { client, key, terms } = await this.#prepare(name, id)
     const get = (mode: InstanceTerms['mode']): Promise<GetResult> =>
       client.get(key, { ...options, payload }, { ...terms, mode })
     try {
@@ -58,15 +65,26 @@ export class Calls {
     }
   }
 
-  readonly watch: Classes['watch'] = (name, id, method, args, options) =>
-    abortable((signal) => this.#results(name, id, method, args, { ...options, signal }), options?.signal)
+  readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
+    // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
+    const payload = new Promise<Value>((resolve) => resolve(this.#payloadOf(method, args, options)))
+    payload.catch(() => 'the watch may never be read')
+    return abortable(
+      (signal) => this.#results(name, id, method, payload, { ...options, signal }),
+      options.signal
+    )
+  }
 
   async *#results(
-    ...[name, id, method, args = [], options]: Parameters<Classes['watch']>
+    name: string,
+    id: string,
+    method: string,
+    payload: Promise<Value>,
+    options: WatchOptions
   ): ReturnType<Classes['watch']> {
     let lastResult: { readonly value: Value } | undefined
     let hasFailed = false
-    for await (const change of this.#changes(name, id, method, args, options)) {
+    for await (const change of this.#changes(name, id, await payload, options)) {
       const { value = null, revision } = change
       if (change.error !== undefined) {
         const error = methodError(change.error, method)
@@ -82,11 +100,9 @@ export class Calls {
   }
 
   /** Restarts the watch with each new version of the class, because an instance that does not exist yet would not notice the deploy. */
-  async *#changes(
-    ...[name, id, method, args = [], options]: Parameters<Classes['watch']>
-  ): AsyncGenerator<Change> {
+  async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Change> {
     for (;;) {
-      const { client, key, payload, terms } = await this.#prepare(name, id, method, args)
+      const { client, key, terms } = await this.#prepare(name, id)
       const outdated = new AbortController()
       const check = (): void => {
         const record = this.#catalog.records.get(name)
@@ -104,18 +120,33 @@ export class Calls {
     }
   }
 
-  async #prepare(name: string, id: string, method: string, args: readonly Value[]) {
-    const key = checked(() => instanceKey(name, id))
+  /** A copy, because the caller may change the arguments while the call waits for the catalog. */
+  #payloadOf(
+    method: string,
+    args: readonly (Value | undefined)[],
+    { proof }: Pick<WatchOptions, 'proof'>
+  ): Value {
     if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
     if (!Array.isArray(args))
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
+    const isTooNew =
+      args.includes(undefined) && (this.#parts.readByAll?.() ?? Infinity) < FORMS.undefinedArguments
+    if (isTooNew && proof !== undefined)
+      throw new HalleyError(
+        'REQUEST_INVALID',
+        'a signed call cannot have "undefined" arguments until all nodes are upgraded'
+      )
+    const sent = isTooNew ? withoutUndefined(args) : markUndefined(args)
+    const copy = checked(() =>
+      decodeValue(encodeValue(sent, 'the arguments', Infinity), 'the arguments', Infinity)
+    )
+    return [method, ...(copy as Value[])]
+  }
+
+  async #prepare(name: string, id: string) {
+    const key = checked(() => instanceKey(name, id))
     const record = usable(name, await this.#catalog.find(name), this.#catalog.records)
-    return {
-      client: clientOf(this.#parts, record),
-      key,
-      payload: [method, ...args],
-      terms: targetOf(record, key)
-    }
+    return { client: clientOf(this.#parts, record), key, terms: targetOf(record, key) }
   }
 
   #chargeCreation({ code, message }: HalleyError, address: string | undefined): void {

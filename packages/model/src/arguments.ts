@@ -1,0 +1,36 @@
+// The arguments of a call or a message, as a value. Values have no `undefined`, so `{ $undefined: true }` stands for such an argument. An
+// argument that happens to look like that is wrapped once more: `{ $undefined: { $undefined: true } }`.
+//
+// The client shares this file, because users sign the marked arguments.
+
+/** Marks the undefined arguments. */
+export function markUndefined<T>(args: readonly (T | undefined)[]): (T | Mark)[] {
+  return Array.from(args, (arg) =>
+    arg === undefined ? { $undefined: true } : isMark(arg) ? { $undefined: arg } : arg
+  )
+}
+
+/** The inverse of `markUndefined`, with `absent` for `undefined`. */
+export function unmarkUndefined<T>(args: readonly T[], absent: T): T[] {
+  return args.map((arg) => (!isMark(arg) ? arg : arg.$undefined === true ? absent : (arg.$undefined as T)))
+}
+
+/** The arguments for nodes that know no marks: undefined ones are omitted at the end, and null before it. */
+export function withoutUndefined<T>(args: readonly (T | undefined)[]): (T | null)[] {
+  return Array.from(args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1), (arg) => arg ?? null)
+}
+
+type Mark = { readonly $undefined: true | Mark }
+
+/** No value is nested this deeply, and an argument may contain itself. */
+const LEVELS = 100
+
+function isMark(arg: unknown, level = 0): arg is Mark {
+  if (typeof arg !== 'object' || arg === null || !Object.hasOwn(arg, '$undefined') || level > LEVELS)
+    return false
+  const { $undefined: inner, ...others } = arg as { $undefined: unknown }
+  return (
+    Object.values(others).every((other) => other === undefined) &&
+    (inner === true || isMark(inner, level + 1))
+  )
+}
