@@ -30,7 +30,7 @@ describe('Halley: what the host offers beyond Comet', () => {
     )
   })
 
-  it('log(…): kept by the node that ran the handler, in order; of a handler that fails only why it did', async () => {
+  it('log(…): kept by the node that ran the handler, in order; of a handler that fails also why it did', async () => {
     const key = await deploy(
       here,
       'onGet ({ payload }) { comet.log("a", 1, { toString: () => "x" }); comet.log("b"); if (payload) throw new Error("no") }'
@@ -46,7 +46,7 @@ describe('Halley: what the host offers beyond Comet', () => {
     await codeOf(there.get(key, { payload: true }))
     assert.deepEqual(
       network.logs(key).map(({ failed }) => failed ?? false),
-      [false, false, true]
+      [false, false, false, false, true]
     )
   })
 

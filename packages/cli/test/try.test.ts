@@ -245,3 +245,13 @@ test('try gives an ordered object its --rows, and shows them if they change', as
   const { out, err } = await captured('try', file, 'sum', '--rows', '{"b": 2}')
   assert.match(out, /rows +\{"a":1,"b":2,"sum":3\} \(changed\)/, err)
 })
+
+test('try shows what a method has logged before it failed, and names the method', async (t) => {
+  const file = join(temporaryFolder(t), 'lot.ts')
+  await writeFile(
+    file,
+    'export default class { n = 0; recount() { console.log("counting"); for (;;) this.n++ } }'
+  )
+  const { err } = await captured('try', file, 'recount')
+  assert.match(err, /^log counting\n.*: recount /)
+})

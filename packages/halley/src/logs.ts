@@ -7,10 +7,11 @@
 //
 // Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones are dropped. If all objects together
 // have too many, the object that logged least recently loses its lines.
-import { bareKey } from '@halley/model'
+import { bareKey, type Failure } from '@halley/model'
 import type { Effect } from '@halley/node'
 import type { Invocation } from '@halley/objects'
 import type { Outcome } from '@halley/sandbox'
+import { methodOf, namedFailure } from './adapters/method-names.ts'
 import type { Logged, LogLine } from './requests.ts'
 
 /** Lines of one object, at most. */
@@ -50,17 +51,27 @@ export class Logs {
     this.#onLine = onLine
   }
 
-  /** Adds the lines of a handler that has ended, or the reason of its failure. */
-  heard(key: string, event: Invocation['event'], outcome: Outcome): void {
-    if (!outcome.ok) return this.rejected({ key, event, failure: outcome.error })
-    if (outcome.chain !== undefined) return
-    for (const action of outcome.actions)
-      if (action.type === 'log') this.#add(key, { event, text: action.text })
+  /** Adds the lines of a handler that has ended, and the reason if it has failed. @param invocation tells which method it was */
+  heard(key: string, event: Invocation['event'], outcome: Outcome, invocation?: Invocation): void {
+    if (outcome.ok && outcome.chain !== undefined) return
+    const lines = outcome.ok
+      ? outcome.actions.flatMap((action) => (action.type === 'log' ? action.text : []))
+      : (outcome.logs ?? [])
+    if (outcome.ok && lines.length === 0) return
+    const source = sourceOf(event, invocation)
+    for (const text of lines) this.#add(key, { ...source, text })
+    if (!outcome.ok)
+      this.#addFailure(key, source, invocation ? namedFailure(outcome.error, invocation) : outcome.error)
   }
 
   /** Adds the reason why a handler's outcome was refused. */
-  rejected({ key, event, failure }: Pick<Rejected, 'key' | 'event' | 'failure'>): void {
-    this.#add(key, { event, text: `${failure.code}: ${failure.message}`, failed: true })
+  rejected({
+    key,
+    event,
+    failure,
+    invocation
+  }: Pick<Rejected, 'key' | 'event' | 'failure' | 'invocation'>): void {
+    this.#addFailure(key, sourceOf(event, invocation), failure)
   }
 
   /** The lines of an object after the one with this number. */
@@ -70,7 +81,11 @@ export class Logs {
     return { lines: log.lines.filter(({ seq }) => seq > after), lost: log.lostUpTo > after }
   }
 
-  #add(key: string, entry: Pick<LogLine, 'event' | 'text' | 'failed'>): void {
+  #addFailure(key: string, source: Source, { code, message }: Failure): void {
+    this.#add(key, { ...source, text: `${code}: ${message}`, failed: true })
+  }
+
+  #add(key: string, entry: Pick<LogLine, 'event' | 'method' | 'text' | 'failed'>): void {
     const at = this.#now()
     // Numbers follow the clock, so that a reader can continue after a restart of the node.
     this.#lastSeq = Math.max(this.#lastSeq + 1, at * 1_000)
@@ -107,6 +122,13 @@ export class Logs {
     log.characters += characters
     this.#characters += characters
   }
+}
+
+type Source = Pick<LogLine, 'event' | 'method'>
+
+function sourceOf(event: string, invocation: Invocation | undefined): Source {
+  const method = invocation && methodOf(invocation)
+  return method === undefined ? { event } : { event, method }
 }
 
 function sizeOf({ text }: Pick<LogLine, 'text'>): number {

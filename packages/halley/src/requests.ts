@@ -126,6 +126,8 @@ export interface LogLine {
   readonly at: number
   /** The kind of event: `get`, `put`, `timer` and so on. */
   readonly event: string
+  /** For a call or a message of an instance: the method. */
+  readonly method?: string
   /** As the object wrote it: it may hold any character. */
   readonly text: string
   /** The handler failed, and this is why. */

@@ -53,9 +53,9 @@ it('a handler that waited is logged when it finishes, and so is one that failed'
   assert.deepEqual(textsOf(logs, 'k'), [])
   logs.heard('k', 'get', finished('late'))
   const error = { code: 'HANDLER_THREW', message: 'onTimer threw' } as const
-  logs.heard('k', 'timer', { ok: false, error, usage: USAGE })
-  const [late, failed] = logs.read('k').lines
-  assert.equal(late?.text, 'late')
+  logs.heard('k', 'timer', { ok: false, error, logs: ['before'], usage: USAGE })
+  const [late, before, failed] = logs.read('k').lines
+  assert.deepEqual([late?.text, before?.text], ['late', 'before'])
   assert.deepEqual(
     [failed?.event, failed?.text, failed?.failed],
     ['timer', 'HANDLER_THREW: onTimer threw', true]

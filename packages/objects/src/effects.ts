@@ -32,6 +32,8 @@ export type ObjectsEffect =
       readonly key: Key
       readonly event: Invocation['event']
       readonly failure: Failure
+      /** Tells the log which method it was. */
+      readonly invocation?: Invocation
     }
   | CallEffect
   /** The event's replies to earlier callers, addressed by their capabilities. Emitted once the event's write is durable. */

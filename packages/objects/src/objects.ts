@@ -618,8 +618,9 @@ function uncertainWrite({ message }: Failure): Failure {
   }
 }
 
-function violationEffect(turn: number, { key, event }: Invocation, failure: Failure): ObjectsEffect {
-  return { type: 'sandbox.rejected', turn, key, event, failure }
+function violationEffect(turn: number, invocation: Invocation, failure: Failure): ObjectsEffect {
+  const { key, event } = invocation
+  return { type: 'sandbox.rejected', turn, key, event, failure, invocation }
 }
 
 /**

@@ -111,6 +111,7 @@ describe('what handlers log', () => {
     assert.deepEqual(said, [
       [coordinator, 'put', `made at ${coordinator}`, undefined],
       [coordinator, 'get', 'asked for tea', undefined],
+      [coordinator, 'get', 'asked for trouble', undefined],
       [coordinator, 'get', 'HANDLER_THREW: onGet threw E', true]
     ])
     assert.deepEqual(network.logs('other'), [])

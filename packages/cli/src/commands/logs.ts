@@ -107,8 +107,11 @@ function inOrderOfTime(lines: readonly (readonly NodeLine[])[]): NodeLine[] {
 }
 
 /** @param source the node or the object that the line is from, if that is not obvious */
-export function showLogged({ at, event, text, failed }: Omit<LogLine, 'seq'>, source?: string): string {
+export function showLogged(
+  { at, event, method, text, failed }: Omit<LogLine, 'seq'>,
+  source?: string
+): string {
   const where = source === undefined ? '' : ` ${source}`
   const what = failed === true ? 'failed: ' : ''
-  return `${new Date(at).toISOString()}${where} ${event.padEnd(6)} ${what}${printableLine(text)}`
+  return `${new Date(at).toISOString()}${where} ${printableLine(method ?? event).padEnd(6)} ${what}${printableLine(text)}`
 }

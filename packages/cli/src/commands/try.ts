@@ -132,6 +132,9 @@ async function tryFile(file: string, options: TryCommand, terminal: Terminal): P
         if (version instanceof CliError) throw version
         terminal.out(await report(sandbox, version, file, options, DEFAULT_LIMITS))
       } catch (error) {
+        if (error instanceof CliError && options.json !== true)
+          for (const line of (error.details.logs ?? []) as string[])
+            terminal.err(`log ${printableLine(line)}`)
         // With --watch, the user can correct the file and save it again.
         if (options.watch !== true) throw error
         terminal.err(explain(error, options.json === true))

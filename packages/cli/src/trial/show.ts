@@ -48,17 +48,26 @@ export function show(
   ].join('\n')
 }
 
-export function failure(main: string, { error, usage }: Failed): CliError {
+export function failure(main: string, { error, logs, usage }: Failed): CliError {
   const { code, message, ...details } = error
   const { line, column } = details
   const file = fileOf(main, details.file)
   const place = line === undefined ? file : `${file}:${line}${column === undefined ? '' : `:${column}`}`
-  return new CliError(code, `${place}: ${withoutOrigin(message, details)}`, { ...details, file, usage })
+  return new CliError(code, `${place}: ${withoutOrigin(message, details)}`, {
+    ...details,
+    file,
+    usage,
+    ...(logs && { logs })
+  })
 }
 
 /** The error as the caller of the method would get it from a node. */
 export function methodFailure(file: string, failed: Failed, method: string): CliError {
-  if (failed.error.code !== 'HANDLER_THREW') return failure(file, failed)
+  const { error, logs, usage } = failed
+  if (error.code !== 'HANDLER_THREW') {
+    const message = error.message.replace(/(?<=^|^what )on(?:Get|Message)\b/, () => method)
+    return failure(file, { ...failed, error: { ...error, message, handler: method } })
+  }
   const {
     code: _,
     handler: __,
@@ -66,8 +75,8 @@ export function methodFailure(file: string, failed: Failed, method: string): Cli
     thrown = 'METHOD_THREW',
     thrownMessage = message,
     ...details
-  } = failed.error
-  return new CliError(thrown, thrownMessage, { ...details, method, usage: failed.usage })
+  } = error
+  return new CliError(thrown, thrownMessage, { ...details, method, usage, ...(logs && { logs }) })
 }
 
 /** The same error with its position in the file, if it comes from the code of the object. */

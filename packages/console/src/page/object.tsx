@@ -581,10 +581,10 @@ function Log({ name }: { readonly name: string }) {
         </p>
       )}
       <ol class="log">
-        {lines.toReversed().map(({ seq, at, event, text, failed }) => (
+        {lines.toReversed().map(({ seq, at, event, method, text, failed }) => (
           <li key={seq} class={failed ? 'failed' : ''}>
             <time dateTime={new Date(at).toISOString()}>{new Date(at).toLocaleTimeString()}</time>{' '}
-            <b>{event}</b> <bdi>{printable(text)}</bdi>
+            <b>{printable(method ?? event)}</b> <bdi>{printable(text)}</bdi>
           </li>
         ))}
       </ol>

@@ -231,7 +231,7 @@ const LOGS: RouteDescription = {
   answer: {
     node: 'id of this node',
     lines:
-      'of each: `seq`, `at` (milliseconds since 1970), `event`, `text`, and `failed: true` if the handler failed',
+      'of each: `seq`, `at` (milliseconds since 1970), `event`, the `method` of a class, `text`, and `failed: true` if the handler failed',
     lost: 'whether lines after `after` were dropped, because there were too many'
   },
   errors: ['a key'],

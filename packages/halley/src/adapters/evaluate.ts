@@ -47,6 +47,7 @@ import type { Logs } from '../logs.ts'
 import type { Operators } from '../operators.ts'
 import { readByAll } from '../versions.ts'
 import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
+import { namedFailure } from './method-names.ts'
 import { outcomeOf, refused, usageOf, withRows } from './outcomes.ts'
 
 /** What handlers may know about the node that runs them. */
@@ -201,12 +202,9 @@ function translateOutcome(
   outcome: SandboxOutcome,
   rows?: RowTransaction
 ): Outcome | Waiting {
-  const { key, event, hash, signature, withholdLocal } = invocation
+  const { key, event, hash, signature } = invocation
   const privileged = node.operators?.hasSigned(hash, signature) === true
   if (outcome.ok && outcome.chain !== undefined) {
-    // A handler that runs optimistically at the client's node (the `direct` way, with `local` withheld) may not wait for the network. The
-    // coordinator runs it again, so this run is not logged.
-    if (withholdLocal !== true) node.logs?.heard(key, event, outcome)
     const suspended = toWaiting(sandbox, outcome, privileged)
     return 'chain' in suspended ? suspended : logRefusal(invocation, node, suspended)
   }
@@ -215,8 +213,11 @@ function translateOutcome(
   // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
     return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })
-  node.logs?.heard(key, event, outcome)
-  if (!translated.ok) return outcome.ok ? logRefusal(invocation, node, translated) : translated
+  node.logs?.heard(key, event, outcome, invocation)
+  if (!translated.ok)
+    return outcome.ok
+      ? logRefusal(invocation, node, translated)
+      : { ...translated, failure: namedFailure(translated.failure, invocation) }
   const result = privileged ? { ...translated, privileged } : translated
   if (outcome.ok && outcome.repeatable && outcome.actions.length === 0)
     node.recollections?.note(invocation, node, result)
@@ -237,10 +238,13 @@ function withMarks(outcome: Finished | Failed, { readByAll }: NodeFacts): Finish
   return { ...outcome, actions: outcome.actions.map(marked) }
 }
 
-/** Logs why the outcome of a handler that ended without an error was refused. */
-function logRefusal({ key, event }: Invocation, { logs }: NodeFacts, outcome: Outcome): Outcome {
-  if (!outcome.ok) logs?.rejected({ key, event, failure: outcome.failure })
-  return outcome
+/** Names the method in a failure, and logs the failure. */
+function logRefusal(invocation: Invocation, { logs }: NodeFacts, outcome: Outcome): Outcome {
+  if (outcome.ok) return outcome
+  const { key, event } = invocation
+  const failure = namedFailure(outcome.failure, invocation)
+  logs?.rejected({ key, event, failure, invocation })
+  return { ...outcome, failure }
 }
 
 function toWaiting(

@@ -1,0 +1,55 @@
+// The sandbox runs every method of a class as `onGet`, or as `onMessage`, which the author never wrote. So errors and log lines get the name
+// of the method here.
+import {
+  classNameOf,
+  decodeValue,
+  type Failure,
+  isPlainObject,
+  ModelError,
+  NOT_THE_HANDLERS_FAULT,
+  PLAIN_VALUE_BYTES
+} from '@halley/model'
+import type { Invocation } from '@halley/objects'
+
+/** The name comes from the caller, who may have made it up. */
+const NAME_CHARACTERS = 64
+
+/** The method that an invocation calls, if it is a call or a message for an instance. */
+export function methodOf({ event, source, payload, incoming }: Invocation): string | undefined {
+  const input = event === 'get' ? payload : event === 'message' ? incoming : undefined
+  if (input === undefined || classNameOf(source) === undefined) return undefined
+  try {
+    const call = decodeValue(input, 'the call', PLAIN_VALUE_BYTES)
+    const method = Array.isArray(call) ? call[0] : event === 'message' && isPlainObject(call) && call.method
+    return typeof method === 'string' ? method.slice(0, NAME_CHARACTERS).toWellFormed() : undefined
+  } catch (error) {
+    // The invocation fails with the same error.
+    if (error instanceof ModelError) return undefined
+    throw error
+  }
+}
+
+/** The failure of an invocation, in the terms of the class that it ran. */
+export function namedFailure(failure: Failure, invocation: Invocation): Failure {
+  const { event, source } = invocation
+  if (classNameOf(source) === undefined || !isOfTheCode(failure)) return failure
+  const { message, details } = failure
+  const stack = typeof details?.stack === 'string' ? { stack: details.stack.replace(ADAPTER_FRAMES, '') } : {}
+  const method = methodOf(invocation)
+  if (method === undefined) {
+    const named = event === 'put' ? message.replace(/^onPut\b/, 'the constructor or onPut') : message
+    return { ...failure, message: named, ...(details && { details: { ...details, ...stack } }) }
+  }
+  const named = HANDLER.test(message) ? message.replace(HANDLER, () => method) : `${method}: ${message}`
+  return { ...failure, message: named, details: { ...details, ...stack, handler: method } }
+}
+
+/** Whether the failure says something about the code, and not only about the node. */
+function isOfTheCode({ code }: Failure): boolean {
+  return !NOT_THE_HANDLERS_FAULT.has(code)
+}
+
+/** Where the sandbox's messages name the handler. */
+const HANDLER = /(?<=^|^what |^reading the input of )on(?:Get|Message)\b/
+
+const ADAPTER_FRAMES = /^.*\(generated code\)$\n?/gm
