@@ -62,6 +62,8 @@ export interface Commit {
   readonly formerN?: number
   /** The change was made by a get. Such an object is read through its coordinator, so some copies may be written late. */
   readonly byGet?: true
+  /** The visitor whose call made the change. It is charged for the storage (shares.ts). */
+  readonly visitor?: string
   /** The messages and webhooks of an ordered object. */
   readonly sending?: Sending
   /** The replica-local state. Null deletes it. */

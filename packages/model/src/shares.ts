@@ -1,6 +1,9 @@
 // Fair sharing of a node's resources among client addresses. There is no fixed cap per address, because a proxy or a benchmark legitimately
 // uses most of a node from one address. An address is throttled only when the resource runs short.
 
+import { LruMap } from './collections/lru-map.ts'
+import type { Failure } from './failure.ts'
+
 /** Who is charged for a client: its IPv4 address, or its IPv6 /64, because one machine can use any address of its /64. */
 export type Source = string
 
@@ -48,5 +51,41 @@ export class Quota {
     this.#used += amount
     if (held === 0) this.#held.delete(source)
     else this.#held.set(source, held)
+  }
+}
+
+/** Who is charged for the storage that a page's request adds: the user who has signed in, or else the source. */
+export type Visitor = string
+
+/** A limit of storage, and what is used of it before a write. */
+export interface StorageUse {
+  readonly used: number
+  readonly allowed: number
+}
+
+/** The visitors whose shares are remembered. */
+const VISITORS = 16_384
+
+/** The net bytes that each visitor has added since the node started. As in a Quota, they may reach four times what is still free. */
+export class StorageShares {
+  readonly #added = new LruMap<Visitor, number>(VISITORS)
+
+  /** Whether the visitor may add the bytes, if so many are free before. */
+  admits(visitor: Visitor, bytes: number, free: number): boolean {
+    return bytes <= 0 || (this.#added.get(visitor) ?? 0) + bytes <= 4 * (free - bytes)
+  }
+
+  /** A write that exceeds the limit itself is left to the check of that limit. */
+  refusal(visitor: Visitor, bytes: number, { used, allowed }: StorageUse): Failure | undefined {
+    // What the visitor has added may have expired since, or others may have deleted it.
+    if ((this.#added.get(visitor) ?? 0) > used) this.#added.set(visitor, used)
+    if (used + bytes > allowed || this.admits(visitor, bytes, allowed - used)) return undefined
+    const message = `the storage is nearly full, and ${visitor} has used up its share; others can still write. Shrinking and deleting are always possible`
+    return { code: 'STORAGE_EXCEEDED', message, details: { used: used + bytes, allowed, share: 'visitor' } }
+  }
+
+  /** A negative number releases. */
+  add(visitor: Visitor, bytes: number): void {
+    if (bytes !== 0) this.#added.set(visitor, Math.max(0, (this.#added.get(visitor) ?? 0) + bytes))
   }
 }

@@ -63,11 +63,18 @@ const ABANDONED: ClientResponse = {
   failure: { code: 'TIMEOUT', message: 'the client waits no longer; a write may or may not have been made' }
 }
 
-const { storesRefused, storageFull, ownersFull, ticksBegun, ticksPutOff } = REPLICATION_COUNTS
+const { storesRefused, storageFull, ownersFull, visitorsFull, ticksBegun, ticksPutOff } = REPLICATION_COUNTS
 
 export class Ordered {
   /** What replication counts for always-writable objects. The node reports the sums. */
-  readonly counts = new Counts({ storesRefused, storageFull, ownersFull, ticksBegun, ticksPutOff })
+  readonly counts = new Counts({
+    storesRefused,
+    storageFull,
+    ownersFull,
+    visitorsFull,
+    ticksBegun,
+    ticksPutOff
+  })
   readonly order: Order
   readonly #init: OrderedInit
   readonly #events = new TransitMap<number, OrderedEvent>()
@@ -230,7 +237,8 @@ export class Ordered {
 
   #countRefusal({ code, details }: Failure): void {
     if (code !== 'STORAGE_EXCEEDED') return
-    this.counts.add(details?.allowed === this.#init.options.storageBytes ? 'storageFull' : 'ownersFull')
+    if (details?.share === 'visitor') this.counts.add('visitorsFull')
+    else this.counts.add(details?.allowed === this.#init.options.storageBytes ? 'storageFull' : 'ownersFull')
   }
 }
 

@@ -36,6 +36,7 @@ import type { Debt } from './budgets/debts.ts'
 import { bytesOf, priceOf } from './budgets/price.ts'
 import { Refusals } from './budgets/refusals.ts'
 import { BUDGET_EXCEEDED, Spending } from './budgets/spending.ts'
+import { Visitors } from './budgets/visitors.ts'
 import { WritingMethods } from './budgets/writing-methods.ts'
 import type { CallResult, Waiting } from './calls.ts'
 import { Chains } from './chains.ts'
@@ -103,6 +104,7 @@ export class Objects {
   readonly #chains: Chains
   readonly spending: Spending
   readonly #refusals = new Refusals()
+  readonly #visitors = new Visitors()
   readonly #writingMethods = new WritingMethods()
   #now: Millis = 0
   /** When the process last resumed after a pause. */
@@ -135,6 +137,7 @@ export class Objects {
       startedAt: now,
       options: this.#init.options,
       target: 'instance' in request ? undefined : this.#init.classOf?.(request.key),
+      visitor: this.#visitors.of(request, caller),
       isWritingCall,
       seenChanges,
       phase: 'reading',
@@ -473,6 +476,7 @@ export class Objects {
       quorum,
       ...(record.siblings.length > 0 && formerQuorum.n > quorum.n ? { formerN: formerQuorum.n } : {}),
       ...(turn.request.op === 'get' ? { byGet: true as const } : {}),
+      ...(turn.visitor === undefined ? {} : { visitor: turn.visitor }),
       ...(attached.length > 0 ? { attached } : {}),
       ...(sending === undefined ? {} : { sending }),
       ...packedLocal(turn.ctx as EventContext, edits, local, ticks)

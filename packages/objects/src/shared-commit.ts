@@ -101,7 +101,7 @@ export class SharedCommit {
    * @param read what the turn has read from replicas, without the changes of earlier members
    */
   add(
-    { base, edits, local, at, byGet }: Commit,
+    { base, edits, local, at, byGet, visitor }: Commit,
     read: ObjectRecord,
     actor: Actor = ''
   ): { readonly record: ObjectRecord; readonly dots: readonly Dot[] } {
@@ -110,6 +110,8 @@ export class SharedCommit {
     const { byGet: allByGet, ...before } = this.commit
     const firstDot = before.firstDot ?? dots[0]
     this.commit = {
+      // The first visitor pays for all. If it is refused, each member runs again alone.
+      ...(visitor !== undefined && { visitor }),
       ...before,
       base: mergeToFit(before.base, read),
       edits: [...before.edits, ...edits],

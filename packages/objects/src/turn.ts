@@ -58,6 +58,8 @@ export interface Turn {
   readonly id: number
   readonly request: TurnRequest
   readonly caller: Caller
+  /** Who is charged for the storage that the event adds, if it is a visitor's call. */
+  readonly visitor?: string | undefined
   readonly startedAt: Millis
   readonly options: TimersOptions & EventContext['options']
   /** Looked up once, so that all steps see the same. */

@@ -223,6 +223,7 @@ export class Replication {
     this.#ownedRequests = new OwnedRequests({
       ...requestParts,
       verifier,
+      storage: this.#background.storage,
       handoff: this.#background.handoff,
       read: (turn, key, scope) => this.read(turn, key, scope, now())
     })

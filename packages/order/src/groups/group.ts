@@ -1,6 +1,6 @@
 // This node's seat (its membership) in one Raft group. While the node is the leader, the seat also runs the group's service, which serves
 // objects, and its steward, which changes the members. After a start, the messages of elections pass through its probation.
-import type { ClusterClocks, Millis, NodeId, Prng } from '@halley/model'
+import type { ClusterClocks, Millis, NodeId, Prng, StorageShares } from '@halley/model'
 import type { Journal, Pair } from '../disk/journal.ts'
 import { type Founding, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
 import type { GroupStatus, NoteBody, Send } from '../notes.ts'
@@ -46,6 +46,8 @@ export interface GroupInit extends SharedParts {
   readonly journal: Journal
   /** Reads a key of the replicated state in the node's other groups. Storage limits count all groups together. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
+  /** What visitors have added to all groups that this node leads. */
+  readonly visitors: StorageShares
   /** Requests a call of `flush`. */
   readonly touched: () => void
 }

@@ -8,7 +8,7 @@
 //                                    remains ──an invitation, or the group serves──► purged
 //
 // Only a founding or a recovery creates a group. An invitation creates an empty seat, which has no vote until the leader gives it one.
-import { type Millis, type NodeId, sha256, under } from '@halley/model'
+import { type Millis, type NodeId, StorageShares, sha256, under } from '@halley/model'
 import { type Change, type Disk, Journal } from '../disk/journal.ts'
 import {
   CHECKPOINT,
@@ -49,6 +49,7 @@ const PURGE_BATCH = 2_000
 export class Seats {
   readonly journal: Journal
   readonly #init: SeatsInit
+  readonly #visitors = new StorageShares()
   readonly #places = new Map<number, Place>()
   readonly #touched = new Set<number>()
   /** Groups that were flushed while the disk was busy. Their new entries are sent when it takes its next batch. */
@@ -320,6 +321,7 @@ export class Seats {
       seat,
       log,
       journal: this.journal,
+      visitors: this.#visitors,
       elsewhere: (key) => others().flatMap((group) => group.read(key) ?? []),
       touched: () => this.#touched.add(index)
     })

@@ -389,7 +389,7 @@ export class Service {
   #commit(
     run: Run,
     request: EventRequest,
-    { key, base, edits, attached }: Commit
+    { key, base, edits, attached, visitor }: Commit
   ): ReturnType<OrderedEvent['commit']> {
     const found = this.#load(request)
     if ('code' in found) return found
@@ -404,7 +404,8 @@ export class Service {
     const life = staged && { born: staged.version.born }
     const version = this.#store.next({ ...content, ...life })
     const draft = { key, before, after: version.kind === 'value' ? version : undefined, attached, staged }
-    const failure = this.#misread(run, key) ?? this.#readOrRetire(() => this.#store.roomFailure(draft))
+    const failure =
+      this.#misread(run, key) ?? this.#readOrRetire(() => this.#store.roomFailure(draft, visitor))
     if (failure !== undefined) return failure
     run.draft = draft
     return { record: this.#store.recordOf(version), dots: [version.dot] }

@@ -19,10 +19,12 @@ import {
   ROWS_TABLE,
   revisionAt,
   type Sibling,
+  type StorageShares,
   siblingBytes,
   textKey,
   under,
-  VALUE_BYTES
+  VALUE_BYTES,
+  type Visitor
 } from '@halley/model'
 import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -48,6 +50,7 @@ export interface StoreInit extends GroupClockInit {
   readonly options: OrderOptions
   /** The values that the node's other groups have under a key of the state. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
+  readonly visitors: StorageShares
   /** Why the members' disks cannot take these changes, if so. */
   readonly diskFailure: (changes: readonly Change[], shrinks: boolean) => Failure | undefined
   /** An entry is about to change these attachments. */
@@ -188,9 +191,9 @@ export class Store {
     this.#init.changed(draft.key, wakeTime(draft.after))
   }
 
-  /** Why there is no room for the draft, if so. */
-  roomFailure(draft: Draft): Failure | undefined {
-    const { options, groups, elsewhere, diskFailure } = this.#init
+  /** Why there is no room for the draft, if so. Otherwise the visitor is charged for it. */
+  roomFailure(draft: Draft, visitor?: Visitor): Failure | undefined {
+    const { options, groups, elsewhere, diskFailure, visitors } = this.#init
     const growths = this.#growthOf(draft)
     if (draft.after !== undefined) {
       const failure = diskFailure(
@@ -204,13 +207,25 @@ export class Store {
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
       const here = countOf(this.view.read(key)) + growth
       // While no group has more than its share, the node as a whole is within the limit.
-      if (growth <= 0 || here <= allowed / groups) continue
+      const free = allowed / groups - here + growth
+      if (
+        growth <= 0 ||
+        (growth <= free && (visitor === undefined || visitors.admits(visitor, growth, free)))
+      )
+        continue
       const used = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
-      if (used <= allowed) continue
-      const whose = isAll ? 'ordered objects' : 'the ordered objects of this owner'
-      const message = `${whose} would take ${used} bytes at the leader's node; ${allowed} are allowed`
-      return { code: 'STORAGE_EXCEEDED', message, details: { used, allowed } }
+      if (used > allowed && growth > free) {
+        const whose = isAll ? 'ordered objects' : 'the ordered objects of this owner'
+        const message = `${whose} would take ${used} bytes at the leader's node; ${allowed} are allowed`
+        return { code: 'STORAGE_EXCEEDED', message, details: { used, allowed } }
+      }
+      const failure =
+        visitor === undefined
+          ? undefined
+          : visitors.refusal(visitor, growth, { used: used - growth, allowed })
+      if (failure !== undefined) return failure
     }
+    if (visitor !== undefined) visitors.add(visitor, growths.get(KEYS.usage) ?? 0)
     return undefined
   }
 

@@ -128,7 +128,7 @@ export class Writes {
 
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
     const { self, strict, isDown, handoff, replica, counts, emit } = this.#init
-    const { key, base, edits, firstDot, local, quorum } = commit
+    const { key, base, edits, firstDot, local, quorum, visitor } = commit
     const failure = this.#wasPausedTooLong(commit)
       ? PAUSED_TOO_LONG
       : this.#tooLargeForOlderNodes(commit, list)
@@ -144,6 +144,7 @@ export class Writes {
       record: base,
       edits,
       ...(firstDot === undefined ? {} : { firstDot }),
+      ...(visitor === undefined ? {} : { visitor }),
       ...(local === undefined ? {} : { local }),
       ...(hint === undefined ? {} : { hint })
     }

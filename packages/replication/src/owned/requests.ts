@@ -19,6 +19,7 @@ import {
   type ReadObject,
   type ReadScope,
   type SignedEntry,
+  sourceOf,
   TransitMap
 } from '@halley/model'
 import { QuorumWrite, quorumUnmet, type Recipient } from '../coordinate/quorum-write.ts'
@@ -27,6 +28,7 @@ import type { ReplicationEffect } from '../effects.ts'
 import type { Handoff } from '../hints/handoff.ts'
 import type { PreferenceList } from '../preference-lists.ts'
 import type { Replica } from '../replica/replica.ts'
+import { difference, type StoredBytes } from '../replica/stored-bytes.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import { refusalForRoom, SUPERSEDED } from './admission.ts'
 import { type EntryVerifier, entriesOfPut, type Joined } from './verifier.ts'
@@ -38,6 +40,7 @@ export interface OwnedRequestsInit {
   readonly options: { readonly requestTimeoutMs: Millis }
   readonly verifier: EntryVerifier
   readonly replica: Replica
+  readonly storage: Pick<StoredBytes, 'chargeVisitor'>
   readonly remote: RemoteCopies
   readonly handoff: Handoff
   readonly counts: ReplicationCounts
@@ -139,6 +142,8 @@ export class OwnedRequests {
           refusalOf(entries, joined, isImport) ??
           (isImport ? undefined : crowdedOut(key, entries, joined, put))
         if (refusal !== undefined) return refuse(refusal)
+        const overShare = this.#charge(isImport ? undefined : from, record, joined.record)
+        if (overShare !== undefined) return answer({ ok: false, failure: overShare })
         put.written = entries
         for (const other of puts) other.concurrent.push(...entries)
         const [version] = joined.record.siblings
@@ -150,6 +155,13 @@ export class OwnedRequests {
         )
       })
     })
+  }
+
+  /** Homes do not learn the client's address, so this node's storage stands for theirs. */
+  #charge(address: string | undefined, before: ObjectRecord, after: ObjectRecord): Failure | undefined {
+    if (address === undefined) return undefined
+    const growth = difference({ record: before, local: null }, { record: after, local: null })
+    return this.#init.storage.chargeVisitor(sourceOf(address), growth)
   }
 
   /** Unlike the coordinator of an ordinary write, this node keeps a copy only if it is a home, or stands in for one. */

@@ -36,6 +36,8 @@ export interface Change {
   readonly record?: ObjectRecord
   /** The node that `record` comes from, unless a request of this node has read it. It is charged for the bytes. */
   readonly from?: NodeId
+  /** The visitor who is charged for the bytes of `edits`. */
+  readonly visitor?: string
   /** For an owned key, instead of `record`: takes the place of the copy's record. Only owned/copies.ts, which has verified it, sets this. */
   readonly replacement?: ObjectRecord
   /** New versions on top of `record`. They get this node's dots. */

@@ -15,7 +15,9 @@ import {
   type OwnerBytes,
   type OwnerMark,
   ownerMark,
-  type PeerRules
+  type PeerRules,
+  StorageShares,
+  type Visitor
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Change, Copy } from './copy.ts'
@@ -57,15 +59,22 @@ function growthOf(change: Change, before: Copy, after: Copy): Growth {
   )
 }
 
-function difference(before: Copy, after: Copy): Growth {
+export function difference(
+  before: Pick<Copy, 'record' | 'local'>,
+  after: Pick<Copy, 'record' | 'local'>
+): Growth {
   const growth = new Map<OwnerMark, number>()
-  const add = ({ record, local }: Copy, sign: 1 | -1): void => {
+  const add = ({ record, local }: typeof before, sign: 1 | -1): void => {
     for (const { owner, bytes } of bytesByOwner(record, local))
       growth.set(owner, (growth.get(owner) ?? 0) + sign * bytes)
   }
   add(after, 1)
   add(before, -1)
   return growth
+}
+
+function sumOf(growth: Growth): number {
+  return [...growth.values()].reduce((sum, part) => sum + part, 0)
 }
 
 /** A peer may add this many times what is still free: 80 % of the storage if it is alone. */
@@ -77,6 +86,7 @@ const PEERS = 4_096
 export class StoredBytes {
   readonly #options: StorageOptions
   readonly #counts: ReplicationCounts
+  readonly #visitors = new StorageShares()
   readonly #durable = new BytesByOwner()
   readonly #reserved = new BytesByOwner()
   /** The net bytes that the copies of each peer have added since the start. */
@@ -124,13 +134,31 @@ export class StoredBytes {
     const isLimitedCopy = this.#options.limitsCopies === true && change.edits === undefined
     const growth = isLimitedCopy ? difference(before, after) : growthOf(change, before, after)
     const peer = isLimitedCopy ? change.from : undefined
-    const failure = this.refusal(growth) ?? (peer === undefined ? undefined : this.#charge(peer, growth))
+    const failure =
+      this.refusal(growth) ??
+      (peer === undefined ? undefined : this.#charge(peer, growth)) ??
+      (change.visitor === undefined ? undefined : this.chargeVisitor(change.visitor, growth))
     if (failure === undefined) this.reserve(growth)
     return failure ?? growth
   }
 
+  /** Charges the growth to the visitor's share of each limit, unless it exceeds one. */
+  chargeVisitor(visitor: Visitor, growth: Growth): Failure | undefined {
+    const { storageBytes, ownerStorageBytes } = this.#options
+    const bytes = sumOf(growth)
+    const limits = [{ used: this.total + this.#reserved.total, allowed: storageBytes }]
+    for (const owner of growth.keys())
+      if (owner !== NO_OWNER)
+        limits.push({ used: this.of(owner) + this.#reserved.of(owner), allowed: ownerStorageBytes })
+    const tightest = limits.reduce((a, b) => (b.allowed - b.used < a.allowed - a.used ? b : a))
+    const failure = this.#visitors.refusal(visitor, bytes, tightest)
+    if (failure === undefined) this.#visitors.add(visitor, bytes)
+    else this.#counts.add('visitorsFull')
+    return failure
+  }
+
   #charge(peer: NodeId, growth: Growth): Failure | undefined {
-    const bytes = [...growth.values()].reduce((sum, part) => sum + part, 0)
+    const bytes = sumOf(growth)
     const used = this.total + this.#reserved.total
     // What a peer has added may have been deleted through others since.
     const added = Math.min(this.#added.get(peer) ?? 0, used) + bytes

@@ -1,0 +1,65 @@
+// A visitor cannot take all of a node's storage: when its share is used up, others can still write.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { classCode, MERGING } from '../../../test/support/class-code.ts'
+import { eventually } from '../../../test/support/wait.ts'
+import { createUser, ownedKeys } from '../../client/src/index.ts'
+import type { HalleyError } from '../src/index.ts'
+import { Nodes } from './ordered-nodes.ts'
+
+const ALONE = { n: 1, r: 1, w: 1 }
+const TEXT = 'x'.repeat(20_000)
+
+/** Writes until one is refused. Returns how many were stored. */
+async function fill(write: (count: number) => Promise<unknown>): Promise<number> {
+  for (let count = 0; count < 100; count++) {
+    const error = await write(count).then(
+      () => undefined,
+      (error: HalleyError) => error
+    )
+    if (error === undefined) continue
+    assert.deepEqual([error.code, error.details.share], ['STORAGE_EXCEEDED', 'visitor'])
+    return count
+  }
+  assert.fail('the storage took all')
+}
+
+for (const [kind, members] of [
+  ['ordered', ''],
+  ['always-writable', `count = 0; ${MERGING}`]
+])
+  for (const limit of ['storageBytes', 'ownerStorageBytes'])
+    test(`a visitor's calls of an ${kind} class leave others a fifth of ${limit}`, async () => {
+      await using nodes = new Nodes({ ...ALONE, tuning: { [limit]: 500_000 } })
+      await nodes.start('a')
+      const node = nodes.at('a')
+      const code = await classCode(
+        `export default class Note { text = ''; ${members}; set(text) { this.text = text } }`
+      )
+      await eventually(() => node.classes.deploy('note', { code }))
+      const visitor = { isVisitor: true, address: '10.0.0.1' }
+      const set = (id: string, text: string, options: object) =>
+        node.classes.call('note', id, 'set', [text], options)
+      const stored = await fill((count) => set(`note-${count}`, TEXT, visitor))
+      assert.ok(stored >= 17 && stored <= 20, `${stored}`)
+      assert.equal(node.status().counters.visitorsFull, 1)
+      await set('note-0', '', visitor)
+      await set('note-0', TEXT, visitor)
+      await set('other', TEXT, { ...visitor, address: '10.0.0.2' })
+      await set('user', TEXT, { ...visitor, actAs: { user: 'ann' } })
+      await set('backend', TEXT, { address: '10.0.0.3' })
+    })
+
+test('the owned keys of one address leave others a fifth of the storage', async () => {
+  await using nodes = new Nodes({ ...ALONE, tuning: { storageBytes: 500_000 } })
+  await nodes.start('a')
+  const { owned } = nodes.at('a')
+  const put = async (address: string): Promise<unknown> => {
+    const user = await createUser()
+    const write: typeof owned.write = (key, entries) => owned.write(key, entries, { address })
+    return ownedKeys({ owned: { ...owned, write } }, { user }).put(`${user.id}/note`, TEXT)
+  }
+  const stored = await fill(() => put('10.0.0.1'))
+  assert.ok(stored >= 17 && stored <= 20, `${stored}`)
+  await put('10.0.0.2')
+})

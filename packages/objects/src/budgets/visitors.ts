@@ -1,0 +1,22 @@
+// Tells the coordinator which calls come from visitors (clients with a page's shared token), so that they are charged for storage.
+//
+// A visitor's call has the mode `call-existing`. If it would create the instance, it fails, and comes again as an ordinary call.
+import { type Caller, LruMap, sourceOf, type Visitor } from '@halley/model'
+import type { TurnRequest } from '../turn-request.ts'
+
+/** Only the time between those two calls has to be covered. */
+const REMEMBERED = 4_096
+
+export class Visitors {
+  readonly #seen = new LruMap<Visitor, true>(REMEMBERED)
+
+  /** A request arrives. Returns its visitor, if it has one. */
+  of(request: TurnRequest, { address, login }: Caller): Visitor | undefined {
+    const mode = 'instance' in request ? request.instance?.mode : undefined
+    if (mode === undefined || address === undefined) return undefined
+    // Users with keys of their own cost nothing, so they count as their address.
+    const visitor = login === undefined ? sourceOf(address) : `the user ${login.user}`
+    if (mode === 'call-existing') this.#seen.set(visitor, true)
+    return this.#seen.peek(visitor) ? visitor : undefined
+  }
+}
