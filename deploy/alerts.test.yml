@@ -131,6 +131,16 @@ tests:
       - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleySendsFailed"}', value: 1 }] }
   - interval: 30s
     input_series:
+      - { series: 'halley_outbox_failed{kind="webhook"}', values: '3x60' }
+    promql_expr_test:
+      - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleySendsKept"}', value: 1 }] }
+  - interval: 30s
+    input_series:
+      - { series: 'halley_failed_sends_dropped_total', values: '0x35 1x25' }
+    promql_expr_test:
+      - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleySendsDropped"}', value: 1 }] }
+  - interval: 30s
+    input_series:
       - { series: 'halley_ticks_failed_total', values: '0+10x60' }
     promql_expr_test:
       - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyTimersFail"}', value: 1 }] }
@@ -180,6 +190,8 @@ tests:
       - { series: 'halley_http_errors_total{instance="a", code="NOT_FOUND"}', values: '0+10x60' }
       - { series: 'halley_groups{instance="a", state="serving"}', values: '16x60' }
       - { series: 'halley_groups{instance="a", state="lost"}', values: '0x60' }
+      - { series: 'halley_outbox_failed{instance="a", kind="message"}', values: '9x60' }
+      - { series: 'halley_outbox_failed{instance="a", kind="webhook"}', values: '0x20 4x10 0x30' }
       - { series: 'halley_ticks_failed_total{instance="a"}', values: '0x10 1x50' }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 20m, exp_samples: [] }

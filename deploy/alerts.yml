@@ -103,7 +103,18 @@ groups:
       - alert: HalleySendsFailed
         expr: increase(halley_sends_failed_total[15m]) > 0
         annotations:
-          summary: 'Messages or webhooks have failed for good at {{ $labels.instance }}. "halley inspect KEY --ordered" shows those of an object.'
+          summary: 'Messages or webhooks have failed for good at {{ $labels.instance }}. "halley failed list" shows them.'
+
+      - alert: HalleySendsKept
+        expr: halley_outbox_failed{kind!="message"} > 0
+        for: 15m
+        annotations:
+          summary: 'Failed sends wait for an operator at {{ $labels.instance }}, and are dropped after seven days. See "halley failed list", and resend or discard them.'
+
+      - alert: HalleySendsDropped
+        expr: increase(halley_failed_sends_dropped_total[15m]) > 0
+        annotations:
+          summary: '{{ $labels.instance }} has no room for more failed sends, and drops the oldest. See "halley failed list".'
 
       - alert: HalleyTimersFail
         expr: increase(halley_ticks_failed_total[10m]) > 0 or increase(halley_ticks_put_off_total[10m]) > 0

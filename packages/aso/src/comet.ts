@@ -112,6 +112,8 @@ export type Answer<Context = unknown> = {
   readonly context: Context
   /** Absent if it succeeded. */
   readonly error?: { readonly code: string; readonly message: string }
+  /** An earlier answer said that it had failed. An operator has resent it since, and it has succeeded. */
+  readonly resent?: true
 } & (
   | { readonly kind: 'message'; readonly args: readonly unknown[]; readonly value?: unknown }
   | {

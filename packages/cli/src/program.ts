@@ -19,6 +19,7 @@ import { addDeploy } from './commands/deploy.ts'
 import { addDev } from './commands/dev.ts'
 import { addDowngrade } from './commands/downgrade.ts'
 import { addExport } from './commands/export.ts'
+import { addFailed } from './commands/failed.ts'
 import { addGet } from './commands/get.ts'
 import { addGroups } from './commands/groups.ts'
 import { addHealth } from './commands/health.ts'
@@ -116,6 +117,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addKeys(program, terminal)
   addRows(program, terminal)
   addCancel(program, terminal)
+  addFailed(program, terminal)
   addKeygen(program, terminal)
   addSign(program, terminal)
   addLookup(program, terminal)

@@ -201,6 +201,55 @@ test('an export and a backup bring back a webhook with its id, and an operator c
   assert.match((await at(fresh, 'import', file)).err, /it has 0 sends, and should have 1/)
 })
 
+test('a webhook that met an expired key survives a backup, and is resent once the key is replaced', async (t) => {
+  const { seen, code, start } = await bank(t)
+  const alone = ['--n', '1', '--r', '1', '--w', '1']
+  const token = join(code, '..', 'token')
+  await writeFile(token, 'Bearer sk_expired_0123456789')
+  const old = await start('old', ...alone)
+  const at = (node: { http: string }, ...words: string[]) => captured(...words, '--node', node.http)
+  const listed = async (node: { http: string }, ...words: string[]) =>
+    (await at(node, 'failed', 'list', ...words)).out
+  assert.match(await listed(old), /^no failed sends/)
+  await at(old, 'deploy', code)
+  await at(old, 'call', 'account', 'ann', 'transfer', 'ben', '7')
+  await until(async () =>
+    (await at(old, 'inspect', 'account/ann', '--ordered')).out.includes('outbox: 0 waiting')
+  )
+  const [[item, ids]] = [...seen] as [[string, Set<string>]]
+  const [id = ''] = ids
+  const line = new RegExp(
+    `Z +${id} +account/ann +webhook POST to auditor +WEBHOOK_FAILED: the destination answered 401`
+  )
+  assert.match(await listed(old, '--to', 'auditor'), line)
+  assert.match(await listed(old, '--id', id), /"contentType":"application\/json/)
+  assert.match(await (await fetch(`${old.http}/metrics`)).text(), /^halley_outbox_failed{kind="webhook"} 1$/m)
+  assert.match((await at(old, 'status')).out, /2 sends have failed/)
+  const [file, folder] = ['export.jsonl', 'backup'].map((name) => join(code, '..', name)) as [string, string]
+  assert.deepEqual([(await at(old, 'export', file)).err, (await at(old, 'backup', folder)).err], ['', ''])
+
+  await writeFile(token, TOKEN)
+  const fresh = await start('fresh', ...alone)
+  for (const words of [
+    ['import', file],
+    ['restore', folder]
+  ]) {
+    seen.clear()
+    assert.match((await at(fresh, ...words)).out, /; 2 failed sends can be resent/)
+    assert.match(await listed(fresh, 'account/ann'), line)
+    assert.equal(seen.size, 0)
+    assert.match((await at(fresh, 'failed', 'resend')).err, /name a key, or give --to, --id or --all/)
+    assert.match(
+      (await at(fresh, 'failed', 'resend', '--all')).out,
+      /^resent 1 send; 1 message needs --force/
+    )
+    assert.match((await at(fresh, 'failed', 'discard', 'account/ann')).out, /^discarded 1 send/)
+    await until(async () => !(await at(fresh, 'inspect', 'account/ann', '--ordered')).out.includes('outbox'))
+    assert.deepEqual([...seen], [[item, ids]])
+    assert.match(await listed(fresh), /^no failed sends/)
+  }
+})
+
 test('a node does not start with a wrong file of destinations, and does not quote it', async (t) => {
   const { webhooks } = await bank(t)
   for (const [text, message] of [

@@ -121,6 +121,11 @@ export class FakeNode implements HalleyNode {
     this.#ordered ??= Object.assign(new FakeNode(), {
       groups: async () => [],
       rows: async () => ({ rows: [], count: 0, bytes: 0, revision: 2 }),
+      failed: {
+        list: async () => ({ sends: [] }),
+        resend: async () => ({ resent: 0, needForce: 0, skipped: 0 }),
+        discard: async () => 0
+      },
       cancel: async () => 0,
       cut: async () => ({ id: '0'.repeat(16), isIntact: true }),
       importSends: async () => {},

@@ -9,6 +9,7 @@ import type { RepairReport } from './adapters/operator-requests.ts'
 import type { CallOptions, Classes } from './classes/api.ts'
 import type { Cut, CutOptions } from './cuts.ts'
 import type { ExportedRows, ExportedVersion, ExportPage } from './exports.ts'
+import type { FailedSends } from './failed-sends.ts'
 import type { Timing } from './health/timings.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
 import type {
@@ -233,6 +234,8 @@ export interface OrderedObjects extends ObjectStore {
   cut(options: CutOptions): Promise<Cut>
   /** Gives up the sends of an object that wait. Its onAnswer gets the error SEND_CANCELLED. @returns how many */
   cancel(key: string, options?: CancelOptions): Promise<number>
+  /** The messages and webhooks that have failed for good in the last seven days. */
+  readonly failed: FailedSends
   /** The state of the groups, as their members report it now. There are none until the cluster's first ordered request. */
   groups(): Promise<readonly GroupView[]>
   /**
@@ -322,7 +325,12 @@ export interface Status {
   /** The groups of ordered objects. Absent if this node knows of none. */
   readonly groups?: GroupsView
   /** The messages and webhooks that wait in the groups which this node leads, and the age of the oldest. */
-  readonly outbox?: { readonly sends: number; readonly oldestMs: number }
+  readonly outbox?: {
+    readonly sends: number
+    readonly oldestMs: number
+    /** Those that are kept because they have failed, by their kind. */
+    readonly failed?: Readonly<Record<'webhook' | 'message' | 'answer', number>>
+  }
   /** Counted since the start. */
   readonly counters: Readonly<Record<string, number>>
 }

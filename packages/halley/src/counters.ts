@@ -68,6 +68,7 @@ export const TROUBLE: ReadonlySet<string> = new Set<CounterName>([
   'writeQuorumsUnmet',
   'orderedRefusals',
   'sendsFailed',
+  'failedSendsDropped',
   'busyClients',
   'busyPeers',
   'busyTurns',

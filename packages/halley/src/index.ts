@@ -51,6 +51,15 @@ export {
   type ExportPage,
   exportLine
 } from './exports.ts'
+export type {
+  FailedFilter,
+  FailedListing,
+  FailedPage,
+  FailedSend,
+  FailedSends,
+  ResendOptions,
+  Resent
+} from './failed-sends.ts'
 export type { LogEvent } from './health/event-monitor.ts'
 export { TIMING_BOUNDS, type Timing } from './health/timings.ts'
 export type { KeysOptions, KeysPage, ListedKey } from './keys.ts'

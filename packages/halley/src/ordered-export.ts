@@ -52,6 +52,10 @@ export async function exportOrdered(parts: ExportParts, text?: string): Promise<
   const outboxes: Outboxes = {
     groups,
     sends: (group, after) => askFor('sends', outbox(group, { kind: 'sends', afterSerial: after, cut })),
+    dead: async (group, afterSerial) =>
+      (await unlessTooOld(
+        askFor('dead', outbox(group, { kind: 'dead', afterSerial, withContent: true, cut }))
+      )) ?? { letters: [] },
     received: (key, senders) =>
       askFor('received', outbox(groupOf(key, groups), { kind: 'received', key, senders, cut }))
   }

@@ -20,6 +20,7 @@ import type { Client } from './client.ts'
 import { type AskOutbox, askFor, takeCut, withRaisedRevision } from './cuts.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedObject, type ExportPage, exported } from './exports.ts'
+import { failedSends } from './failed-sends.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
@@ -232,6 +233,7 @@ export function orderedObjects({
     importSends: (sends) => importSends(outbox, groupCount, sends),
     cut: (options) => takeCut(outbox, groupCount, options),
     cancel,
+    failed: failedSends(outbox, groupCount),
     exportOne,
     groups: async () => Promise.all((await groups()).map((view) => withRaisedRevision(outbox, view))),
     recover

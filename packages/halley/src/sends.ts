@@ -1,4 +1,4 @@
-// The messages and webhooks that wait, in the format of exports: reading them from a cluster or a backup, and importing them.
+// The messages and webhooks that wait or have failed, in the format of exports: reading them from a cluster or a backup, and importing them.
 import {
   decodeValue,
   type EncodedValue,
@@ -22,8 +22,13 @@ import {
 import {
   answered,
   answerTo,
+  type DeadLetter,
+  type DeadLettersPage,
   groupOf,
+  heardId,
+  isHeard,
   PAGE_SENDS,
+  plainId,
   type Recorded,
   type SavedSend,
   type SendsPage,
@@ -33,9 +38,9 @@ import { sendsOf } from '@halley/objects'
 import { type AskOutbox, askFor } from './cuts.ts'
 import { checked } from './errors.ts'
 
-/** A message or a webhook that waits. It is JSON: values are written as in the HTTP API. */
+/** A message or a webhook that waits, or is kept because it has failed. It is JSON: values are written as in the HTTP API. */
 export interface ExportedSend {
-  /** Its id. For a webhook, this is the Idempotency-Key. */
+  /** Its id. For a webhook, this is the Idempotency-Key. With a `failure`, it follows `failed:`. */
   readonly send: string
   readonly kind: Send['kind']
   /** The key of the sender, and whether that is an instance of a class. */
@@ -56,7 +61,14 @@ export interface ExportedSend {
   readonly attempts: number
   /** Present if it has been delivered, and only the sender's onAnswer is left. */
   readonly answer?: { readonly status?: number; readonly value?: unknown; readonly error?: SendError }
+  /** The sender has been told that it failed, and is not told so again. */
+  readonly hasFailedBefore?: true
+  /** Present if it has failed for good. An import keeps it for an operator, and does not send it. */
+  readonly failure?: SendError & { readonly at: number }
 }
+
+/** Makes earlier releases refuse the line. They would ignore its `failure`, and send it. */
+const FAILED = 'failed:'
 
 // ── export ──
 
@@ -64,6 +76,7 @@ export interface ExportedSend {
 export interface Outboxes {
   readonly groups: number
   sends(group: number, after?: string): SendsPage | Promise<SendsPage>
+  dead(group: number, after?: string): DeadLettersPage | Promise<DeadLettersPage>
   /** What the receiver's group remembers of the messages from the group `senders`. */
   received(key: Key, senders: number): Recorded | Promise<Recorded>
 }
@@ -72,6 +85,8 @@ export interface Outboxes {
 export interface SendsCursor {
   readonly group: number
   readonly after?: string | undefined
+  /** The sends that wait in this group are done, and its failed ones are next. */
+  readonly isAtFailed?: boolean
   /** Objects exchange messages, so their states depend on each other. */
   readonly hasMessages: boolean
   readonly damaged: number
@@ -84,6 +99,22 @@ export async function exportSends(
   outboxes: Outboxes,
   from: SendsCursor
 ): Promise<{ readonly sends: ExportedSend[]; readonly next: SendsCursor }> {
+  const { sends, next } = await (from.isAtFailed ? failedPage : waitingPage)(outboxes, from)
+  return sends.length > 0 || next.group >= outboxes.groups ? { sends, next } : exportSends(outboxes, next)
+}
+
+async function failedPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typeof exportSends> {
+  const { letters, next: after } = await outboxes.dead(from.group, from.after)
+  const sends = letters.filter(isNeeded).map((letter) => ({
+    ...exportedSend(letter),
+    send: FAILED + plainId(letter.id),
+    failure: { ...(letter.envelope.error as SendError), at: letter.failedAt }
+  }))
+  const isAtFailed = after !== undefined
+  return { sends, next: { ...from, group: isAtFailed ? from.group : from.group + 1, after, isAtFailed } }
+}
+
+async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typeof exportSends> {
   const { group } = from
   const page = await outboxes.sends(group, from.after)
   const records = new Map<string, Recorded | Promise<Recorded>>()
@@ -93,18 +124,22 @@ export async function exportSends(
     const recorded = records.get(to) ?? outboxes.received(orderedKey(to), group)
     records.set(to, recorded)
     const answer = answerTo(send.serial, await recorded)
-    return answer === undefined ? send : answered(send, answer)
+    // A message that has failed again gives its sender no second answer. It fails once more after the import.
+    return answer === undefined || (answer.error && isHeard(send.id)) ? send : answered(send, answer)
   })
-  const sends = (await Promise.all(resolved))
-    .filter(({ answer, envelope }) => answer === undefined || envelope.wantsAnswer)
-    .map(exportedSend)
+  const sends = (await Promise.all(resolved)).filter(isNeeded).map(exportedSend)
   const next = {
-    group: page.next === undefined ? group + 1 : group,
+    group,
     after: page.next,
+    isAtFailed: page.next === undefined,
     hasMessages: from.hasMessages || page.hasReceived || records.size > 0,
     damaged: from.damaged + page.damaged
   }
-  return sends.length > 0 || next.group >= outboxes.groups ? { sends, next } : exportSends(outboxes, next)
+  return { sends, next }
+}
+
+function isNeeded({ answer, envelope }: SavedSend): boolean {
+  return answer === undefined || envelope.wantsAnswer
 }
 
 /** Why messages may be lost or repeated when this is imported. Undefined if they cannot be. */
@@ -114,7 +149,7 @@ export function flawOf({ hasMessages, damaged }: SendsCursor, isAtCut: boolean):
   return 'the ordered objects were not read as of one moment, so a message between them may be lost or repeated'
 }
 
-function exportedSend({ id, envelope, content, context, answer }: SavedSend): ExportedSend {
+export function exportedSend({ id, envelope, content, context, answer }: SavedSend): ExportedSend {
   const { kind, from, isInstance, to, method, wantsAnswer, allowance, sentAt, attempts } = envelope
   const request = kind === 'webhook' && { ...(decoded(content) as WebhookContent), method }
   const options = {
@@ -122,7 +157,8 @@ function exportedSend({ id, envelope, content, context, answer }: SavedSend): Ex
     ...(context && { context: decoded(context) })
   }
   return {
-    ...{ send: id, kind, from, isInstance, to, method },
+    ...{ send: plainId(id), kind, from, isInstance, to, method },
+    ...(isHeard(id) && { hasFailedBefore: true }),
     ...(kind === 'message' && { args: toJson(decoded(content)) }),
     ...{ options: toJson(options), wantsAnswer, allowance, sentAt, attempts },
     ...(answer && {
@@ -152,10 +188,13 @@ export async function importSends(
 ): Promise<void> {
   const sends = checked(() => {
     if (!Array.isArray(lines)) throw invalid('"sends" has to be a list')
-    return lines.map(savedSend)
+    return lines.map((line) => (line?.failure === undefined ? savedSend(line) : deadLetter(line)))
   })
-  const resend = (group: number, part: SavedSend[]) =>
-    askFor('count', ask(group, { kind: 'resend', sends: part }))
+  const resend = async (group: number, part: (SavedSend | DeadLetter)[]) => {
+    const letters = part.filter((send) => 'failedAt' in send)
+    await askFor('count', ask(group, { kind: 'resend', sends: part.filter((send) => !('failedAt' in send)) }))
+    if (letters.length > 0) await askFor('count', ask(group, { kind: 'keep', letters }))
+  }
   // If all senders were deleted, no object has created the groups. Any query does.
   if (sends.length > 0 && (await groupCount()) === 0) await resend(0, [])
   const groups = await groupCount()
@@ -178,12 +217,13 @@ export async function importSends(
 function savedSend(line: ExportedSend): SavedSend {
   if (!isPlainObject(line as unknown)) throw invalid('each of "sends" has to be an object')
   const { send: id, kind, to, method, isInstance, wantsAnswer, allowance, sentAt, attempts, answer } = line
+  const { hasFailedBefore = false } = line
   const args = fromJson(line.args ?? [])
   const isValid =
     isSendId(id) &&
     (kind === 'message' || kind === 'webhook') &&
     [to, method].every((text) => typeof text === 'string') &&
-    [isInstance, wantsAnswer].every((flag) => typeof flag === 'boolean') &&
+    [isInstance, wantsAnswer, hasFailedBefore].every((flag) => typeof flag === 'boolean') &&
     Array.isArray(args) &&
     isWhole(allowance, SEND_ALLOWANCE) &&
     isWhole(sentAt, Number.MAX_SAFE_INTEGER) &&
@@ -203,7 +243,17 @@ function savedSend(line: ExportedSend): SavedSend {
     ...{ allowance, sentAt, maxAttempts, attempts, isAnswered: answer !== undefined, error: undefined },
     bytes: content.length + (context?.length ?? 0)
   }
-  return { id, envelope, content, context, answer: answer === undefined ? undefined : savedAnswer(answer) }
+  const saved = { id: hasFailedBefore ? heardId(id) : id, envelope, content, context }
+  return { ...saved, answer: answer === undefined ? undefined : savedAnswer(answer) }
+}
+
+function deadLetter({ failure, ...line }: ExportedSend): DeadLetter {
+  const { at, code, message } = failure ?? {}
+  if (typeof code !== 'string' || typeof message !== 'string' || !isWhole(at, Number.MAX_SAFE_INTEGER))
+    throw invalid(NOT_AS_EXPORTED)
+  const id = String(line.send)
+  const send = savedSend({ ...line, send: id.startsWith(FAILED) ? id.slice(FAILED.length) : '' })
+  return { ...send, envelope: { ...send.envelope, error: sendError(code, message) }, failedAt: Number(at) }
 }
 
 function savedAnswer(answer: NonNullable<ExportedSend['answer']>): SavedSend['answer'] {

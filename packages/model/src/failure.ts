@@ -130,7 +130,7 @@ export const FAILURES = {
   },
   OUTBOX_UNSUPPORTED: {
     means:
-      'an always-writable object sent a message or a webhook, or was sent a message; or a node is too old to export, import or cancel sends',
+      'an always-writable object sent a message or a webhook, or was sent a message; or a node is too old to export, import, cancel or resend sends',
     advice: 'Make the object or its class ordered, or update all nodes.',
     retry: false
   },

@@ -62,7 +62,9 @@ export const FORMS = {
   /** A login whose claims are larger than SMALL_CLAIMS_BYTES. */
   largeClaims: 23,
   /** The mark of an undefined argument, in calls and messages (arguments.ts). */
-  undefinedArguments: 24
+  undefinedArguments: 24,
+  /** The queries that list, import, resend and discard sends which have failed for good. */
+  deadLetters: 25
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

@@ -94,6 +94,7 @@ export class Ordered {
         list: (group, found) => replication.nodesOf(groupName(group), now(), found),
         isOutdated: (node) => node !== self && lacks(node, GROUP_FORM),
         lacksCuts: (node) => node !== self && lacks(node, FORMS.cuts),
+        lacksDeadLetters: (node) => node !== self && lacks(node, FORMS.deadLetters),
         readsPledges: (node) => node === self || reads(node, FORMS.pledges),
         lacksPledges: (node) => node !== self && lacks(node, FORMS.pledges),
         isMisfit: init.isMisfit,

@@ -24,7 +24,18 @@ export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } fro
 export { Order, type OrderEffect } from './order.ts'
 export type { GroupMember, GroupView } from './origin/survey.ts'
 export type { MailInput } from './outbox/couriers.ts'
-export { PAGE_SENDS, type Recorded, type SavedSend, type SendsPage, sendError } from './outbox/format.ts'
+export {
+  type DeadLetter,
+  type DeadLettersPage,
+  heardId,
+  isHeard,
+  PAGE_SENDS,
+  plainId,
+  type Recorded,
+  type SavedSend,
+  type SendsPage,
+  sendError
+} from './outbox/format.ts'
 export { answerTo } from './outbox/inbox.ts'
 export type { ClassResult, Webhook, WebhookResult } from './outbox/parts.ts'
 export { answered } from './outbox/saved.ts'

@@ -15,7 +15,17 @@ import type {
 } from '@halley/model'
 import type { Pledge } from './disk/layout.ts'
 import type { Electorate } from './groups/electorate.ts'
-import type { Backlog, Delivered, Delivery, Recorded, SavedSend, SendsPage, Serial } from './outbox/format.ts'
+import type {
+  Backlog,
+  DeadLetter,
+  DeadLettersPage,
+  Delivered,
+  Delivery,
+  Recorded,
+  SavedSend,
+  SendsPage,
+  Serial
+} from './outbox/format.ts'
 import type { Members, Seat } from './raft/members.ts'
 import type { Position, RaftMessage } from './raft/messages.ts'
 
@@ -62,11 +72,24 @@ export type OutboxQuery =
       readonly id?: string | undefined
       readonly withMessages: boolean
     }
+  | DeadLetterQuery
+
+/** An operator lists, imports, resends or discards dead letters (outbox/dead-letters.ts). The count says how many were resent or discarded. */
+export type DeadLetterQuery =
+  | ({
+      readonly kind: 'dead'
+      readonly afterSerial?: Serial | undefined
+      readonly withContent: boolean
+    } & AtCut)
+  | { readonly kind: 'keep'; readonly letters: readonly DeadLetter[] }
+  | { readonly kind: 'revive'; readonly serials: readonly Serial[]; readonly withNewIds: boolean }
+  | { readonly kind: 'discard'; readonly serials: readonly Serial[] }
 
 export type OutboxResult =
   | { readonly kind: 'count'; readonly count: number }
   | ({ readonly kind: 'sends' } & SendsPage)
   | ({ readonly kind: 'received' } & Recorded)
+  | ({ readonly kind: 'dead' } & DeadLettersPage)
 
 /** Whether only nodes that know cuts can read the query. */
 export function needsCuts(query: Query): boolean {
@@ -75,8 +98,14 @@ export function needsCuts(query: Query): boolean {
 
 export const OUTBOX_QUERIES = ['step', 'sends', 'received', 'resend', 'cancel'] as const
 
+export const DEAD_LETTER_QUERIES = ['dead', 'keep', 'revive', 'discard'] as const
+
 export function isOutboxQuery(query: Query): query is OutboxQuery {
-  return (OUTBOX_QUERIES as readonly string[]).includes(query.kind)
+  return (OUTBOX_QUERIES as readonly string[]).includes(query.kind) || isDeadLetterQuery(query)
+}
+
+export function isDeadLetterQuery(query: Query): query is DeadLetterQuery {
+  return (DEAD_LETTER_QUERIES as readonly string[]).includes(query.kind)
 }
 
 /** An operator reads the rows of an object (objects/row-pages.ts), or imports some (objects/imports.ts). Both get a RowsPage. */

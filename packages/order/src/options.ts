@@ -54,8 +54,9 @@ export const ORDER_COUNTS = {
   webhookAttempts: 'HTTP requests that this node has made for webhooks',
   webhooksDelivered: 'webhooks that their destinations have accepted',
   sendRetries: 'attempts at messages, webhooks and their onAnswer that failed, and will be repeated',
-  sendsFailed:
-    'messages and webhooks that have failed for good. `halley inspect KEY --ordered` shows those of an object',
+  sendsFailed: 'messages and webhooks that have failed for good. `halley failed list` shows them',
+  failedSendsDropped:
+    'failed messages and webhooks that were dropped before their time to make room for others, and can no longer be resent',
   leaderships:
     'times that this node became the leader of a group. If it keeps rising, nodes or links are unsteady',
   memberChanges: 'changes of a group’s members that this node began as its leader',

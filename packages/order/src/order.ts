@@ -42,6 +42,7 @@ import { groupOf } from './groups/group-of.ts'
 import { Seats, seatsOn } from './groups/seats.ts'
 import type { Placement } from './groups/steward.ts'
 import {
+  isDeadLetterQuery,
   type Listing,
   type Note,
   type NoteOf,
@@ -61,6 +62,7 @@ import { type Outcome, Router } from './origin/router.ts'
 import { type GroupView, Survey } from './origin/survey.ts'
 import { Watches } from './origin/watches.ts'
 import { type MailEffect, NodeCouriers } from './outbox/couriers.ts'
+import { type DeadKind, NO_DEAD_LETTERS } from './outbox/dead-letters.ts'
 import type { Backlog } from './outbox/format.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { decodePacket, encodePackets } from './wire/notes.ts'
@@ -172,13 +174,16 @@ export class Order {
     return this.#seats?.leaderless ?? 0
   }
 
-  /** The messages and webhooks that wait in the groups which this node leads. */
-  get backlog(): Omit<Backlog, 'oldest'> {
-    const all = Array.from(
+  /** The messages and webhooks that wait in the groups which this node leads, and the failed ones that these keep. */
+  get backlog(): Omit<Backlog, 'oldest'> & { readonly failed: Record<DeadKind, number> } {
+    const services = Array.from(
       { length: this.groups ?? 0 },
-      (_, group) => this.#seats?.groupOf(group)?.service?.backlog ?? []
+      (_, group) => this.#seats?.groupOf(group)?.service ?? []
     ).flat()
+    const all = services.flatMap(({ backlog }) => backlog ?? [])
+    const kept = (kind: DeadKind): number => services.reduce((sum, one) => sum + one.deadLetters[kind], 0)
     return {
+      failed: { webhook: kept('webhook'), message: kept('message'), answer: kept('answer') },
       sends: all.reduce((sum, { sends }) => sum + sends, 0),
       oldestMs: Math.max(0, ...all.map(({ oldestMs }) => oldestMs))
     }
@@ -223,7 +228,7 @@ export class Order {
 
   outbox(group: number, query: OutboxQuery, done: (result: OutboxResult | Failure) => void): void {
     const isResult = (outcome: Outcome): outcome is OutboxResult =>
-      'count' in outcome || 'sends' in outcome || 'received' in outcome
+      'count' in outcome || 'sends' in outcome || 'received' in outcome || 'letters' in outcome
     const groupOf = (groups: number): number => group % groups
     this.#router.ask(query, groupOf, (outcome) => done(isResult(outcome) ? outcome : failureOf(outcome)))
   }
@@ -350,8 +355,12 @@ export class Order {
 
   /** Answers a query in place of a node that could not read it. */
   #refuses(to: NodeId, { group, era, origin, id, query }: NoteOf<'ask'>): boolean {
-    if (!needsCuts(query) || !this.#init.placement.lacksCuts?.(to)) return false
-    const result = { kind: 'response', response: { ok: false, failure: NO_CUTS }, isRecorded: false } as const
+    const { placement } = this.#init
+    const isDead = isDeadLetterQuery(query)
+    if (!(isDead ? placement.lacksDeadLetters?.(to) : needsCuts(query) && placement.lacksCuts?.(to)))
+      return false
+    const failure = isDead ? NO_DEAD_LETTERS : NO_CUTS
+    const result = { kind: 'response', response: { ok: false, failure }, isRecorded: false } as const
     this.#send(origin, { type: 'answer', group, era, origin, id, result })
     return true
   }
@@ -484,7 +493,7 @@ const UNPROVEN: Failure = {
 }
 
 /** The queries that show what a group stores, bypassing the handlers. */
-const EXPORTING: ReadonlySet<Query['kind']> = new Set(['list', 'rows', 'sends', 'received'])
+const EXPORTING: ReadonlySet<Query['kind']> = new Set(['list', 'rows', 'sends', 'received', 'dead'])
 
 const NOT_A_MEMBER: Failure = {
   code: 'NOT_A_HOME',

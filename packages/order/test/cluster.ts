@@ -9,6 +9,8 @@ import {
   type Failure,
   NO_USAGE,
   type NodeId,
+  orderedKey,
+  type Sending,
   type Span
 } from '@halley/model'
 import type { Change, Disk, Pair } from '../src/disk/journal.ts'
@@ -51,6 +53,16 @@ export const NODES: readonly NodeId[] = ['a', 'b', 'c']
 
 export const BORN = '0'.repeat(16)
 
+/** Each put of this key sends a webhook. */
+export const SENDER = orderedKey('sender')
+
+const SENDING: Sending = {
+  sends: [{ kind: 'webhook', to: 'shop', method: 'GET', content: encodeValue({ path: '' }) }],
+  isInstance: false,
+  wantsAnswers: false,
+  allowance: 0
+}
+
 const OPTIONS: OrderOptions = {
   ...ORDER_DEFAULTS,
   orderedGroups: 1,
@@ -73,6 +85,8 @@ export class Cluster {
   founding: Founding | undefined
   /** Set if each node takes the others for versions without cuts. */
   lackCuts = false
+  /** The nodes that the others take for versions without dead letters. */
+  readonly withoutDeadLetters = new Set<NodeId>()
   /** The nodes that are known to read no pledges, have left the ring, do not fit into the cluster, or have lost their database. */
   readonly older = new Set<NodeId>()
   readonly left = new Set<NodeId>()
@@ -122,6 +136,7 @@ export class Cluster {
         list: (_, found) => found(this.list),
         isOutdated: () => false,
         lacksCuts: (node) => this.lackCuts && node !== self,
+        lacksDeadLetters: (node) => this.withoutDeadLetters.has(node) && node !== self,
         readsPledges: (node) => !this.older.has(node),
         lacksPledges: (node) => this.older.has(node),
         hasLeft: (node) => this.left.has(node),
@@ -252,7 +267,8 @@ export function run(event: OrderedEvent): void {
     base: record,
     edits: [{ supersedes: [], content }],
     at: writtenAt,
-    quorum
+    quorum,
+    ...(key === SENDER && { sending: SENDING })
   })
   if ('code' in written) return event.end({ ok: false, failure: written })
   event.end({ ...answered, op: 'put', context: written.record.context, dots: written.dots })

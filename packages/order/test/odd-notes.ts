@@ -41,6 +41,13 @@ export function busyCluster(): Cluster {
       (step) => ({ kind: 'step', cut, step, leaseMs: 4_000 }) as const
     ),
     { kind: 'cancel', key: PUT.key, id: 'msg_1', withMessages: true },
+    {
+      kind: 'keep',
+      letters: ['msg_2', 'msg_3'].map((id) => ({ ...savedWebhook(id), failedAt: cluster.aheadMs }))
+    },
+    { kind: 'dead', withContent: true },
+    { kind: 'revive', serials: [serialOf(1, 0)], withNewIds: false },
+    { kind: 'discard', serials: [serialOf(1, 0)] },
     { kind: 'sends', cut },
     { kind: 'received', key: PUT.key, senders: 0, cut }
   ]

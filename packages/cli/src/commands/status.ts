@@ -185,8 +185,14 @@ function showBudgets(budgets: Status['budgets']): (readonly [string, string])[] 
 }
 
 function showOutbox(outbox: Status['outbox']): string | undefined {
-  if (outbox === undefined || outbox.sends === 0) return undefined
-  return `${plural(outbox.sends, 'send waits', 'sends wait')} in the groups that this node leads, the oldest for ${showDuration(outbox.oldestMs)}`
+  const { sends = 0, oldestMs = 0, failed = {} } = outbox ?? {}
+  const kept = Object.values<number>(failed).reduce((sum, count) => sum + count, 0)
+  const parts = [
+    sends > 0 &&
+      `${plural(sends, 'send waits', 'sends wait')} in the groups that this node leads, the oldest for ${showDuration(oldestMs)}`,
+    kept > 0 && `${plural(kept, 'send has', 'sends have')} failed, see "halley failed list"`
+  ]
+  return parts.filter(Boolean).join('; ') || undefined
 }
 
 function percent(share: number): string {

@@ -1,5 +1,6 @@
 // Imports the messages and webhooks of an export or a backup. They are stored after all objects, and the groups are paused from the first
 // ordered object with code until then. Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
+import { CliError } from '../errors.ts'
 import { plural } from '../print.ts'
 import type { Retries } from '../retries.ts'
 import { HeldCut } from './cut.ts'
@@ -16,12 +17,14 @@ export interface SendToStore {
 /** Characters of the sends in one request. */
 const BATCH = 1_000_000
 
+const REFUSALS = new Set(['REQUEST_INVALID', 'OUTBOX_UNSUPPORTED', 'ROUTE_UNKNOWN'])
+
 const NOT_RAISED =
   'lower than at the source, because some nodes run an older version. Update all nodes, and run this command again'
 
 export class SendsImport {
   /** Empty if the import has no sends. */
-  readonly counts: { sends?: number; sendsLeftOut?: number } = {}
+  readonly counts: { sends?: number; sendsLeftOut?: number; failedSends?: number } = {}
   readonly warnings: string[] = []
   /** Why the import is not whole. */
   readonly flaws = new Set<string>()
@@ -31,6 +34,7 @@ export class SendsImport {
   readonly #isWhole: boolean
   /** The limits of outboxes bound these. */
   readonly #sends: object[] = []
+  readonly #failed: object[] = []
   /** Undefined for lines that were written by hand. */
   #source: Source | undefined
   /** Undefined until they were compared with those of the source. */
@@ -46,7 +50,9 @@ export class SendsImport {
   }
 
   get summary(): string {
-    return this.counts.sends === undefined ? '' : `; ${plural(this.counts.sends, 'send')} will continue`
+    const { sends, failedSends } = this.counts
+    const kept = failedSends === undefined ? '' : `; ${plural(failedSends, 'failed send')} can be resent`
+    return (sends === undefined ? '' : `; ${plural(sends, 'send')} will continue`) + kept
   }
 
   /** Passes the objects on, and keeps the sends for `finish`. */
@@ -72,7 +78,7 @@ export class SendsImport {
       const mayAct = 'send' in line || ('ordered' in line.object && 'code' in line.object)
       if (mayAct && this.#isWhole && this.#pause === undefined)
         this.#pause = (await HeldCut.take(this.#retries, 'import')) ?? null
-      if ('send' in line) this.#sends.push(line.send)
+      if ('send' in line) ('failure' in line.send ? this.#failed : this.#sends).push(line.send)
       else yield line
     }
   }
@@ -91,7 +97,8 @@ export class SendsImport {
       const text = `left out ${plural(length, 'send')} (messages and webhooks that waited), because ${why}`
       if (this.#pause === null) this.flaws.add(text)
       else this.warnings.push(text)
-    } else if (length > 0) await this.#store()
+    } else if (length > 0) this.counts.sends = await this.#store(this.#sends)
+    if (this.#failed.length > 0) await this.#storeFailed()
     if ((await this.#pause?.end()) === false)
       this.flaws.add(
         'the pause of timers and sends may have ended early, so messages may be lost or repeated'
@@ -103,17 +110,28 @@ export class SendsImport {
     this.#pause?.leave()
   }
 
-  async #store(): Promise<void> {
+  /** Nothing is sent before an operator says so, so these are stored after a partial import, too. */
+  async #storeFailed(): Promise<void> {
+    try {
+      this.counts.failedSends = await this.#store(this.#failed)
+    } catch (error) {
+      // An older node takes such a line for a malformed one, and the oldest lack the route.
+      if (!(error instanceof CliError && REFUSALS.has(error.code))) throw error
+      this.flaws.add(`the nodes did not take all failed sends, as older versions do not: ${error.message}`)
+    }
+  }
+
+  async #store(sends: readonly object[]): Promise<number> {
     this.hasBegun = true
     const batch: object[] = []
     let characters = 0
-    for (const send of this.#sends) {
+    for (const send of sends) {
       batch.push(send)
       characters += JSON.stringify(send).length
-      if (characters < BATCH && send !== this.#sends.at(-1)) continue
+      if (characters < BATCH && send !== sends.at(-1)) continue
       await this.#retries.ask({ method: 'POST', path: '/v1/sends', body: { sends: batch.splice(0) } })
       characters = 0
     }
-    this.counts.sends = this.#sends.length
+    return sends.length
   }
 }

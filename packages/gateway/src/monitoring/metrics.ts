@@ -228,6 +228,12 @@ function addStatus(external: MetricFactory, read: () => ReturnType<HalleyNode['s
     'how long the oldest of them has waited',
     () => (read().outbox?.oldestMs ?? 0) / 1_000
   )
+  external.gauges(
+    'halley_outbox_failed',
+    'sends that have failed for good and can be resent, in the groups which this node leads, by kind: `webhook`, `message`, or `answer` if onAnswer has failed',
+    'kind',
+    () => ({ ...read().outbox?.failed })
+  )
   external.gauge('halley_uptime_seconds', 'time since the node started', () => read().uptimeMs / 1_000)
   external.gauges(
     'halley_load',

@@ -43,7 +43,7 @@ const EXPORT: RouteDescription = {
     unread: 'keys that are missing, because a copy could not be read',
     silent: 'nodes that did not answer, so that objects may be missing',
     ordered: '`true` if the keys on this page are those of ordered objects',
-    sends: 'on the last pages: the messages and webhooks that wait, for `POST /v1/sends`',
+    sends: 'on the last pages: the messages and webhooks that wait or have failed, for `POST /v1/sends`',
     flaw: 'on the very last one: why sends may be lost or repeated by an import',
     revision: 'on that one too: the highest revision of any group',
     next: 'present if there is another page'

@@ -1,8 +1,8 @@
-// The operator's routes for messages and webhooks: cancelling them, and what backups and imports need to keep them consistent.
+// The operator's routes for messages and webhooks: cancelling and resending them, and what backups and imports need to keep them consistent.
 import type { CancelOptions, CutOptions, ExportedSend, OrderedObjects } from 'halley'
 import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { readKey, readProperties } from '../parsing/read-request.ts'
+import { readKey, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { ORDERED_PATH } from './key-spaces.ts'
 
@@ -19,6 +19,57 @@ const CANCEL: RouteDescription = {
   answer: { cancelled: 'how many' },
   errors: ['a body', 'KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/ordered/order%2F7/cancel -d '{}'`
+}
+
+const FILTER = {
+  key: 'only those of this sender',
+  id: 'only the one with this id',
+  to: 'only those to this destination or receiver'
+}
+
+const ALL = '`true` is needed if there is no `key`, `id` or `to`'
+
+const FAILED: RouteDescription = {
+  does: 'Lists the [messages and webhooks that have failed for good](outbox.md#failed-sends), a page at a time.',
+  right: 'operate',
+  query: { ...FILTER, next: 'the `next` of the page before' },
+  statuses: { 200: 'always' },
+  answer: {
+    sends:
+      'of each: `id`, `kind`, `from`, `to`, `method`, `sentAt`, `failedAt`, `attempts`, `error`, and `isAnswered` if it is `onAnswer` that has failed. If `id` was given, also `args` and `options`',
+    next: 'present if more may follow'
+  },
+  errors: ['KEY_INVALID', 'REQUEST_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  example: "'http://127.0.0.1:7070/v1/sends/failed?to=payments'"
+}
+
+const RESEND: RouteDescription = {
+  does: 'Puts failed sends back into their outboxes.',
+  right: 'operate',
+  body: {
+    ...FILTER,
+    all: ALL,
+    force: '`true`: also messages, whose senders may have made up for the failure',
+    newId: '`true`: webhooks get a new `Idempotency-Key`'
+  },
+  statuses: { 200: 'always' },
+  answer: {
+    resent: 'how many',
+    needForce: 'messages that were left, because `force` was not given',
+    skipped: 'others that were left, as when `onAnswer` has yet to take their failure'
+  },
+  errors: ['a body', 'KEY_INVALID', 'OUTBOX_FULL', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  example: `${JSON_POST} http://127.0.0.1:7070/v1/sends/failed/resend -d '{"to": "payments"}'`
+}
+
+const DISCARD: RouteDescription = {
+  does: 'Removes failed sends, so that they can no longer be resent.',
+  right: 'operate',
+  body: { ...FILTER, all: ALL },
+  statuses: { 200: 'always' },
+  answer: { discarded: 'how many' },
+  errors: ['a body', 'KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  example: `${JSON_POST} http://127.0.0.1:7070/v1/sends/failed/discard -d '{"key": "order/7"}'`
 }
 
 const CUTS: RouteDescription = {
@@ -55,6 +106,30 @@ export function outboxRoutes(ordered: OrderedObjects): Route[] {
       answer: async (call) => {
         const options = readProperties(call, 'cancelling needs a body: {}, or {"id": …}') as CancelOptions
         return { status: 200, body: { cancelled: await ordered.cancel(readKey(call), options) } }
+      }
+    },
+    {
+      method: 'GET',
+      path: '/v1/sends/failed',
+      about: FAILED,
+      answer: async (call) => ({ status: 200, body: await ordered.failed.list(readQuery(call)) })
+    },
+    {
+      method: 'POST',
+      path: '/v1/sends/failed/resend',
+      about: RESEND,
+      answer: async (call) => {
+        const options = readProperties(call, 'resending needs a body, such as {"to": …}')
+        return { status: 200, body: await ordered.failed.resend(options) }
+      }
+    },
+    {
+      method: 'POST',
+      path: '/v1/sends/failed/discard',
+      about: DISCARD,
+      answer: async (call) => {
+        const filter = readProperties(call, 'discarding needs a body, such as {"to": …}')
+        return { status: 200, body: { discarded: await ordered.failed.discard(filter) } }
       }
     },
     {

@@ -23,6 +23,8 @@ export interface SharedParts {
   readonly placement: Placement
   readonly counts: OrderCounts
   readonly prng: Prng
+  /** Random, and drawn at each start of the node. */
+  readonly secret: string
   readonly now: () => Millis
   readonly wall: () => Millis
   readonly clocks: ClusterClocks

@@ -22,6 +22,8 @@ export interface Placement {
   isOutdated(node: NodeId): boolean
   /** Whether the node is known to run a version without cuts (objects/cuts.ts). */
   lacksCuts?(node: NodeId): boolean
+  /** Likewise for dead letters (outbox/dead-letters.ts). */
+  lacksDeadLetters?(node: NodeId): boolean
   /** Whether the node is known to read the notes of creation.ts, or known not to. Both are false for a node that has not been met. */
   readsPledges(node: NodeId): boolean
   lacksPledges(node: NodeId): boolean

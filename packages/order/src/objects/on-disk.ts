@@ -17,6 +17,7 @@ import { FOUNDING, FOUNDING_KEY, groupKeys, MAX_GROUPS, SEAT, unlessDamaged } fr
 import { groupOf } from '../groups/group-of.ts'
 import { PAGE_ROWS } from '../notes.ts'
 import { ORDER_DEFAULTS } from '../options.ts'
+import { pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import type { Recorded, Serial } from '../outbox/format.ts'
 import { recordedIn } from '../outbox/inbox.ts'
 import { pageOfSends } from '../outbox/saved.ts'
@@ -64,6 +65,7 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
     groups: views.length,
     isAtCut,
     sends: (group: number, after?: Serial) => pageOfSends(views[group] ?? EMPTY, { actor, group }, after),
+    dead: (group: number, after?: Serial) => pageOfDeadLetters(views[group] ?? EMPTY, true, after),
     received: (key: Key, senders: number) =>
       unlessDamaged(() => recordedIn(views[groupOf(key, views.length)] ?? EMPTY, key, senders)) ?? UNKNOWN
   }

@@ -41,6 +41,7 @@ import {
   type RowsPage
 } from '../notes.ts'
 import type { OrderCounts } from '../options.ts'
+import { type DeadKind, NO_DEAD_LETTERS, pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import type { Backlog } from '../outbox/format.ts'
 import { Inbox, recordedIn } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
@@ -72,11 +73,11 @@ export interface OrderedEvent {
 
 export interface ServiceInit
   extends Omit<StoreInit, 'changing' | 'changed' | 'preserve' | 'diskFailure'>,
-    Pick<MailParts, 'group' | 'couriers'> {
+    Pick<MailParts, 'group' | 'couriers' | 'secret'> {
   readonly self: NodeId
   readonly journal: Journal
   readonly counts: OrderCounts
-  readonly placement: Pick<Placement, 'lacksCuts'>
+  readonly placement: Pick<Placement, 'lacksCuts' | 'lacksDeadLetters'>
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** The state is damaged. Returns whether another member will take over. */
@@ -184,6 +185,10 @@ export class Service {
     return this.#outbox.pending.backlog
   }
 
+  get deadLetters(): Readonly<Record<DeadKind, number>> {
+    return this.#outbox.dead.counts
+  }
+
   /**
    * Watches and cuts need heartbeats to end in time. A timer or a send needs them so that a dead leader is replaced before it is due.
    * Receipts need them to expire.
@@ -233,6 +238,7 @@ export class Service {
     // A cut would have to save all the garbage.
     for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#cuts.size === 0 && this.#store.sweep(); )
       left--
+    if (this.#hasRoom && this.#cuts.size === 0) this.#outbox.dead.sweep()
     this.#rowPages.sweep()
   }
 
@@ -457,9 +463,8 @@ export class Service {
     this.#store.append(changes, draft)
     if (draft?.after && draft.after.code?.hash !== draft.before?.code?.hash)
       this.#outbox.upgraded(draft.key, draft.after.born)
-    // The import turns back time for the object, and brings the sends that waited then.
     if (draft !== undefined && 'restored' in request && this.#cuts.isImporting)
-      this.#outbox.cancel(this.#outbox.pending.of(request.key), 'an import has replaced its sender')
+      this.#outbox.replaced(request.key)
     leader.afterCommit(release)
   }
 
@@ -494,6 +499,24 @@ export class Service {
         this.#outbox.cancel(entries, 'an operator has cancelled it; it may have arrived before')
         return { kind: 'count', count: entries.length }
       }
+      case 'dead': {
+        const page = pageOfDeadLetters(viewAt(view, query.cut) ?? view, query.withContent, query.afterSerial)
+        return { kind: 'dead', ...page }
+      }
+      case 'keep': {
+        const failure = this.#diskFailure([], false)
+        if (failure === undefined) this.#outbox.restoreDead(query.letters, () => log.last.index + 1)
+        return failure ?? { kind: 'count', count: 0 }
+      }
+      case 'revive': {
+        // An older leader would change the Idempotency-Key, and tell the sender of a second failure.
+        if (allVoters(leader.members).some((seat) => placement.lacksDeadLetters?.(nodeOf(seat))))
+          return NO_DEAD_LETTERS
+        const count = this.#diskFailure([], false) ?? this.#outbox.revive(query, () => log.last.index + 1)
+        return typeof count === 'number' ? { kind: 'count', count } : count
+      }
+      case 'discard':
+        return { kind: 'count', count: this.#outbox.discard(query.serials) }
     }
   }
 

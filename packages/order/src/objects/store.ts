@@ -86,6 +86,7 @@ export class Store {
   readonly #positions: Positions
   readonly #cache = new LruMap<Key, { readonly version: Sibling | undefined }>(CACHED_OBJECTS)
   #mayHaveGarbage = true
+  #uncounted = 0
   /** A draft is checked for room before it is appended, and its attachments are looked up only once. */
   readonly #attaching = new WeakMap<Draft, Attaching>()
 
@@ -173,6 +174,11 @@ export class Store {
     }
   }
 
+  /** Has the next entry add these bytes, which belong to no object, to the storage that the group uses. */
+  count(bytes: number): void {
+    this.#uncounted += bytes
+  }
+
   /** Appends an entry with these changes, and those of the draft. */
   append(changes: readonly Change[], draft?: Draft): void {
     const clocks = CLOCKS.encode({ time: this.time, age: this.age })
@@ -182,6 +188,12 @@ export class Store {
       ...changes,
       ...(draft === undefined ? [] : this.#changes(draft))
     ]
+    if (this.#uncounted !== 0) {
+      const growth = this.#uncounted + ((draft && this.#growthOf(draft).get(KEYS.usage)) ?? 0)
+      const bytes = countOf(this.view.read(KEYS.usage)) + growth
+      all.push([KEYS.usage, bytes > 0 ? BYTES.encode(bytes) : null])
+      this.#uncounted = 0
+    }
     for (const saved of this.#init.preserve(all)) all.push(saved)
     if (draft?.after && draft.attached) this.#init.changing(draft.after, draft.attached)
     if (draft?.staged) this.#cache.delete(draft.staged.key)

@@ -3,7 +3,8 @@
 //   q serial          a send that waits: its envelope
 //   b serial          its content and context;  `b serial a`: its answer, until onAnswer has run
 //   f serial          the envelope of a send that has failed for good
-//   n serial          the id of a send that was imported
+//   n serial          the id of a webhook, or of a send that was imported or resent
+//   d serial          a dead letter: its id, its envelope and when it failed;  `k serial`: its content, context and answer
 //   m group key       the answers to the latest messages from that group to this object
 //   j group           the floor of that group: it has recorded the answers to all its messages below this serial number
 import {
@@ -28,6 +29,8 @@ export const MAIL_KEYS = {
   content: 'b',
   failed: 'f',
   id: 'n',
+  deadHead: 'd',
+  deadBody: 'k',
   inbox: 'm',
   floor: 'j'
 } as const
@@ -109,6 +112,36 @@ export interface SavedSend {
   readonly answer?: Answer | undefined
 }
 
+/** A send that has failed for good, and can be resent. With an answer, it is the sender's onAnswer that has failed. */
+export interface DeadLetter extends SavedSend {
+  readonly failedAt: Millis
+}
+
+export interface DeadLettersPage {
+  /** In the order in which they were sent. */
+  readonly letters: readonly (DeadLetter & { readonly serial: Serial })[]
+  /** Present if more follow: the serial number of the last one. */
+  readonly next?: Serial | undefined
+}
+
+const ID_CHARACTERS = 64
+
+/** Ends the stored id of a send whose sender has been told that it failed. An envelope has no room for a flag that earlier releases read. */
+const HEARD = '+'
+
+export function heardId(id: string): string {
+  return plainId(id).slice(0, ID_CHARACTERS - HEARD.length) + HEARD
+}
+
+export function isHeard(id: string): boolean {
+  return id.endsWith(HEARD)
+}
+
+/** The id as objects, destinations and operators see it. */
+export function plainId(id: string): string {
+  return isHeard(id) ? id.slice(0, -HEARD.length) : id
+}
+
 export interface SendsPage {
   /** In the order in which they were sent. */
   readonly sends: readonly (SavedSend & { readonly serial: Serial })[]
@@ -122,6 +155,9 @@ export interface SendsPage {
 
 /** The most sends on a page, and in an import. Their position in an entry is one byte of their serial number. */
 export const PAGE_SENDS = 256
+
+/** A page ends when its sends have this many bytes. */
+export const PAGE_BYTES = 512 * 1024
 
 /** What a group remembers of the messages from one group to one of its objects. */
 export interface Recorded {
@@ -268,7 +304,24 @@ export const ANSWER = format(writeAnswer, readAnswer)
 
 export const ID = format<string>(
   (to, id) => to.text(id),
-  (from) => from.text('the id', 64)
+  (from) => from.text('the id', ID_CHARACTERS)
+)
+
+export const DEAD_HEAD = format<Pick<DeadLetter, 'id' | 'envelope' | 'failedAt'>>(
+  (to, { id, envelope, failedAt }) => {
+    ID.write(to, id)
+    ENVELOPE.write(to, envelope)
+    to.varint(failedAt)
+  },
+  (from) => ({ id: ID.read(from), envelope: ENVELOPE.read(from), failedAt: from.varint('failedAt') })
+)
+
+export const DEAD_BODY = format<Pick<DeadLetter, 'content' | 'context' | 'answer'>>(
+  (to, letter) => {
+    CONTENT.write(to, letter)
+    writeOptional(to, letter.answer, ANSWER.write)
+  },
+  (from) => ({ ...CONTENT.read(from), answer: readOptional(from, ANSWER.read) })
 )
 
 export const FLOOR = format(writeSerial, readSerial)

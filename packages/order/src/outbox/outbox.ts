@@ -6,9 +6,12 @@
 //                            ▲             │ fails                      ▲                │ fails
 //                            └── backoff ──┘                            └──── backoff ───┘
 //
+// A send or an onAnswer that fails for good is kept as a dead letter, which an operator can resend. Its sender is told of a failure only once.
+//
 // The messages of this group for one receiver form a lane. They are delivered in the order of the log, a batch at a time, and a batch always
 // begins with the oldest message that has no committed answer. inbox.ts depends on that.
 import {
+  bareKey,
   classOfSender,
   Deadlines,
   decodeValue,
@@ -27,15 +30,22 @@ import {
   type WebhookContent
 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
-import { Damaged } from '../disk/layout.ts'
+import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import { groupOf } from '../groups/group-of.ts'
 import type { OutboxQuery } from '../notes.ts'
+import { DeadLetters, KEPT_AT_ONCE } from './dead-letters.ts'
 import {
   type Answer,
+  type DeadLetter,
   type Delivered,
+  heardId,
+  isHeard,
   LETTERS,
   type Letter,
   lent,
+  MAIL_KEYS,
+  PAGE_BYTES,
+  plainId,
   type SavedSend,
   sendError,
   serialOf
@@ -71,6 +81,7 @@ const CANCELLED = 200
 
 export class Outbox {
   readonly pending: Pending
+  readonly dead: DeadLetters
   readonly #parts: MailParts
   /** One for each receiving group and each destination, so that one that is down holds up no other. One more is for the answers. */
   readonly #pools = new Map<string, Lanes<Entry>>()
@@ -86,6 +97,7 @@ export class Outbox {
   constructor(parts: MailParts) {
     this.#parts = parts
     this.pending = new Pending(parts)
+    this.dead = new DeadLetters(parts)
     const inherited = [...this.pending.entries]
     for (const entry of inherited) entry.isInherited = true
     // The log may end with entries of earlier terms that are not committed yet.
@@ -93,7 +105,7 @@ export class Outbox {
       for (const { serial, damage } of this.pending.damaged) {
         if (!this.#isLost(damage)) return
         parts.counts.add('sendsFailed')
-        parts.store.append(removal(serial))
+        parts.store.append([...removal(serial), [MAIL_KEYS.id + serial, null]])
       }
       for (const entry of inherited) this.#enqueue(entry)
     })
@@ -127,17 +139,90 @@ export class Outbox {
     if (this.pending.isOverfull) return OVERFULL
     // Loading may append an entry.
     const borns = sends.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
-    const senders = new Set(sends.map(({ envelope }) => envelope.from))
-    const waiting = [...this.pending.entries].filter(({ envelope }) => senders.has(envelope.from))
-    const known = new Set(waiting.map((entry) => this.pending.idOf(entry)))
+    const known = this.pending.idsFrom(sends)
     const added = sends.flatMap((send, at) =>
-      known.has(send.id) ? [] : this.pending.restore(send, borns[at] as string, serialOf(index(), at))
+      known.has(plainId(send.id))
+        ? []
+        : this.pending.restore(send, borns[at] as string, serialOf(index(), at))
     )
     store.append(added.flatMap(({ changes }) => changes))
     this.#afterCommit(() => {
       for (const { entry } of added) this.#enqueue(entry)
     })
     return undefined
+  }
+
+  /** Takes over dead letters from an export, except those that are kept here already. @throws Damaged */
+  restoreDead(letters: readonly DeadLetter[], index: () => number): void {
+    const { store } = this.#parts
+    for (let at = 0; at < letters.length; at += KEPT_AT_ONCE) {
+      const part = letters.slice(at, at + KEPT_AT_ONCE)
+      // Loading may append an entry.
+      const borns = part.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
+      const changes = part.flatMap((letter, position) => {
+        const envelope = { ...letter.envelope, born: borns[position] as string }
+        const kept = { ...letter, envelope, failedAt: Math.min(letter.failedAt, store.time) }
+        return this.dead.has(letter.id) ? [] : this.dead.keep(serialOf(index(), position), kept)
+      })
+      store.append(changes)
+    }
+  }
+
+  /**
+   * Puts dead letters back into the outbox, and returns how many. Each gets a new serial number, so a repeated query finds none of them.
+   * One stays if its failure still waits for onAnswer, which must not hear of the success first.
+   * @throws Damaged
+   */
+  revive({ serials, withNewIds }: OutboxQuery & { kind: 'revive' }, index: () => number): number | Failure {
+    const { pending, dead } = this
+    const { store } = this.#parts
+    if (pending.isOverfull) return OVERFULL
+    const found = [...new Set(serials)].flatMap((serial) => {
+      const letter = this.#read(() => dead.read(serial))
+      return letter === undefined ? [] : { ...letter, serial }
+    })
+    if (this.#isRetiring) return RETIRING
+    const waiting = pending.idsFrom(found)
+    const letters = found.filter(({ id }) => !waiting.has(plainId(id)))
+    const entries: Entry[] = []
+    const changes: Change[] = []
+    let bytes = 0
+    for (const [position, letter] of letters.entries()) {
+      const serial = serialOf(index(), position)
+      const isRenamed = withNewIds && letter.envelope.kind === 'webhook' && letter.answer === undefined
+      const name = isRenamed ? pending.newId(serial) : plainId(letter.id)
+      const envelope = { ...letter.envelope, sentAt: store.time, attempts: 0, error: undefined }
+      const send = { ...letter, envelope, id: isHeard(letter.id) ? heardId(name) : name }
+      const added = pending.restore(send, envelope.born, serial)
+      entries.push(added.entry)
+      changes.push(...dead.remove(letter.serial), ...pending.forgetFailure(letter.serial), ...added.changes)
+      bytes += envelope.bytes
+      if (bytes < PAGE_BYTES && letter !== letters.at(-1)) continue
+      store.append(changes.splice(0))
+      bytes = 0
+    }
+    this.#afterCommit(() => {
+      for (const entry of entries) this.#enqueue(entry)
+    })
+    return entries.length
+  }
+
+  /** Removes dead letters, and returns how many. */
+  discard(serials: readonly string[]): number {
+    const removals = serials
+      .map((serial) => [serial, this.dead.remove(serial)] as const)
+      .filter(([, changes]) => changes.length > 0)
+    if (removals.length > 0)
+      this.#parts.store.append(
+        removals.flatMap(([serial, changes]) => [...changes, ...this.pending.forgetFailure(serial)])
+      )
+    return removals.length
+  }
+
+  /** An import has turned back time for the object, and brings the sends that it had then. */
+  replaced(key: Key): void {
+    this.cancel(this.pending.of(key), 'an import has replaced its sender')
+    this.dead.forget(bareKey(key))
   }
 
   /**
@@ -154,7 +239,7 @@ export class Outbox {
     })
   }
 
-  /** Gives up these sends. The sender's onAnswer learns of each, unless it is the one that waits. */
+  /** Gives up these sends. The sender's onAnswer learns of each, unless it is the one that waits, or has been told of a failure. */
   cancel(entries: readonly Entry[], why: string): void {
     const answer = { error: sendError('SEND_CANCELLED', why) }
     for (let at = 0; at < entries.length; at += CANCELLED) {
@@ -163,7 +248,8 @@ export class Outbox {
         const { wantsAnswer, isAnswered, allowance } = entry.envelope
         const failure = this.#giveUp(entry, answer.error)
         this.#unanswered.delete(entry)
-        if (isAnswered || !wantsAnswer) return [...failure, ...this.pending.remove(entry)]
+        if (isAnswered || !wantsAnswer || this.pending.isResent(entry))
+          return [...failure, ...this.pending.remove(entry)]
         const detached = this.pending.detach(entry)
         answered.push(detached)
         return [...failure, ...this.pending.answer(detached, answer, allowance - lent(entry.envelope))]
@@ -311,22 +397,20 @@ export class Outbox {
       if (entry.isRemoved) return []
       const { wantsAnswer, allowance } = entry.envelope
       const { error } = meaningOf(answer)
-      const failure = error === undefined ? [] : this.#giveUp(entry, error)
+      const failure = error === undefined ? [] : [...this.#giveUp(entry, error), ...this.#keep(entry, error)]
+      const isNews = wantsAnswer && (error === undefined || !this.pending.isResent(entry))
       const left = answer.hasSent ? allowance - lent(entry.envelope) : allowance
-      return [
-        ...failure,
-        ...(wantsAnswer ? this.pending.answer(entry, answer, left) : this.pending.remove(entry))
-      ]
+      return [...failure, ...(isNews ? this.pending.answer(entry, answer, left) : this.pending.remove(entry))]
     })
     store.append(changes)
     this.#afterCommit(() => {
       for (const [entry, answer] of settled) {
-        const { kind, wantsAnswer } = entry.envelope
+        const { kind } = entry.envelope
         if (meaningOf(answer).error === undefined)
           counts.add(kind === 'message' ? 'messagesDelivered' : 'webhooksDelivered')
         lane.delete(entry)
         this.#unanswered.delete(entry)
-        if (wantsAnswer) this.#enqueue(entry)
+        this.#enqueue(entry)
       }
       done(0)
     })
@@ -340,7 +424,8 @@ export class Outbox {
     const remove = (error?: SendError): Change[] => {
       lane.delete(entry)
       if (entry.isRemoved) return []
-      return [...(error === undefined ? [] : this.#giveUp(entry, error)), ...this.pending.remove(entry)]
+      const failure = error === undefined ? [] : [...this.#giveUp(entry, error), ...this.#keep(entry, error)]
+      return [...failure, ...this.pending.remove(entry)]
     }
     const found = this.#read(() => ({ sender: store.load(key), argument: this.#argumentOf(entry) }))
     if (this.#isRetiring) return
@@ -399,6 +484,7 @@ export class Outbox {
       method,
       ...parts,
       context: own,
+      ...(this.pending.isResent(entry) && { resent: true }),
       ...meaningOf(stored)
     }
     return encodeValue(answer, 'the answer', PLAIN_VALUE_BYTES)
@@ -423,6 +509,22 @@ export class Outbox {
       message: `the ${kind} ${method} to ${to} failed: ${error.message}`
     })
     return this.pending.fail(entry, error)
+  }
+
+  /** Keeps a send, or its answer, as a dead letter. One that is damaged cannot be kept. */
+  #keep(entry: Entry, error: SendError): Change[] {
+    const { pending, dead } = this
+    const { isAnswered, attempts } = entry.envelope
+    const id = pending.storedIdOf(entry)
+    if (dead.has(id)) return isAnswered ? dead.unheard(id) : []
+    const body = unlessDamaged(() => ({
+      ...pending.contentOf(entry),
+      answer: isAnswered ? pending.answerOf(entry) : undefined
+    }))
+    if (body === undefined) return []
+    const envelope = { ...entry.envelope, attempts: attempts + 1, error }
+    const failedAt = this.#parts.store.time
+    return dead.keep(entry.serial, { ...body, id: isAnswered ? id : heardId(id), envelope, failedAt })
   }
 
   /** Undefined if the records are damaged. */
@@ -474,6 +576,8 @@ const OVERFULL: Failure = {
   code: 'OUTBOX_FULL',
   message: 'too many messages and webhooks wait in this group'
 }
+
+const RETIRING: Failure = { code: 'NO_MAJORITY', message: 'the group is changing its leader; try again' }
 
 const LOST = {
   error: sendError('STORAGE_FAILED', 'it is damaged on the disk, and no other member of its group has a copy')

@@ -72,6 +72,8 @@ export interface MailParts {
   readonly groups: number
   /** The id of the founding. */
   readonly actor: string
+  /** Random, and drawn at each start of the node. */
+  readonly secret: string
   readonly options: OrderOptions
   readonly store: Store
   readonly leader: Leader

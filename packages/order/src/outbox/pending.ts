@@ -23,14 +23,16 @@ import {
   ENVELOPE,
   type Envelope,
   ID,
+  isHeard,
   MAIL_KEYS,
+  plainId,
   type SavedSend,
   type Serial,
   SHOWN,
   serialOf
 } from './format.ts'
 import type { MailParts } from './parts.ts'
-import { sendId } from './saved.ts'
+import { idFrom, sendId } from './saved.ts'
 
 export interface Entry {
   readonly serial: Serial
@@ -71,6 +73,7 @@ export class Pending {
   readonly #all: Box = { entries: new Set(), bytes: 0 }
   /** By `senderOf`. */
   readonly #bySender = new Map<string, Box>()
+  readonly #serials = new Set<Serial>()
   readonly #failed: Entry[]
 
   constructor(parts: MailParts) {
@@ -92,8 +95,30 @@ export class Pending {
     return { sends: this.entries.size, oldest: from, oldestMs: Math.max(0, this.#parts.store.time - sentAt) }
   }
 
-  idOf({ serial }: Entry): string {
+  idOf(entry: Entry): string {
+    return plainId(this.storedIdOf(entry))
+  }
+
+  storedIdOf({ serial }: Entry): string {
     return sendId(this.#parts.store.view, this.#parts, serial)
+  }
+
+  /** Whether it was resent after its sender was told that it had failed. */
+  isResent(entry: Entry): boolean {
+    return isHeard(this.storedIdOf(entry))
+  }
+
+  /** The ids of what these objects have waiting. */
+  idsFrom(sends: readonly SavedSend[]): Set<string> {
+    const senders = new Set(sends.map(({ envelope }) => envelope.from))
+    const waiting = this.entries.values().filter(({ envelope }) => senders.has(envelope.from))
+    return new Set(waiting.map((entry) => this.idOf(entry)))
+  }
+
+  /** An Idempotency-Key. The serial number alone would not do: a group that continues from a copy of its disk uses the same ones again. */
+  newId(serial: Serial): string {
+    const { secret, actor, group, store } = this.#parts
+    return idFrom(`${secret} ${actor} ${group} ${serial} ${store.time}`)
   }
 
   /** Includes the sends of deleted objects with this key. */
@@ -149,12 +174,13 @@ export class Pending {
       const entry = { serial: serialOf(index, position), envelope }
       this.#enter(entry)
       changes.push(...this.update(entry, {}), [MAIL_KEYS.content + entry.serial, CONTENT.encode(send)])
+      if (kind === 'webhook') changes.push([MAIL_KEYS.id + entry.serial, ID.encode(this.newId(entry.serial))])
       return entry
     })
     return { entries, changes }
   }
 
-  /** Takes over a send from an export. @param born of the object that has its sender's key now */
+  /** Takes over a send from an export, or a dead letter. @param born of the object that gets its answer */
   restore(send: SavedSend, born: string, serial: Serial): { entry: Entry; changes: Change[] } {
     const { id, envelope, answer } = send
     const entry = {
@@ -201,10 +227,10 @@ export class Pending {
       box.bytes -= bytes
     }
     if (own.entries.size === 0) this.#bySender.delete(sender)
+    this.#serials.delete(entry.serial)
     entry.isRemoved = true
-    const id = MAIL_KEYS.id + entry.serial
-    const isImported = this.#parts.store.view.read(id) !== undefined
-    return isImported ? [...removal(entry.serial), [id, null]] : removal(entry.serial)
+    const isShown = this.#failed.some(({ serial }) => serial === entry.serial)
+    return [...removal(entry.serial), ...(isShown ? [] : this.#withoutId(entry.serial))]
   }
 
   /** Remembers that the send, or its onAnswer, has failed for good. */
@@ -216,8 +242,27 @@ export class Pending {
     const forgotten = this.#failed.splice(0, this.#failed.length - FAILURES_KEPT)
     return [
       [MAIL_KEYS.failed + serial, ENVELOPE.encode(failed.envelope)],
-      ...forgotten.map((entry): Change => [MAIL_KEYS.failed + entry.serial, null])
+      ...forgotten.flatMap((entry) => this.#withoutFailure(entry.serial))
     ]
+  }
+
+  /** An operator has dealt with this failure. */
+  forgetFailure(serial: Serial): Change[] {
+    const at = this.#failed.findIndex((failed) => failed.serial === serial)
+    if (at < 0) return []
+    this.#failed.splice(at, 1)
+    return this.#withoutFailure(serial)
+  }
+
+  /** An id stays as long as its send waits or is shown as failed. */
+  #withoutFailure(serial: Serial): Change[] {
+    const isWaiting = this.#serials.has(serial)
+    return [[MAIL_KEYS.failed + serial, null], ...(isWaiting ? [] : this.#withoutId(serial))]
+  }
+
+  #withoutId(serial: Serial): Change[] {
+    const key = MAIL_KEYS.id + serial
+    return this.#parts.store.view.read(key) === undefined ? [] : [[key, null]]
   }
 
   /** @throws Damaged */
@@ -251,6 +296,7 @@ export class Pending {
     const [sender, { bytes }] = [senderOf(entry.envelope), entry.envelope]
     const own = this.#bySender.get(sender) ?? { entries: new Set(), bytes: 0 }
     this.#bySender.set(sender, own)
+    this.#serials.add(entry.serial)
     for (const box of [own, this.#all]) {
       box.entries.add(entry)
       box.bytes += bytes

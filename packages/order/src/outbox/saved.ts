@@ -16,13 +16,12 @@ import {
   ID,
   lent,
   MAIL_KEYS,
+  PAGE_BYTES,
   PAGE_SENDS,
   type SavedSend,
   type SendsPage,
   type Serial
 } from './format.ts'
-
-const PAGE_BYTES = 512 * 1024
 
 /** Names a group among those of all clusters. `actor` is the id of the founding. */
 export interface GroupName {
@@ -30,13 +29,14 @@ export interface GroupName {
   readonly group: number
 }
 
-/** The same under every leader. An imported send keeps the id that it had. */
+/** The same under every leader. A message has no stored id, nor has a webhook that an earlier release accepted. */
 export function sendId(view: Readable, { actor, group }: GroupName, serial: Serial): string {
-  const imported = view.read(MAIL_KEYS.id + serial)
-  return (
-    (imported && unlessDamaged(() => ID.decode(imported))) ??
-    `msg_${sha256(`${actor} ${group} ${serial}`).slice(0, 32)}`
-  )
+  const stored = view.read(MAIL_KEYS.id + serial)
+  return (stored && unlessDamaged(() => ID.decode(stored))) ?? idFrom(`${actor} ${group} ${serial}`)
+}
+
+export function idFrom(text: string): string {
+  return `msg_${sha256(text).slice(0, 32)}`
 }
 
 export function pageOfSends(view: Readable, name: GroupName, after: Serial = ''): SendsPage {
@@ -58,12 +58,17 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
   return { sends, damaged, hasReceived }
 }
 
-/** @throws Damaged */
-function savedSend(view: Readable, serial: Serial, envelope: Envelope): Omit<SavedSend, 'id'> {
+/** A sender that is gone wants no answer. */
+export function withLivingSender(view: Readable, envelope: Envelope): Envelope {
   const sender = view.read(KEYS.object + textKey(envelope.from))
   const isAlive = sender && unlessDamaged(() => OBJECT.decode(sender))?.version.born === envelope.born
+  return { ...envelope, wantsAnswer: envelope.wantsAnswer && isAlive === true }
+}
+
+/** @throws Damaged */
+function savedSend(view: Readable, serial: Serial, envelope: Envelope): Omit<SavedSend, 'id'> {
   return {
-    envelope: { ...envelope, wantsAnswer: envelope.wantsAnswer && isAlive === true },
+    envelope: withLivingSender(view, envelope),
     ...CONTENT.decode(view.read(MAIL_KEYS.content + serial)),
     answer: envelope.isAnswered ? ANSWER.decode(view.read(answerKey(serial))) : undefined
   }

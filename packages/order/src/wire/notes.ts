@@ -28,6 +28,7 @@ import {
 import { type Founding, MAX_GROUPS, PLEDGE, readFounding, writeFounding } from '../disk/layout.ts'
 import { ELECTORATE_NODES } from '../groups/electorate.ts'
 import {
+  DEAD_LETTER_QUERIES,
   type GroupStatus,
   type Listed,
   MEMBER_STATES,
@@ -252,7 +253,17 @@ function readGroupStatus(from: Reader): GroupStatus {
   }
 }
 
-const QUERIES = ['request', 'watch', 'list', 'rows', 'stage', 'deliver', ...OUTBOX_QUERIES, 'at'] as const
+const QUERIES = [
+  'request',
+  'watch',
+  'list',
+  'rows',
+  'stage',
+  'deliver',
+  ...OUTBOX_QUERIES,
+  'at',
+  ...DEAD_LETTER_QUERIES
+] as const
 
 /** Keys are written without the mark of ordered ones. A query that reads a cut follows `at` and the cut. */
 function writeQuery(to: Writer, query: Query): void {
@@ -283,7 +294,7 @@ function writeQuery(to: Writer, query: Query): void {
   }
 }
 
-const AT_CUT: readonly string[] = ['list', 'rows', 'sends', 'received']
+const AT_CUT: readonly string[] = ['list', 'rows', 'sends', 'received', 'dead']
 
 function readQuery(from: Reader, kind = from.oneOf('the query', QUERIES)): Query {
   switch (kind) {
@@ -327,7 +338,8 @@ const RESULTS = [
   'delivered',
   'count',
   'sends',
-  'received'
+  'received',
+  'dead'
 ] as const
 
 function writeResult(to: Writer, result: Result): void {

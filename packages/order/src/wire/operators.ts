@@ -1,10 +1,13 @@
-// The queries with which operators take cuts and export, import or cancel sends, and their answers, as bytes.
+// The queries with which operators take cuts and export, import, cancel or resend sends, and their answers, as bytes.
 import { bareKey, orderedKey, type Reader, readKey, type Writer } from '@halley/model'
 import { MAX_GROUPS } from '../disk/layout.ts'
 import { CUT_DIGITS, CUT_STEPS, type OutboxQuery, type OutboxResult } from '../notes.ts'
 import {
   ANSWER,
   CONTENT,
+  DEAD_BODY,
+  DEAD_HEAD,
+  type DeadLetter,
   ENVELOPE,
   ID,
   PAGE_SENDS,
@@ -40,6 +43,16 @@ export function writeOutboxQuery(to: Writer, query: OutboxQuery): void {
       to.text(bareKey(query.key))
       writeOptional(to, query.id, ID.write)
       return to.byte(Number(query.withMessages))
+    case 'dead':
+      writeOptional(to, query.afterSerial, writeSerial)
+      return to.byte(Number(query.withContent))
+    case 'keep':
+      return writeList(to, query.letters, writeDeadLetter)
+    case 'revive':
+      writeList(to, query.serials, writeSerial)
+      return to.byte(Number(query.withNewIds))
+    case 'discard':
+      return writeList(to, query.serials, writeSerial)
   }
 }
 
@@ -62,6 +75,14 @@ export function readOutboxQuery(from: Reader, kind: OutboxQuery['kind']): Outbox
       const [key, id] = [orderedKey(readKey(from)), readOptional(from, ID.read)]
       return { kind, key, id, withMessages: readBoolean(from, 'messages') }
     }
+    case 'dead':
+      return { kind, afterSerial: readOptional(from, readSerial), withContent: readBoolean(from, 'content') }
+    case 'keep':
+      return { kind, letters: from.list('letters', PAGE_SENDS, readDeadLetter) }
+    case 'revive':
+      return { kind, serials: readSerials(from), withNewIds: readBoolean(from, 'new ids') }
+    case 'discard':
+      return { kind, serials: readSerials(from) }
   }
 }
 
@@ -80,6 +101,12 @@ export function writeOutboxResult(to: Writer, result: OutboxResult): void {
       to.varint(result.damaged)
       to.byte(Number(result.hasReceived))
       return writeOptional(to, result.next, writeSerial)
+    case 'dead':
+      writeList(to, result.letters, (_, letter) => {
+        writeSerial(to, letter.serial)
+        writeDeadLetter(to, letter)
+      })
+      return writeOptional(to, result.next, writeSerial)
   }
 }
 
@@ -97,7 +124,29 @@ export function readOutboxResult(from: Reader, kind: OutboxResult['kind']): Outb
         hasReceived: readBoolean(from, 'received'),
         next: readOptional(from, readSerial)
       }
+    case 'dead':
+      return {
+        kind,
+        letters: from.list('letters', PAGE_SENDS, () => ({
+          serial: readSerial(from),
+          ...readDeadLetter(from)
+        })),
+        next: readOptional(from, readSerial)
+      }
   }
+}
+
+function readSerials(from: Reader): string[] {
+  return from.list('serial numbers', PAGE_SENDS, readSerial)
+}
+
+function writeDeadLetter(to: Writer, letter: DeadLetter): void {
+  DEAD_HEAD.write(to, letter)
+  DEAD_BODY.write(to, letter)
+}
+
+function readDeadLetter(from: Reader): DeadLetter {
+  return { ...DEAD_HEAD.read(from), ...DEAD_BODY.read(from) }
 }
 
 function writeSend(to: Writer, send: SavedSend): void {

@@ -1,0 +1,205 @@
+// The dead-letter queue of a group: sends that have failed for good, with their content, until an operator resends or discards them or their
+// time is over (docs/outbox.md). A send whose onAnswer has failed for good is kept with its answer.
+//
+// The leader keeps only an index in memory. Methods that return changes expect them to be in the next entry of the log.
+import { type Failure, type Millis, under } from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
+import type { Readable } from '../objects/view.ts'
+import {
+  DEAD_BODY,
+  DEAD_HEAD,
+  type DeadLetter,
+  type DeadLettersPage,
+  type Envelope,
+  MAIL_KEYS,
+  PAGE_BYTES,
+  PAGE_SENDS,
+  plainId,
+  type Serial
+} from './format.ts'
+import type { MailParts } from './parts.ts'
+import { withLivingSender } from './saved.ts'
+
+const KEPT_MS = 7 * 86_400_000
+
+/** Of a group. They count as storage, of which they may take this share, so that they never crowd out objects. */
+const LIMITS = { letters: 10_000, bytes: 32 * 1024 * 1024, share: 0.1 }
+
+/** Letters that one entry removes, and the least time between two searches for expired ones. */
+const SWEEP = { letters: 1_000, everyMs: 60_000 }
+
+export const NO_DEAD_LETTERS: Failure = {
+  code: 'OUTBOX_UNSUPPORTED',
+  message:
+    'a member of a group runs an older version of Halley, which keeps no failed sends. Update all nodes'
+}
+
+export type DeadKind = Envelope['kind'] | 'answer'
+
+interface Indexed {
+  readonly serial: Serial
+  readonly id: string
+  readonly from: string
+  readonly kind: DeadKind
+  /** Its destination, or its kind if it is no webhook. */
+  readonly queue: string
+  readonly failedAt: Millis
+  readonly bytes: number
+}
+
+export class DeadLetters {
+  readonly counts: Record<DeadKind, number> = { webhook: 0, message: 0, answer: 0 }
+  readonly #parts: MailParts
+  readonly #byId = new Map<string, Indexed>()
+  /** The oldest first. */
+  readonly #queues = new Map<string, { readonly letters: Set<Indexed>; bytes: number }>()
+  /** Nobody can list or resend these. The next sweep removes them. */
+  readonly #damaged: Serial[] = []
+  #bytes = 0
+  #sweepAt: Millis = 0
+
+  constructor(parts: MailParts) {
+    this.#parts = parts
+    for (const [key, bytes] of parts.store.view.scan(under(MAIL_KEYS.deadHead))) {
+      const serial = key.slice(MAIL_KEYS.deadHead.length)
+      const head = unlessDamaged(() => DEAD_HEAD.decode(bytes))
+      if (head === undefined || this.has(head.id)) this.#damaged.push(serial)
+      else this.#enter(serial, head)
+    }
+  }
+
+  has(id: string): boolean {
+    return this.#byId.has(plainId(id))
+  }
+
+  /** Undefined if it is not kept. @throws Damaged */
+  read(serial: Serial): DeadLetter | undefined {
+    const { view } = this.#parts.store
+    const head = view.read(MAIL_KEYS.deadHead + serial)
+    return head && { ...DEAD_HEAD.decode(head), ...DEAD_BODY.decode(view.read(MAIL_KEYS.deadBody + serial)) }
+  }
+
+  /** Keeps a letter whose id is not kept yet. If there is no room, the longest queue loses its oldest: one destination displaces no other. */
+  keep(serial: Serial, letter: DeadLetter): Change[] {
+    const { store, options, groups, counts } = this.#parts
+    const body = DEAD_BODY.encode(letter)
+    const head = { ...letter, envelope: { ...letter.envelope, bytes: body.length } }
+    const changes: Change[] = [
+      [MAIL_KEYS.deadHead + serial, DEAD_HEAD.encode(head)],
+      [MAIL_KEYS.deadBody + serial, body]
+    ]
+    store.count(this.#enter(serial, head).bytes)
+    const allowed = Math.min(LIMITS.bytes, (LIMITS.share * options.storageBytes) / groups)
+    // An entry has room for a limited number of changes. Later ones continue, if the limit was lowered.
+    for (
+      let left = EVICTIONS;
+      left > 0 && (this.#byId.size > LIMITS.letters || this.#bytes > allowed);
+      left--
+    ) {
+      const sizes = [...this.#queues.values()].map(({ letters, bytes }) => ({
+        letters,
+        size: this.#bytes > allowed ? bytes : letters.size
+      }))
+      const [oldest] = sizes.reduce((a, b) => (b.size > a.size ? b : a)).letters
+      changes.push(...this.#remove(oldest as Indexed))
+      counts.add('failedSendsDropped')
+    }
+    return changes
+  }
+
+  /** The sender has not learnt of this letter's failure after all, so it is told whatever becomes of a resend. */
+  unheard(id: string): Change[] {
+    const key = MAIL_KEYS.deadHead + this.#byId.get(plainId(id))?.serial
+    const head = unlessDamaged(() => DEAD_HEAD.decode(this.#parts.store.view.read(key)))
+    return head === undefined ? [] : [[key, DEAD_HEAD.encode({ ...head, id: plainId(id) })]]
+  }
+
+  /** Empty if it is not kept. */
+  remove(serial: Serial): Change[] {
+    const head = unlessDamaged(() =>
+      DEAD_HEAD.decode(this.#parts.store.view.read(MAIL_KEYS.deadHead + serial))
+    )
+    const letter = head && this.#byId.get(plainId(head.id))
+    return letter?.serial === serial ? this.#remove(letter) : []
+  }
+
+  /** Removes those of a sender, in entries of their own. */
+  forget(from: string): void {
+    this.#removeAll((letter) => letter.from === from)
+  }
+
+  /** Removes those whose time is over. */
+  sweep(): void {
+    const { store } = this.#parts
+    if (this.#damaged.length > 0) store.append(this.#damaged.splice(0, SWEEP.letters).flatMap(removal))
+    if (this.#byId.size === 0 || store.time < this.#sweepAt) return
+    this.#sweepAt = store.time + SWEEP.everyMs
+    const before = store.time - KEPT_MS
+    this.#removeAll(({ failedAt }) => failedAt <= before)
+  }
+
+  #removeAll(isMeant: (letter: Indexed) => boolean): void {
+    const letters = [...this.#byId.values().filter(isMeant)]
+    while (letters.length > 0)
+      this.#parts.store.append(letters.splice(0, SWEEP.letters).flatMap((letter) => this.#remove(letter)))
+  }
+
+  #enter(serial: Serial, { id, envelope, failedAt }: ReturnType<typeof DEAD_HEAD.decode>): Indexed {
+    const kind = envelope.isAnswered ? 'answer' : envelope.kind
+    const queue = kind === 'webhook' ? `to ${envelope.to}` : kind
+    const bytes = envelope.bytes + HEAD_BYTES
+    const letter = { serial, id: plainId(id), from: envelope.from, kind, queue, failedAt, bytes } as const
+    const own = this.#queues.get(queue) ?? { letters: new Set(), bytes: 0 }
+    this.#queues.set(queue, own)
+    own.letters.add(letter)
+    own.bytes += bytes
+    this.#byId.set(letter.id, letter)
+    this.#bytes += bytes
+    this.counts[kind]++
+    return letter
+  }
+
+  #remove(letter: Indexed): Change[] {
+    const own = this.#queues.get(letter.queue)
+    if (own?.letters.delete(letter)) own.bytes -= letter.bytes
+    if (own?.letters.size === 0) this.#queues.delete(letter.queue)
+    this.#byId.delete(letter.id)
+    this.#bytes -= letter.bytes
+    this.counts[letter.kind]--
+    this.#parts.store.count(-letter.bytes)
+    return removal(letter.serial)
+  }
+}
+
+/** What a letter counts for besides its body. */
+const HEAD_BYTES = 256
+
+/** Letters that make room for one other. An entry keeps up to KEPT_AT_ONCE, and may have 10,000 changes. */
+const EVICTIONS = 64
+
+/** Letters that one entry keeps. */
+export const KEPT_AT_ONCE = 32
+
+function removal(serial: Serial): Change[] {
+  return [MAIL_KEYS.deadHead, MAIL_KEYS.deadBody].map((prefix) => [prefix + serial, null])
+}
+
+/** From a leader's state or from a disk. Without content, each letter has an empty one and no answer. */
+export function pageOfDeadLetters(view: Readable, withContent: boolean, after: Serial = ''): DeadLettersPage {
+  const letters: DeadLettersPage['letters'][number][] = []
+  let [seen, bytes, last] = [0, 0, after]
+  for (const [key, value] of view.scan({ ...under(MAIL_KEYS.deadHead), after: MAIL_KEYS.deadHead + after })) {
+    if (seen++ === PAGE_SENDS || bytes >= PAGE_BYTES) return { letters, next: last }
+    last = key.slice(MAIL_KEYS.deadHead.length)
+    const letter = unlessDamaged(() => {
+      const head = DEAD_HEAD.decode(value)
+      if (!withContent) return { ...head, content: new Uint8Array(0) }
+      bytes += head.envelope.bytes
+      const body = DEAD_BODY.decode(view.read(MAIL_KEYS.deadBody + last))
+      return { ...head, ...body, envelope: withLivingSender(view, head.envelope) }
+    })
+    if (letter !== undefined) letters.push({ ...letter, serial: last })
+  }
+  return { letters }
+}
