@@ -46,9 +46,10 @@ export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | un
   return { valued, empty, optional, ...(typeof failure === 'string' ? { failure } : {}) }
 }
 
+const bare = (field: string): string => field.replace(/^[#_]/, '')
+
 /** The fields that have only changed their visibility, as from `count` to `#count` or `_count`. They keep their values. */
 export function renamedFields(former: readonly string[], next: readonly string[]): UpgradePlan['renamed'] {
-  const bare = (field: string): string => field.replace(/^[#_]/, '')
   const gone = new Map(former.filter((field) => !next.includes(field)).map((field) => [bare(field), field]))
   return next.flatMap((to): UpgradePlan['renamed'] => {
     const from = former.includes(to) ? undefined : gone.get(bare(to))
@@ -73,9 +74,20 @@ export function planUpgrade(
     ([from]) => stored.includes(from) || former?.valued.includes(from)
   )
   const plan: UpgradePlan = { fields, added: [], renamed, lost: [] }
+  // A removed field may return with another visibility.
+  const retiredAs = (field: string): string | undefined =>
+    [
+      field,
+      ...['', '#', '_'].map((prefix) => prefix + bare(field)).filter((name) => !fields.includes(name))
+    ].find((name) => marks.has(encodeURIComponent(name)))
   for (const field of next.valued) {
-    const mark = marks.get(encodeURIComponent(field))
-    marks.delete(encodeURIComponent(field))
+    const isPresent =
+      formerFields.includes(field) || stored.includes(field) || renamed.some(([, to]) => to === field)
+    const was = (isPresent ? undefined : retiredAs(field)) ?? field
+    if (was !== field && stored.includes(was)) renamed.push([was, field])
+    const name = encodeURIComponent(was)
+    const mark = marks.get(name)
+    marks.delete(name)
     if (stored.includes(field) || former?.valued.includes(field) || renamed.some(([, to]) => to === field))
       continue
     const isOptional = next.optional.includes(field)
@@ -84,6 +96,7 @@ export function planUpgrade(
     else if (mark === undefined && !(isOptional && wasDeclared !== false)) plan.added.push(field)
   }
   for (const field of former?.valued ?? [])
-    if (!next.valued.includes(field)) marks.set(encodeURIComponent(field), stored.includes(field) ? '+' : '=')
+    if (!next.valued.includes(field) && !renamed.some(([from]) => from === field))
+      marks.set(encodeURIComponent(field), stored.includes(field) ? '+' : '=')
   return { plan, retired: Array.from(marks, ([name, mark]) => mark + name).join('') }
 }

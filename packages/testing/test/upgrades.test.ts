@@ -61,6 +61,17 @@ for (const ordered of [true, false])
     assert.deepEqual(await shop.call('show'), { later: [], coupon: 'NEW' })
   })
 
+test('a removed field that returns with another visibility is not new', async () => {
+  await using shop = await start()
+  await shop.deploy(`${VOUCHER}; n = 0; gone = 1; add() { this.n++ }`)
+  await shop.call('take')
+  await shop.call('add')
+  await shop.deploy('later = []; onUpgrade() { delete this.gone }')
+  assert.match(await shop.deploy('later = []; _gone = 1'), /has removed the field _gone/)
+  assert.equal(await shop.deploy(`later = []; _next = 'FIRST'; _n = 0`), '')
+  assert.deepEqual(await shop.call('show'), { later: [], _n: 1 })
+})
+
 test('a field of a version that the instance has skipped is new to it', async () => {
   await using shop = await start('n = 0; add() { this.n++ }')
   await shop.deploy('')
