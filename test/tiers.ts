@@ -21,7 +21,8 @@ const SLOW: readonly string[] = [
   'packages/simulator/test/{kept,mutations}.test.ts',
   'packages/storage/test/log.test.ts',
   'packages/testing/test/{asking-all,busy-object,classes,failed-sends,failing-timers,outbox,outbox-exports}.test.ts',
-  'sandbox/test/{attacks/sweep,attempts,faithfulness,isolation}.test.ts'
+  'sandbox/test/{attacks/sweep,attempts,faithfulness,isolation}.test.ts',
+  'test/differential/many.test.ts'
 ]
 
 export function tierOf(file: string): Tier {

@@ -1,0 +1,53 @@
+// The differences from plain Node.js that the reference may excuse, and the rules for values among them. Each is named by the words that
+// begin its entry in docs/differences.md.
+
+export const DIFFERENCES = {
+  transaction: 'A call is a transaction.',
+  rejection: 'An unhandled rejection fails the call',
+  copies: 'Values are copied.',
+  values: 'Only values can be kept or passed.',
+  result: 'A result that is `undefined` arrives as `null`.',
+  types: 'Arguments are checked',
+  errors: 'An error keeps only its message and its code.',
+  module: 'Only fields last.',
+  privates: '`#private` fields are ordinary properties',
+  creation: 'An instance exists from its first change.',
+  deploy: 'A deploy keeps the state'
+} as const
+
+export type Difference = keyof typeof DIFFERENCES
+
+/** The call fails with this code. Only Halley knows its message. */
+export class Refused extends Error {
+  readonly code: string
+
+  constructor(code: string) {
+    super()
+    this.code = code
+  }
+}
+
+/** `stored` is for fields and rows, `sent` for results and sends, and `given` for the arguments of a call. */
+export type Use = 'stored' | 'sent' | 'given'
+
+/** The copy that docs/objects/values.md describes. @throws Refused if it is not a value */
+export function copyOf(value: unknown, use: Use, depth = 0): unknown {
+  const refuse = (): never => {
+    throw new Refused('VALUE_INVALID')
+  }
+  if (typeof value === 'number') return Number.isFinite(value) ? value + 0 : refuse()
+  if (typeof value === 'string') return value.isWellFormed() ? value : refuse()
+  if (typeof value === 'function') return refuse()
+  if (typeof value !== 'object' || value === null) return value
+  if (value instanceof Uint8Array) return Uint8Array.from(value)
+  if (depth >= 64) return refuse()
+  if (Array.isArray(value))
+    return Array.from(value, (item) => (item === undefined ? refuse() : copyOf(item, use, depth + 1)))
+  const kind = Object.getPrototypeOf(value)?.constructor.name ?? 'Object'
+  if (!COPIED[use].includes(kind)) return refuse()
+  const entries = Object.entries(value).filter(([, part]) => part !== undefined)
+  return Object.fromEntries(entries.map(([key, part]) => [key, copyOf(part, use, depth + 1)]))
+}
+
+/** Of the generated classes, `Point` has only public fields, and `Money` also has a method. */
+const COPIED = { given: ['Object'], stored: ['Object', 'Point'], sent: ['Object', 'Point', 'Money'] }

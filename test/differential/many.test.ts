@@ -1,0 +1,11 @@
+// The long tier's seeds of the differential test. `npm run differential` runs any number.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { DIFFERENCES } from './differences.ts'
+import { compare } from './run.ts'
+
+test('Halley and Node.js agree with 30 seeds, which need each of the excuses', async () => {
+  const needed = new Set<string>()
+  for (let seed = 2; seed < 32; seed++) for (const difference of await compare(seed)) needed.add(difference)
+  assert.deepEqual([...needed].sort(), Object.keys(DIFFERENCES).sort())
+})
