@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, encodeValue, type NodeId, orderedKey } from '@halley/model'
-import { FOUNDING_KEY } from '../src/disk/layout.ts'
+import { FOUNDING_KEY, PLEDGE_KEY } from '../src/disk/layout.ts'
 import { nextElectorate } from '../src/groups/electorate.ts'
 import { Cluster } from './cluster.ts'
 
@@ -68,6 +68,16 @@ test('a node that has lost its disk completes no majority, unless all nodes answ
   const restored = new Cluster()
   for (const node of 'abc') restored.forgetful.add(node)
   assert.equal(put(restored, 'b'), 'stored')
+})
+
+test('a node with a damaged pledge abstains', () => {
+  const cluster = new Cluster()
+  cluster.disks.get('b')?.values.set(PLEDGE_KEY, new Uint8Array(0))
+  cluster.stop('c')
+  assert.equal(put(cluster, 'a'), 'FOUNDER_UNREACHABLE')
+  assert.ok(!cluster.sent.some(({ from, note }) => from === 'b' && note.type === 'pledge'))
+  cluster.start('c')
+  assert.equal(put(cluster, 'a'), 'stored')
 })
 
 test('nodes that read no pledges are sent none, and count for the first node only', () => {

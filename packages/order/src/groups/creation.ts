@@ -125,6 +125,8 @@ export class Creation {
     if (journal === undefined || this.#hasRecord) return
     if (note.type === 'pledge') return this.#pledged(from, note)
     const earlier = this.#pledgeIn(journal)
+    // Its candidate may have won, and nobody can release it. So this node abstains.
+    if (earlier === 'damaged') return
     const isSame = earlier?.candidate === from && earlier.round === note.round
     if (note.type === 'release') return isSame ? this.#store(journal, undefined) : undefined
     const pledge = earlier ?? { candidate: from, round: note.round }
@@ -215,11 +217,10 @@ export class Creation {
     return this.#init.electorate()
   }
 
-  /** A damaged pledge is to a candidate that nobody can name, so it stays. */
-  #pledgeIn(journal: Journal): Pledge | undefined {
+  #pledgeIn(journal: Journal): Pledge | 'damaged' | undefined {
     if (this.#pledges.has(journal)) return this.#pledges.get(journal)
     const stored = journal.disk.read(PLEDGE_KEY)
-    return stored && (unlessDamaged(() => PLEDGE.decode(stored)) ?? { candidate: 'unknown', round: 0 })
+    return stored && (unlessDamaged(() => PLEDGE.decode(stored)) ?? 'damaged')
   }
 
   #store(journal: Journal, pledge: Pledge | undefined): void {
