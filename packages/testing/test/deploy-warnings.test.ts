@@ -49,3 +49,29 @@ test("the bundler's warnings appear once, and its changes only after an earlier 
   })
   assert.deepEqual(await deploy('old', ''), ['it differs', 'look here'])
 })
+
+test('code that an earlier release ran differently is named when it replaces a version of that release', async () => {
+  const code = await classCode(`class Money { plus() {} }
+    class Point { x = 1 }
+    class Failure extends Error { describe() {} }
+    export default class Shop {
+      async #check() {}
+      async save() {}
+      async good(list, by = 1) { await this.save(); this.save().catch(() => {}); this.at = new Point(); throw new Failure() }
+      bad(list: unknown = []) { this.#check(); list.forEach(async () => {}); this.price = new Money() }
+    }`)
+  assert.deepEqual((await classes.deploy('fresh', { code })).warnings, [])
+  await classes.deploy('dated', {
+    code: readFileSync(new URL('vouchers-687cd01b.txt', import.meta.url), 'utf8')
+  })
+  const { warnings = [] } = await classes.deploy('dated', { code })
+  assert.deepEqual(
+    warnings.filter((text) => !text.startsWith('clients')).map((text) => text.split(/[;,]/)[0]),
+    [
+      'a call that stores an instance of Money now fails',
+      'nothing awaits the async callback of forEach',
+      'nothing awaits this.#check()',
+      'null no longer selects the default value of a parameter of bad'
+    ]
+  )
+})

@@ -9,6 +9,7 @@ import type { Sources } from '../bundle/sources.ts'
 import { isTypeScript } from '../files.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
+import { surprisesIn } from './surprises.ts'
 import { TypeNames } from './types.ts'
 
 export interface CompiledClass {
@@ -44,6 +45,7 @@ export async function compileClass(
   if (exported === undefined) return undefined
   const chain = await finder.withBases(exported)
   checkFields(chain)
+  sources.warnings.push(...(await surprisesIn(chain, (module, binding) => finder.follow(module, binding))))
   for (const [{ path }, text] of renamePrivates(chain)) sources.rewritten.set(path, text)
   const names = new TypeNames()
   for (const { module } of chain) await names.read(module, sources, bundler)
