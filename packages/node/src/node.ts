@@ -148,6 +148,7 @@ export class Node {
     classOf
   }: NodeInit) {
     const wall = (): Millis => this.#wall
+    const agreedWall = (): Millis => wall() + this.clockAhead(this.#now, wall())
     const clockAhead = (): Millis => this.peers.clocks.suspectedAheadBy(this.#now, wall())
     // Whether a peer is known to understand a protocol level (form), or known not to. Both are false for a peer that has not been met.
     const reads = (node: NodeId, form: number): boolean => this.peers.versions.formsOf([node]) >= form
@@ -186,7 +187,7 @@ export class Node {
       objects: this.#objects,
       replication: this.#replication,
       hints: new KeyHints(),
-      proofs: new Proofs(options.quorum, wall, verifier),
+      proofs: new Proofs(options.quorum, (key) => (isOrdered(key) ? agreedWall() : wall()), verifier),
       now: () => this.#now,
       wall,
       reads,
@@ -217,7 +218,7 @@ export class Node {
       lacks,
       electorate,
       isMisfit: () => this.#clusterMismatch !== undefined,
-      wall: () => wall() + this.clockAhead(this.#now, wall()),
+      wall: agreedWall,
       clocks: {
         own: wall,
         samples: this.peers.clocks.samples,

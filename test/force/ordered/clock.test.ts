@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { createClient, createUser } from '../../../packages/client/src/index.ts'
 import { until } from '../../support/wait.ts'
 import { acquainted, Processes, type Started } from '../processes.ts'
 
@@ -21,7 +22,9 @@ async function ask({ http }: Started, path: string, body?: object, more = {}) {
   return answer
 }
 
-test('one wrong clock ends no lifetime and fires no timer', { timeout: 300_000 }, async (t) => {
+test('one wrong clock ends no lifetime and fires no timer, and no signed request expires by it', {
+  timeout: 300_000
+}, async (t) => {
   const processes = await Processes.create()
   t.after(() => processes.close())
   const file = processes.folderOf('clock')
@@ -54,4 +57,11 @@ test('one wrong clock ends no lifetime and fires no timer', { timeout: 300_000 }
   assert.equal(await lock('bob'), 0)
   const alarms = await all((at) => ask(wrong, `ordered/alarm${at}`))
   assert.deepEqual(new Set(alarms.map(({ value }) => value.runs)), new Set([0]))
+
+  const user = await createUser()
+  for (const { http } of [right, wrong]) {
+    const client = createClient({ nodes: http, user })
+    t.after(() => client.close())
+    await all((at) => client.ordered.put(`signed${at}`, { value: 1, ttl: '1h' }))
+  }
 })

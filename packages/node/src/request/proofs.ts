@@ -23,6 +23,7 @@ import {
   type Failure,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
+  type Key,
   type Millis,
   PLAIN_VALUE_BYTES,
   type PutRequest,
@@ -62,14 +63,15 @@ export interface Verifier {
 
 export class Proofs {
   readonly #quorum: Quorum
-  readonly #wall: () => Millis
+  readonly #wall: (key: Key) => Millis
   readonly #verifier: Verifier | undefined
 
   /**
    * @param quorum the nodes' N, R and W, which fill in those that a user has left out
+   * @param wall the clock by which proofs for this key expire
    * @param verifier without one, every proof is refused
    */
-  constructor(quorum: Quorum, wall: () => Millis, verifier?: Verifier) {
+  constructor(quorum: Quorum, wall: (key: Key) => Millis, verifier?: Verifier) {
     this.#quorum = quorum
     this.#wall = wall
     this.#verifier = verifier
@@ -85,7 +87,7 @@ export class Proofs {
     const { sub: user, jti, aud, ttl } = claims
     if (aud !== undefined && ![aud].flat().some((name) => this.#verifier?.isOwnCluster(String(name))))
       return OTHER_CLUSTER
-    const expired = expiryFailure(claims, this.#wall())
+    const expired = expiryFailure(claims, this.#wall(request.key))
     if (expired !== undefined) return expired
     // The call of a method is a get, but it stands for a write: whoever replays its proof must not run it again.
     const isCall = request.op === 'get' && request.instance !== undefined && !request.watching
