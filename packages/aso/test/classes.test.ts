@@ -82,6 +82,24 @@ it("the methods of a package's base class are not public, and other classes keep
   assert.equal(failed(await wallet.attempt('next')).thrown, 'METHOD_UNKNOWN')
 })
 
+it('a method that takes messages in a base class stays so', async (t) => {
+  const base =
+    "export class Account { static senders = { deposit: ['bank'] }; n = 0; deposit(n) { this.n += n } }"
+  for (const [file, members] of [
+    ['account.js', "static senders = { tax: ['state'] }; tax() {}"],
+    ['account.js', 'static senders = {}; deposit(n) { super.deposit(n) }'],
+    ['dist/account.js', 'static senders = undefined']
+  ] as const) {
+    const main = `import { Account } from './${file}'\nexport default class extends Account { ${members} }`
+    const code = await bundled(t, { 'a.js': main, [file]: base })
+    assert.equal(failed(await (await instanceOf(code)).attempt('deposit', 1)).thrown, 'METHOD_UNKNOWN')
+    const payload = (from: string) => ({ from: `${from}/a`, class: from, method: 'deposit', args: [5] })
+    const send = (from: string) => run(code, { type: 'message', incoming: payload(from) }, { n: 0 })
+    assert.deepEqual(succeeded(await send('bank')).state, { n: 5 })
+    assert.equal(failed(await send('state')).thrown, 'SENDER_REFUSED')
+  }
+})
+
 it('a method that returns this does not reveal private fields', async (t) => {
   const text = 'export default class { #pin = 1; n = 2; now() { return this } async later() { return this } }'
   const instance = await instanceOf(await bundled(t, { 'a.js': text }))

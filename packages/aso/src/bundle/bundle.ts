@@ -6,19 +6,27 @@
 //   //# sourceMappingURL=data:…           the places in the author's files, for errors
 //
 // The bundle is the same in every folder, because hashes identify code. esbuild derives names from paths, and settings from the
-// tsconfig.json and package.json above a file. So the author's files are in a namespace of their own, under relative names.
+// tsconfig.json and package.json above a file. So the author's files are in a namespace of their own, under relative names, and get only
+// the settings that change their meaning (typescript.ts).
 import { realpath } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { basename, dirname, resolve } from 'node:path'
-import { bundleHeader, warningLines } from '@halley/model'
+import { type BundleWarning, bundleHeader, warningLines } from '@halley/model'
 import { type BuildFailure, build, type Loader, type Message, type PluginBuild, transform } from 'esbuild'
+import MagicString from 'magic-string'
 import { ADAPTER } from '../classes/adapter.ts'
 import { compileClass } from '../classes/compile.ts'
 import { mistakeAt, SourceError } from '../errors.ts'
 import { isTypeScript, packageOf } from '../files.ts'
 import { IN_BUNDLE } from '../global.ts'
+import { parseOutput } from './module.ts'
+import { withoutNeedlessNames } from './names.ts'
+import { checkOutput } from './output.ts'
+import { choosePackageBuilds, NODE_ENV } from './package-builds.ts'
 import { inlineMap } from './source-map.ts'
 import { Sources } from './sources.ts'
+import { nearest } from './tsconfig.ts'
+import { configured, IS_GENERATED, TARGET, verbatimImports } from './typescript.ts'
 
 /** The namespaces of the author's files, and of generated modules. */
 const OWN = 'own'
@@ -26,16 +34,42 @@ const GENERATED = 'generated'
 
 const OUTPUT = {
   format: 'esm',
-  target: 'es2023',
+  target: TARGET,
   legalComments: 'none',
   sourcesContent: false,
   logLevel: 'silent'
 } as const
 
+interface Built {
+  readonly className: string | undefined
+  readonly code: string
+  readonly map: string
+}
+
 /** @throws SourceError */
 export async function bundle(file: string, text: string, onImport?: (path: string) => void): Promise<string> {
   // esbuild resolves links, and must arrive at the same path if a file imports the main one. Text from a pipe has no file.
-  const sources = new Sources(await realpath(file).catch(() => resolve(file)), text, onImport)
+  const main = await realpath(file).catch(() => resolve(file))
+  const [verbatim, sources] = [new Sources(main, text, onImport), new Sources(main, text, onImport)]
+  const full = await buildFrom(verbatim, true).catch((error: unknown) => {
+    if (verbatim.verbatim.length === 0) throw error
+  })
+  if (full !== undefined && verbatim.verbatim.length === 0) return textOf(full, verbatim.warnings)
+
+  // Most imports that only verbatimModuleSyntax keeps are meant for types. They must not prevent a deploy.
+  const lean = await buildFrom(sources, false)
+  if (lean.code === full?.code) return textOf(lean, sources.warnings)
+  const imports = `${verbatim.verbatim.sort().join(', ')}, as verbatimModuleSyntax in tsconfig.json demands; write "import type" for types`
+  return full === undefined
+    ? textOf(lean, [...sources.warnings, { kind: 'warning', message: `the bundle cannot run ${imports}` }])
+    : textOf(full, [...verbatim.warnings, { kind: 'change', message: `the bundle now runs ${imports}` }])
+}
+
+function textOf({ className, code, map }: Built, warnings: readonly BundleWarning[]): string {
+  return bundleHeader(className) + code + warningLines(warnings) + inlineMap(map, ownName)
+}
+
+async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> {
   let className: string | undefined
   const setup = (bundler: PluginBuild) => {
     generate(bundler, async () => {
@@ -43,36 +77,62 @@ export async function bundle(file: string, text: string, onImport?: (path: strin
       className = compiled?.name
       return compiled?.entry ?? "export { default } from 'halley:main'"
     })
-    loadSources(bundler, sources)
+    loadSources(bundler, sources, isVerbatim)
+    choosePackageBuilds(bundler, sources)
   }
+  // esbuild finds the `paths` of each tsconfig.json by itself, but not those of a file that one refers to.
+  const tsconfig = (await sources.tsconfigs.of(sources.main))?.path
   const { outputFiles } = await build({
     ...OUTPUT,
+    ...(tsconfig === undefined || tsconfig === nearest(sources.main, 'tsconfig.json') ? {} : { tsconfig }),
     entryPoints: ['halley:entry'],
     absWorkingDir: sources.root,
     bundle: true,
     write: false,
     platform: 'browser',
-    define: { 'process.env.NODE_ENV': '"production"' },
+    define: NODE_ENV,
+    keepNames: true,
     sourcemap: 'inline',
     plugins: [{ name: 'halley', setup }]
-  }).catch((error: BuildFailure) => {
-    throw error.errors?.[0] === undefined ? error : explain(error.errors[0])
-  })
-  const portable = (outputFiles[0]?.text ?? '').replace(WRAPPER_NAME, '$1"')
-  const { code, map } = await transform(portable, {
+  }).catch(explained)
+  const portable = withNodeDefaults(outputFiles[0]?.text ?? '').replace(WRAPPER_NAME, '$1"')
+  const program = parseOutput(portable)
+  checkOutput(portable, program, sources, ownName)
+  const { code, map } = await transform(withoutNeedlessNames(portable, program), {
     ...OUTPUT,
-    banner: portable.includes('__zod_globalConfig') ? ZOD_WITHOUT_JIT : '',
+    banner: PRELUDES.flatMap(([sign, prelude]) => (portable.includes(sign) ? prelude : [])).join(''),
     minifyWhitespace: true,
+    treeShaking: true,
     sourcemap: 'external'
   })
-  return bundleHeader(className) + code + warningLines(sources.warnings) + inlineMap(map, ownName)
+  return { className, code, map }
 }
 
 /** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */
 const WRAPPER_NAME = /(?<=__(?:commonJS|esm)\(\{\n)( +(?:async )?)"[^"\n]*node_modules\//g
 
-/** zod compiles each schema when it is first used. Every event starts from a fresh heap, so every event would pay for that again. */
-const ZOD_WITHOUT_JIT = 'globalThis.__zod_globalConfig={jitless:true};'
+/**
+ * The default import of a CommonJS module with `__esModule` is `module.exports` in Node.js, and `exports.default` in bundlers. Programs are
+ * written for either. A module without `exports.default`, and a program that reads `.default` itself, can only mean the first.
+ */
+function withNodeDefaults(code: string): string {
+  return code
+    .replace('isNodeMode || !mod || !mod.__esModule', '$& || !("default" in mod)')
+    .replace(/\b(import_[\w$]+) = __toESM\(require_[\w$]+\(\)(?=\))/g, (call, name) =>
+      code.includes(`${name}.default.default`) ? `${call}, 1` : call
+    )
+}
+
+/** Code that runs first, if the bundle contains the text beside it. */
+const PRELUDES = [
+  // zod compiles each schema when it is first used. Every event starts from a fresh heap, so every event would pay for that again.
+  ['__zod_globalConfig', 'globalThis.__zod_globalConfig={jitless:true};'],
+  // The sandbox's engine lacks the symbols that `using` looks for.
+  ...['dispose', 'asyncDispose'].map(
+    (name) =>
+      [`Symbol.${name}`, `globalThis.Symbol.${name}??=globalThis.Symbol.for("Symbol.${name}");`] as const
+  )
+] as const
 
 function ownName(source: string): string | undefined {
   return source.startsWith(`${OWN}:`) ? source.slice(OWN.length + 1) : undefined
@@ -83,7 +143,7 @@ function generate(bundler: PluginBuild, entry: () => Promise<string>): void {
     path: path.slice('halley:'.length),
     namespace: GENERATED
   }))
-  bundler.onResolve({ filter: /^(halley-dht\/object|@halley\/aso)$/ }, () => ({
+  bundler.onResolve({ filter: IS_GENERATED }, () => ({
     path: 'halley-dht/object',
     namespace: GENERATED
   }))
@@ -94,7 +154,7 @@ function generate(bundler: PluginBuild, entry: () => Promise<string>): void {
   }))
 }
 
-function loadSources(bundler: PluginBuild, sources: Sources): void {
+function loadSources(bundler: PluginBuild, sources: Sources, isVerbatim: boolean): void {
   const own = (path: string) => ({ path: sources.nameOf(path), namespace: OWN })
   const rewritten = (path: string, source: string) => {
     const text = sources.rewritten.get(path)
@@ -108,7 +168,10 @@ function loadSources(bundler: PluginBuild, sources: Sources): void {
   })
   bundler.onLoad({ filter: /./, namespace: OWN }, async ({ path: name }) => {
     const path = sources.pathOf(name)
-    const contents = rewritten(path, `${OWN}:${name}`) ?? (await sources.text(path))
+    const source = `${OWN}:${name}`
+    if (isVerbatim && isTypeScript(path)) await keepImports(sources, path).catch(explained)
+    const text = rewritten(path, source) ?? (await sources.text(path))
+    const contents = await configured(sources, path, text, source).catch(explained)
     return { contents, loader: loaderOf(path), resolveDir: dirname(path) }
   })
   bundler.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {
@@ -117,9 +180,21 @@ function loadSources(bundler: PluginBuild, sources: Sources): void {
   })
 }
 
+async function keepImports(sources: Sources, path: string): Promise<void> {
+  for (const { from, at } of await verbatimImports(sources, path)) {
+    const text = sources.rewritten.get(path) ?? new MagicString(await sources.text(path))
+    sources.rewritten.set(path, text.appendLeft(at, `import ${from};`))
+    sources.verbatim.push(`${from} for ${sources.nameOf(path)}`)
+  }
+}
+
 function loaderOf(path: string): Loader {
   if (isTypeScript(path)) return 'ts'
   return /\.json$/i.test(path) ? 'json' : 'js'
+}
+
+function explained(error: BuildFailure): never {
+  throw error.errors?.[0] === undefined ? error : explain(error.errors[0])
 }
 
 function explain({ text, location, detail }: Message): SourceError {

@@ -1,6 +1,6 @@
 // A parsed source file of an object or class, and what its top level declares, imports and exports. The bundler and the class compiler use
 // it to follow names from file to file.
-import { parse } from '@babel/parser'
+import { type ParserPlugin, parse } from '@babel/parser'
 import type { Class, Identifier, Node, Statement, StringLiteral } from '@babel/types'
 import { mistakeAt, type SourceError } from '../errors.ts'
 import { isTypeScript } from '../files.ts'
@@ -23,18 +23,9 @@ export class Module {
     this.name = name
     this.text = text
     try {
-      this.statements = parse(text, {
-        sourceType: 'module',
-        plugins: [
-          'decorators',
-          'decoratorAutoAccessors',
-          ...(isTypeScript(path) ? ['typescript' as const] : [])
-        ]
-      }).program.body
+      this.statements = statementsOf(text, path)
     } catch (error) {
-      const { message, loc } = error as Error & { loc?: { line: number; column: number } }
-      const place = { file: name, line: loc?.line ?? 1, column: (loc?.column ?? 0) + 1 }
-      throw mistakeAt(place, message.replace(/ \(\d+:\d+\)$/, ''), error)
+      throw syntaxError(name, error)
     }
     this.declarations = this.statements.map((node) => ('declaration' in node && node.declaration) || node)
   }
@@ -71,6 +62,15 @@ export class Module {
     return declared ? this.binding(declared, new Set([...seen, node])) : this.imported(node.name)
   }
 
+  /** The name of a class, or else of its variable. */
+  nameOfClass(node: Class): string | undefined {
+    const variables = this.declarations.flatMap((one) =>
+      one.type === 'VariableDeclaration' ? one.declarations : []
+    )
+    const id = node.id ?? variables.find(({ init }) => init === node)?.id
+    return id?.type === 'Identifier' ? id.name : undefined
+  }
+
   /** The node's text, on one line. */
   textOf({ start, end }: Node): string {
     return this.text.slice(start ?? 0, end ?? 0).replace(/\s+/g, ' ')
@@ -95,6 +95,36 @@ export class Module {
     }
     return undefined
   }
+}
+
+function statementsOf(text: string, path: string): Statement[] {
+  const dts = /\.d\.[cm]?ts$/i.test(path)
+  const language: ParserPlugin[] = isTypeScript(path) ? [['typescript', { dts }]] : []
+  const parseWith = (decorators: ParserPlugin) =>
+    parse(text, {
+      sourceType: 'module',
+      allowUndeclaredExports: dts,
+      plugins: [decorators, 'decoratorAutoAccessors', ...language]
+    }).program.body
+  try {
+    return parseWith('decorators')
+  } catch (error) {
+    // Only experimental decorators may stand before parameters.
+    if (!/Decorator/.test((error as { reasonCode?: string }).reasonCode ?? '')) throw error
+    return parseWith('decorators-legacy')
+  }
+}
+
+/** An error of the parser, as a mistake in the file of this name. */
+export function syntaxError(file: string, error: unknown): SourceError {
+  const { message, loc } = error as Error & { loc?: { line: number; column: number } }
+  const place = { file, line: loc?.line ?? 1, column: (loc?.column ?? 0) + 1 }
+  return mistakeAt(place, message.replace(/ \(\d+:\d+\)$/, ''), error)
+}
+
+/** The syntax tree of what esbuild has written. Faults in it are for the sandbox to report. */
+export function parseOutput(code: string): Node {
+  return parse(code, { sourceType: 'module', attachComment: false, errorRecovery: true }).program
 }
 
 /** Whether the file imports more than types, or has a class as its default export. */
@@ -140,7 +170,20 @@ export function keyOf({
 }
 
 export function childrenOf(node: Node): Node[] {
-  return Object.values(node)
-    .flat()
-    .filter((child): child is Node => typeof child?.type === 'string')
+  const children: Node[] = []
+  for (const value of Object.values(node)) {
+    if (typeof value?.type === 'string') children.push(value)
+    else if (Array.isArray(value))
+      for (const item of value) if (typeof item?.type === 'string') children.push(item)
+  }
+  return children
+}
+
+/** Visits a node and all below it, parents first. It does not recurse, because libraries have very deep expressions. */
+export function walk(root: Node, visit: (node: Node, parent: Node | undefined) => void): void {
+  const waiting: [Node, Node | undefined][] = [[root, undefined]]
+  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+    visit(...next)
+    for (const child of childrenOf(next[0]).reverse()) waiting.push([child, next[0]])
+  }
 }

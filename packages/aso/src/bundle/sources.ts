@@ -4,8 +4,10 @@ import { basename, dirname, relative, resolve, sep } from 'node:path'
 import type { BundleWarning } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
 import type MagicString from 'magic-string'
+import type { SourceError } from '../errors.ts'
 import { packageOf, readSource } from '../files.ts'
 import { Module } from './module.ts'
+import { Tsconfigs } from './tsconfig.ts'
 
 export class Sources {
   /** The absolute path of the main file. */
@@ -15,6 +17,11 @@ export class Sources {
   readonly rewritten = new Map<string, MagicString>()
   /** What a deploy of the bundle reports. Each says what to do. */
   readonly warnings: BundleWarning[] = []
+  readonly tsconfigs = new Tsconfigs(this)
+  /** The refusal for a bundle that reads the metadata of decorators, if tsconfig.json promises some. */
+  lacksMetadata: SourceError | undefined
+  /** The imports that are there only because of `verbatimModuleSyntax`. */
+  readonly verbatim: string[] = []
   readonly #texts = new Map<string, Promise<string>>()
   readonly #modules = new Map<string, Module>()
   readonly #onImport: ((path: string) => void) | undefined

@@ -11,7 +11,8 @@
 // `methods` has an entry for each public method: [parameters, fewest arguments, most arguments, check]. `check` returns the index of the
 // first argument with a wrong type, if any.
 //
-// The methods in `static senders` take messages from the classes that it lists for them. Clients cannot call these.
+// The methods in `static senders` take messages from the classes that it lists for them. Clients cannot call these. A class adds to the lists
+// of its base classes, and replaces their entry only for a method that it names.
 
 import { CONSTRUCTION } from './construction.ts'
 
@@ -29,16 +30,22 @@ export function adapt(Class, name, methods, fields) {
   const { ordered = !own.onMerge } = Class
   if (typeof ordered !== 'boolean') throw new TypeError(name + '.ordered must be true or false')
 
-  const { senders = {} } = Class
-  if (!isRecord(senders)) throw new TypeError(name + ".senders must list classes for each method, such as { deposit: ['account'] }")
+  const senders = { __proto__: null }
   const received = { __proto__: null }
-  for (const [method, classes] of Object.entries(senders)) {
-    if (!methods[method]) throw new TypeError(name + '.senders names ' + method + ', which is not a public method')
-    if (!Array.isArray(classes) || classes.some((one) => typeof one !== 'string'))
-      throw new TypeError(name + '.senders.' + method + ' must be an array of the names of classes, such as ["account"], or ["*"] for all ordered objects')
-    if (!ordered) throw new TypeError(name + ' has senders, but only ordered classes take messages')
-    received[method] = methods[method]
-    delete methods[method]
+  for (let Owner = Class; Owner !== null; Owner = Object.getPrototypeOf(Owner)) {
+    const { senders: listed = {} } = Object.hasOwn(Owner, 'senders') ? Owner : {}
+    if (!isRecord(listed)) throw new TypeError(name + ".senders must list classes for each method, such as { deposit: ['account'] }")
+    for (const [method, classes] of Object.entries(listed)) {
+      if (senders[method]) continue
+      if (Owner === Class ? !methods[method] : typeof own[method] !== 'function')
+        throw new TypeError(name + '.senders names ' + method + ', which is not a public method')
+      if (!Array.isArray(classes) || classes.some((one) => typeof one !== 'string'))
+        throw new TypeError(name + '.senders.' + method + ' must be an array of the names of classes, such as ["account"], or ["*"] for all ordered objects')
+      if (!ordered && listed === Class.senders) throw new TypeError(name + ' has senders, but only ordered classes take messages')
+      senders[method] = classes
+      if (ordered) received[method] = methods[method] ?? [['...args'], 0, Infinity]
+      delete methods[method]
+    }
   }
 
   const run = (state, method, entry, args) => {

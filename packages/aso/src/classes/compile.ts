@@ -2,34 +2,20 @@
 // the files, because visibility and types exist only in the source: from them come the table of public methods, and the checks of their
 // arguments.
 import { basename } from 'node:path'
-import type { Class, ClassMethod } from '@babel/types'
 import type { PluginBuild } from 'esbuild'
-import { type Binding, keyOf, type Module } from '../bundle/module.ts'
+import type { Binding, Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
-import { isTypeScript } from '../files.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
 import { surprisesIn } from './surprises.ts'
 import { TypeNames } from './types.ts'
+import { publicMethods } from './visibility.ts'
 
 export interface CompiledClass {
   readonly name: string
   /** The module that the bundle starts from. */
   readonly entry: string
 }
-
-const HANDLERS = [
-  'onPut',
-  'onUpdate',
-  'onUpgrade',
-  'onGet',
-  'onDelete',
-  'onTimer',
-  'onMerge',
-  'onMessage',
-  'onAnswer',
-  'selectReplicas'
-]
 
 /**
  * Undefined if the main file's default export is not a class. Adds the files with private names to `sources.rewritten`.
@@ -50,7 +36,7 @@ export async function compileClass(
   const names = new TypeNames()
   for (const { module } of chain) await names.read(module, sources, bundler)
   const checks = new ArgumentChecks(names)
-  const methods = publicMethods(chain, sources).map(
+  const methods = (await publicMethods(chain, sources)).map(
     ({ name, method, owner }) => `${JSON.stringify(name)}: ${checks.entryOf(method, owner)}`
   )
   const name = nameOf(exported)
@@ -61,17 +47,10 @@ export async function compileClass(
   return { name, entry }
 }
 
-/** An anonymous class is named after its variable, or else after its file. */
+/** A class without a name is named after its file. */
 function nameOf({ node, module }: Declared): string {
-  const variable = module.declarations
-    .flatMap((one) => (one.type === 'VariableDeclaration' ? one.declarations : []))
-    .find(({ init }) => init === node)?.id
-  const id = node.id ?? variable
-  return id?.type === 'Identifier'
-    ? id.name
-    : basename(module.path)
-        .replace(/(?<=.)\..*/, '')
-        .replace(/\s/g, '-')
+  const file = basename(module.path).replace(/(?<=.)\..*/, '')
+  return module.nameOfClass(node) ?? file.replace(/\s/g, '-')
 }
 
 class ClassFinder {
@@ -117,29 +96,4 @@ class ClassFinder {
       `cannot find the class ${module.textOf(node.superClass)}; a base class must be declared at the top level of an ES module`
     )
   }
-}
-
-function publicMethods(chain: readonly Declared[], sources: Sources) {
-  const found: { name: string; method: ClassMethod; owner: Declared }[] = []
-  const taken = new Set(HANDLERS)
-  for (const owner of chain) {
-    const { path } = owner.module
-    // A package's JavaScript no longer shows which of its methods were private.
-    const showsVisibility = sources.isOwn(path) || isTypeScript(path)
-    for (const member of owner.node.body.body) {
-      if (!('key' in member) || member.static || member.type === 'TSDeclareMethod') continue
-      const name = keyOf(member)
-      if (name === undefined || taken.has(name)) continue
-      taken.add(name)
-      if (showsVisibility && isPublicMethod(member, name)) found.push({ name, method: member, owner })
-    }
-  }
-  return found
-}
-
-function isPublicMethod(member: Class['body']['body'][number], name: string): member is ClassMethod {
-  if (member.type !== 'ClassMethod' || member.kind !== 'method') return false
-  if (name.startsWith('_') || name.startsWith('#') || name in Object.prototype) return false
-  const isMarked = member.leadingComments?.some(({ value }) => /^\*.*@(?:private|protected)\b/s.test(value))
-  return (member.accessibility ?? 'public') === 'public' && isMarked !== true
 }

@@ -1,0 +1,69 @@
+// Looks in a finished bundle for the author's code that cannot mean there what it means in its file. Code that the bundler has dropped as
+// unused does not count.
+import { SourceMap } from 'node:module'
+import type { Node } from '@babel/types'
+import { mistakeAt } from '../errors.ts'
+import { walk } from './module.ts'
+import type { Sources } from './sources.ts'
+
+/** The properties of `import.meta` that tell where a file is. */
+const PLACES = ['url', 'dirname', 'filename', 'resolve']
+
+/**
+ * @param code ends with its source map
+ * @param ownName the file name of a source, if it is the author's
+ * @throws SourceError
+ */
+export function checkOutput(
+  code: string,
+  program: Node,
+  sources: Sources,
+  ownName: (source: string) => string | undefined
+): void {
+  if (
+    sources.lacksMetadata !== undefined &&
+    /\b(?:design:\w|Reflect\.metadata|get(?:Own)?Metadata)/.test(code)
+  )
+    throw sources.lacksMetadata
+  if (!/import\.meta|(?:constructor|new\.target)\.name/.test(code)) return
+  const map = new SourceMap(
+    JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString())
+  )
+  const ownPlace = ({ loc }: Node) => {
+    const origin = map.findOrigin(loc?.start.line ?? 1, (loc?.start.column ?? 0) + 1)
+    const file = 'fileName' in origin ? ownName(origin.fileName) : undefined
+    return file && 'fileName' in origin && { file, line: origin.lineNumber, column: origin.columnNumber }
+  }
+  let [readsName, hasRenamed] = [false, false]
+  walk(program, (node, parent) => {
+    const property = propertyOf(node, parent)
+    if (node.type === 'ClassExpression' && node.id?.name.startsWith('_'))
+      hasRenamed ||= Boolean(ownPlace(node))
+    if (
+      property === 'name' &&
+      /(?:constructor|new\.target)$/.test(code.slice(node.start ?? 0, node.end ?? 0))
+    )
+      readsName ||= Boolean(ownPlace(node))
+    if (node.type !== 'MetaProperty' || node.meta.name !== 'import') return
+    const place = (property === undefined || PLACES.includes(property)) && ownPlace(node)
+    if (place)
+      throw mistakeAt(
+        place,
+        'import.meta cannot tell where this file is, because a bundle has no files; import what you need'
+      )
+  })
+  if (readsName && hasRenamed)
+    sources.warnings.push({
+      kind: 'change',
+      message:
+        'the name of a class that refers to itself no longer begins with _; if instances have stored one, correct it in onUpgrade'
+    })
+}
+
+/** The name in `node.name`. */
+function propertyOf(node: Node, parent: Node | undefined): string | undefined {
+  const isAccess = parent?.type === 'MemberExpression' || parent?.type === 'OptionalMemberExpression'
+  return isAccess && parent.object === node && parent.property.type === 'Identifier'
+    ? parent.property.name
+    : undefined
+}

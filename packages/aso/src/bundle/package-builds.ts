@@ -1,0 +1,105 @@
+// Chooses among the builds of a package. The sandbox is like a worker: it has web globals, but neither a DOM nor Node's modules. So the
+// choice is the first of these that needs neither: the build for workers, the one for browsers, and the default one.
+//
+// esbuild's `conditions` cannot say this, because the order of a package's `exports` decides among them. So each build is bundled on trial.
+import { readFile } from 'node:fs/promises'
+import { isBuiltin } from 'node:module'
+import { dirname } from 'node:path'
+import { type BuildOptions, build, type OnResolveArgs, type PluginBuild } from 'esbuild'
+import type { Sources } from './sources.ts'
+import { nearest } from './tsconfig.ts'
+
+export const NODE_ENV = { 'process.env.NODE_ENV': '"production"' }
+
+const DEFAULT: BuildOptions = { platform: 'neutral', mainFields: ['module', 'main'], conditions: ['module'] }
+const WORKER: BuildOptions = { ...DEFAULT, conditions: ['worker', 'workerd', 'module'] }
+const BROWSER: BuildOptions = { platform: 'browser' }
+
+const MISSING_GLOBALS = 'document window navigator DOMParser HTMLElement XMLHttpRequest process Buffer'.split(
+  ' '
+)
+const MARK = '__halley_lacks_'
+const PACKAGE = /^[^./]/
+
+/** Marks a request for esbuild's own resolution, which is that for browsers. */
+const AS_FOR_BROWSERS = 'as for browsers'
+
+interface Trial {
+  readonly path: string
+  readonly sideEffects: boolean
+  /** Whether it uses no missing global, except after asking for its `typeof`. */
+  readonly fits: boolean
+}
+
+export function choosePackageBuilds(bundler: PluginBuild, sources: Sources): void {
+  const choices = new Map<string, Promise<Trial | undefined>>()
+  bundler.onResolve({ filter: PACKAGE }, async (request) => {
+    const { path: specifier, kind, resolveDir, pluginData } = request
+    if (pluginData === AS_FOR_BROWSERS || resolveDir === '') return undefined
+    const options = { kind, resolveDir, namespace: 'file', pluginData: AS_FOR_BROWSERS }
+    const usual = await bundler.resolve(specifier, options)
+    const manifest = usual.namespace === 'file' ? await manifestOf(usual.path) : ''
+    const forWorkers = usual.errors.length > 0 || /"workerd?"\s*:/.test(manifest)
+    if (!forWorkers && !/"browser"\s*:/.test(manifest)) return undefined
+    const id = `${kind} ${usual.path || `${resolveDir} ${specifier}`}`
+    if (!choices.has(id))
+      choices.set(id, choose(request, forWorkers ? [WORKER, BROWSER] : [BROWSER, DEFAULT]))
+    const chosen = await choices.get(id)
+    if (chosen === undefined || chosen.path === usual.path) return undefined
+    const message = `"${specifier}" is no longer bundled in its build for web pages; check the methods that use it`
+    sources.warnings.push({ kind: 'change', message })
+    return { path: chosen.path, sideEffects: chosen.sideEffects }
+  })
+}
+
+/** The text of the package.json above a file. One without a name may only give the kind of its folder's modules, so the next is added. */
+async function manifestOf(file: string): Promise<string> {
+  const path = nearest(file, 'package.json')
+  if (path === undefined) return ''
+  const text = await readFile(path, 'utf8')
+  return text.includes('"name"') ? text : text + (await manifestOf(dirname(path)))
+}
+
+async function choose(request: OnResolveArgs, builds: readonly BuildOptions[]): Promise<Trial | undefined> {
+  let fallback: Trial | undefined
+  for (const options of builds) {
+    const tried = await trial(request, options)
+    if (tried?.fits) return tried
+    if (options !== DEFAULT) fallback ??= tried
+  }
+  return fallback
+}
+
+/** Undefined if the build is missing, or cannot be bundled. The packages that it imports get their own choice. */
+async function trial(
+  { path: specifier, kind, resolveDir }: OnResolveArgs,
+  options: BuildOptions
+): Promise<Trial | undefined> {
+  let found: Omit<Trial, 'fits'> | undefined
+  const setup = (bundler: PluginBuild) =>
+    bundler.onResolve({ filter: PACKAGE }, async ({ path, importer, pluginData }) => {
+      if (importer === '<stdin>') found = await bundler.resolve(path, { kind, resolveDir, pluginData: true })
+      const isOther = importer !== '<stdin>' && !pluginData && !isBuiltin(path) && !/^#|:/.test(path)
+      return isOther ? { external: true } : undefined
+    })
+  const quoted = JSON.stringify(specifier)
+  const contents =
+    kind === 'require-call' ? `export default require(${quoted})` : `export * as all from ${quoted}`
+  const built = await build({
+    ...options,
+    stdin: { contents, resolveDir },
+    bundle: true,
+    write: false,
+    format: 'esm',
+    minifyWhitespace: true,
+    define: { ...NODE_ENV, ...Object.fromEntries(MISSING_GLOBALS.map((name) => [name, MARK + name])) },
+    logLevel: 'silent',
+    plugins: [{ name: 'trial', setup }]
+  }).catch(() => undefined)
+  const code = built?.outputFiles?.[0]?.text
+  if (code === undefined || found === undefined) return undefined
+  const fits = MISSING_GLOBALS.every(
+    (name) => !code.includes(MARK + name) || code.includes(`typeof ${MARK}${name}`)
+  )
+  return { ...found, fits }
+}

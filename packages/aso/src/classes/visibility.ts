@@ -1,0 +1,129 @@
+// Decides which methods of a class clients can call. If it cannot tell whether a method is public, the method is not.
+//
+// The compiler of TypeScript drops `private` and `protected`. So the methods of compiled JavaScript are looked up in what it was compiled
+// from, or in its declarations (compiled.ts).
+import type { Class, ClassMethod, Node } from '@babel/types'
+import { keyOf, type Module } from '../bundle/module.ts'
+import type { Sources } from '../bundle/sources.ts'
+import { isTypeScript } from '../files.ts'
+import { isCompiled, originalsOf } from './compiled.ts'
+import type { Declared } from './fields.ts'
+
+export interface PublicMethod {
+  readonly name: string
+  readonly method: ClassMethod
+  readonly owner: Declared
+}
+
+/** `default`: the method has no modifier, in code that could have one. */
+type Visibility = 'public' | 'default' | 'hidden' | 'unknown'
+
+interface Level {
+  readonly owner: Declared
+  visibilityOf(name: string): Visibility | undefined
+}
+
+const HANDLERS = [
+  'onPut',
+  'onUpdate',
+  'onUpgrade',
+  'onGet',
+  'onDelete',
+  'onTimer',
+  'onMerge',
+  'onMessage',
+  'onAnswer',
+  'selectReplicas'
+]
+
+const HIDING_TAG = /@(?:access\s+(?:private|protected|package)|private|protected)\b/
+const PUBLIC_TAG = /(?<![\w/])@(?:access\s+)?public\b/
+
+/** @param chain the class, followed by its base classes @throws SourceError */
+export async function publicMethods(chain: readonly Declared[], sources: Sources): Promise<PublicMethod[]> {
+  const levels: Level[] = []
+  for (const [at, owner] of chain.entries()) levels.push(await levelOf(owner, chain[at - 1]?.module, sources))
+  const found: PublicMethod[] = []
+  const taken = new Set(HANDLERS)
+  for (const [at, level] of levels.entries()) {
+    const { owner } = level
+    const { path, name: file } = owner.module
+    const unknown: string[] = []
+    for (const [name, members] of membersOf(owner.node)) {
+      if (taken.has(name) || members.every(({ type }) => type === 'TSDeclareMethod')) continue
+      taken.add(name)
+      const method = members.at(-1)
+      if (method?.type !== 'ClassMethod' || method.kind !== 'method') continue
+      if (/^[_#]/.test(name) || name in Object.prototype) continue
+      // The methods of a package are not written for the clients of this class.
+      if (!sources.isOwn(path) && !isTypeScript(path)) continue
+      const visibility = level.visibilityOf(name)
+      if (visibility === 'unknown') unknown.push(name)
+      if (
+        visibility === 'public' ||
+        (visibility === 'default' && mayInherit(name, levels.slice(at), sources))
+      )
+        found.push({ name, method, owner })
+    }
+    if (unknown.length === 0) continue
+    const why = `${file} seems to be compiled, and no .d.ts says whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} public`
+    const advice =
+      'use its TypeScript source, compile it with "declaration": true, or mark public methods with /** @public */'
+    if (at === 0 && found.length === 0) throw owner.module.mistake(owner.node, `${why}; ${advice}`)
+    sources.warnings.push({ kind: 'warning', message: `${why}, so clients cannot call that; ${advice}` })
+  }
+  return found
+}
+
+/** Whether a method without a modifier is public, although it may override a hidden one. TypeScript says so; JavaScript does not say. */
+function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: Sources): boolean {
+  const inherited = bases
+    .map((base) => base.visibilityOf(name))
+    .find((one) => one === 'hidden' || one === 'public')
+  if (level === undefined || inherited !== 'hidden') return true
+  const { path, name: file } = level.owner.module
+  const isPublic = isTypeScript(path)
+  const advice = isPublic
+    ? 'and clients can call it; mark it protected, or public if they should'
+    : 'so clients cannot call it; mark it with /** @public */ if they should'
+  sources.warnings.push({
+    kind: 'warning',
+    message: `${name} in ${file} overrides a method that is not public, ${advice}`
+  })
+  return isPublic
+}
+
+async function levelOf(owner: Declared, importer: Module | undefined, sources: Sources): Promise<Level> {
+  const written = (name: string) => writtenVisibility(owner, name)
+  if (isTypeScript(owner.module.path) || !(await isCompiled(owner.module, importer, sources)))
+    return { owner, visibilityOf: written }
+  const originals = await originalsOf(owner, sources)
+  const visibilityOf = (name: string): Visibility | undefined => {
+    const declared = originals.map((one) => writtenVisibility(one, name))
+    if ([written(name), ...declared].includes('hidden')) return 'hidden'
+    if (written(name) !== 'default') return written(name)
+    return declared.length === 0 || declared.includes(undefined) ? 'unknown' : 'public'
+  }
+  return { owner, visibilityOf }
+}
+
+/** By the modifiers and JSDoc tags of the member and its overloads. Undefined if the class has no such member. */
+function writtenVisibility({ node }: Declared, name: string): Visibility | undefined {
+  const members = membersOf(node).get(name)
+  if (members === undefined) return undefined
+  const modifiers = members.map((member) => ('accessibility' in member ? member.accessibility : undefined))
+  const parts = members.flatMap((member): Node[] => [member, member.key, ...(member.decorators ?? [])])
+  const comments = parts.flatMap(({ leadingComments }) => leadingComments ?? []).map(({ value }) => value)
+  const jsdoc = comments.filter((text) => text.startsWith('*')).join('\n')
+  if (modifiers.includes('private') || modifiers.includes('protected') || HIDING_TAG.test(jsdoc))
+    return 'hidden'
+  return modifiers.includes('public') || PUBLIC_TAG.test(jsdoc) ? 'public' : 'default'
+}
+
+/** The members of instances, by name. */
+function membersOf({ body }: Class) {
+  const members = body.body
+    .filter((member) => 'key' in member)
+    .filter((member) => !member.static && keyOf(member) !== undefined)
+  return Map.groupBy(members, (member) => keyOf(member) as string)
+}
