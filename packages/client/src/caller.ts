@@ -1,18 +1,23 @@
-// Sends the client's requests in the name of its user, signed or with a JWT, and keeps watches running when a node fails. The methods for
+// Sends the client's requests in the name of its user, signed or with a JWT, and in the order in which they were made. The methods for
 // objects (key-space.ts) and for classes (instances.ts) share this.
 import { steadyMs } from '@halley/clock'
-import { type HttpRequest, pause, type Reply, type RequestOptions, type Transport } from './connection.ts'
-import { checked, errorOf, foundOrNot, HalleyError, knowsNoUndefined } from './errors.ts'
-import { askWithJwt, type JwtSource } from './jwt.ts'
-import { applyPatch } from './patch.ts'
-import { States } from './states.ts'
+import {
+  type HttpRequest,
+  type Reply,
+  type RequestOptions,
+  type Transport,
+  unknownOutcome
+} from './connection.ts'
+import { checked, errorOf, foundOrNot, type HalleyError, knowsNoUndefined } from './errors.ts'
+import { areOfTwoUsers, type JwtSource, Jwts } from './jwt.ts'
+import type { States } from './states.ts'
+import { Queue } from './turns.ts'
 import { type Terms as Claims, prove, type Signed, type User } from './user.ts'
+import { Watch, type Watched } from './watch.ts'
 
-/** A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes. */
-const SIGNED_MS = 240_000
-
-/** After these errors a watch continues at another node. */
-const WATCH_LOST = /^(TIMEOUT|STOPPING|NODE_UNREACHABLE|NO_MAJORITY|FOUNDER_UNREACHABLE)$/
+/** Nodes wait at most this long for a later reply, and need less than the margin to answer a request, in milliseconds. */
+const LONGEST_WAIT_MS = 600_000
+const WAIT_MARGIN_MS = 10_000
 
 /** A node that reports no cluster name is asked again after this many milliseconds, because it may have been updated. */
 const UNNAMED_MS = 60_000
@@ -21,130 +26,154 @@ export interface CallerInit {
   readonly connection: Transport
   readonly user: User | undefined
   readonly jwt?: JwtSource | undefined
+  /** Aborts when the client is closed. */
+  readonly closed?: AbortSignal
   readonly cluster: string | undefined
   readonly timeoutMs: number
 }
 
-type WatchRequest = Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
-
-interface Watch<State> {
-  /** What it throws ends the loop. */
-  request(): WatchRequest & { readonly earlier?: WatchRequest | undefined }
-  /** Accompanies an error that comes before the first state. */
-  readonly initial: State
-  decode(body: Reply['body']): State
-  readonly signal: AbortSignal | undefined
+interface Post {
+  readonly http: HttpRequest
+  readonly signed: Signed
 }
+
+type Headers = HttpRequest['headers']
 
 export class Caller {
   readonly #connection: Transport
   readonly #timeoutMs: number
   readonly #user: User | undefined
-  readonly #jwt: JwtSource | undefined
+  readonly #jwts: Jwts | undefined
+  readonly #closed: AbortSignal | undefined
   readonly #cluster: string | undefined
   /** The cluster's names as a node reported them, and how long they are cached. */
   #audience: { readonly names: Promise<Claims['aud']>; untilMs: number } | undefined
+  /** The calls in flight, by the key of their instance. */
+  readonly #queues = new Map<string, Queue>()
+  /** For each key of an object: when its last request will have its credentials. */
+  readonly #preparing = new Map<string, Promise<unknown>>()
 
-  constructor({ connection, user, jwt, cluster, timeoutMs }: CallerInit) {
+  constructor({ connection, user, jwt, closed, cluster, timeoutMs }: CallerInit) {
     this.#connection = connection
     this.#user = user
-    this.#jwt = jwt ?? undefined
+    this.#jwts = Jwts.of(jwt, timeoutMs)
+    this.#closed = closed
     this.#cluster = cluster
     this.#timeoutMs = timeoutMs
   }
 
   /** Continues at another node if its own fails, and ends when the signal is aborted or the client is closed. */
-  watch<State extends { readonly error?: HalleyError }>(watch: Watch<State>): States<State> {
-    const left = new AbortController()
-    const states = new States<State>(() => left.abort())
-    const ended = AbortSignal.any([left.signal, ...(watch.signal === undefined ? [] : [watch.signal])])
-    ended.addEventListener('abort', () => states.end())
-    this.#follow(watch, ended, states).then(
-      () => states.end(),
-      (error) => states.end({ error })
-    )
-    return states
+  watch<State extends { readonly error?: HalleyError }>(watched: Watched<State>): States<State> {
+    return new Watch(watched, {
+      ask: async (http, signed, terms) => foundOrNot(await this.#askSigned(http, signed, terms)),
+      isSigned: this.#user !== undefined,
+      jwts: this.#jwts,
+      timeoutMs: this.#timeoutMs,
+      closed: this.#closed
+    }).states
   }
 
-  async #follow<State>(
-    { request, initial, decode }: Watch<State>,
-    ended: AbortSignal,
-    states: States<State>
-  ): Promise<void> {
-    let asked = request()
-    let last: Record<string, string> = {}
-    /** The JSON of the last value. */
-    let json: unknown
-    let patches: Record<string, string> = { 'halley-patches': 'true' }
-    let before = initial
-    let isInterrupted = false
-    let hasBegun = false
-    let silence: ReturnType<typeof setTimeout> | undefined
-    const interrupted = () => {
-      isInterrupted = true
-      const message = 'no node answers at present; the watch resumes when one does'
-      states.show({ ...before, error: new HalleyError('NODE_UNREACHABLE', message) })
-    }
-    const onPart = (reply: Reply) => {
-      clearTimeout(silence)
-      hasBegun = true
-      const { status, body, headers } = reply
-      // The state is still the last one that was shown.
-      if (status === 304 && !isInterrupted) return
-      isInterrupted = status >= 400
-      if (status < 300) {
-        last = { ...headers }
-        const { patch, ...rest } = body
-        if (patch === undefined) json = body.value
-        else applyPatch(json, patch)
-        before = decode({ ...rest, value: json })
-      }
-      states.show(status < 400 ? before : { ...before, error: errorOf(reply) })
-    }
-    while (!ended.aborted && !this.#connection.isClosed) {
-      // The node ends the watch when the signature is too old.
-      const signal =
-        this.#user === undefined ? ended : AbortSignal.any([ended, AbortSignal.timeout(SIGNED_MS)])
-      const terms = { isRepeatable: false, timeoutMs: Infinity, signal, onPart }
-      if (!isInterrupted) silence = setTimeout(interrupted, this.#timeoutMs)
-      hasBegun = false
-      try {
-        const { path, headers, signed } = asked
-        await this.ask({ method: 'GET', path, headers: { ...headers, ...patches, ...last } }, signed, terms)
-      } catch (error) {
-        const code = error instanceof HalleyError ? error.code : ''
-        // The node also ends a watch whose JWT is no longer valid. It resumes if there is a fresh one.
-        const isLost = WATCH_LOST.test(code) || (hasBegun && code.startsWith('JWT_'))
-        if (asked.earlier !== undefined && knowsNoUndefined(error)) asked = asked.earlier
-        // A node of an earlier version sends only whole values.
-        else if (code === 'REQUEST_INVALID' && 'halley-patches' in patches) patches = {}
-        else if (!isLost && !signal.aborted) throw error
-      } finally {
-        clearTimeout(silence)
-      }
-      await pause(0)
+  /**
+   * Sends a request in the name of the user.
+   * @throws HalleyError unless the answer is a success, or NOT_FOUND
+   */
+  async ask(http: HttpRequest, signed: Signed, given: RequestOptions, claims?: Claims): Promise<Reply> {
+    const limit = given.wait === undefined ? undefined : this.#limitWait(http, given)
+    const terms = limit === undefined ? given : { ...given, signal: limit.signal }
+    try {
+      return foundOrNot(
+        await (this.#jwts === undefined
+          ? this.#askSigned(http, signed, terms, claims)
+          : this.#askWithJwt(this.#jwts, http, signed.key, terms))
+      )
+    } finally {
+      clearTimeout(limit?.timer)
     }
   }
 
   /**
-   * Sends a request, signed if there is a user.
-   * @throws HalleyError unless the answer is a success, or NOT_FOUND
+   * Calls a method, in its turn among the calls on its instance.
+   * @param earlier the request for nodes that know no undefined arguments
    */
-  async ask(http: HttpRequest, signed: Signed, terms: RequestOptions, claims?: Claims): Promise<Reply> {
-    if (this.#jwt !== undefined) return foundOrNot(await askWithJwt(this.#connection, this.#jwt, http, terms))
-    const user = this.#user
-    if (user === undefined) return foundOrNot(await this.#connection.ask(http, terms))
-    const endMs = steadyMs() + terms.timeoutMs
-    const ask = async () => {
-      const aud = this.#cluster === undefined ? await this.#namesOfCluster() : [this.#cluster]
-      const headers = { ...http.headers, 'halley-proof': await prove(user, signed, { ...claims, aud }) }
-      return this.#connection.ask({ ...http, headers }, { ...terms, timeoutMs: endMs - steadyMs() })
+  async call({ http, signed }: Post, earlier: Post | undefined, given: RequestOptions): Promise<Reply> {
+    const turn = this.#queueOf(signed.key).join(given.wait !== undefined)
+    try {
+      return await this.ask(http, signed, { ...given, turn })
+    } catch (error) {
+      if (earlier === undefined || !knowsNoUndefined(error)) throw error
+      return await this.ask(earlier.http, earlier.signed, { ...given, turn })
+    } finally {
+      turn.queue.leave(turn)
+      turn.queue.advance()
     }
-    const reply = await ask()
-    if (reply.status !== 403 || errorOf(reply).details.claim !== 'aud') return foundOrNot(reply)
+  }
+
+  #queueOf(key: string): Queue {
+    const queue = this.#queues.get(key) ?? new Queue(() => this.#queues.delete(key))
+    this.#queues.set(key, queue)
+    return queue
+  }
+
+  /** The node ends a wait. This ends it if the node does not. */
+  #limitWait(http: HttpRequest, { wait, signal }: RequestOptions) {
+    const [, count, unit] = /^(\d+)(ms|s|m|)$/.exec(String(wait)) ?? []
+    const waitMs = Number(count ?? Infinity) * (unit === 'm' ? 60_000 : unit === 's' ? 1_000 : 1)
+    const limitMs = Math.min(waitMs, LONGEST_WAIT_MS) + Math.min(this.#timeoutMs, 2 ** 30) + WAIT_MARGIN_MS
+    const late = new AbortController()
+    const timer = setTimeout(() => late.abort(unknownOutcome(http)), limitMs)
+    return { timer, signal: signal === undefined ? late.signal : AbortSignal.any([signal, late.signal]) }
+  }
+
+  async #askSigned(
+    http: HttpRequest,
+    signed: Signed,
+    terms: RequestOptions,
+    claims?: Claims
+  ): Promise<Reply> {
+    const user = this.#user
+    if (user === undefined) return this.#connection.ask(http, terms)
+    const leftMs = countdown(terms)
+    const sign = async () => {
+      const aud = this.#cluster === undefined ? await this.#namesOfCluster() : [this.#cluster]
+      return { 'halley-proof': await prove(user, signed, { ...claims, aud }) }
+    }
+    const reply = await this.#send(http, signed.key, sign(), terms, leftMs)
+    if (reply.status !== 403 || errorOf(reply).details.claim !== 'aud') return reply
     // The cluster has other names now, for example because its secret was replaced.
     this.#audience = undefined
-    return foundOrNot(await ask())
+    return this.#send(http, signed.key, sign(), terms, leftMs)
+  }
+
+  /** If the JWT has expired, the request is sent once more with a fresh one, unless that is another user's. */
+  async #askWithJwt(jwts: Jwts, http: HttpRequest, key: string, terms: RequestOptions): Promise<Reply> {
+    const leftMs = countdown(terms)
+    const headersOf = async (jwt: Promise<string | undefined>) =>
+      jwt.then((text) => (text === undefined ? {} : { 'halley-jwt': text }))
+    const first = jwts.get(false, leftMs(), terms.signal)
+    const reply = await this.#send(http, key, headersOf(first), terms, leftMs)
+    if (reply.status !== 403 || errorOf(reply).code !== 'JWT_EXPIRED' || !jwts.isRenewable) return reply
+    const fresh = jwts.get(true, leftMs(), terms.signal)
+    if (areOfTwoUsers(await first, await fresh)) return reply
+    return this.#send(http, key, headersOf(fresh), terms, leftMs)
+  }
+
+  /** Credentials take varying times, so a request for an object waits for those of earlier ones. A call has its turn for that. */
+  async #send(
+    http: HttpRequest,
+    key: string,
+    credentials: Promise<Headers>,
+    terms: RequestOptions,
+    leftMs: () => number
+  ): Promise<Reply> {
+    if (terms.turn === undefined) {
+      const prepared = Promise.allSettled([this.#preparing.get(key), credentials]).then(() => {
+        if (this.#preparing.get(key) === prepared) this.#preparing.delete(key)
+      })
+      this.#preparing.set(key, prepared)
+      await prepared
+    }
+    const headers = { ...http.headers, ...(await credentials) }
+    return this.#connection.ask({ ...http, headers }, { ...terms, timeoutMs: leftMs() })
   }
 
   /**
@@ -170,4 +199,10 @@ export class Caller {
     )
     return names
   }
+}
+
+/** Returns a function that tells how many milliseconds the request has left. */
+function countdown({ timeoutMs, turn }: RequestOptions): () => number {
+  const startMs = steadyMs()
+  return () => Math.max(startMs, turn?.queue.progressMs ?? startMs) + timeoutMs - steadyMs()
 }

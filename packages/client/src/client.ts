@@ -46,6 +46,7 @@ export class Client extends KeySpace {
   readonly ordered: KeySpace
   /** [Owned keys](owned.md), whose entries the client signs and verifies. */
   readonly owned: OwnedKeys
+  readonly #closing: AbortController
   readonly #instances: Instances
   readonly #connections: readonly Transport[]
 
@@ -57,16 +58,20 @@ export class Client extends KeySpace {
       throw new HalleyError('REQUEST_INVALID', 'a client has a `user` or a `jwt`, not both')
     const connection = new Connection(addresses, token)
     const hedging = new Hedging(addresses, token, timeoutMs)
-    super({ connection, isOrdered: false, user, jwt, cluster, timeoutMs })
-    this.ordered = new KeySpace({ connection: hedging, isOrdered: true, user, jwt, cluster, timeoutMs })
-    this.owned = new OwnedKeys(gatewaySource(connection, timeoutMs), { user, memory })
-    this.#instances = new Instances({ connection: hedging, user, jwt, cluster, timeoutMs })
+    const closing = new AbortController()
+    const common = { user, jwt, closed: closing.signal, cluster, timeoutMs }
+    super({ ...common, connection, isOrdered: false })
+    this.ordered = new KeySpace({ ...common, connection: hedging, isOrdered: true })
+    this.owned = new OwnedKeys(gatewaySource(connection, timeoutMs, closing.signal), { user, memory })
+    this.#instances = new Instances({ ...common, connection: hedging })
     this.#connections = [connection, hedging]
+    this.#closing = closing
   }
 
   /**
    * An instance of a class, whose methods are called as in `await client.object<Seats>('seats', 'concert-7').book(12)`, and watched as in
-   * `seats.free.watch()`. This sends nothing yet. A call is retried after any failure of a node, but not after an error of its method.
+   * `seats.free.watch()`. This sends nothing yet. A call is retried after any failure of a node, but not after an error of its method. The
+   * client's calls on one instance run in the order in which they were made.
    */
   object<T = AnyClass>(name: string, id: string, options: ObjectOptions = {}): Remote<T> {
     return this.#instances.object(name, id, options)
@@ -74,6 +79,7 @@ export class Client extends KeySpace {
 
   /** Closes the connections. Requests in flight fail with STOPPING, and with `details.outcome` if they were sent. */
   close(): void {
+    this.#closing.abort()
     for (const connection of this.#connections) connection.close()
   }
 }

@@ -9,9 +9,10 @@
 //
 // The end of a connection is never a verdict on a request. If an attempt may have run, the error has `outcome: 'unknown'`.
 import { steadyMs } from '@halley/clock'
-import { errorOf, HalleyError, inDoubt } from './errors.ts'
+import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
 import { checkText } from './limits.ts'
 import { Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
+import type { Turn } from './turns.ts'
 
 export type { Reply }
 
@@ -42,6 +43,10 @@ export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
   readonly idempotencyKey?: string | undefined
   /** Milliseconds until it fails, all attempts included. Infinity if the node enforces the timeout. */
   readonly timeoutMs: number
+  /** How long the node waits for a later reply. */
+  readonly wait?: string | number | undefined
+  /** For a call: its place among the calls on its instance. */
+  readonly turn?: Turn | undefined
   readonly signal: AbortSignal | undefined
 }
 
@@ -226,7 +231,7 @@ export class Connection implements Transport {
   #failed(link: Link<Request>, request: Request, reply: Reply): void {
     const error = errorOf(reply)
     const { code, details } = error
-    if (refusesIds(error)) {
+    if (request.idempotencyKey !== undefined && refusesHeader(error, 'idempotency-key')) {
       link.takesIds = false
       this.#waiting.add(request)
       return
@@ -240,7 +245,7 @@ export class Connection implements Transport {
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isRefused || (isTransient && isSafeToRetry(request))) {
       if (!isRefused && !(hasId && BEFORE_ANY_EFFECT.has(code))) request.mayHaveRun = true
-      this.#retry(request, error, Number(details.retryAfterMs ?? 0))
+      this.#retry(request, error, retryAfterMs(error))
     } else if (INCONCLUSIVE.test(code) || (code === 'PRECONDITION_FAILED' && !hasId)) {
       // Without the id, the condition may have been broken by an earlier attempt.
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
@@ -277,11 +282,7 @@ export class Connection implements Transport {
     const rounds = Math.floor(this.#failures / this.#nodes.length)
     if (this.#failures % this.#nodes.length === 0)
       this.#connectMs =
-        nowMs +
-        Math.max(
-          backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)),
-          Number(error.details.retryAfterMs ?? 0) * Math.random()
-        )
+        nowMs + Math.max(backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)), retryAfterMs(error) * Math.random())
     for (const request of link.sent.values()) {
       request.mayHaveRun ||= !NEVER_OPENED.test(error.code)
       if (isFinal)
@@ -342,9 +343,9 @@ export function isRefusal({ code, details }: HalleyError): boolean {
   )
 }
 
-/** Whether a node of an earlier version has refused the request because of its id. */
-function refusesIds({ code, message }: HalleyError): boolean {
-  return code === 'REQUEST_INVALID' && message.startsWith('unknown header "idempotency-key"')
+/** Whether a node of an earlier version has refused the request because it does not know the header. */
+export function refusesHeader({ code, message }: HalleyError, name: string): boolean {
+  return code === 'REQUEST_INVALID' && message.startsWith(`unknown header "${name}"`)
 }
 
 function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {

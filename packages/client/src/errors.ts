@@ -3,6 +3,11 @@
 
 /** Codes that the client adds to those of nodes. docs/errors.md is generated from this table. */
 export const CLIENT_ERRORS = {
+  ANSWER_INVALID: {
+    means: 'the gateway has sent an answer that no node would send',
+    advice: 'Check that `nodes` names nodes of Halley, and that no proxy changes their answers.',
+    retry: false
+  },
   CLASSES_ABSENT: {
     means: 'the node runs a version without classes',
     advice: 'Update that node, or ask another one.',
@@ -18,6 +23,11 @@ export const CLIENT_ERRORS = {
       'the value of an owned key is [encrypted](owned.md#private-values), and the `secret` is missing or wrong',
     advice: 'Pass the secret that the value was put with.',
     retry: false
+  },
+  JWT_UNAVAILABLE: {
+    means: 'the function `jwt` has failed, so a watch is suspended until it works again',
+    advice: 'Let the user sign in again. While nobody is signed in, the function should return nothing.',
+    retry: true
   },
   NODE_UNREACHABLE: {
     means: 'none of the nodes that the client knows answers; details: node',
@@ -73,6 +83,30 @@ interface Answer {
 export function errorOf({ body }: Pick<Answer, 'body'>): HalleyError {
   const { code, message, ...details } = body.error as { code: string; message: string } & Details
   return new HalleyError(code, message, details)
+}
+
+export function invalidAnswer(why: string): HalleyError {
+  return new HalleyError('ANSWER_INVALID', `the answer of the node is invalid: ${why}`)
+}
+
+/**
+ * Decodes an answer, which is untrusted.
+ * @param mayHaveActed the request may have had an effect
+ * @throws HalleyError ANSWER_INVALID in place of whatever `decode` throws
+ */
+export function decoded<T>(decode: () => T, mayHaveActed = false): T {
+  try {
+    return decode()
+  } catch (thrown) {
+    const error = thrown instanceof HalleyError ? thrown : invalidAnswer((thrown as Error).message)
+    throw mayHaveActed ? inDoubt(error) : error
+  }
+}
+
+/** How long a node asks the client to wait, within reason: no answer may stop a client for good. */
+export function retryAfterMs({ details }: HalleyError): number {
+  const { retryAfterMs: ms } = details
+  return typeof ms === 'number' ? Math.min(ms, 30_000) : 0
 }
 
 /**

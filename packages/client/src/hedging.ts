@@ -5,6 +5,8 @@
 // that: it hedges, by sending the request to the next node as well. The node that answers first gets the next requests.
 //
 // The coordinator of an always-writable instance refuses a retry that might be a second effect. That refusal has an `outcome`, and is final.
+//
+// A call is hedged only once it is the first in the queue of its instance. Until then it follows the call in front of it (turns.ts).
 import { steadyMs } from '@halley/clock'
 import {
   backoffMs,
@@ -18,10 +20,12 @@ import {
   mayAct,
   type Reply,
   type RequestOptions,
+  refusesHeader,
   type Transport,
   unknownOutcome
 } from './connection.ts'
-import { errorOf, HalleyError, inDoubt } from './errors.ts'
+import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
+import type { Lead, Turn } from './turns.ts'
 
 /** Milliseconds without an answer after which the next node is asked as well. */
 const HEDGE_MS = 1_000
@@ -29,12 +33,17 @@ const HEDGE_MS = 1_000
 /** Pauses stop growing after this many rounds, at about 400 ms, because an election is over within seconds. */
 const BACKOFF_ROUNDS = 3
 
+/** A call that has come back this often waits until it is the first. Nodes of earlier versions make every pipelined call come back. */
+const REFUSALS = 2
+
 export class Hedging implements Transport {
   readonly connections: readonly Connection[]
   /** How long a request without a timeout is retried after its first failure. */
   readonly retryMs: number
   /** The index of the node that is asked first. */
   preferred: number
+  /** The nodes of a version without `Halley-After`. */
+  readonly unpipelined = new Set<number>()
   isClosed = false
   readonly #calls = new Set<Call>()
 
@@ -47,6 +56,7 @@ export class Hedging implements Transport {
   async ask(http: HttpRequest, terms: RequestOptions): Promise<Reply> {
     const { signal } = terms
     signal?.throwIfAborted()
+    if (this.isClosed) throw new HalleyError('STOPPING', 'this client is closed')
     const call = new Call(this, http, terms)
     const abort = () => call.abandon(signal?.reason)
     signal?.addEventListener('abort', abort)
@@ -71,7 +81,12 @@ class Call {
   readonly #nodes: Hedging
   readonly #http: HttpRequest
   readonly #terms: RequestOptions
-  readonly #startMs = steadyMs()
+  /** When the first attempt was sent. */
+  #startMs: number | undefined
+  /** No earlier call on its instance has yet to run. */
+  #isAtFront = false
+  /** The attempt of its predecessor that it has followed last. */
+  #followed: Lead | undefined
   /** The attempts in flight, by the index of their node. */
   readonly #attempts = new Map<number, AbortController>()
   /** Nodes of a version without ordered objects, or without classes. */
@@ -80,6 +95,8 @@ class Call {
   #reject = (_: unknown) => {}
   #next: number
   #failures = 0
+  /** How often it has come back because its predecessor had not run. */
+  #refusals = 0
   #firstFailureMs: number | undefined
   /** An attempt that has ended may have been executed. */
   #mayHaveRun = false
@@ -101,11 +118,54 @@ class Call {
     return new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
-      const { timeoutMs } = this.#terms
-      // A longer timer would overflow, and fire at once.
-      if (timeoutMs < 2 ** 31) this.#deadline = setTimeout(() => this.#giveUp(), timeoutMs)
-      this.#send()
+      const { timeoutMs, turn } = this.#terms
+      this.#expireIn(timeoutMs)
+      if (turn === undefined) return this.#send()
+      turn.proceed = () => this.#proceed(turn)
+      // By then the calls that the program makes together are all in the queue.
+      queueMicrotask(() => {
+        turn.proceed?.()
+        turn.queue.advance()
+      })
     })
+  }
+
+  #expireIn(ms: number): void {
+    const expire = () => {
+      const leftMs = (this.#terms.turn?.queue.progressMs ?? -Infinity) + this.#nodes.retryMs - steadyMs()
+      if (leftMs > 0) this.#expireIn(leftMs)
+      else this.#giveUp()
+    }
+    // A longer timer would overflow, and fire at once.
+    if (ms < 2 ** 31) this.#deadline = setTimeout(expire, ms)
+  }
+
+  /** The queue has moved, or the predecessor has been sent. */
+  #proceed({ previous }: Turn): void {
+    if (previous !== undefined) {
+      if (previous.lead !== this.#followed) this.#follow(previous)
+    } else if (!this.#isAtFront) {
+      this.#isAtFront = true
+      this.#failures = 0
+      this.#next = this.#nodes.preferred
+      clearTimeout(this.#timer)
+      if (this.#attempts.size === 0 || (this.#isHedged && !this.#attempts.has(this.#next))) this.#send()
+      else if (this.#isHedged) this.#sendIn(HEDGE_MS)
+    }
+  }
+
+  #follow({ lead, waits }: Turn): void {
+    if (lead === undefined || this.#attempts.has(lead.at) || this.#refusals >= REFUSALS) return
+    const isPipelined = !this.#nodes.unpipelined.has(lead.at)
+    // An older node does not tell when a call that waits has run. Its reply may depend on this call, which therefore must not wait for it.
+    if (!isPipelined && !waits) return
+    this.#followed = lead
+    this.#attempt(lead.at, isPipelined ? { 'halley-after': lead.idempotencyKey } : {})
+  }
+
+  /** A watch or a later reply belongs to one connection. */
+  get #isHedged(): boolean {
+    return this.#terms.timeoutMs < Infinity && this.#nodes.connections.length > 1 && !this.#terms.isUnhedged
   }
 
   /** Ends the request without waiting for a node's answer. */
@@ -127,22 +187,40 @@ class Call {
   }
 
   #send(): void {
+    const previous = this.#terms.turn?.previous
+    if (previous !== undefined) return this.#follow(previous)
     const { connections } = this.#nodes
     const at = connections
       .map((_, step) => (this.#next + step) % connections.length)
       .find((at) => !this.#attempts.has(at) && !this.#outdated.has(at))
     if (at === undefined) return
     this.#next = at + 1
-    const { idempotencyKey, timeoutMs, onPart } = this.#terms
+    this.#attempt(at)
+    if (this.#isHedged) this.#sendIn(HEDGE_MS)
+  }
+
+  #attempt(at: number, after: HttpRequest['headers'] = {}): void {
+    const { connections } = this.#nodes
+    const { idempotencyKey, onPart, turn } = this.#terms
+    this.#startMs ??= steadyMs()
     const elapsedMs = this.#isInDoubt ? Math.floor(steadyMs() - this.#startMs) + 1 : 0
-    const id = idempotencyKey && { 'idempotency-key': idempotencyKey, 'halley-elapsed': String(elapsedMs) }
-    const http = { ...this.#http, headers: { ...this.#http.headers, ...id } }
+    // The whole pipeline would share the fate of a retry or a hedge, so these go alone.
+    const isAlone = this.#isAtFront && this.#failures + this.#attempts.size > 0
+    const leads = turn !== undefined && (turn.waits || !isAlone)
+    // Nodes keep no answer to a call that changes nothing and is known to be the first attempt, so no other call can follow it.
+    const isFirst = elapsedMs === 0 && !(leads && (turn.waits || turn.next !== undefined))
+    const elapsed = (isFirst || elapsedMs > 0) && { 'halley-elapsed': String(elapsedMs) }
+    const id = idempotencyKey && { 'idempotency-key': idempotencyKey, ...elapsed }
+    const http = { ...this.#http, headers: { ...this.#http.headers, ...id, ...after } }
+    const lead = leads && idempotencyKey !== undefined ? { at, idempotencyKey } : undefined
+    if (turn !== undefined) turn.lead = lead
     const attempt = new AbortController()
     this.#attempts.set(at, attempt)
     const ended = (outcome: Reply | HalleyError) => {
       if (this.#attempts.get(at) !== attempt) return
       this.#attempts.delete(at)
-      this.#ended(at, outcome, idempotencyKey !== undefined && elapsedMs === 0)
+      if (turn !== undefined && turn.lead === lead) turn.lead = undefined
+      this.#ended(at, outcome, idempotencyKey !== undefined && isFirst, 'halley-after' in after)
     }
     const watched = (reply: Reply) => {
       this.#hasBegun = true
@@ -151,31 +229,54 @@ class Call {
       ended(reply)
       attempt.abort()
     }
+    const waiting = () => {
+      turn?.queue.ran(turn)
+      turn?.queue.leave(turn)
+      turn?.queue.advance()
+    }
     const terms = {
       isRepeatable: false,
       isSentOnce: true,
-      timeoutMs,
+      // The call has its own deadline, which may move.
+      timeoutMs: this.#terms.timeoutMs === Infinity ? Infinity : Number.MAX_SAFE_INTEGER,
       signal: attempt.signal,
-      ...(onPart && { onPart: watched })
+      ...(onPart && { onPart: watched }),
+      ...(turn?.waits && { onPart: waiting })
     }
     connections[at]?.ask(http, terms).then(ended, ended)
-    // A watch or a later reply belongs to one connection.
-    if (timeoutMs < Infinity && connections.length > 1 && !this.#terms.isUnhedged) this.#sendIn(HEDGE_MS)
   }
 
   #sendIn(ms: number): void {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#send(), ms)
+    this.#timer = setTimeout(() => {
+      this.#send()
+      this.#terms.turn?.queue.advance()
+    }, ms)
   }
 
-  /** @param isFirst the attempt told the node that there was none before it */
-  #ended(at: number, outcome: Reply | HalleyError, isFirst: boolean): void {
+  /**
+   * @param isFirst the attempt told the node that there was none before it
+   * @param hasFollowed it named its predecessor
+   */
+  #ended(at: number, outcome: Reply | HalleyError, isFirst: boolean, hasFollowed: boolean): void {
+    const { turn } = this.#terms
     if (outcome instanceof Error) {
       const isLost = /^(TIMEOUT|NODE_UNREACHABLE|CONNECTIONS_FULL|STOPPING)$/.test(outcome.code)
       return isLost && !this.#nodes.isClosed ? this.#retry(at, outcome) : this.#giveUp(outcome)
     }
     const error = ownError(outcome)
     const isCall = isForClass(this.#http)
+    if (error !== undefined && hasFollowed) {
+      const isOlder = refusesHeader(error, 'halley-after')
+      if (isOlder) this.#nodes.unpipelined.add(at)
+      if (isOlder || error.code === 'PRECONDITION_FAILED') {
+        if (!isOlder) this.#refusals++
+        this.#mayHaveRun ||= error.details.outcome !== undefined
+        this.#next = this.#nodes.preferred
+        if (isOlder || turn?.previous === undefined) this.#sendIn(0)
+        return
+      }
+    }
     if (error !== undefined) {
       if (error.code === 'ROUTE_UNKNOWN' && (isCall || this.#http.path.startsWith('/v1/ordered/'))) {
         this.#outdated.add(at)
@@ -200,6 +301,7 @@ class Call {
       return this.#sendIn(0)
     }
     this.#nodes.preferred = at
+    if (error === undefined) turn?.queue.ran(turn)
     this.#stop()
     this.#resolve(outcome)
   }
@@ -213,6 +315,8 @@ class Call {
     this.#mayHaveRun ||= details.outcome !== undefined || !(UNTOUCHED.test(code) || isRefusal(error))
     if (this.#reason === undefined || !UNINFORMATIVE.test(code) || this.#reason.code.endsWith('_ABSENT'))
       this.#reason = error
+    const queue = this.#terms.turn?.queue
+    if (queue !== undefined) queue.failure = this.#reason
     this.#firstFailureMs ??= steadyMs()
     const { timeoutMs, onPart } = this.#terms
     const isOverdue =
@@ -221,13 +325,12 @@ class Call {
     // All nodes are tried without delay, and then again with backoff.
     const rounds = ++this.#failures / count
     const pauseMs = Number.isInteger(rounds) ? backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)) : 0
-    this.#sendIn(Math.max(pauseMs, code === 'BUSY' ? Number(details.retryAfterMs ?? 0) : 0))
+    this.#sendIn(Math.max(pauseMs, code === 'BUSY' ? retryAfterMs(error) : 0))
   }
 
   /** Fails the request. A request that may still take effect must not look like one that was refused. */
   #giveUp(reason = this.#reason): void {
-    if (!this.#mayHaveArrived)
-      return this.#fail(reason ?? new HalleyError('NODE_UNREACHABLE', 'no node answers'))
+    if (!this.#mayHaveArrived) return this.#fail(reason ?? unsent(this.#terms.turn?.queue.failure))
     if (reason?.details.outcome !== undefined) return this.#fail(reason)
     if (reason === undefined || UNINFORMATIVE.test(reason.code)) return this.#fail(unknownOutcome(this.#http))
     const code = LEADERLESS.test(reason.code) ? reason.code : 'TIMEOUT'
@@ -238,6 +341,8 @@ class Call {
   #stop(): void {
     clearTimeout(this.#timer)
     clearTimeout(this.#deadline)
+    const { turn } = this.#terms
+    if (turn !== undefined) turn.lead = turn.proceed = undefined
     for (const attempt of this.#attempts.values()) attempt.abort()
     this.#attempts.clear()
   }
@@ -256,6 +361,15 @@ const UNINFORMATIVE = /^(TIMEOUT|NODE_UNREACHABLE|STOPPING|\w+_ABSENT)$/
 function ownError(reply: Reply): HalleyError | undefined {
   const error = reply.status >= 400 ? errorOf(reply) : undefined
   return error?.details.method === undefined ? error : undefined
+}
+
+/** @param failure of an earlier call on the same instance */
+function unsent(failure: HalleyError | undefined): HalleyError {
+  if (failure === undefined) return new HalleyError('NODE_UNREACHABLE', 'no node answers')
+  return new HalleyError(
+    failure.code,
+    `the call was not sent, because an earlier one failed: ${failure.message}`
+  )
 }
 
 function isLeaderless(reply: Reply): boolean {

@@ -4,7 +4,7 @@ import { type Remote, remote, type Watched } from '@halley/aso/remote'
 import { markUndefined, withoutUndefined } from '@halley/model/arguments'
 import { Caller, type CallerInit } from './caller.ts'
 import { CLASSES_PATH } from './connection.ts'
-import { HalleyError, knowsNoUndefined } from './errors.ts'
+import { decoded, HalleyError } from './errors.ts'
 import { checkGuards, checkKey } from './limits.ts'
 import type { ObjectOptions } from './types.ts'
 import { hexOf } from './user.ts'
@@ -24,15 +24,7 @@ export class Instances {
   object<T>(name: string, id: string, options: ObjectOptions): Remote<T> {
     checkGuards(options, 'call')
     return remote({
-      call: async (method, args) => {
-        const [request, earlier] = requestsOf(name, id, method, args)
-        try {
-          return await this.#call(name, request, options)
-        } catch (error) {
-          if (earlier === undefined || !knowsNoUndefined(error)) throw error
-          return this.#call(name, earlier, options)
-        }
-      },
+      call: async (method, args) => this.#call(name, requestsOf(name, id, method, args), options),
       watch: (method, args) =>
         this.#caller.watch<{ readonly value?: unknown; readonly error?: HalleyError }>({
           request: () => {
@@ -48,22 +40,26 @@ export class Instances {
 
   async #call(
     name: string,
-    { path, query, body, signed }: CallRequest,
+    [request, earlier]: ReturnType<typeof requestsOf>,
     { wait, signal }: ObjectOptions
   ): Promise<unknown> {
-    const target = withQuery(path, { ...query, wait: typeof wait === 'number' ? `${wait}ms` : wait })
-    const reply = await this.#caller.ask({ method: 'POST', path: target, body }, signed, {
+    const postOf = ({ path, query, body, signed }: CallRequest) => {
+      const target = withQuery(path, { ...query, wait: typeof wait === 'number' ? `${wait}ms` : wait })
+      return { http: { method: 'POST', path: target, body }, signed } as const
+    }
+    const reply = await this.#caller.call(postOf(request), earlier && postOf(earlier), {
       isRepeatable: false,
       isUnhedged: this.#alwaysWritable.has(name),
       // Anonymous visitors share a token, so nodes require ids that the others cannot guess.
       idempotencyKey: hexOf(crypto.getRandomValues(new Uint8Array(16))),
       // With `wait`, the node enforces the timeout.
       timeoutMs: wait === undefined ? this.#timeoutMs : Infinity,
+      wait,
       signal
     })
     if (reply.body.revision === undefined) this.#alwaysWritable.add(name)
     else this.#alwaysWritable.delete(name)
-    return fromJson(reply.body.value)
+    return decoded(() => fromJson(reply.body.value), true)
   }
 }
 

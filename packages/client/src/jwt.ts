@@ -1,45 +1,124 @@
-// Sends requests with the JWT of an identity provider. Each request carries its own, so a connection belongs to no user.
-import { steadyMs } from '@halley/clock'
-import type { HttpRequest, Reply, RequestOptions, Transport } from './connection.ts'
-import { errorOf, HalleyError } from './errors.ts'
+// Gets the JWTs of a client from the application, and tells its watches when the user changes. Each request carries its own JWT, so a
+// connection belongs to no user.
+import { HalleyError } from './errors.ts'
+import { fromBase64Url } from './values.ts'
 
 /**
- * A JWT, or a function that returns the current one, or nothing while nobody is signed in. It is called for each request. `refresh` is true
- * if a node has just found its last result expired.
+ * A JWT, or a function that returns the current one, or nothing while nobody is signed in. It is called for each request, and once a second
+ * while there are watches. `refresh` is true if a node has just found its last result expired.
  */
 export type JwtSource =
   | string
   | ((options: { refresh: boolean }) => string | null | undefined | Promise<string | null | undefined>)
 
-/** If the JWT has expired, the request is sent once more with a fresh one. A watch that has begun is resumed by its caller. */
-export async function askWithJwt(
-  connection: Transport,
-  source: JwtSource,
-  http: HttpRequest,
-  terms: RequestOptions
-): Promise<Reply> {
-  const endMs = steadyMs() + terms.timeoutMs
-  let hasBegun = false
-  const onPart = (reply: Reply) => {
-    hasBegun = true
-    terms.onPart?.(reply)
+/** A result of the function. */
+export interface Login {
+  readonly jwt?: string | undefined
+  /** Equal for the renewals of a JWT, unless they change its claims. Undefined if the function has failed. */
+  readonly identity: string | undefined
+  readonly error?: unknown
+}
+
+/** An application that signs out need not make a call afterwards, so watches have to ask. */
+const POLL_MS = 1_000
+
+/** The claims that differ with each renewal: the standard ones, and those of Entra. */
+const VOLATILE = /"(?:exp|iat|nbf|jti|nonce|at_hash|c_hash|aio|rh|uti)"\s*:\s*(?:"[^"]*"|[\d.]+)/g
+
+const shared = new WeakMap<Exclude<JwtSource, string>, Jwts>()
+
+export class Jwts {
+  /** The result of the last call of the function that has returned. */
+  latest: Login = { identity: undefined }
+  readonly isRenewable: boolean
+  readonly #source: Exclude<JwtSource, string>
+  readonly #timeoutMs: number
+  readonly #listeners = new Set<() => void>()
+  #calls = 0
+  #latestCall = 0
+  #poll: ReturnType<typeof setInterval> | undefined
+
+  /** All callers with one function share an instance, so that a request of any tells all watches who the user is. */
+  static of(source: JwtSource | undefined, timeoutMs: number): Jwts | undefined {
+    if (typeof source !== 'function') return source == null ? undefined : new Jwts(source, timeoutMs)
+    if (!shared.has(source)) shared.set(source, new Jwts(source, timeoutMs))
+    return shared.get(source)
   }
-  const ask = async (refresh: boolean) => {
-    const jwt =
-      typeof source === 'string'
-        ? source
-        : await inTime(source({ refresh }), endMs - steadyMs(), terms.signal)
-    const headers = { ...http.headers, ...(jwt != null && { 'halley-jwt': jwt }) }
-    const timeoutMs = endMs - steadyMs()
-    return connection.ask({ ...http, headers }, { ...terms, timeoutMs, ...(terms.onPart && { onPart }) })
+
+  private constructor(source: JwtSource, timeoutMs: number) {
+    this.isRenewable = typeof source !== 'string'
+    this.#source = typeof source === 'string' ? () => source : source
+    this.#timeoutMs = timeoutMs
   }
-  const reply = await ask(false)
-  const isExpired = reply.status === 403 && errorOf(reply).code === 'JWT_EXPIRED'
-  return isExpired && !hasBegun && typeof source !== 'string' ? ask(true) : reply
+
+  /** Calls the function at once, so that a request is made by whoever is signed in at that moment. */
+  get(refresh: boolean, ms: number, signal?: AbortSignal): Promise<string | undefined> {
+    const call = ++this.#calls
+    const jwt = (async () => (await this.#source({ refresh })) ?? undefined)()
+    jwt.then(
+      (jwt) =>
+        this.#note(call, {
+          jwt,
+          identity: jwt === this.latest.jwt && jwt ? this.latest.identity : identityOf(jwt)
+        }),
+      (error) => this.#note(call, { identity: undefined, error })
+    )
+    return inTime(jwt, ms, signal)
+  }
+
+  /** Calls `listener` when `latest` gets another identity, until the returned function is called. */
+  follow(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    let isAsking = false
+    const asked = () => {
+      isAsking = false
+    }
+    if (this.isRenewable)
+      this.#poll ??= setInterval(() => {
+        if (isAsking) return
+        isAsking = true
+        // The listeners are told of a failure.
+        this.get(false, this.#timeoutMs).then(asked, asked)
+      }, POLL_MS)
+    return () => {
+      this.#listeners.delete(listener)
+      if (this.#listeners.size > 0) return
+      clearInterval(this.#poll)
+      this.#poll = undefined
+    }
+  }
+
+  #note(call: number, login: Login): void {
+    // A slow call may return the user who has signed out since.
+    if (call < this.#latestCall) return
+    const isOther = login.identity !== this.latest.identity
+    this.#latestCall = call
+    this.latest = login
+    if (isOther) for (const listener of this.#listeners) listener()
+  }
+}
+
+/** Whether both JWTs name a user, and not the same one. */
+export function areOfTwoUsers(one: string | undefined, other: string | undefined): boolean {
+  const [first, second] = [one, other].map(
+    (jwt) => /"sub"\s*:\s*("(?:[^"\\]|\\.)*")/.exec(identityOf(jwt))?.[1]
+  )
+  return first !== undefined && second !== undefined && first !== second
+}
+
+/** The claims stay text, because parsing would round large ids. */
+export function identityOf(jwt: string | undefined): string {
+  if (jwt === undefined) return ''
+  try {
+    return new TextDecoder().decode(fromBase64Url(jwt.split('.')[1] ?? '?')).replace(VOLATILE, '')
+  } catch {
+    // The node says what is wrong with it.
+    return String(jwt)
+  }
 }
 
 /** The application's function may wait for a provider that is down. */
-function inTime<T>(result: T | Promise<T>, ms: number, signal: AbortSignal | undefined): Promise<T> {
+function inTime<T>(result: Promise<T>, ms: number, signal: AbortSignal | undefined): Promise<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>()
   const abort = () => reject(signal?.reason)
   const late = () =>
@@ -48,7 +127,7 @@ function inTime<T>(result: T | Promise<T>, ms: number, signal: AbortSignal | und
   const timer = ms < 2 ** 31 ? setTimeout(late, ms) : undefined
   if (signal?.aborted) abort()
   signal?.addEventListener('abort', abort)
-  Promise.resolve(result).then(resolve, reject)
+  result.then(resolve, reject)
   return promise.finally(() => {
     clearTimeout(timer)
     signal?.removeEventListener('abort', abort)

@@ -3,7 +3,7 @@
 import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import type { HttpRequest, Reply, RequestOptions, Transport } from './connection.ts'
-import { checked, errorOf, foundOrNot, HalleyError } from './errors.ts'
+import { checked, decoded, errorOf, foundOrNot, HalleyError, invalidAnswer } from './errors.ts'
 import { checkGuards, checkKey, checkText } from './limits.ts'
 import type {
   Change,
@@ -61,6 +61,7 @@ export class KeySpace {
         isRepeatable,
         idempotencyKey: isRepeatable ? undefined : this.#nextId(),
         timeoutMs: endMs - steadyMs(),
+        wait,
         signal
       })
     let reply: Reply
@@ -79,7 +80,7 @@ export class KeySpace {
       reply = await ask(true)
     }
     const context = contextOf(reply)
-    if (reply.status !== 404) return stateOf<T>(reply.body, context)
+    if (reply.status !== 404) return decoded(() => stateOf<T>(reply.body, context), !repeatable)
     return stateOf<T>({ found: false, revision: errorOf(reply).details.revision }, context)
   }
 
@@ -101,7 +102,7 @@ export class KeySpace {
     return this.#caller.watch<Change<T>>({
       request,
       initial: { found: false, context: '' },
-      decode: (body) => stateOf<T>(body, body.context as string),
+      decode: (body) => stateOf<T>(body, typeof body.context === 'string' ? body.context : ''),
       signal: options.signal
     })
   }
@@ -208,7 +209,14 @@ export class KeySpace {
   async #inspect(key: string, signal: AbortSignal | undefined, timeoutMs: number): Promise<Inspected> {
     const http = { method: 'GET', path: this.#pathOf(key, {}, '/inspect') } as const
     const reply = foundOrNot(await this.#connection.ask(http, { isRepeatable: true, timeoutMs, signal }))
-    return reply.status === 404 ? { versions: [] } : (reply.body as unknown as Inspected)
+    const inspected = reply.status === 404 ? { versions: [] } : (reply.body as unknown as Inspected)
+    const { versions, quorum = { n: 1, r: 1, w: 1 } } = inspected
+    const isWhole =
+      Array.isArray(versions) &&
+      versions.every((one) => Array.isArray(one?.handlers) && Number.isFinite(one.expiresAt ?? 0)) &&
+      [quorum?.n, quorum?.r, quorum?.w].every(Number.isInteger)
+    if (isWhole) return inspected
+    throw invalidAnswer('it does not describe the versions of an object')
   }
 
   /** @throws HalleyError unless the answer is a success, or NOT_FOUND */
@@ -223,17 +231,21 @@ export class KeySpace {
 
 function resultOf(reply: Reply): WriteResult {
   const { value, ...written } = reply.body
-  const answered = value === undefined ? {} : { value: fromJson(value) }
+  const answered = value === undefined ? {} : { value: decoded(() => fromJson(value), true) }
   return { ...(written as unknown as WriteResult), ...answered, context: contextOf(reply) }
 }
 
 /** Decodes the state in an answer. */
 function stateOf<T>(body: Reply['body'], context: string): GetResult<T> {
-  const { siblings, value, found = true, ...rest } = body as unknown as GetResult<unknown>
+  // Only the client puts an `error` into a state.
+  const { siblings, value, found = true, error: _, ...rest } = body as unknown as Change<unknown>
+  if (typeof found !== 'boolean') throw invalidAnswer('it does not say whether there is an object')
   if (!found) return { found, context, ...(rest.revision !== undefined && { revision: rest.revision }) }
   const all = siblings?.map((one) => ({ ...one, value: fromJson(one.value) as T }))
   const last = all?.at(-1) ?? { value: fromJson(value) as T }
-  return { ...rest, found, ...last, ...(all && { siblings: all }), context }
+  if (last.value === undefined) throw invalidAnswer('it has no value')
+  const version = 'version' in last && { version: last.version }
+  return { ...rest, found, value: last.value, ...version, ...(all && { siblings: all }), context }
 }
 
 /** The payload in its JSON form, if there is one. */

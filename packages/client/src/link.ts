@@ -48,6 +48,9 @@ const CHARACTERS_PER_MS = 16
 /** While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at this interval. */
 const KEEP_ALIVE_MS = 10_000
 
+/** The longest answer, in characters. A node disconnects a client that has more than this to read. */
+const ANSWER_CHARACTERS = 64 * 1024 * 1024
+
 export class Link<Request extends LinkRequestOptions> {
   isOpen = false
   /** False once the node has refused the id of a request: it runs an earlier version. */
@@ -140,7 +143,8 @@ export class Link<Request extends LinkRequestOptions> {
     if (this.#isClosed) return
     this.#lastReceivedMs = steadyMs()
     this.#pingedMs = undefined
-    if (text[0] === '+') this.#pieces = (this.#pieces ?? '') + text.slice(1)
+    if ((this.#pieces?.length ?? 0) + text.length > ANSWER_CHARACTERS) this.#giveUp()
+    else if (text[0] === '+') this.#pieces = (this.#pieces ?? '') + text.slice(1)
     else if (text[0] !== '=') this.#take(text)
     else {
       const whole = this.#pieces + text.slice(1)
@@ -200,10 +204,29 @@ export class Link<Request extends LinkRequestOptions> {
 /** Undefined if the text is not from a node: a proxy may have routed the connection elsewhere. */
 function parseReply(text: string): (Reply & { readonly id?: number }) | undefined {
   try {
-    const reply = JSON.parse(text)
-    const isWhole = reply.status < 400 || typeof reply.body.error.code === 'string'
-    return typeof reply.status === 'number' && isWhole ? reply : undefined
+    const {
+      id,
+      status,
+      headers = {},
+      body = {},
+      more
+    } = JSON.parse(text, MAY_NAME_PROTOTYPE.test(text) ? refusePrototype : undefined)
+    const isWhole =
+      Number.isInteger(status) &&
+      [headers, body].every((part) => typeof part === 'object' && part !== null) &&
+      Object.values(headers).every((value) => typeof value === 'string') &&
+      (status < 400 || [body.error.code, body.error.message].every((part) => typeof part === 'string'))
+    return isWhole ? { id, status, headers, body, ...(more && { more: true }) } : undefined
   } catch {
     return undefined
   }
+}
+
+/** Nodes escape no letters. Other answers are parsed without the check, which is slow. */
+const MAY_NAME_PROTOTYPE = /__proto__|\\u00[5-7]/
+
+/** No value has this name. It would change the prototype of any object that the application copies the value into. */
+function refusePrototype(name: string, value: unknown): unknown {
+  if (name === '__proto__') throw new SyntaxError(name)
+  return value
 }

@@ -16,6 +16,11 @@ export class States<T> implements AsyncGenerator<T, void, void> {
     this.#wake()
   }
 
+  /** Drops the state that the consumer has not taken yet. */
+  withdraw(): void {
+    this.#last = undefined
+  }
+
   /** @param reason why the loop fails; absent if it just ends */
   end(reason?: { readonly error: unknown }): void {
     this.#end ??= reason ?? {}

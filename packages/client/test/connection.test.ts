@@ -160,7 +160,11 @@ test('an update keeps the lifetime at a node of an earlier version', async (t) =
   const node = await serve(t, ({ path, body }) => {
     if (body?.ttl === 'keep')
       return { status: 400, body: { error: { code: 'DURATION_INVALID', message: '' } } }
-    return { body: path?.endsWith('/inspect') ? { versions: [{ kind: 'value', expiresAt }] } : { value: 1 } }
+    return {
+      body: path?.endsWith('/inspect')
+        ? { versions: [{ kind: 'value', handlers: [], expiresAt }] }
+        : { value: 1 }
+    }
   })
   const client = createClient({ nodes: node.url })
   t.after(() => client.close())

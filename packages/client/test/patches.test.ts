@@ -58,7 +58,10 @@ test('the patch for a page of rows has only the rows that have changed', () => {
 })
 
 test('a patch cannot reach a prototype', () => {
-  for (const path of ['/__proto__/polluted', '/constructor/prototype/polluted'])
-    assert.throws(() => applyPatch({}, [{ op: 'add', path, value: true }]), TypeError)
+  for (const path of ['/__proto__/polluted', '/constructor/prototype/polluted', '/__proto__'])
+    assert.throws(() => applyPatch({}, [{ op: 'add', path, value: true }]), { code: 'ANSWER_INVALID' })
+  const move = { op: 'move', from: '/constructor', path: '/constructor' }
+  const add = { op: 'add', path: '/constructor/prototype/polluted', value: true }
+  assert.throws(() => applyPatch({}, [move, add]), { code: 'ANSWER_INVALID' })
   assert.equal('polluted' in {}, false)
 })

@@ -50,6 +50,8 @@ export interface Call {
   readonly isVisitor: () => boolean
   /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
   readonly signal: () => AbortSignal
+  /** Tells the client that a method has run, and will reply later. Absent unless the client takes such news. */
+  readonly onWaiting?: (() => void) | undefined
 }
 
 export interface Body {

@@ -52,6 +52,7 @@ import {
 } from '@halley/model'
 import type { WatchCursor } from '@halley/node'
 import { abortable } from './abortable.ts'
+import type { CallOptions } from './classes/api.ts'
 import type { Counters } from './counters.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedVersion, recordOf } from './exports.ts'
@@ -86,13 +87,15 @@ export interface Asked {
    * @param waitMs how long a caller with a capability waits for a later reply
    * @param name the request's name in logs
    * @param signal aborts when the caller stops waiting
+   * @param onWaiting called when the object has taken the request, and the wait for its reply begins
    */
   request(
     request: AskedGet | Exclude<ClientRequest, GetRequest>,
     caller: Caller,
     waitMs?: number,
     name?: RequestName,
-    signal?: AbortSignal
+    signal?: AbortSignal,
+    onWaiting?: () => void
   ): Promise<ClientResponse>
   /**
    * Waits for a state of an object that a watcher has not seen. If absent, objects cannot be watched here.
@@ -112,6 +115,8 @@ export interface SignIn {
   /** Rejects as soon as `verify` would. Resolves when the signal aborts. */
   follow(jwt: string, signal: AbortSignal): Promise<void>
 }
+
+type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
 
 export class Client {
   readonly #node: Asked
@@ -335,10 +340,12 @@ export class Client {
 
   async #send(
     request: ClientRequest,
-    options: PutOptions = {},
+    options: SendOptions = {},
     waitMs?: number
   ): Promise<Exclude<ClientResponse, FailedResponse>> {
     const { jwt, requestId, traced = false, signal, idempotencyKey } = options
+    if (options.after !== undefined && idempotencyKey === undefined)
+      throw new HalleyError('REQUEST_INVALID', 'a call that follows another one needs an idempotency key')
     const caller: Caller = {
       ...callerOf(this.#self, options),
       ...(jwt === undefined ? {} : { login: (await this.#signIn.verify(jwt)).login }),
@@ -349,7 +356,7 @@ export class Client {
     if (jwt !== undefined && signal?.aborted)
       throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
-    const response = await this.#node.request(request, caller, waitMs, name, signal)
+    const response = await this.#node.request(request, caller, waitMs, name, signal, options.onWaiting)
     if (response.ok) return response
     this.#counters.add('failures')
     const { failure } = response
@@ -393,8 +400,11 @@ function checkedProof(proof: string): string {
 }
 const ABSENT = { found: false, usage: NO_USAGE }
 
-function attemptOf(id: string, { idempotencyScope: scope = '', elapsedMs, ttl }: PutOptions): Attempt {
-  if (id === '' || !isShortAscii(id) || !isShortAscii(scope)) {
+function attemptOf(
+  id: string,
+  { idempotencyScope: scope = '', elapsedMs, ttl, after }: SendOptions
+): Attempt {
+  if (id === '' || ![id, scope, after ?? ''].every(isShortAscii)) {
     const message = `an idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS} printable ASCII characters, and its scope no more`
     throw new HalleyError('REQUEST_INVALID', message)
   }
@@ -407,6 +417,7 @@ function attemptOf(id: string, { idempotencyScope: scope = '', elapsedMs, ttl }:
     id,
     scope,
     ...(elapsedMs === undefined ? {} : { elapsedMs }),
+    ...(after === undefined ? {} : { after }),
     ...(ttl === undefined || ttl === 'keep' ? {} : { ttlMs: checked(() => durationMs(ttl)) })
   }
 }

@@ -66,6 +66,8 @@ export class Driver {
   #network: Network | undefined
   readonly #inputs = new InputQueue()
   readonly #clients = new TransitMap<number, (response?: ClientResponse) => void>()
+  /** What to call when a client begins to wait for a later reply. */
+  readonly #waiters = new TransitMap<number, () => void>()
   readonly #watchers = new TransitMap<number, (seen?: WatchCursor) => void>()
   #nextClient = 1
   #stepping = false
@@ -143,7 +145,8 @@ export class Driver {
     caller: Caller,
     waitMs?: number,
     name?: RequestName,
-    signal?: AbortSignal
+    signal?: AbortSignal,
+    onWaiting?: () => void
   ): Promise<ClientResponse> {
     if (this.#stopped) return Promise.resolve(STOPPING)
     const since = steadyNow()
@@ -152,7 +155,9 @@ export class Driver {
       const id = this.#nextClient++
       const onAbort = (): void => this.feed({ type: 'client.gone', id })
       signal?.addEventListener('abort', onAbort)
+      if (waitMs !== undefined && onWaiting !== undefined) this.#waiters.set(id, onWaiting)
       this.#clients.set(id, (response = mayTakeEffect(request) ? STOPPED_MIDWAY : STOPPING) => {
+        this.#waiters.delete(id)
         signal?.removeEventListener('abort', onAbort)
         if (name !== undefined) this.#tracer.ended(name, isTraced, request, response, since)
         resolve(response)
@@ -299,6 +304,9 @@ export class Driver {
     switch (effect.type) {
       case 'client.respond':
         return this.#respond(effect.id, effect.response)
+      case 'client.waits':
+        // The program's function must not run, or throw, in the middle of the node's step.
+        return queueMicrotask(() => this.#waiters.get(effect.id)?.())
       case 'client.changed':
         return this.#watchers.get(effect.id)?.(effect.seen)
       case 'message.send':

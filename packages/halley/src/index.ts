@@ -28,7 +28,8 @@ export type {
 } from './api.ts'
 export { GetCache as Recollections } from './caches/get-cache.ts'
 export type * from './classes/api.ts'
-export { NodeClasses, objectOf } from './classes/classes.ts'
+export { NodeClasses } from './classes/classes.ts'
+export { objectOf } from './classes/object.ts'
 export type { ClassParts } from './classes/parts.ts'
 export { type Asked, Client } from './client.ts'
 export {

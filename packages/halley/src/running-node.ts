@@ -29,7 +29,7 @@ import type {
 } from './api.ts'
 import type { Audience } from './audience.ts'
 import type { CallOptions, Classes } from './classes/api.ts'
-import { objectOf } from './classes/classes.ts'
+import { objectOf } from './classes/object.ts'
 import type { Client } from './client.ts'
 import type { Counters } from './counters.ts'
 import { HalleyError, publicError } from './errors.ts'

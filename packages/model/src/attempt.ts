@@ -1,7 +1,7 @@
 // Idempotency: how a node recognizes that several attempts are retries of one request, so that it takes effect once. Coordinators remember
 // answers in memory (packages/node/src/request/repeats.ts), and the Raft groups of ordered objects in their logs
 // (packages/order/src/objects/receipts.ts).
-import { OUTCOME_UNKNOWN } from './failure.ts'
+import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
 import type { Attempt, Caller, ClientRequest, ClientResponse } from './request.ts'
 import { encodeMessage } from './wire/codec.ts'
@@ -18,6 +18,17 @@ export function mayTakeEffect(request: ClientRequest): boolean {
 export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: Attempt): string[] {
   const name = `${user}\n${scope}\n${id}`
   return request === undefined ? [name] : [`${user}\n${request}`, name]
+}
+
+/** The name of the attempt's predecessor, if it has one. */
+export function nameOfPredecessor({ user = '' }: Caller, { scope, after }: Attempt): string | undefined {
+  return after === undefined ? undefined : `${user}\n${scope}\n${after}`
+}
+
+export const OUT_OF_TURN: Failure = {
+  code: 'PRECONDITION_FAILED',
+  message:
+    'the call has to follow another one, which is not known to have run. Send it again when that one is answered'
 }
 
 /**

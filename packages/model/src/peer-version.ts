@@ -64,7 +64,9 @@ export const FORMS = {
   /** The mark of an undefined argument, in calls and messages (arguments.ts). */
   undefinedArguments: 24,
   /** The queries that list, import, resend and discard sends which have failed for good. */
-  deadLetters: 25
+  deadLetters: 25,
+  /** The predecessor of an attempt (`after`). */
+  after: 26
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

@@ -60,6 +60,11 @@ export interface Attempt {
   readonly elapsedMs?: Millis
   /** The lifetime that a put asks for. Its `expiresAt` differs from attempt to attempt. */
   readonly ttlMs?: Millis
+  /**
+   * The id of its predecessor, a request of the same user and scope. The coordinator runs this one only after that one has run, and only
+   * if it keeps that one's answer. So a client can pipeline requests, and no retry changes their order.
+   */
+  readonly after?: string
 }
 
 /**

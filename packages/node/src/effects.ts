@@ -30,6 +30,8 @@ export type Effect =
   | { readonly type: 'operator.listed'; readonly id: number; readonly page: Page | Failure }
   /** Answers `client.request`, once. */
   | { readonly type: 'client.respond'; readonly id: number; readonly response: ClientResponse }
+  /** The object has taken a `client.request`, whose client now waits for a later reply. */
+  | { readonly type: 'client.waits'; readonly id: number }
   /** Answers `client.watch`, once. */
   | { readonly type: 'client.changed'; readonly id: number; readonly seen: WatchCursor }
   /** Answered by `placement.found`. */

@@ -247,6 +247,7 @@ export class Node {
       ...parts,
       origin: bothOrigins,
       groupOf: (key) => (isOrdered(key) ? groupOf(key, ordered.order.groups ?? 1) : undefined),
+      waits: (id) => this.#emit({ type: 'client.waits', id }),
       answer: (id, response) => this.#emit({ type: 'client.respond', id, response })
     })
     this.#coordinator = new Coordinator({

@@ -19,6 +19,7 @@
 //   owned              reads and copies of owned keys     none: it would merge them unverified. Other nodes stand in for it
 //   cuts               cuts, and an operator's sends      none: OUTBOX_UNSUPPORTED
 //   largeClaims        a user with large claims           none: SIGN_IN_UNSUPPORTED
+//   after              the predecessor of a request       none: PRECONDITION_FAILED, after which the client stops pipelining
 //   full               the flag `full` of a record        the record without it
 //
 // Optional features are simply not used with such a peer: see request/plan.ts, and replication/src/watch.
@@ -34,6 +35,7 @@ import {
   isOwnedRecord,
   type Message,
   type NodeId,
+  OUT_OF_TURN,
   OUTCOME_UNKNOWN,
   SMALL_CLAIMS_BYTES,
   toLegacyResponse,
@@ -92,6 +94,7 @@ function adaptRequest(
   const failure = loginRefusal(to, original.caller, lacks)
   if (failure !== undefined) return failure
   if ('instance' in original.request && lacks(to, FORMS.classes)) return withoutClasses(to)
+  if (original.caller.attempt?.after !== undefined && !reads(to, FORMS.after)) return OUT_OF_TURN
   const message =
     'watching' in original.request && !reads(to, FORMS.watch) ? withoutWatching(original) : original
   if (!lacks(to, FORMS.attempt)) return message

@@ -13,6 +13,7 @@ import {
   type Millis,
   mayExport,
   type NodeId,
+  OUT_OF_TURN,
   TransitMap
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
@@ -146,7 +147,9 @@ export class Ordered {
   start(id: number, request: ClientRequest, caller: Caller): void {
     const { electorate, lacks, answer } = this.#init
     // Any node may lead the group, or pass the request on.
-    const failure = claimsRefusal(() => [...electorate().nodes, ...this.#ringMembers], caller, lacks)
+    const readers = () => [...electorate().nodes, ...this.#ringMembers]
+    const isTooNew = caller.attempt?.after !== undefined && readers().some((node) => lacks(node, FORMS.after))
+    const failure = isTooNew ? OUT_OF_TURN : claimsRefusal(readers, caller, lacks)
     if (failure !== undefined) return answer(id, { ok: false, failure })
     const cancel = this.order.request(request, caller, (response) => {
       this.#requests.delete(id)

@@ -229,6 +229,32 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
   })
 })
 
+describe('a request that names its predecessor', () => {
+  const AFTER = { id: 'two', after: 'one' }
+
+  it('is refused until that one has run, and the refusal is not kept', () => {
+    const { send, count } = counting()
+    assert.equal(told(send('B', ADD, AFTER)), 'PRECONDITION_FAILED')
+    assert.deepEqual([told(send('D', ADD)), told(send('B', ADD, AFTER)), count()], ['ok', 'ok', [2]])
+  })
+
+  it('is refused if that one fails in flight', () => {
+    const { cluster, begin, count } = counting()
+    const [gone, next] = [begin('B', ADD), begin('B', ADD, AFTER)]
+    cluster.feed('B', { type: 'client.gone', id: gone })
+    cluster.settle()
+    assert.deepEqual([told(cluster.response(next)), count()], ['PRECONDITION_FAILED', [0]])
+  })
+
+  it('is not sent to a node of an earlier version', () => {
+    const lacks = (_: string, form: number) => form >= FORMS.after
+    const caller = { id: 'A', attempt: { ...AFTER, scope: '' } }
+    const message = { type: 'request', id: 1, request: LOOK, caller } as const
+    const sent = adapt('B', message, { lacks, reads: (peer, form) => !lacks(peer, form) })
+    assert.partialDeepStrictEqual(sent, { code: 'PRECONDITION_FAILED' })
+  })
+})
+
 it('a request with a login is refused, not sent to a node that would not see its user', () => {
   const request = {
     type: 'request',

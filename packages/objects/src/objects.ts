@@ -26,6 +26,7 @@ import {
   mergeToFit,
   type NodeId,
   type ObjectRecord,
+  OUT_OF_TURN,
   type PutRequest,
   type ReadObject,
   sentBytes,
@@ -120,11 +121,16 @@ export class Objects {
     this.spending = new Spending(options, this.counts, wall, owe)
   }
 
-  /** An event arrives at its coordinator. It is answered exactly once: by `respond`, or by `ended` if no client waits for it. */
-  arrive(id: number, request: TurnRequest, caller: Caller, now: Millis): void {
+  /**
+   * An event arrives at its coordinator. It is answered exactly once: by `respond`, or by `ended` if no client waits for it.
+   * @param after the id of its predecessor, a turn in progress
+   */
+  arrive(id: number, request: TurnRequest, caller: Caller, now: Millis, after?: number): void {
     this.#now = now
     const isWritingCall = this.#writingMethods.has(request)
-    const failure = this.#refusal(request, caller, isWritingCall, now)
+    const predecessor = after === undefined ? undefined : this.#turns.get(after)
+    const isStray = after !== undefined && predecessor?.request.key !== request.key
+    const failure = isStray ? OUT_OF_TURN : this.#refusal(request, caller, isWritingCall, now)
     if (failure !== undefined) {
       this.#emit(resultEffect(id, request, { ok: false, failure }))
       return
@@ -140,6 +146,8 @@ export class Objects {
       visitor: this.#visitors.of(request, caller),
       isWritingCall,
       seenChanges,
+      predecessor,
+      successors: [],
       phase: 'reading',
       askedEveryone: false,
       outcomes: [],
@@ -176,7 +184,20 @@ export class Objects {
       return this.#end(turn, DECLINED, false)
     if (request.op === 'get' && needsNoHandler(request, live)) return this.#advance(turn)
     turn.phase = 'waiting'
-    if (this.#mailboxes.enter(request.key, id)) this.#begin(turn)
+    // Reads are answered in any order.
+    if (turn.predecessor?.successors === undefined) this.#enter(turn)
+    else turn.predecessor.successors.push(turn)
+  }
+
+  #enter(turn: Turn): void {
+    if (this.#mailboxes.enter(turn.request.key, turn.id)) this.#begin(turn)
+    this.#enterSuccessors(turn)
+  }
+
+  #enterSuccessors(turn: Turn): void {
+    const { successors = [] } = turn
+    turn.successors = undefined
+    for (const successor of successors) this.#enter(successor)
   }
 
   /** This node's own copy was read: answers `refresh`. */
@@ -395,6 +416,7 @@ export class Objects {
 
   #begin(turn: Turn): void {
     const { id, request, seenChanges } = turn
+    if (turn.predecessor?.hasFailed) return this.#end(turn, { ok: false, failure: OUT_OF_TURN }, false)
     if (this.#mailboxes.changes(request.key) === seenChanges && !this.#gathering.has(request.key)) {
       this.#advance(turn)
       return
@@ -566,6 +588,7 @@ export class Objects {
   #runAgain(key: Key, turns: readonly Turn[]): void {
     for (const turn of turns) {
       turn.phase = 'waiting'
+      turn.hasFailed = false
       turn.outcomes.length = 0
       turn.invocation = undefined
     }
@@ -583,11 +606,13 @@ export class Objects {
   // ── the end ──
 
   #end(turn: Turn, response: ClientResponse | undefined, changed: boolean): void {
+    turn.hasFailed = response?.ok === false && response.failure.code !== 'HANDLER_THREW'
     const shared = this.#gathering.get(turn.request.key)
     // Even a failure may tell of the changes that the turn has seen.
     if (shared !== undefined && this.#mailboxes.inside(turn.request.key) === turn.id)
       return this.#join(shared, { turn, response, writes: false })
     this.#turns.delete(turn.id)
+    turn.predecessor = undefined
     const next = this.#mailboxes.end(turn.request.key, turn.id, changed)
     if (changed) this.#refusals.changed(turn.request.key)
     if (turn.request.op === 'tick') countTick(this.counts, turn.outcomes)
@@ -598,6 +623,7 @@ export class Objects {
     this.#emit(resultEffect(turn.id, turn.request, response))
     const nextTurn = next === undefined ? undefined : this.#turns.get(next)
     if (nextTurn !== undefined) this.#begin(nextTurn)
+    this.#enterSuccessors(turn)
   }
 }
 

@@ -74,6 +74,12 @@ export interface Turn {
   ctx?: EventContext
   /** The object as the replicas had it, without changes that are only in memory. */
   read?: ObjectRecord
+  /** The turn that has to decide before this one. If that one fails, so does this one. */
+  predecessor?: Turn | undefined
+  /** Turns that have read the object, and queue for it once this one has. Absent from then on. */
+  successors?: Turn[] | undefined
+  /** It has ended with a failure other than its handler's. */
+  hasFailed?: boolean
   /** The turn shares no commit. */
   isAlone?: boolean
   readonly outcomes: Outcome[]

@@ -81,6 +81,8 @@ export interface SimulationOptions {
 export interface Call {
   /** Absent until the node has answered. */
   readonly response?: ClientResponse
+  /** The object has taken the request, and is to reply later. */
+  readonly isWaiting?: true
   /** The node crashed before it answered. */
   readonly broken: boolean
 }
@@ -217,10 +219,13 @@ export function createSimulation({
   world.agenda.run(10 * farthestMs)
 
   const ask = (node: NodeId, request: ClientRequest, said: RequestOptions = {}): Call => {
-    const call: { response?: ClientResponse; broken: boolean } = { broken: false }
+    const call: { response?: ClientResponse; isWaiting?: true; broken: boolean } = { broken: false }
     const caller = {
       answered: (response: ClientResponse) => {
         call.response = response
+      },
+      waits: () => {
+        call.isWaiting = true
       },
       broken: () => {
         call.broken = true

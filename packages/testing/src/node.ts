@@ -95,9 +95,14 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   const clientOf = (inSpace: (key: Key) => Key, user?: string, wait: Wait = 'wait'): Client => {
     const asked: Asked = {
       now,
-      request: async (request, caller, waitMs) => {
+      request: async (request, caller, waitMs, _name, _signal, onWaiting) => {
         const call = simulation.ask(id, request, { caller: prove(request, caller, user), waitMs })
-        await answered(wait, () => call.response !== undefined || call.broken, waitMs)
+        const isOver = (): boolean => call.response !== undefined || call.broken
+        await answered(wait, () => isOver() || call.isWaiting === true, waitMs)
+        if (!isOver() && call.isWaiting) {
+          onWaiting?.()
+          await answered(wait, isOver, waitMs)
+        }
         if (call.response === undefined && !call.broken) throw unanswered(id, describe(request), simulation)
         return call.response ?? stopped(id, describe(request))
       },

@@ -15,9 +15,9 @@ export interface EntrySource {
   watch(key: string, options: Abortable): AsyncIterable<{ readonly value?: unknown; readonly error?: Error }>
 }
 
-export function gatewaySource(connection: Transport, timeoutMs: number): EntrySource {
+export function gatewaySource(connection: Transport, timeoutMs: number, closed: AbortSignal): EntrySource {
   // Entries carry their own signatures, so the requests have no user.
-  const caller = new Caller({ connection, user: undefined, cluster: undefined, timeoutMs })
+  const caller = new Caller({ connection, user: undefined, cluster: undefined, closed, timeoutMs })
   const pathOf = (key: string): string => `/v1/owned/${encodeURIComponent(key)}`
   const ask = async (http: HttpRequest, { signal }: Abortable): Promise<unknown> => {
     const reply = await connection.ask(http, { isRepeatable: true, isOwnId: true, timeoutMs, signal })

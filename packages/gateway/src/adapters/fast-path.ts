@@ -45,7 +45,7 @@ const SIMPLE_PARAM = '([\\w.~-]{1,500})'
 const SPECIAL_HEADERS = [REQUEST_ID_HEADER, 'if-none-match', 'transfer-encoding', 'expect']
 
 /** Their values may differ from the template's, because they do not decide whether a request is admitted. */
-const VARYING_HEADER = /^(?:content-length|idempotency-key|halley-(?:elapsed|context|proof)|if-match)$/i
+const VARYING_HEADER = /^(?:content-length|idempotency-key|halley-(?:after|elapsed|context|proof)|if-match)$/i
 
 /** The headers that every answer has before its route runs. The fast path does not write others, such as those of CORS. */
 const USUAL_HEADERS = `cache-control ${REQUEST_ID_HEADER}`

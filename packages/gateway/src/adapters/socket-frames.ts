@@ -6,6 +6,7 @@
 //   +{"id":1,"status":200,"bo      a piece of a long answer
 //   =dy":{"value":"…"}}            the last piece
 //   +                              an empty piece: at the start, and while a long request is arriving
+//   {"id":2,"status":202,…}        a method has run, and will reply later
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import type { WebSocket } from 'ws'
@@ -51,6 +52,10 @@ export class Outbox {
     return this.#socket.readyState === this.#socket.OPEN && !this.#connection.isClosed
   }
 
+  get sendsPieces(): boolean {
+    return this.#socket.protocol === PIECES_PROTOCOL
+  }
+
   send(answer: object): void {
     if (!this.isOpen) return
     const text = JSON.stringify(answer)
@@ -70,7 +75,7 @@ export class Outbox {
   /** Shows the client that its bytes are arriving. */
   showProgress(): void {
     // Buffered bytes will show that just as well.
-    if (this.#socket.protocol !== PIECES_PROTOCOL || !this.isOpen || this.#socket.bufferedAmount > 0) return
+    if (!this.sendsPieces || !this.isOpen || this.#socket.bufferedAmount > 0) return
     if (steadyMs() - this.#progressMs < PROGRESS_MS) return
     this.#progressMs = steadyMs()
     this.#socket.send('+')

@@ -231,7 +231,10 @@ export class Session {
       body,
       address: this.#opening.address,
       isVisitor: () => this.#credential.isVisitor(this.#endpoint.tokens?.()),
-      signal
+      signal,
+      onWaiting: this.#outbox.sendsPieces
+        ? () => this.#outbox.send({ id, status: 202, more: true })
+        : undefined
     }
   }
 

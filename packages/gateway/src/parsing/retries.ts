@@ -19,8 +19,7 @@ export function retryOptions({
     if (elapsed === undefined) return {}
     throw new ModelError('REQUEST_INVALID', 'the header Halley-Elapsed needs an Idempotency-Key')
   }
-  // The IETF draft puts the key in quotes, but most clients do not.
-  const idempotencyKey = /^"(.*)"$/.exec(key)?.[1] ?? key
+  const idempotencyKey = unquoted(key)
   const idempotencyScope = authorization === undefined ? '' : tokenScope(authorization)
   if (elapsed === undefined) return { idempotencyKey, idempotencyScope }
   if (typeof elapsed === 'string' && /^\d{1,15}$/.test(elapsed))
@@ -29,6 +28,11 @@ export function retryOptions({
     'REQUEST_INVALID',
     'the header Halley-Elapsed has to be a whole number of milliseconds'
   )
+}
+
+/** The IETF draft puts the key in quotes, but most clients do not. */
+export function unquoted(key: string): string {
+  return /^"(.*)"$/.exec(key)?.[1] ?? key
 }
 
 /** Each token has its own namespace of idempotency keys, the same at all gateways. Other nodes only see a digest of the token. */

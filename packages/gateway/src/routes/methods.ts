@@ -6,7 +6,7 @@ import type { Answer, Call, Route, State } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, invalid, jsonOf, parseStrictJson, readQuery } from '../parsing/read-request.ts'
 import { requestIdOptions } from '../parsing/request-ids.ts'
-import { retryOptions } from '../parsing/retries.ts'
+import { retryOptions, unquoted } from '../parsing/retries.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { withPatches } from './differences.ts'
 import { RETRY_HEADERS, WORK } from './objects.ts'
@@ -37,6 +37,8 @@ const CALL: RouteDescription = {
     ...JWT_HEADER,
     ...RETRY_HEADERS,
     'Idempotency-Key': `${RETRY_HEADERS['Idempotency-Key']}. With the right \`call\` and no user, it has to be a UUID or 32 hex digits`,
+    'Halley-After':
+      'with `Idempotency-Key`: that of an earlier call. This call [runs after it](client.md#the-order-of-calls), or fails with `PRECONDITION_FAILED`',
     'If-Match': 'refused: let the method check its condition',
     'If-None-Match': 'refused as well'
   },
@@ -53,6 +55,7 @@ const CALL: RouteDescription = {
     'a handler',
     'a user who signs in',
     'TOO_MANY_INSTANCES',
+    'PRECONDITION_FAILED',
     'NO_REPLY',
     'DURATION_INVALID'
   ],
@@ -146,10 +149,15 @@ function readCall(call: Call, query: Record<string, string>): CallOptions {
   if ((call.headers['if-match'] ?? call.headers['if-none-match']) !== undefined)
     throw invalid('a call has no If-Match or If-None-Match; let the method check its condition, and throw')
   const { wait } = query
+  const {
+    onWaiting,
+    headers: { 'halley-after': after }
+  } = call
   const options = {
     ...callerOptions(call, query),
     ...retryOptions(call),
-    ...(wait !== undefined && { wait })
+    ...(typeof after === 'string' && { after: unquoted(after) }),
+    ...(wait !== undefined && { wait, ...(onWaiting && { onWaiting }) })
   }
   if (!call.isVisitor()) return { ...options, ...requestIdOptions(call) }
   // Ids are scoped by token and user, so anonymous visitors share a scope: one who guessed another's id would get that answer. The address

@@ -4,11 +4,9 @@
 //
 //   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
 //   call ──► catalog: which version? ──► a get of the instance ──► at its coordinator, sources: which code?
-import { type AnyClass, type Remote, remote } from '@halley/aso/remote'
-import { CLASS_BYTES, decodeValue, encodeValue, parseClassName, sha256, type Value } from '@halley/model'
+import { CLASS_BYTES, decodeValue, encodeValue, parseClassName, sha256 } from '@halley/model'
 import { checked, errorOf, HalleyError } from '../errors.ts'
 import type {
-  CallOptions,
   Classes,
   ClassStatus,
   ClassView,
@@ -264,16 +262,3 @@ export class NodeClasses {
 
 /** A page of instances ends when it has this many. */
 const PAGE = 1_000
-
-/** `node.object`: the typed form of `call` and `watch`. */
-export function objectOf<T = AnyClass>(
-  { call, watch }: Pick<Classes, 'call' | 'watch'>,
-  name: string,
-  id: string,
-  options: CallOptions = {}
-): Remote<T> {
-  return remote({
-    call: async (method, args) => (await call(name, id, method, args as Value[], options)).value,
-    watch: (method, args) => watch(name, id, method, args as Value[], options)
-  })
-}

@@ -344,25 +344,31 @@ function readLogin(from: Reader): Login {
   return flags & LOGIN.claims ? { user, claims: from.bytes('the claims', CLAIMS_BYTES) } : { user }
 }
 
-const ATTEMPT = { elapsedMs: 1, ttlMs: 2 }
+const ATTEMPT = { elapsedMs: 1, ttlMs: 2, after: 4 }
 
-/** flags (elapsedMs, ttlMs) · id · scope · elapsedMs · ttlMs */
-function writeAttempt(to: Writer, { id, scope, elapsedMs, ttlMs }: Attempt): void {
-  to.byte((elapsedMs === undefined ? 0 : ATTEMPT.elapsedMs) | (ttlMs === undefined ? 0 : ATTEMPT.ttlMs))
+/** flags (elapsedMs, ttlMs, after) · id · scope · elapsedMs · ttlMs · after */
+function writeAttempt(to: Writer, { id, scope, elapsedMs, ttlMs, after }: Attempt): void {
+  to.byte(
+    (elapsedMs === undefined ? 0 : ATTEMPT.elapsedMs) |
+      (ttlMs === undefined ? 0 : ATTEMPT.ttlMs) |
+      (after === undefined ? 0 : ATTEMPT.after)
+  )
   to.text(id)
   to.text(scope)
   if (elapsedMs !== undefined) to.varint(elapsedMs)
   if (ttlMs !== undefined) to.varint(ttlMs)
+  if (after !== undefined) to.text(after)
 }
 
 function readAttempt(from: Reader): Attempt {
-  const flags = from.flags('the attempt', ATTEMPT.elapsedMs | ATTEMPT.ttlMs)
+  const flags = from.flags('the attempt', ATTEMPT.elapsedMs | ATTEMPT.ttlMs | ATTEMPT.after)
   const attempt: Draft<Attempt> = {
     id: from.utf8('the id', IDEMPOTENCY_KEY_CHARACTERS),
     scope: from.text('the scope', IDEMPOTENCY_KEY_CHARACTERS)
   }
   if (flags & ATTEMPT.elapsedMs) attempt.elapsedMs = from.varint('elapsedMs')
   if (flags & ATTEMPT.ttlMs) attempt.ttlMs = from.varint('ttlMs')
+  if (flags & ATTEMPT.after) attempt.after = from.utf8('the predecessor', IDEMPOTENCY_KEY_CHARACTERS)
   return attempt
 }
 

@@ -83,7 +83,7 @@ export class Coordinator {
       self,
       wall,
       isOwnActor: (actor) => init.replication.shared.replica.hasWrittenAs(actor),
-      run: (turn, request, caller) => this.#run(turn, request, caller),
+      run: (turn, request, caller, after) => this.#run(turn, request, caller, after),
       answer: (turn, response) => this.respond(turn, response),
       hold: (turn) => this.permissions.askEarly(turn)
     })
@@ -153,12 +153,12 @@ export class Coordinator {
   }
 
   // Only the first node that is up coordinates a request with conditions. Two coordinators could both find no object, and both create one.
-  #run(turn: number, request: ClientRequest, caller: Caller): void {
+  #run(turn: number, request: ClientRequest, caller: Caller, after?: number): void {
     const { self, objects, replication, firstUp } = this.#init
     const now = this.#init.now()
     const arrive = (): void => {
       this.permissions.running(turn)
-      objects.arrive(turn, request, caller, now)
+      objects.arrive(turn, request, caller, now, after)
     }
     if (!('conditions' in request)) return arrive()
     replication.nodesOf(request.key, now, (list) => {

@@ -29,6 +29,8 @@ export interface IntakeInit extends Omit<RepliesInit, 'counts'> {
   readonly proofs: Proofs
   /** The group of an ordered key, and undefined for any other. */
   readonly groupOf: (key: Key) => number | undefined
+  /** The client begins to wait for a later reply. */
+  readonly waits: (client: number) => void
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
   readonly now: () => Millis
@@ -98,6 +100,7 @@ export class Intake {
     this.#unanswered.get(id)?.ended(id, this.#init.now(), isBusy(response))
     const answer = this.replies.responded(id, response)
     if (answer !== undefined) this.#answer(id, answer)
+    else this.#init.waits(id)
     this.#largeWrites.ended(id)
   }
 

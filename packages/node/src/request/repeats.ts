@@ -11,7 +11,9 @@
 // attempt was sent. It is in doubt if this node is not the first of the key's nodes, or if since then this node has started, was paused,
 // has lost a peer or has dropped an answer, or another node has written the object.
 //
-// A get is remembered only if it changed something or called another object, so plain gets take no memory.
+// A get is remembered only if it changed something or called another object, so plain gets take no memory. The call of a
+// method is also remembered unless it is known to be a first attempt: clients pipeline such calls (`Attempt.after`), and a
+// retry must not run after later ones.
 import {
   type Actor,
   type Attempt,
@@ -30,8 +32,10 @@ import {
   type Millis,
   mayTakeEffect,
   type NodeId,
+  nameOfPredecessor,
   namesOfAttempt,
   type ObjectRecord,
+  OUT_OF_TURN,
   OUTCOME_UNKNOWN,
   REPLY_LOST,
   type ReadObject,
@@ -46,8 +50,8 @@ export interface RepeatsInit {
   readonly wall: () => Millis
   /** Whether this node has written as that actor since it started. */
   readonly isOwnActor: (actor: Actor) => boolean
-  /** Carries the request out. `ended` has to follow. */
-  readonly run: (turn: number, request: ClientRequest, caller: Caller) => void
+  /** Carries the request out. `ended` has to follow. @param after the turn of its predecessor, if that is in flight */
+  readonly run: (turn: number, request: ClientRequest, caller: Caller, after?: number) => void
   /** Answers the request without carrying it out. */
   readonly answer: (turn: number, response: ClientResponse) => void
   /** The request waits for an earlier attempt. Its origin must not ask another coordinator meanwhile. */
@@ -66,6 +70,8 @@ interface OpenRequest {
   readonly firstSentAt: Millis | undefined
   /** Later attempts that wait for this one. */
   readonly waiting: OpenRequest[]
+  /** Another request has named it as its predecessor. */
+  isFollowed?: true
   /** The first side effect that it has begun. */
   effect?: 'write' | 'call'
   /** For a get in doubt: whether its handler has tried to do more than answer. */
@@ -127,7 +133,7 @@ export class Repeats {
   }
 
   #admit(entry: OpenRequest, now: Millis): void {
-    const { turn, request, caller, names } = entry
+    const { turn, request, caller, attempt, names } = entry
     const { run, answer, hold } = this.#init
     for (const name of names) {
       const first = this.#answers.find(name, now)
@@ -143,9 +149,14 @@ export class Repeats {
         return hold(turn)
       }
     }
+    const after = nameOfPredecessor(caller, attempt)
+    const predecessor = after === undefined ? undefined : this.#byName.get(after)
+    if (predecessor !== undefined) predecessor.isFollowed = true
+    else if (after !== undefined && this.#answers.find(after, now) === undefined)
+      return answer(turn, { ok: false, failure: OUT_OF_TURN })
     this.#byTurn.set(turn, entry)
     for (const name of names) this.#byName.set(name, entry)
-    run(turn, request, caller)
+    run(turn, request, caller, predecessor?.turn)
   }
 
   /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
@@ -220,7 +231,7 @@ export function aged(caller: Caller, ms: Millis): Caller {
 
 /** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
 function isFinal(
-  { request, effect, firstSentAt, sawOtherWriter }: OpenRequest,
+  { request, attempt, effect, doubt, firstSentAt, isFollowed, sawOtherWriter }: OpenRequest,
   response: ClientResponse
 ): boolean {
   if (effect === 'call') return true
@@ -232,7 +243,10 @@ function isFinal(
   if (code === 'PRECONDITION_FAILED' && !isRetry && sawOtherWriter) return false
   if (NOTHING_STORED.has(code)) return false
   if (effect === 'write') return true
-  if (request.op === 'get') return false
+  if (request.op === 'get') {
+    const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
+    return hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
+  }
   return response.ok || FAILURES[code as FailureCode]?.retry === false
 }
 

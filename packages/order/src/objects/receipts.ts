@@ -21,6 +21,7 @@ import {
   idReused,
   type Millis,
   NOT_THE_HANDLERS_FAULT,
+  nameOfPredecessor,
   namesOfAttempt,
   OUTCOME_UNKNOWN,
   REPLY_LOST,
@@ -41,6 +42,8 @@ export interface IdentifiedRequest {
   readonly attempt: Attempt
   /** Hashes of the names under which it is known. */
   readonly names: readonly string[]
+  /** The same for its predecessor, if it names one. */
+  readonly after: string | undefined
 }
 
 /** Receipts that one entry removes. */
@@ -66,7 +69,14 @@ export const NO_ROOM: Failure = {
 
 export function identify(request: ClientRequest, caller: Caller, attempt: Attempt): IdentifiedRequest {
   const hashed = (name: string): string => Buffer.from(sha256(name), 'hex').toString('latin1', 0, 16)
-  return { request, caller, attempt, names: namesOfAttempt(caller, attempt).map(hashed) }
+  const after = nameOfPredecessor(caller, attempt)
+  return {
+    request,
+    caller,
+    attempt,
+    names: namesOfAttempt(caller, attempt).map(hashed),
+    after: after && hashed(after)
+  }
 }
 
 export class Receipts {
@@ -109,6 +119,14 @@ export class Receipts {
         return capability === undefined || capability === caller.capability ? response : REPLY_LOST
       }
     return (attempt.elapsedMs ?? 0) >= this.#keptMs ? { ok: false, failure: OUTCOME_UNKNOWN } : undefined
+  }
+
+  /** Whether the request with this name has run. @throws Damaged */
+  has(name: string): boolean {
+    const generations = [this.#generation, Math.max(0, this.#generation - 1)]
+    return generations.some(
+      (one) => this.#store.view.read(KEYS.receipt + numberKey(one) + name) !== undefined
+    )
   }
 
   /** The changes that store the request's receipt; none if it needs none, and undefined if it has no room. */

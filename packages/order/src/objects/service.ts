@@ -2,7 +2,7 @@
 // this file gives it the object to read and takes its changes.
 //
 //   request ──► has a receipt ──────────────────────────────────────────────► held ──► answered
-//      └──► waits for an earlier attempt                                       ▲
+//      └──► waits for an earlier attempt, or for its predecessor               ▲
 //      └──► event: read ──► handlers ──► changes and receipt: one entry ───────┤ until the entry is committed
 //                              └──► nothing to write ──────────────────────────┘ until a majority has confirmed the leader
 //
@@ -23,6 +23,7 @@ import {
   NO_TOTALS,
   type NodeId,
   type ObjectRecord,
+  OUT_OF_TURN,
   OUTCOME_UNKNOWN,
   type ReadObject,
   type Sending,
@@ -97,7 +98,7 @@ interface Run {
   readonly requester: Requester | undefined
   readonly identified: IdentifiedRequest | undefined
   readonly actions: (() => void)[]
-  /** Later attempts at the same request. */
+  /** Later attempts at the same request, and its successors. */
   readonly waiting: (() => void)[]
   /** For the event of a message or an answer. */
   readonly mail?: MailEvent
@@ -290,9 +291,26 @@ export class Service {
       this.#init.counts.add('orderedRepeats')
       return this.#confirm(requester, { kind: 'response', response, isRecorded: true })
     }
+    const predecessor = identified.after === undefined ? undefined : this.#byName.get(identified.after)
+    if (predecessor !== undefined && predecessor.waiting.length >= WAITING_ATTEMPTS)
+      return this.#answer(requester, failed(BUSY))
     for (const name of identified.names) this.#byName.set(name, run)
+    if (predecessor === undefined) this.#beginInTurn(run, identified)
+    else predecessor.waiting.push(() => this.#beginInTurn(run, identified))
+  }
+
+  /** The predecessor need not be committed: its entry comes first in the log. */
+  #beginInTurn(run: Run, { request, caller, attempt, names, after }: IdentifiedRequest): void {
+    const isOutOfTurn = () => after !== undefined && !this.#receipts.has(after)
+    const failure = this.#readOrRetire(() => (isOutOfTurn() ? OUT_OF_TURN : undefined))
+    if (failure !== undefined) {
+      for (const name of names) this.#byName.delete(name)
+      this.#fail(run.requester, failure)
+      for (const admit of run.waiting) admit()
+      return
+    }
     // The origin's clock may differ from the group's.
-    const ttlMs = 'expiresAt' in request ? identified.attempt.ttlMs : undefined
+    const ttlMs = 'expiresAt' in request ? attempt.ttlMs : undefined
     this.#begin(
       run,
       ttlMs === undefined || request.op !== 'put'

@@ -74,6 +74,8 @@ export type RequestOptions = Partial<Pick<Input & { type: 'client.request' }, 'c
 /** A client that waits for the answer to one request. */
 export interface Caller {
   answered(response: ClientResponse): void
+  /** The wait for a later reply begins. */
+  waits?(): void
   /** The node crashed before it answered. */
   broken(): void
 }
@@ -300,6 +302,8 @@ export class World {
     switch (effect.type) {
       case 'client.respond':
         return this.#respond(host.id, effect.id, effect.response)
+      case 'client.waits':
+        return this.#calls.get(host.id, effect.id)?.waits?.()
       case 'client.changed':
         // The client asks for the next state when the node is done with this input.
         return void this.agenda.after(0, () => this.#watchers.take(host.id, effect.id)?.shown(effect.seen))
@@ -531,9 +535,13 @@ class Calls<Client extends Pick<Caller, 'broken'>> {
     return [...(this.#open.get(node) ?? [])].find(([, open]) => open === caller)?.[0]
   }
 
+  get(node: NodeId, id: number): Client | undefined {
+    return this.#open.get(node)?.get(id)
+  }
+
   /** The node answers. The client takes the first answer only. A second one is in the trace, where a checker finds it. */
   take(node: NodeId, id: number): Client | undefined {
-    const caller = this.#open.get(node)?.get(id)
+    const caller = this.get(node, id)
     this.#open.get(node)?.delete(id)
     return caller
   }

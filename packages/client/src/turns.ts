@@ -1,0 +1,81 @@
+// Keeps a client's calls on one instance in the order in which they were made. Each call has a turn in the queue of its instance, from the
+// moment it is made until it has run or failed. That includes the time for signing it, for getting a JWT, and for all retries.
+//
+// The first call of a queue is sent like any request. A later one is pipelined: it follows an attempt of its predecessor to the same node,
+// and names it in the header `Halley-After`. The instance's coordinator runs it only if it has kept the predecessor's answer, so that no
+// retry can run the predecessor again. Otherwise the call comes back, and waits here. So no failure can make a call overtake another.
+import { steadyMs } from '@halley/clock'
+import type { HalleyError } from './errors.ts'
+
+/** Calls of a queue that are in flight at once, besides those that wait for a later reply. All come back if the first one is refused. */
+const PIPELINED = 64
+
+/** An attempt in flight that the next call may follow. */
+export interface Lead {
+  /** The index of its node. */
+  readonly at: number
+  readonly idempotencyKey: string
+}
+
+export class Queue {
+  /** When a call of the queue last ran. A call does not time out while those in front of it keep running. */
+  progressMs = Number.NEGATIVE_INFINITY
+  /** Why calls of the queue have failed since then. */
+  failure: HalleyError | undefined
+  #first: Turn | undefined
+  #last: Turn | undefined
+  readonly #onEmpty: () => void
+
+  constructor(onEmpty: () => void) {
+    this.#onEmpty = onEmpty
+  }
+
+  /** @param waits the call may be answered long after it has run */
+  join(waits: boolean): Turn {
+    const turn: Turn = { queue: this, waits, previous: this.#last }
+    if (this.#last !== undefined) this.#last.next = turn
+    this.#first ??= turn
+    this.#last = turn
+    return turn
+  }
+
+  /** The call has run, and therefore all in front of it. */
+  ran(turn: Turn): void {
+    for (let earlier = turn.previous; earlier !== undefined; earlier = turn.previous) {
+      this.leave(earlier)
+      // Its own answer may have been lost.
+      earlier.proceed?.()
+    }
+    this.progressMs = steadyMs()
+    this.failure = undefined
+  }
+
+  leave(turn: Turn): void {
+    const { previous, next } = turn
+    if (previous === undefined && this.#first !== turn) return
+    if (previous === undefined) this.#first = next
+    else previous.next = next
+    if (next === undefined) this.#last = previous
+    else next.previous = previous
+    turn.previous = turn.next = undefined
+    if (this.#first === undefined) this.#onEmpty()
+  }
+
+  /** Lets the calls at the front be sent, in their order. */
+  advance(): void {
+    for (let [turn, count] = [this.#first, 0]; turn !== undefined && count < PIPELINED; turn = turn.next) {
+      turn.proceed?.()
+      if (!turn.waits) count++
+    }
+  }
+}
+
+export interface Turn {
+  readonly queue: Queue
+  readonly waits: boolean
+  previous: Turn | undefined
+  next?: Turn | undefined
+  lead?: Lead | undefined
+  /** Sends the call if it may be sent now. Absent while the call is being prepared. */
+  proceed?: (() => void) | undefined
+}

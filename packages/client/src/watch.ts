@@ -1,0 +1,217 @@
+// Keeps one watch running. It applies the node's patches, continues at another node after a failure, and follows the client's user.
+//
+// Each round of the loop is one request, for one user. The round ends when the node fails or sends nonsense, when the signature or the JWT
+// is too old, or when the user changes. The next round resumes from the last state, unless that was another user's.
+import { backoffMs, type HttpRequest, type Reply, type RequestOptions } from './connection.ts'
+import { decoded, errorOf, HalleyError, invalidAnswer, knowsNoUndefined } from './errors.ts'
+import { identityOf, type Jwts, type Login } from './jwt.ts'
+import { applyPatch } from './patch.ts'
+import { States } from './states.ts'
+import type { Signed } from './user.ts'
+
+/** A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes. */
+const SIGNED_MS = 240_000
+
+/** After these errors a watch continues at another node. */
+const LOST = /^(TIMEOUT|STOPPING|NODE_UNREACHABLE|NO_MAJORITY|FOUNDER_UNREACHABLE)$/
+
+type WatchRequest = Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
+
+export interface Watched<State> {
+  /** What it throws ends the loop. `earlier` is for nodes that know no undefined arguments. */
+  request(): WatchRequest & { readonly earlier?: WatchRequest | undefined }
+  /** Accompanies an error that comes before the first state. */
+  readonly initial: State
+  decode(body: Reply['body']): State
+  readonly signal: AbortSignal | undefined
+}
+
+/** What a watch needs of its client. */
+export interface Watcher {
+  /** Sends a request, signed if the client has a user. @throws HalleyError if it ends with an error */
+  ask(http: HttpRequest, signed: Signed, terms: RequestOptions): Promise<unknown>
+  readonly isSigned: boolean
+  readonly jwts: Jwts | undefined
+  readonly timeoutMs: number
+  readonly closed: AbortSignal | undefined
+}
+
+export class Watch<State extends { readonly error?: HalleyError }> {
+  readonly states = new States<State>(() => this.#stop())
+  readonly #watched: Watched<State>
+  readonly #client: Watcher
+  #isStopped = false
+  #round = new AbortController()
+  /** The last state, its JSON, and the tag by which a node recognizes it. */
+  #last: { readonly state: State; readonly json: unknown; readonly tag: string | undefined } | undefined
+  /** Of the user whose state that is. */
+  #identity: Login['identity']
+  /** The user has changed during this round. */
+  #hasNewLogin = false
+  #takesPatches = true
+  /** A node has accepted the watch. From then on, no failure of a renewal ends it. */
+  #hasBegun = false
+  /** Rounds in a row that the JWT has ended. */
+  #refusals = 0
+  /** Rounds in a row that ended with an error which was shown. */
+  #failures = 0
+  /** The consumer has seen an error since the last state. */
+  #isInterrupted = false
+  #silence: ReturnType<typeof setTimeout> | undefined
+
+  constructor(watched: Watched<State>, client: Watcher) {
+    this.#watched = watched
+    this.#client = client
+    this.#run().then(
+      () => this.states.end(),
+      (error) => this.states.end({ error })
+    )
+  }
+
+  readonly #stop = (): void => {
+    this.#isStopped = true
+    this.#round.abort()
+    this.states.end()
+  }
+
+  async #run(): Promise<void> {
+    let request = this.#watched.request()
+    const signals = [this.#watched.signal, this.#client.closed]
+    if (signals.some((signal) => signal?.aborted)) return
+    const ended = AbortSignal.any(signals.filter((signal) => signal !== undefined))
+    ended.addEventListener('abort', this.#stop)
+    const unfollow = this.#client.jwts?.follow(() => this.#loginChanged())
+    try {
+      while (!this.#isStopped) {
+        this.#round = new AbortController()
+        await this.#ask(request).catch((error) => {
+          if (request.earlier !== undefined && knowsNoUndefined(error)) request = request.earlier
+          else this.#failed(error)
+        })
+        if (this.#isStopped || this.#hasNewLogin) continue
+        this.#round = new AbortController()
+        await sleep(backoffMs(this.#failures), this.#round.signal)
+      }
+    } finally {
+      ended.removeEventListener('abort', this.#stop)
+      unfollow?.()
+      clearTimeout(this.#silence)
+    }
+  }
+
+  async #ask({ path, headers, signed }: WatchRequest): Promise<void> {
+    const { jwts, isSigned, timeoutMs, ask } = this.#client
+    const round = this.#round
+    const jwt = jwts && (await this.#jwtOf(jwts))
+    const tag = this.#last?.tag
+    const all = {
+      ...headers,
+      ...(jwt !== undefined && { 'halley-jwt': jwt }),
+      ...(this.#takesPatches && { 'halley-patches': 'true' }),
+      ...(tag !== undefined && { 'last-event-id': tag })
+    }
+    const message = 'no node answers at present; the watch resumes when one does'
+    if (!this.#isInterrupted)
+      this.#silence ??= setTimeout(() => this.#show(new HalleyError('NODE_UNREACHABLE', message)), timeoutMs)
+    const renewal = isSigned ? setTimeout(() => round.abort(), SIGNED_MS) : undefined
+    const onPart = (reply: Reply) => this.#take(reply)
+    const terms = { isRepeatable: false, timeoutMs: Infinity, signal: round.signal, onPart }
+    await ask({ method: 'GET', path, headers: all }, signed, terms).finally(() => clearTimeout(renewal))
+  }
+
+  /** @throws HalleyError JWT_UNAVAILABLE, or what the function has thrown at the start of the watch */
+  async #jwtOf(jwts: Jwts): Promise<string | undefined> {
+    try {
+      const { timeoutMs } = this.#client
+      const own = this.#hasNewLogin
+        ? jwts.latest.jwt
+        : await jwts.get(this.#refusals > 0, timeoutMs, this.#round.signal)
+      this.#hasNewLogin = false
+      const { jwt, identity, error } = jwts.latest
+      if (identity === undefined) throw error
+      this.#identity = identity
+      // During a slow renewal, later calls of the function may have returned the expired JWT, or another user's.
+      return identityOf(own) === identity ? own : jwt
+    } catch (error) {
+      if (!this.#hasBegun && this.#refusals === 0) throw error
+      const why = error instanceof Error ? `: ${error.message}` : ''
+      throw new HalleyError(
+        'JWT_UNAVAILABLE',
+        `the watch resumes when the function \`jwt\` works again${why}`
+      )
+    }
+  }
+
+  /** A function that fails may mean a sign-out as well, so the watch stops until it is known who the user is. */
+  #loginChanged(): void {
+    if (this.#identity === undefined) return
+    const { identity } = (this.#client.jwts as Jwts).latest
+    if (identity !== undefined && identity !== this.#identity) {
+      this.#last = undefined
+      this.#refusals = 0
+      this.states.withdraw()
+    }
+    this.#hasNewLogin = true
+    this.#round.abort()
+  }
+
+  /** @throws the error, if it ends the watch */
+  #failed(error: unknown): void {
+    const round = this.#round.signal
+    // The watch has ended the round itself.
+    if (round.aborted && (this.#hasNewLogin || this.#isStopped || error === round.reason)) return
+    if (!(error instanceof HalleyError)) throw error
+    const { code } = error
+    const mayRenew = this.#client.jwts?.isRenewable && code.startsWith('JWT_')
+    // A node of an earlier version sends only whole values.
+    if (code === 'REQUEST_INVALID' && this.#takesPatches) this.#takesPatches = false
+    else if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) this.#refusals++
+    else if (code === 'JWT_UNAVAILABLE' || (this.#hasBegun && (mayRenew || code === 'PROOF_EXPIRED'))) {
+      if (code === 'JWT_INVALID') this.#refusals++
+      this.#failures++
+      this.#show(error)
+    } else if (!LOST.test(code)) throw error
+  }
+
+  #take(reply: Reply): void {
+    clearTimeout(this.#silence)
+    this.#silence = undefined
+    this.#hasBegun = true
+    this.#refusals = 0
+    if (reply.status >= 400) return this.#show(errorOf(reply))
+    // The state is still the last one that was shown.
+    if (reply.status === 304 && this.#last !== undefined && !this.#isInterrupted) return
+    try {
+      if (reply.status !== 304) this.#last = decoded(() => this.#stateIn(reply))
+      if (this.#last === undefined) throw invalidAnswer('it has skipped the first state')
+    } catch (error) {
+      // A patch may have been applied in part, so the next round has to begin with a whole value.
+      this.#last &&= { state: this.#last.state, json: undefined, tag: undefined }
+      this.#failures++
+      this.#show(error as HalleyError)
+      return this.#round.abort()
+    }
+    this.#failures = 0
+    this.#isInterrupted = false
+    this.states.show(this.#last.state)
+  }
+
+  #stateIn({ headers, body: { patch, ...rest } }: Reply) {
+    const json = patch === undefined ? rest.value : this.#last?.json
+    if (patch !== undefined) applyPatch(json, patch)
+    return { state: this.#watched.decode({ ...rest, value: json }), json, tag: headers?.['last-event-id'] }
+  }
+
+  #show(error: HalleyError): void {
+    this.#isInterrupted = true
+    this.states.show({ ...(this.#last?.state ?? this.#watched.initial), error })
+  }
+}
+
+/** Ends early if the signal aborts. */
+function sleep(ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, ms)
+    signal.addEventListener('abort', () => resolve(clearTimeout(timer)))
+  })
+}
