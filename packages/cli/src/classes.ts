@@ -1,11 +1,16 @@
 // Helpers that the commands for classes (deploy, call, class) share: class names, URL paths, method arguments, and formatting. A class is
 // code that is deployed once and run by many objects, its instances.
 import { basename } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
 import { isClassName, ModelError, type Value } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassView, MethodView } from 'halley'
+import { ask, type Target } from './ask.ts'
 import { typedValue } from './dev/typed-value.ts'
+import { CliError } from './errors.ts'
 import { aligned, printableLine } from './print.ts'
+import type { Terminal } from './terminal.ts'
 
 /** The name of the class in a file: `seats` for `src/seats.ts`. Undefined if a class cannot have that name. */
 export function nameOfFile(file: string): string | undefined {
@@ -59,6 +64,35 @@ export function methodRows(
     printableLine(`${name}(${parameters.join(', ')})${newMethods.includes(name) ? '  (new)' : ''}`)
   )
   return (shown.length === 0 ? ['none'] : shown).map((text, at) => [at === 0 ? 'methods' : '', text])
+}
+
+/** Long enough for a sweep to find that a node does not answer. */
+const FOLLOW_MS = 10_000
+const FOLLOW_POLL_MS = 100
+
+/** Follows the sweep that a command has just begun for a while. Adds `stalled` to the class if the sweep cannot finish. */
+export async function withStall(target: Target, view: ClassView): Promise<ClassView> {
+  let now: ClassView | undefined = view
+  const isSweeping = () => now !== undefined && now.state !== 'current' && now.stalled === undefined
+  try {
+    for (const until = steadyMs() + FOLLOW_MS; isSweeping() && steadyMs() < until; ) {
+      await setTimeout(FOLLOW_POLL_MS)
+      const { body } = await ask(target, { method: 'GET', path: '/v1/classes' })
+      now = (body.classes as ClassView[]).find(({ name }) => name === view.name)
+    }
+  } catch (error) {
+    // The command itself has succeeded.
+    if (!(error instanceof CliError)) throw error
+    return { ...view, stalled: `its progress cannot be read: ${error.message}` }
+  }
+  return now?.stalled === undefined ? view : { ...view, stalled: now.stalled }
+}
+
+export function warnOfStall(terminal: Terminal, { name, stalled }: ClassView): void {
+  if (stalled !== undefined)
+    terminal.err(
+      printableLine(`note: the sweep of the class ${name} cannot finish yet, and keeps trying: ${stalled}`)
+    )
 }
 
 export function showClass(view: ClassView): string {

@@ -26,6 +26,32 @@ async function classFile(t: TestContext, code: string): Promise<string> {
   return file
 }
 
+test('a deploy, a rollback and the list say why a sweep cannot finish', async (t) => {
+  const first = await createNode({ n: 1, r: 1, w: 1 })
+  const gateway = await startGateway(first, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop().then(() => first.stop()))
+  const halley = (...args: string[]) => captured(...args, '--node', gateway.url)
+  const file = await classFile(t, counter('static ordered = false'))
+  assert.equal((await halley('deploy', file)).err, '')
+  const proxy = await startProxy(t, gateway.url)
+  const [view] = await first.classes.list()
+  const stalled = JSON.stringify({ ...view, state: 'upgrading', stalled: 'a disk is full' })
+  proxy.handle = (path, response, pass) =>
+    path === '/v1/classes'
+      ? response.setHeader('content-type', 'application/json').end(`{"classes":[${stalled}]}`)
+      : pass()
+  await writeFile(file, counter('static ordered = false; more = 1'))
+  for (const args of [
+    ['deploy', file],
+    ['class', 'rollback', 'counter'],
+    ['class', 'list']
+  ]) {
+    const { code, err } = await captured(...args, '--node', proxy.url)
+    assert.equal(code, 0)
+    assert.match(err, /sweep of the class counter cannot finish yet, and keeps trying: a disk is full/)
+  }
+})
+
 test('a class is deployed, called, upgraded, rolled back and removed', async (t) => {
   const node = await createNode({ n: 1, r: 1, w: 1 })
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })

@@ -157,7 +157,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     rows: (query) => requests.rows(query, feed),
     outbox: (group, query) => requests.outbox(group, query, feed),
     logs,
-    importCatalog: (value) => classes.catalog.import(value),
+    importCatalog: (value) => classes.arrivals.importCatalog(value),
+    importing: (...step) => classes.arrivals.importing(...step),
+    recovered: () => classes.arrivals.recovered(),
     groups: () => node.groups
   })
   // A peer may announce classes, and so start a sweep, before the start is complete.
@@ -224,6 +226,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     ordered,
     owned: ownedEntries(driver, client, identity.id, counters),
     classes: classes.api,
+    arrivals: classes.arrivals,
     audience,
     network,
     node,

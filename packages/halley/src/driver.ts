@@ -54,7 +54,7 @@ export interface DriverInit extends HandlerParts {
   /** Receives log events. If absent, nothing is logged. */
   readonly log?: (event: UntimedEvent) => void
   /** Absent in a node without classes, such as one in a test of other things. */
-  readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources' | 'receiverOf'>
+  readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources' | 'stragglers' | 'receiverOf'>
   /** Absent in a node without destinations of webhooks. */
   readonly poster?: Poster | undefined
   /** Tracks which nodes refuse writes. */
@@ -314,6 +314,8 @@ export class Driver {
       case 'placement.find':
         return this.#feedWhenDone(closest(network, effect.key), request)
       case 'storage.store':
+        if (effect.store.record !== undefined)
+          this.#init.classes?.().stragglers.stored(effect.store.key, effect.store.record)
         return this.#feedWhenDone(store(storage, effect.id, effect.store), request)
       case 'storage.load':
       case 'storage.list':

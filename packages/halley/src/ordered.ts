@@ -14,6 +14,7 @@ import {
 } from '@halley/model'
 import { type GroupView, groupOf, type Listed, type Listing, type Page } from '@halley/node'
 import type { CancelOptions, ExportOneOptions, OrderedObjects, Recovery } from './api.ts'
+import type { Arrivals } from './classes/arrivals.ts'
 import { CATALOG_KEY } from './classes/catalog.ts'
 import type { ClassParts, Scan } from './classes/parts.ts'
 import type { Client } from './client.ts'
@@ -40,6 +41,9 @@ export interface OrderedParts {
   readonly outbox?: AskOutbox
   readonly logs: Logs
   readonly importCatalog: (value: Value) => Promise<WriteResult>
+  /** Runs each other step of an import, and is told of a recovery. Both may bring outdated instances of classes. */
+  readonly importing?: Arrivals['importing']
+  readonly recovered?: Arrivals['recovered']
   /** The number of groups, if the node knows that they were created. */
   readonly groups: () => number | undefined
 }
@@ -60,6 +64,8 @@ export function orderedObjects({
   outbox = async () => ({ code: 'OUTBOX_UNSUPPORTED', message: 'this node cannot reach outboxes' }),
   logs,
   importCatalog,
+  importing = (step) => step(),
+  recovered = async () => {},
   groups: knownGroupCount
 }: OrderedParts): { readonly api: OrderedObjects } & Pick<ClassParts, 'scanOrdered' | 'hasGroups'> {
   const client = clientWith(unreserved)
@@ -200,8 +206,11 @@ export function orderedObjects({
     if (dryRun || (!recovery.founded && recovery.groups.length === 0)) return recovery
     for (const until = steadyMs() + RECOVERY_MS; steadyMs() < until; await pause(100)) {
       const now = await groups()
-      if (now.length > 0 && now.every(({ leader }) => leader !== undefined)) return recovery
+      if (now.length === 0 || now.some(({ leader }) => leader === undefined)) continue
+      await recovered()
+      return recovery
     }
+    void recovered()
     throw new HalleyError(
       'NO_MAJORITY',
       'some groups still have no leader; "halley health" names them. Recover again'
@@ -219,8 +228,10 @@ export function orderedObjects({
     source: client.source.bind(client),
     import: async (key, versions, options = {}) => {
       if (key === CATALOG_KEY) return importCatalog(versions.at(-1)?.value ?? null)
-      const staged = await stageRows(rows, checkedOrderedKey(key), options)
-      return clientWith(orderedKey).restore(key, versions, options, staged)
+      const fullKey = checkedOrderedKey(key)
+      const store = async () =>
+        clientWith(orderedKey).restore(key, versions, options, await stageRows(rows, fullKey, options))
+      return importing(store, fullKey, versions)
     },
     rows: async (key, options = {}) => listRows(rows, checkedOrderedKey(key), options),
     logs: (key, after): Logged => logs.read(checkedOrderedKey(key), after),
@@ -230,7 +241,7 @@ export function orderedObjects({
     },
     keys,
     export: (cursor) => exportOrdered({ outbox, groupCount, objects: exportPage }, cursor),
-    importSends: (sends) => importSends(outbox, groupCount, sends),
+    importSends: (sends) => importing(() => importSends(outbox, groupCount, sends)),
     cut: (options) => takeCut(outbox, groupCount, options),
     cancel,
     failed: failedSends(outbox, groupCount),
@@ -252,6 +263,7 @@ export function orderedObjects({
     const found = objects.map(({ key, codeHash = '', record }) => ({
       key,
       codeHashes: [codeHash],
+      ...(record && { codes: record.siblings.flatMap(({ code }) => code?.source ?? []) }),
       timers: record?.siblings[0]?.timers ?? []
     }))
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }

@@ -29,6 +29,7 @@ import type {
 } from './api.ts'
 import type { Audience } from './audience.ts'
 import type { CallOptions, Classes } from './classes/api.ts'
+import type { Arrivals } from './classes/arrivals.ts'
 import { objectOf } from './classes/object.ts'
 import type { Client } from './client.ts'
 import type { Counters } from './counters.ts'
@@ -60,6 +61,7 @@ export interface Parts {
   readonly ordered: OrderedObjects
   readonly owned: OwnedEntries
   readonly classes: Classes
+  readonly arrivals: Arrivals
   /** The names of this cluster that users put into signed requests (the claim `aud`). */
   readonly audience: Audience
   readonly network: Network
@@ -308,7 +310,8 @@ export class RunningNode implements HalleyNode {
     versions: readonly ExportedVersion[],
     options?: { readonly ifAbsent?: boolean }
   ): Promise<WriteResult> {
-    return this.#parts.client.restore(key, versions, options)
+    const { arrivals, client } = this.#parts
+    return arrivals.importing(() => client.restore(key, versions, options), key, versions)
   }
 
   /** Resolves when this node has left the ring (`leave`) and has handed over all its copies. */

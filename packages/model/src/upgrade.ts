@@ -2,6 +2,7 @@
 //
 // A field that is absent from a state may be new, or used up: a method has deleted it, or set it to undefined. The state cannot tell which.
 // So the node asks both versions for their fields, and an instance remembers the fields that its earlier versions had.
+import { sha256 } from './key.ts'
 import { decodeValue, type EncodedValue } from './values/value.ts'
 
 /** The payload of an upgrade that only runs the constructor. Its reply is the ClassFields. */
@@ -31,7 +32,8 @@ export type UpgradePlan = {
 
 /**
  * The fields that only earlier versions of an instance had, oldest first, in ASCII. Each name is URI-encoded, and follows `=` if the field
- * was used up when it left the class, and `+` if it had a value.
+ * was used up when it left the class, and `+` if it had a value. If there are too many, a Bloom filter in front holds some instead,
+ * without their visibility.
  */
 export type RetiredFields = string
 
@@ -67,7 +69,8 @@ export function planUpgrade(
   former: ClassFields | undefined,
   next: ClassFields
 ): { readonly plan: UpgradePlan; readonly retired: RetiredFields } {
-  const marks = new Map(retired.match(/[+=][^+=]*/g)?.map((one) => [one.slice(1), one[0]]))
+  const { filter, entries } = partsOf(retired)
+  const marks = new Map(entries.map((one) => [one.slice(1), one[0]]))
   const fields = [...next.valued, ...next.empty]
   const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
   const renamed = renamedFields(formerFields, fields).filter(
@@ -93,10 +96,55 @@ export function planUpgrade(
     const isOptional = next.optional.includes(field)
     const wasDeclared = former?.empty.includes(field)
     if (mark === '+' && !isOptional && !wasDeclared) plan.lost.push(field)
-    else if (mark === undefined && !(isOptional && wasDeclared !== false)) plan.added.push(field)
+    if (mark !== undefined || (isOptional && wasDeclared !== false)) continue
+    // The filter may be wrong, so the author has to decide.
+    if (mayHave(filter, encodeURIComponent(bare(field)))) plan.lost.push(field)
+    else plan.added.push(field)
   }
   for (const field of former?.valued ?? [])
     if (!next.valued.includes(field) && !renamed.some(([from]) => from === field))
       marks.set(encodeURIComponent(field), stored.includes(field) ? '+' : '=')
-  return { plan, retired: Array.from(marks, ([name, mark]) => mark + name).join('') }
+  return { plan, retired: filter + Array.from(marks, ([name, mark]) => mark + name).join('') }
+}
+
+/**
+ * At most `room` characters, if that is enough for the filter. Names move into the filter until the rest fits. Those that had a value go
+ * first, because their return fails in any case if the value is gone.
+ */
+export function fitRetired(retired: RetiredFields, room: number): RetiredFields {
+  if (retired.length <= room) return retired
+  const { filter, entries } = partsOf(retired)
+  const digits = Array.from(filter.padEnd(FILTER_CHARACTERS, DIGITS[0]), (digit) => DIGITS.indexOf(digit))
+  const kept = new Set(entries)
+  let length = FILTER_CHARACTERS + retired.length - filter.length
+  for (const entry of ['+', '='].flatMap((mark) => entries.filter((one) => one[0] === mark))) {
+    if (length <= room) break
+    for (const [at, bit] of bitsOf(entry.slice(1).replace(/^(%23|_)/, ''))) digits[at]! |= bit
+    kept.delete(entry)
+    length -= entry.length
+  }
+  return [...digits.map((digit) => DIGITS[digit]), ...kept].join('')
+}
+
+/** With six bits each and four bits a name, the filter mistakes one new name in 7,000 when it holds 100, and one in 140 when it holds 300. */
+const FILTER_CHARACTERS = 590
+const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
+
+function partsOf(retired: RetiredFields): { readonly filter: string; readonly entries: readonly string[] } {
+  const [first = '', ...others] = retired.split(/(?=[+=])/)
+  return /^[+=]/.test(first)
+    ? { filter: '', entries: [first, ...others] }
+    : { filter: first, entries: others }
+}
+
+function mayHave(filter: string, name: string): boolean {
+  return filter !== '' && bitsOf(name).every(([at, bit]) => DIGITS.indexOf(filter.charAt(at)) & bit)
+}
+
+function bitsOf(name: string): [character: number, bit: number][] {
+  const hash = sha256(name)
+  return [0, 8, 16, 24].map((from) => {
+    const number = Number.parseInt(hash.slice(from, from + 8), 16)
+    return [Math.floor(number / 6) % FILTER_CHARACTERS, 1 << (number % 6)]
+  })
 }

@@ -135,7 +135,9 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       outbox: async (group, query) =>
         ((await report(wait, { type: 'order.outbox', group, query })) as Report<'operator.outbox'>).result,
       logs,
-      importCatalog: (value) => time.during(classes.catalog.import(value)),
+      importCatalog: (value) => time.during(classes.arrivals.importCatalog(value)),
+      importing: (...step) => time.during(classes.arrivals.importing(...step)),
+      recovered: () => time.during(classes.arrivals.recovered()),
       groups: () => simulation.groups(id)
     })
   const inBackground = (mark: (key: Key) => Key): Client => clientOf(mark, undefined, 'waitInBackground')

@@ -72,6 +72,42 @@ test('a removed field that returns with another visibility is not new', async ()
   assert.deepEqual(await shop.call('show'), { later: [], _n: 1 })
 })
 
+test('a used-up field never returns, however many fields were removed since', async () => {
+  await using shop = await start()
+  const many = (prefix: string, count: number) =>
+    Array.from({ length: count }, (_, at) => `${prefix}WithALongAndTellingName${at} = 1`).join(';')
+  await shop.deploy(VOUCHER)
+  await shop.call('take')
+  await shop.deploy(many('kept', 100))
+  await shop.deploy(`${many('used', 60)}; use() { for (const name in this) delete this[name] }`)
+  assert.equal(
+    await shop.deploy(
+      `next = 'FIRST'; ${many('used', 60)}; use() { for (const name in this) delete this[name] }`
+    ),
+    ''
+  )
+  assert.equal(Object.hasOwn((await shop.call('show')) as object, 'next'), false)
+  await shop.call('use')
+  await shop.deploy(many('used', 60))
+  await shop.deploy('')
+  assert.equal(await shop.deploy('gift = 1'), '')
+  assert.match(await shop.deploy(`next = 'FIRST'`), /removed the field next/)
+  assert.equal(await shop.deploy(`next = 'FIRST'; onUpgrade() { this.next = undefined }`), '')
+  assert.deepEqual(await shop.call('show'), { gift: 1 })
+})
+
+test('an instance that arrives after the code of its version was dropped keeps its fields used up', async () => {
+  await using shop = await start()
+  await shop.deploy(VOUCHER)
+  await shop.call('take')
+  const { objects } = await shop.node.ordered.exportOne('shop/one')
+  for (let edition = 0; edition < 11; edition++) await shop.deploy(`${VOUCHER}; gift = ${edition}`)
+  for (const { key, versions } of objects) await shop.node.ordered.import(key, versions)
+  await shop.swept()
+  assert.equal((await shop.node.classes.status('shop')).versions.at(-1)?.instances, 1)
+  assert.deepEqual(await shop.call('show'), { later: [], gift: 10 })
+})
+
 test('a field of a version that the instance has skipped is new to it', async () => {
   await using shop = await start('n = 0; add() { this.n++ }')
   await shop.deploy('')

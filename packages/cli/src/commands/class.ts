@@ -7,7 +7,16 @@ import type { Command } from 'commander'
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { classArgument } from '../arguments.ts'
 import { ask, type Target } from '../ask.ts'
-import { classPath, latestVersion, showClass, showKind, showVersion, showWarnings } from '../classes.ts'
+import {
+  classPath,
+  latestVersion,
+  showClass,
+  showKind,
+  showVersion,
+  showWarnings,
+  warnOfStall,
+  withStall
+} from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { example, integerOption, type NodeOptions, withNode } from '../options.ts'
 import { columns, grouped, plural, printableLine } from '../print.ts'
@@ -40,6 +49,7 @@ function addList(parent: Command, terminal: Terminal): Command {
       if (classes.length === 0) return terminal.out('there are no classes; "halley deploy FILE" deploys one')
       const rows = classes.map((view) => [view.name, showKind(view), view.state, showVersion(view)])
       terminal.out(columns([['class', 'kind', 'state', 'version'], ...rows]))
+      for (const view of classes) warnOfStall(terminal, view)
     })
   return example(command, 'halley class list')
 }
@@ -54,10 +64,15 @@ function addStatus(parent: Command, terminal: Terminal): Command {
     .option('--wait', 'first wait until the idle instances have been upgraded')
     .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
       const retries = new Retries(options, terminal)
-      const isUpgrading = (view: ClassView) => view.name === name && view.state === 'upgrading'
-      while (options.wait && (await listClasses(retries)).some(isUpgrading)) await setTimeout(POLL_MS)
+      for (let said: string | undefined; options.wait; await setTimeout(POLL_MS)) {
+        const view = (await listClasses(retries)).find((one) => one.name === name)
+        if (view?.state !== 'upgrading') break
+        if (view.stalled !== said) warnOfStall(terminal, view)
+        said = view.stalled
+      }
       const status = await statusOf(options, name)
       terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
+      if (!options.json) warnOfStall(terminal, status)
       const { failures, outdated, silent } = status
       if (failures.length > 0) {
         const message = `${plural(outdated, 'instance keeps', 'instances keep')} an earlier version; deploy a correction, or roll back`
@@ -117,12 +132,13 @@ function addRollback(parent: Command, terminal: Terminal): Command {
       const path = classPath(name, 'rollback')
       // This is not retried, because a second rollback would go back further.
       const { body } = await ask(options, { method: 'POST', path, body: { version: options.to } })
-      if (options.json) return terminal.out(JSON.stringify(body))
       const view = body as unknown as ClassView
+      if (options.json) return terminal.out(JSON.stringify(await withStall(options, view)))
       const hash = view.versions.at(-1)?.hash
       const first = view.versions.find((one) => one.hash === hash)?.version
       terminal.out(`${name} runs the code of version ${options.to ?? first} again\n${showClass(view)}`)
       for (const line of showWarnings(view.warnings)) terminal.err(line)
+      warnOfStall(terminal, await withStall(options, view))
     })
   return example(command, 'halley class rollback seats', 'halley class rollback seats --to 3')
 }

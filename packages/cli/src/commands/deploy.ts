@@ -6,7 +6,7 @@ import type { Command } from 'commander'
 import type { ClassView } from 'halley'
 import { classArgument, keyArgument, pinArgument, refuseFileAsKey } from '../arguments.ts'
 import { ask } from '../ask.ts'
-import { classPath, nameOfFile, showClass, showWarnings } from '../classes.ts'
+import { classPath, nameOfFile, showClass, showWarnings, warnOfStall, withStall } from '../classes.ts'
 import { readCode } from '../files.ts'
 import { askObject } from '../objects.ts'
 import { example, integerOption, type ObjectOptions, refuseFlags, withNode, withOrdered } from '../options.ts'
@@ -127,7 +127,7 @@ async function deployClass(
   })
   // Nodes of earlier versions report no warnings.
   const view = { warnings: messagesIn(code), ...body } as unknown as ClassView
-  if (options.json) return terminal.out(JSON.stringify(view))
+  if (options.json) return terminal.out(JSON.stringify(await withStall(options, view)))
   terminal.out(`the class ${name} runs ${file}\n${showClass(view)}`)
   for (const line of showWarnings(view.warnings)) terminal.err(line)
   if (view.percent > percent)
@@ -136,6 +136,7 @@ async function deployClass(
     )
   if (view.state === 'upgrading')
     terminal.out(`"halley class status ${name}" follows the upgrade of its instances.`)
+  warnOfStall(terminal, await withStall(options, view))
 }
 
 async function deployObject(

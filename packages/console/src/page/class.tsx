@@ -117,7 +117,7 @@ function Rollout({ view }: { readonly view: ClassView }) {
 }
 
 function Progress({ status }: { readonly status: ClassStatus }) {
-  const { versions, instances, outdated, percent, stable, state, failures, silent } = status
+  const { versions, instances, outdated, percent, stable, state, failures, silent, stalled } = status
   const upgraded = versions.at(-1)?.instances ?? 0
   return (
     <>
@@ -155,6 +155,7 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           ))}
         </tbody>
       </table>
+      {stalled !== undefined && <p class="problem">The sweep cannot finish yet: {printable(stalled)}</p>}
       {failures.length > 0 && (
         <div class="problem">
           <p>These instances failed to upgrade, and keep working with their version:</p>

@@ -17,7 +17,8 @@ const VIEW = {
   percent: 'the share of the instances that get the latest version',
   stable: 'the version that the others get',
   methods: 'of each public method: `name` and `parameters`',
-  state: '`current`, or `upgrading` or `removing` until the sweep has finished'
+  state: '`current`, or `upgrading` or `removing` until the sweep has finished',
+  stalled: 'present while the sweep cannot finish: the reason'
 }
 const DEPLOYED = {
   ...VIEW,

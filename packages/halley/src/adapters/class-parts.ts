@@ -7,6 +7,7 @@ import { type Storage, StorageError } from '@halley/storage'
 import type { ClassParts } from '../classes/parts.ts'
 import type { ExportPage } from '../exports.ts'
 import type { UntimedEvent } from '../health/event-monitor.ts'
+import { listKeys } from '../keys.ts'
 
 interface RealNode {
   readonly storage: Storage
@@ -50,9 +51,20 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
         .map(({ key, versions }) => ({
           key,
           codeHashes: versions.map(({ code = '' }) => sha256(code)),
+          codes: versions.flatMap(({ code }) => code ?? []),
           timers: versions.flatMap(({ timers = [] }) => timers)
         }))
       return { objects: found, silent, next }
+    },
+    async scanOwn(prefix, after) {
+      const { keys, next } = await listKeys(storage, { prefix, ...(after && { after }) }, wallMs())
+      // The listing has the code of only one version, so a copy with several counts as unknown.
+      const objects = keys.flatMap(({ key, versions, codeHash }) =>
+        codeHash === undefined && versions === 1
+          ? []
+          : { key, codeHashes: codeHash && versions === 1 ? [codeHash] : [] }
+      )
+      return { objects, silent: [], next }
     },
     warn,
     steady: steadyMs,

@@ -102,6 +102,8 @@ export interface ClassView {
   readonly methods: readonly MethodView[]
   /** `upgrading`, `removing`: the sweep has not finished. */
   readonly state: 'current' | 'upgrading' | 'removing'
+  /** Why the sweep cannot finish at present. It keeps trying. */
+  readonly stalled?: string
   /** From a deploy or a rollback: the public methods that the version before did not have. A first version has none. */
   readonly newMethods?: readonly string[]
   /** From a deploy or a rollback: what might surprise the author in this step, each with advice. */

@@ -81,9 +81,16 @@ export class Catalog {
   /** The version that an instance under this key should have, by this node's copy. Undefined if no class has the key. */
   classOf(key: Key): ClassVersion | undefined {
     if (this.#records.size === 0) return undefined
+    const record = this.#records.get(this.nameOf(key))
+    return takesCalls(record) && record.ordered === isOrdered(key)
+      ? targetOf(record, bareKey(key))
+      : undefined
+  }
+
+  /** The name of the class that would have an instance under this key. */
+  nameOf(key: Key): string {
     const bare = bareKey(key)
-    const record = this.#records.get(bare.slice(0, Math.max(0, bare.indexOf('/'))))
-    return takesCalls(record) && record.ordered === isOrdered(key) ? targetOf(record, bare) : undefined
+    return bare.slice(0, Math.max(0, bare.indexOf('/')))
   }
 
   /** Calls `listener` with each new revision, until the returned function is called. */
@@ -154,13 +161,16 @@ export class Catalog {
   }
 
   /** Adds the classes of an exported catalog. Replacing it would drop later classes, and count versions twice. */
-  async import(value: Value): Promise<WriteResult> {
+  async import(
+    value: Value,
+    change: (name: string, record: ClassRecord) => ClassRecord = (_, record) => record
+  ): Promise<WriteResult> {
     for (;;) {
       const { records, context } = await this.read()
       const merged = new Map(records)
       for (const [name, other] of recordsOf(value as object)) {
         const record = imported(name, records.get(name), other)
-        if (record !== undefined) merged.set(name, record)
+        if (record !== undefined) merged.set(name, change(name, record))
       }
       const written = await this.#write(merged, context)
       if (written !== undefined) return written

@@ -68,6 +68,15 @@ function bundlerWarnings(former: string | undefined, code: string): string[] {
   )
 }
 
+/** Undefined if the code does not tell them. */
+export async function fieldsOf(
+  parts: Parts,
+  name: string,
+  version: Version
+): Promise<ClassFields | undefined> {
+  return (await tried(parts, name, version))?.fields
+}
+
 async function tried(
   { self, wall, evaluate }: Parts,
   name: string,

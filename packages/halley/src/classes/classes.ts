@@ -14,6 +14,7 @@ import type {
   InstancesOptions,
   InstancesPage
 } from './api.ts'
+import { Arrivals } from './arrivals.ts'
 import { Calls, receiverOf, usable } from './calls.ts'
 import { Catalog, type Records } from './catalog.ts'
 import { changesOf, type Version } from './changes.ts'
@@ -32,7 +33,8 @@ import {
   viewOf
 } from './record.ts'
 import { Sources } from './sources.ts'
-import { hashesIn, Sweeps, scan } from './sweep.ts'
+import { Stragglers } from './stragglers.ts'
+import { hashesIn, Sweeps, scan, scannerOf } from './sweep.ts'
 
 /** Between attempts to fetch the sources of a new catalog. */
 const PREFETCH_MS = 2_000
@@ -40,6 +42,8 @@ const PREFETCH_MS = 2_000
 export class NodeClasses {
   readonly catalog: Catalog
   readonly sources: Sources
+  readonly arrivals: Arrivals
+  readonly stragglers: Stragglers
   readonly api: Classes
   readonly #parts: ClassParts
   readonly #sweeps: Sweeps
@@ -49,6 +53,8 @@ export class NodeClasses {
     this.sources = new Sources(parts)
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
     this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
+    this.arrivals = new Arrivals(parts, this.catalog)
+    this.stragglers = new Stragglers(parts, this.catalog)
     const { call, watch } = new Calls(parts, this.catalog)
     this.api = {
       deploy: (name, { code, percent }) => this.#deploy(name, code, percent),
@@ -73,6 +79,7 @@ export class NodeClasses {
     this.#parts.announce(this.catalog.revision)
     void this.catalog.refresh()
     this.#sweeps.review()
+    this.stragglers.review(new Map(), this.#sweeps.turns)
   }
 
   /** Prefetches the code of current versions, so that the node has it during a partition. */
@@ -80,6 +87,7 @@ export class NodeClasses {
     const { records } = this.catalog
     const { sleep, stopping } = this.#parts
     this.#sweeps.review()
+    this.stragglers.review(before, this.#sweeps.turns)
     const hashesInUse = hashesIn(records.values())
     for (const hash of hashesIn(before.values())) if (!hashesInUse.has(hash)) await this.sources.forget(hash)
     // An upgrade also runs the code that it replaces.
@@ -188,7 +196,9 @@ export class NodeClasses {
     if (!(await this.#parts.hasGroups())) return []
     const { records } = await this.catalog.read()
     const present = [...records].filter(([, { state }]) => state !== 'removed')
-    return present.sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, record]) => viewOf(name, record))
+    return present
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([name, record]) => viewOf(name, record, this.#sweeps.stallOf(name)))
   }
 
   async #status(name: string): Promise<ClassStatus> {
@@ -211,7 +221,7 @@ export class NodeClasses {
     }
     const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
     return {
-      ...viewOf(name, record),
+      ...viewOf(name, record, this.#sweeps.stallOf(name)),
       versions,
       instances,
       outdated,
@@ -238,7 +248,12 @@ export class NodeClasses {
 
   async *#instancePages(name: string, record: ClassRecord, from?: string, withTimers = false) {
     const versionOf = versionReader(record)
-    for await (const { objects, silent, next } of scan(this.#parts, name, record, from, withTimers)) {
+    for await (const { objects, silent, next } of scan(
+      scannerOf(this.#parts, record),
+      name,
+      from,
+      withTimers
+    )) {
       const instances = objects.flatMap(({ key, codeHashes }) => {
         const version = versionOf(codeHashes)
         if (version === undefined) return []

@@ -10,6 +10,8 @@ export interface ClassParts {
   readonly clients: { readonly plain: Client; readonly ordered: Client }
   readonly scanOrdered: Scan
   readonly scanPlain: Scan
+  /** Lists only the always-writable copies on this node's disk. */
+  readonly scanOwn?: Scan
   /** @deprecated Ignored: every node sweeps what it may list. */
   readonly leavesSweeps?: boolean
   /** Whether the cluster has ordered objects. Asking does not create their Raft groups. */
@@ -39,10 +41,11 @@ export interface ClassParts {
 export type Scan = (prefix: string, cursor?: string, withTimers?: boolean) => Promise<ScannedPage>
 
 export interface ScannedPage {
-  /** With the hash of the code of each concurrent version, and at least on request with their timers. */
+  /** With the hash of the code of each concurrent version, and at least on request with their timers and that code. */
   readonly objects: readonly {
     readonly key: string
     readonly codeHashes: readonly string[]
+    readonly codes?: readonly string[]
     readonly timers?: readonly Timer[]
   }[]
   /** Nodes that did not answer or refused, and groups that refused, as `group 3`. */

@@ -7,13 +7,25 @@ import { type ClassVersion, sha256, stubOf } from '@halley/model'
 import { HalleyError } from '../errors.ts'
 import type { ClassView, FailedUpgrade, MethodView, VersionView } from './api.ts'
 
-export interface ClassRecord extends Omit<ClassView, 'name' | 'state' | 'newMethods' | 'warnings'> {
+export interface ClassRecord
+  extends Omit<ClassView, 'name' | 'state' | 'stalled' | 'newMethods' | 'warnings'> {
   /** A removed class keeps its latest version, so that a new class of that name continues the count. */
   readonly state: ClassView['state'] | 'removed'
   /** The instances that the last sweep failed to upgrade. */
   readonly failures: readonly FailedUpgrade[]
   /** Of an unfinished sweep. Older nodes carry it into another rollout, so it names its own. */
   readonly progress?: Progress & { readonly rollout: string }
+  readonly stall?: Stall
+  /** Counts how often the sweep of this version was begun again (arrivals.ts). */
+  readonly round?: number
+  /** The sweep of this round waits for an import. */
+  readonly isImporting?: boolean
+}
+
+/** Why the sweep of a rollout cannot finish. */
+export interface Stall {
+  readonly rollout: string
+  readonly reason: string
 }
 
 /** What the passes of some nodes over the instances have found. */
@@ -38,7 +50,18 @@ export interface Description {
 const KEPT_VERSIONS = 10
 
 export function isClassRecord(value: unknown): value is ClassRecord {
-  const { ordered, versions, percent, stable, methods, state, failures, progress } = {
+  const {
+    ordered,
+    versions,
+    percent,
+    stable,
+    methods,
+    state,
+    failures,
+    progress,
+    stall,
+    round = 1
+  } = {
     ...(value as Partial<ClassRecord>)
   }
   const isList = <T>(list: readonly T[] | undefined, isItem: (item: Partial<T>) => boolean): boolean =>
@@ -47,7 +70,8 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     Number.isInteger(number) && Number(number) >= 1 && Number(number) < 2 ** 40
   return (
     typeof ordered === 'boolean' &&
-    [percent, stable, versions?.length].every(isNumber) &&
+    [percent, stable, round, versions?.length].every(isNumber) &&
+    (!stall || typeof stall.reason === 'string') &&
     ['current', 'upgrading', 'removing', 'removed'].some((known) => known === state) &&
     isList(
       versions,
@@ -172,13 +196,40 @@ export function imported(
   return { ...kept, versions: [...versions, { ...latestOf(kept), version }], percent: 100, stable: version }
 }
 
+/** The record if an instance has a version that the catalog has lost or never had. The class continues above that one. */
+export function withUnknownVersion(name: string, record: ClassRecord, version: VersionView): ClassRecord {
+  const isKnown = record.versions.some((one) => one.version === version.version && one.hash === version.hash)
+  const lead = version.version - latestOf(record).version
+  if (isKnown || lead < 0 || lead > MAX_LEAD || !takesCalls(record)) return record
+  return imported(name, record, { ...record, versions: [version] }) ?? record
+}
+
+/** A made-up version must not use up the numbers. */
+const MAX_LEAD = 2 ** 20
+
+/** The record with a new sweep for its rollout. */
+export function reopened(record: ClassRecord, isImporting: boolean): ClassRecord {
+  if (!takesCalls(record)) return record
+  return { ...record, state: 'upgrading', round: (record.round ?? 0) + 1, isImporting }
+}
+
+export function withFailure(record: ClassRecord, failure: FailedUpgrade): ClassRecord {
+  const { failures } = record
+  if (failures.length >= MAX_REPORTED_FAILURES || failures.some(({ id }) => id === failure.id)) return record
+  return { ...record, failures: [...failures, failure] }
+}
+
+export function stallOf(record: ClassRecord, stall = record.stall): string | undefined {
+  return stall?.rollout === rolloutOf(record) ? stall.reason : undefined
+}
+
 export function progressOf(record: ClassRecord): Progress | undefined {
   return record.progress?.rollout === rolloutOf(record) ? record.progress : undefined
 }
 
 /** The record after one more pass. The sweep is complete when each node or group was listed by some pass. */
 export function swept(before: ClassRecord, pass: Progress): ClassRecord {
-  const { progress: _, ...record } = before
+  const { progress: _, stall: __, ...record } = before
   const earlier = progressOf(before)
   const missing = pass.missing.filter((part) => earlier?.missing.includes(part) ?? true)
   const nodes = [...new Set([...(earlier?.nodes ?? []), ...pass.nodes])]
@@ -205,13 +256,17 @@ export function isSameRollout(a: ClassRecord, b: ClassRecord | undefined): boole
   return b !== undefined && rolloutOf(a) === rolloutOf(b)
 }
 
-function rolloutOf(record: ClassRecord): string {
-  return `${record.state} ${record.percent} ${latestOf(record).version}`
+export function rolloutOf(record: ClassRecord): string {
+  return `${record.state} ${record.percent} ${latestOf(record).version} ${record.round ?? 0}`
 }
 
-export function viewOf(
-  name: string,
-  { failures: _, progress: __, state, ...record }: ClassRecord
-): ClassView {
-  return { name, ...record, state: state === 'removed' ? 'removing' : state }
+/** @param own what has stopped this node's sweep. It may have been unable to write that into the catalog */
+export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassView {
+  const { ordered, methods, versions, percent, stable, state } = record
+  const stalled = stallOf(record) ?? stallOf(record, own)
+  return {
+    ...{ name, ordered, methods, versions, percent, stable },
+    state: state === 'removed' ? 'removing' : state,
+    ...(stalled !== undefined && { stalled })
+  }
 }

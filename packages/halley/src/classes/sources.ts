@@ -4,6 +4,7 @@
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import {
   CLASS_BYTES,
+  type ClassFields,
   CodedError,
   type Failure,
   LruMap,
@@ -41,7 +42,8 @@ export class Sources {
       hash
     })
     const found = this.get(hash)
-    return typeof found === 'string' ? resolved(found) : found.then(resolved, unavailable)
+    if (typeof found === 'string') return resolved(found)
+    return found.then(resolved, (error) => this.#standIn(invocation, hash, error)).catch(unavailable)
   }
 
   /** Gives the bundle of an earlier release today's upgrade, if it has room for that. */
@@ -81,6 +83,28 @@ export class Sources {
     return published
   }
 
+  /** Stores this node's copy of a source again if the cluster has lost it, as a recovery may. */
+  async putBack(hash: string): Promise<void> {
+    const { cache, clients } = this.#parts
+    const source = this.#inMemory.get(hash) ?? cache.read(hash)
+    if (source !== undefined && (await clients.ordered.inspect(keyOf(hash))).versions.length === 0)
+      await clients.ordered.put(keyOf(hash), { value: source })
+  }
+
+  /** Keeps the names of a version's fields, before its source is deleted. An instance of that version may still arrive. */
+  async keepFields(hash: string, fields: ClassFields): Promise<void> {
+    await this.#parts.clients.ordered.put(fieldsKeyOf(hash), { value: JSON.stringify(fields) })
+  }
+
+  /** Stands in for a deleted source in the trial that asks for its fields. @throws HalleyError `gone` if they were not kept */
+  async #standIn(invocation: Invocation, hash: string, gone: HalleyError): Promise<Invocation> {
+    if (gone.code !== 'CLASS_UNKNOWN' || invocation.isTrial !== true) throw gone
+    const { value } = await this.#parts.clients.ordered.get(fieldsKeyOf(hash))
+    if (typeof value !== 'string') throw gone
+    const source = `export default { onUpgrade() { comet.answer(JSON.parse(${JSON.stringify(value)})) } }`
+    return { ...invocation, source, hash: sha256(source) }
+  }
+
   /** Deletes a source from the cluster, unless a deploy has brought it back. */
   async delete(hash: string, isNeeded: (hash: string) => Promise<boolean>): Promise<void> {
     const { ordered } = this.#parts.clients
@@ -110,6 +134,10 @@ export class Sources {
 
 function keyOf(hash: string): string {
   return `${RESERVED_PREFIX}source/${hash}`
+}
+
+function fieldsKeyOf(hash: string): string {
+  return `${RESERVED_PREFIX}fields/${hash}`
 }
 
 function unavailable(error: unknown): Failed {

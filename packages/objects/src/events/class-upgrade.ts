@@ -10,6 +10,7 @@ import {
   classNameOf,
   encodeValue,
   type Failure,
+  fitRetired,
   HANDLER_CHARACTERS,
   HANDLERS,
   HEDGE_DECLINED,
@@ -104,11 +105,10 @@ function retiredIn(code: Code | undefined): RetiredFields {
   return pieces.map((piece) => piece.slice(RETIRED.length)).join('')
 }
 
-/** There is room for about 1,200 characters, and the oldest fields make way. One name is left for the mark of deployed code. */
+/** There is room for about 1,200 characters. One name is left for the mark of deployed code. */
 function withRetired(handlers: readonly string[], retired: RetiredFields): readonly string[] {
-  const room = Math.max(0, HANDLERS - 1 - handlers.length) * PIECE
+  const text = fitRetired(retired, (HANDLERS - 1 - handlers.length) * PIECE)
   const names = [...handlers]
-  for (let at = Math.max(0, retired.length - room); at < retired.length; at += PIECE)
-    names.push(RETIRED + retired.slice(at, at + PIECE))
-  return names
+  for (let at = 0; at < text.length; at += PIECE) names.push(RETIRED + text.slice(at, at + PIECE))
+  return names.slice(0, HANDLERS)
 }

@@ -1,0 +1,132 @@
+// Upgrades the instances that a sweep (sweep.ts) could not see. Each node answers for the always-writable copies on its own disk:
+//
+// - It looks through them when it starts, and when it learns that a sweep has ended. So a node that was away catches up.
+// - It notices an outdated copy when it stores one, as in a hand-over or a repair.
+//
+// Ordered instances are listed once more some time after a sweep, because a node that had not yet heard of the deploy may have created one.
+import { CodedError, type Key, LruMap, type ObjectRecord, parseStub } from '@halley/model'
+import type { Catalog, Records } from './catalog.ts'
+import type { ClassParts, ScannedPage } from './parts.ts'
+import {
+  type ClassRecord,
+  isSameRollout,
+  latestOf,
+  takesCalls,
+  targetOf,
+  versionReader,
+  withFailure
+} from './record.ts'
+import { PAUSE_MS, scan, visit } from './sweep.ts'
+
+/** Lets the writes in flight reach the disk. */
+const SETTLE_MS = 1_000
+/** By then a node that serves calls has checked its copy of the catalog (catalog.ts). */
+const RELIST_MS = 15_000
+const REMEMBERED_FAILURES = 10_000
+
+export class Stragglers {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  /** The keys of outdated copies, by class. */
+  readonly #noticed = new Map<string, Set<Key>>()
+  /** The version to which an instance failed to upgrade. Each call stores it again, and has just tried that upgrade itself. */
+  readonly #failed = new LruMap<Key, number>(REMEMBERED_FAILURES)
+  /** Whether the catalog has changed since the start. Until then this node's copy of it may be from long ago. */
+  #hasReviewed = false
+
+  constructor(parts: ClassParts, catalog: Catalog) {
+    this.#parts = parts
+    this.#catalog = catalog
+  }
+
+  /** This node stores a copy of an always-writable object. */
+  stored(key: Key, { siblings }: ObjectRecord): void {
+    for (const { code } of siblings) {
+      const stub = code && parseStub(code.source)
+      const target = stub && this.#catalog.classOf(key)
+      if (stub && target && stub.version < target.version && this.#failed.get(key) !== target.version)
+        this.#notice(this.#catalog.nameOf(key), key)
+    }
+  }
+
+  /**
+   * The node has started, or its catalog has changed.
+   * @param turns the classes that this node has helped to sweep. Those whose sweep has ended are removed
+   */
+  review(before: Records, turns: Set<string>): void {
+    for (const [name, record] of this.#catalog.records) {
+      const earlier = before.get(name)
+      if (isSameRollout(record, earlier)) continue
+      if (record.ordered) {
+        if (record.state === 'current' && turns.delete(name)) void this.#lookThrough(name, record, RELIST_MS)
+      } else if (record.state === 'current' && latestOf(record).version > 1)
+        void this.#lookThrough(name, record, SETTLE_MS)
+      // Only if this node has missed the removal. Otherwise its copies may be those of an import that is about to bring the class back.
+      else if (record.state === 'removed' && earlier && (takesCalls(earlier) || !this.#hasReviewed))
+        void this.#lookThrough(name, record, 0)
+    }
+    this.#hasReviewed ||= before.size > 0
+  }
+
+  #lookThrough(name: string, record: ClassRecord, delayMs: number): Promise<void> {
+    const isDue = (): boolean => isSameRollout(record, this.#catalog.records.get(name))
+    const versionOf = versionReader(record)
+    const isOutdated = ({ key, codeHashes }: ScannedPage['objects'][number]): boolean =>
+      record.state === 'removed' || (versionOf(codeHashes) ?? 0) < targetOf(record, key).version
+    const { scanOrdered, scanOwn } = this.#parts
+    const list = record.ordered ? scanOrdered : scanOwn
+    return this.#persist(name, delayMs, async () => {
+      if (list === undefined || !isDue()) return
+      for await (const { objects } of scan(list, name))
+        for (const { key } of objects.filter(isOutdated)) {
+          if (!isDue()) return
+          await this.#visit(name, record, key)
+        }
+    })
+  }
+
+  #notice(name: string, key: Key): void {
+    // The end of the sweep makes this node look through all its copies.
+    if (this.#catalog.records.get(name)?.state !== 'current') return
+    if (this.#noticed.get(name)?.add(key)) return
+    const keys = new Set([key])
+    this.#noticed.set(name, keys)
+    void this.#persist(name, SETTLE_MS, async () => {
+      for (const key of keys) {
+        const record = this.#catalog.records.get(name)
+        if (record?.state === 'current') await this.#visit(name, record, key)
+        keys.delete(key)
+      }
+      this.#noticed.delete(name)
+    })
+  }
+
+  async #visit(name: string, record: ClassRecord, key: Key): Promise<void> {
+    if (record.failures.some(({ id }) => key === `${name}/${id}`)) return
+    const failure = await visit(this.#parts, name, record, key)
+    if (failure === undefined || failure.code === 'NOT_AN_INSTANCE') return
+    this.#failed.set(key, targetOf(record, key).version)
+    if (withFailure(record, failure) === record) return
+    await this.#catalog.update(name, (now) =>
+      now && isSameRollout(record, now) ? withFailure(now, failure) : now
+    )
+  }
+
+  /** Repeats the work until it succeeds. */
+  async #persist(name: string, delayMs: number, work: () => Promise<void>): Promise<void> {
+    const { sleep, stopping, warn } = this.#parts
+    if (delayMs > 0) await sleep(delayMs)
+    for (let pauseMs = PAUSE_MS.first; !stopping.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)) {
+      try {
+        return await work()
+      } catch (error) {
+        if (stopping.aborted) return
+        if (!(error instanceof CodedError)) throw error
+        warn(
+          `the check for outdated instances of ${name} continues in ${pauseMs / 1_000} s: ${error.message}`
+        )
+        await sleep(pauseMs)
+      }
+    }
+  }
+}
