@@ -105,6 +105,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Classes',
     load: () => import('./suites/classes.ts')
   },
+  shares: {
+    what: 'the latency of a page’s visitors while one of them sends the most expensive requests',
+    takes: '1 min',
+    heading: 'A heavy visitor',
+    load: () => import('./suites/shares.ts')
+  },
   rows: {
     what: 'the cost of adding a row to a small and to a large object',
     takes: '3 min',

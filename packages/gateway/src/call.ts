@@ -6,7 +6,7 @@
 //                                                  fast-path.ts      a repeated simple request
 //                                                  socket-session.ts a message on a WebSocket
 //   admission/      admit.ts decides whether the request may run: stopping, Host and Origin, token, right
-//                   limited.ts refuses it if it is too large to parse
+//                   limited.ts refuses it if it is too large to parse, and visits.ts keeps a visitor to its share of the CPU
 //   routes/         check the Call (parsing/), ask the node, and return an Answer or throw (errors/)
 //   adapters/       write the Answer
 import type { IncomingHttpHeaders } from 'node:http'
@@ -46,7 +46,11 @@ export interface Call {
   readonly body: Body | undefined
   /** The client's IP address, if it is known. */
   readonly address: string | undefined
-  /** Whether the client's token has only the right `call`. A token can change while a watch runs. */
+  /** Is the same for all requests on one connection. */
+  readonly connection: object
+  /** On a WebSocket: stops reading further requests, until the result is called. */
+  readonly pauseReading?: () => () => void
+  /** Whether the client's token has only the right `call` or `owned`. A token can change while a watch runs. */
   readonly isVisitor: () => boolean
   /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
   readonly signal: () => AbortSignal

@@ -20,6 +20,7 @@ import { namedProxies } from './admission/proxies.ts'
 import { readReloaded } from './admission/reloaded.ts'
 import { ParsedValues } from './admission/sizes.ts'
 import { parseTokens } from './admission/tokens.ts'
+import { Visits } from './admission/visits.ts'
 import { type ConnectionCounts, Connections } from './connections/connections.ts'
 import { Incidents } from './connections/incidents.ts'
 import { serveInOrder } from './connections/pipelining.ts'
@@ -88,7 +89,9 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const watches = new AbortController()
   const http = { connections: 0, allowed, refused: 0, open: false }
   const incidents = { errors: new Incidents(onNotice), drops: new Incidents(onNotice) }
+  const visits = new Visits(node.id)
   metrics.show([
+    ...visits.metrics,
     ...connectionMetrics({ counts: http, ...incidents }),
     expiryMetric(() => certificate?.current)
   ])
@@ -97,7 +100,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const parsed = new ParsedValues()
   const routes = new RouteTable(
     allRoutes(node, { metrics, hour, warnings, http }, watches.signal, () => tracker).map((route) =>
-      limited(route, parsed)
+      limited(route, parsed, visits)
     )
   )
   const failed = (error: unknown) => {
@@ -169,6 +172,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   http.open = openApp !== undefined
 
   const endHour = hour.begin()
+  const endVisits = tokens && visits.begin()
   const reload = async () => {
     if (await tokens?.reload()) for (const connections of connected) connections.recheck()
     if (certificate !== undefined && (await certificate.reload()))
@@ -180,6 +184,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const reloading = isReloading ? setInterval(reload, GATEWAY_LIMITS.reloadMs).unref() : undefined
   const stop = async () => {
     endHour()
+    endVisits?.()
     clearInterval(reloading)
     const grace = setTimeout(() => {
       for (const connections of connected) connections.closeAll()

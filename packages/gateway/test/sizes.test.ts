@@ -5,6 +5,7 @@ import { createPrng, PAYLOAD_BYTES } from '@halley/model'
 import { readMessage } from '../src/adapters/socket-messages.ts'
 import { limited } from '../src/admission/limited.ts'
 import { bodyLimitOf, largestBodyOf, ParsedValues } from '../src/admission/sizes.ts'
+import { Visits } from '../src/admission/visits.ts'
 import type { Call, Route } from '../src/call.ts'
 import { BODY_LIMITS } from '../src/limits.ts'
 import { outlineOf } from '../src/parsing/outline.ts'
@@ -74,9 +75,19 @@ test('the values of requests and watches in flight share a part of the heap', as
   const { promise, resolve } = Promise.withResolvers<{ status: number }>()
   const states = async function* () {}
   const answer = ({ query }: Call) => (query === '' ? promise : { status: 200, changes: states() })
-  const route = limited({ bodyLimit: BODY_LIMITS.call, answer } as Route, new ParsedValues(1_000_000))
+  const route = limited(
+    { bodyLimit: BODY_LIMITS.call, answer } as Route,
+    new ParsedValues(1_000_000),
+    new Visits('')
+  )
   const send = async (address: string, values: number, query = '') =>
-    route.answer({ address, query, body: { values }, signal: () => gone.signal } as Call)
+    route.answer({
+      about: { right: 'none' },
+      address,
+      query,
+      body: { values },
+      signal: () => gone.signal
+    } as Call)
   await send('10.0.0.1', 0, `args=${encodeURIComponent(listOf(3_000))}`)
   const held = [send('10.0.0.1', 3_000)]
   await assert.rejects(send('10.0.0.1', 1_000), { code: 'BUSY' })

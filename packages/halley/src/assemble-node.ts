@@ -33,6 +33,7 @@ import { diskSources } from './adapters/disk-sources.ts'
 import { ElectorateFile, markForgetful } from './adapters/electorate-file.ts'
 import { evaluate } from './adapters/evaluate.ts'
 import { MembershipFile } from './adapters/membership-file.ts'
+import { publishRun } from './adapters/method-runs.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
 import { dropSeats, orderDisk } from './adapters/order-disk.ts'
 import { checkRingStatus, portsInRing, ringStart, waitForRingPeer } from './adapters/ring.ts'
@@ -142,6 +143,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     poster,
     refusals: health.refusals,
     log: health.log,
+    onRun: publishRun,
     classes: () => classes
   }
   const driver = new Driver(parts)

@@ -89,3 +89,17 @@ export class StorageShares {
     if (bytes !== 0) this.#added.set(visitor, Math.max(0, (this.#added.get(visitor) ?? 0) + bytes))
   }
 }
+
+/** The name of the diagnostics channel on which a node publishes a MethodRun for each method that it runs for its own clients. */
+export const METHOD_RUNS = 'halley:method-run'
+
+export interface MethodRun {
+  readonly node: string
+  /** Of the client. */
+  readonly address: string
+  /** `CLASS/ID/METHOD` */
+  readonly path: string
+  readonly isWatch: boolean
+  /** Its price in milliseconds of CPU. */
+  readonly ms: number
+}

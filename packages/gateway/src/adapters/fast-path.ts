@@ -156,6 +156,7 @@ async function serve(
         headers: request.headers,
         body: method === 'GET' ? undefined : bodyOf(headers, request.read()),
         address,
+        connection: request.socket,
         isVisitor: () => credential.isVisitor(tokens?.()),
         signal
       })

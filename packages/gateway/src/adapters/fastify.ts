@@ -110,6 +110,7 @@ function toCall(
     headers: request.headers,
     body: request.body as Body | undefined,
     address: clientAddress(request.ip),
+    connection: request.socket,
     isVisitor: () => credential.isVisitor(tokens?.()),
     signal: () => disconnectSignal(reply.raw)
   }

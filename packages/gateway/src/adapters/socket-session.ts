@@ -83,6 +83,8 @@ export class Session {
   #revoked: GatewayError | undefined
   /** Whether anything arrived since the last check. */
   #isAlive = true
+  /** Requests that keep the socket from being read. */
+  #pauses = 0
 
   /** @param transport the TCP or TLS socket under the WebSocket */
   constructor(
@@ -230,11 +232,20 @@ export class Session {
       headers,
       body,
       address: this.#opening.address,
+      connection: this,
+      pauseReading: this.#pauseReading,
       isVisitor: () => this.#credential.isVisitor(this.#endpoint.tokens?.()),
       signal,
       onWaiting: this.#outbox.sendsPieces
         ? () => this.#outbox.send({ id, status: 202, more: true })
         : undefined
+    }
+  }
+
+  readonly #pauseReading = (): (() => void) => {
+    if (this.#pauses++ === 0) this.#socket.pause()
+    return () => {
+      if (--this.#pauses === 0) this.#socket.resume()
     }
   }
 

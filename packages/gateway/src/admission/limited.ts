@@ -1,11 +1,15 @@
 // Puts the limits that depend on a request's content in front of a route. All three adapters run the routes that this returns.
 import type { Answer, Call, Route, State } from '../call.ts'
 import { type ParsedValues, valuesOf } from './sizes.ts'
+import type { Visits } from './visits.ts'
 
-export function limited(route: Route, parsed: ParsedValues): Route {
+export function limited(route: Route, parsed: ParsedValues, visits: Visits): Route {
   const answer = (call: Call): Answer | Promise<Answer> => {
-    const release = parsed.hold(call.address, valuesOf(route, call))
-    return release === undefined ? route.answer(call) : answerThen(route, call, release)
+    const values = valuesOf(route, call)
+    return visits.serve(call, values, (admitted) => {
+      const release = parsed.hold(call.address, values)
+      return release === undefined ? route.answer(admitted) : answerThen(route, admitted, release)
+    })
   }
   return { ...route, answer }
 }

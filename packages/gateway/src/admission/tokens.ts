@@ -100,7 +100,7 @@ export class Credential {
 
   /** A token that has just been removed counts as a visitor's. @param tokens undefined if clients need none */
   isVisitor(tokens: Tokens | undefined): boolean {
-    return tokens !== undefined && (this.grant(tokens)?.right ?? 'call') === 'call'
+    return tokens !== undefined && /^(?:call|owned)$/.test(this.grant(tokens)?.right ?? 'call')
   }
 
   /** TOKEN_INVALID or RIGHT_MISSING, or undefined if the token grants what is needed. */

@@ -27,7 +27,7 @@ import { CONTEXT_HEADER, contextOf, parseTags, type Tag } from './tags.ts'
 const PIN_HEADER = 'halley-pin'
 const UPDATE_HEADER = 'halley-update'
 const PROOF_HEADER = 'halley-proof'
-const JWT_HEADER = 'halley-jwt'
+export const JWT_HEADER = 'halley-jwt'
 
 /** @throws GatewayError KEY_TOO_LARGE, ModelError KEY_INVALID */
 export function readKey({ params: [key = ''] }: Call): string {

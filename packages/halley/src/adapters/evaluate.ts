@@ -79,11 +79,13 @@ export interface HandlerParts {
   readonly counters: Counters
   readonly logs: Logs
   readonly getCache: GetCache
+  /** Is told of each handler that has ended at the node. */
+  readonly onRun?: (node: string, invocation: Invocation, outcome: Outcome) => void
 }
 
 /** Answers `sandbox.invoke` and `sandbox.resume`, at once if the sandbox can. */
 export function run(
-  { sandbox, node, address, counters, operators, logs, getCache }: HandlerParts,
+  { sandbox, node, address, counters, operators, logs, getCache, onRun }: HandlerParts,
   effect: Extract<Effect, { type: 'sandbox.invoke' | 'sandbox.resume' }>,
   network: Pick<Network, 'self' | 'peers'>
 ): Input | Promise<Input> {
@@ -101,6 +103,7 @@ export function run(
       const code = outcome.ok || willBeRerun(invocation, outcome) ? undefined : outcome.failure.code
       countInvocation(counters, event, code)
       counters.add('instructions', outcome.usage.instructions)
+      onRun?.(id, invocation, outcome)
     }
     return { type: 'sandbox.finished', turn: effect.turn, outcome }
   }

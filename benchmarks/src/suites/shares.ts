@@ -1,0 +1,142 @@
+// Measures the latency of a page's visitors while one of them sends the most expensive requests that it can (heavy-visitor.ts). One process
+// of `halley start` serves them all, and phases with and without the heavy visitor alternate.
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { Worker } from 'node:worker_threads'
+import { classCode } from '../../../test/support/class-code.ts'
+import { LAUNCHER, Programs } from '../../../test/support/program.ts'
+import { eventually } from '../../../test/support/wait.ts'
+import { count, figure, quantile, table } from '../figures.ts'
+import { type HttpClient, httpClient } from '../systems/program.ts'
+import { FLOODS, type Flood, headersOf, IN_FLIGHT, SEATS, type Tally, TOKENS } from './heavy-visitor.ts'
+
+const OTHERS = { visitors: 20, perSecond: 300 }
+
+/** `burst`: the heavy visitor has begun, and uses up what it may take at once. */
+const PHASE_MS = { warmUp: 3_000, quiet: 2_000, burst: 1_500, flooded: 4_000 }
+
+interface Latency {
+  readonly p50: number
+  readonly p99: number
+  readonly failed: number
+}
+
+export interface SharesResult {
+  readonly quiet: Latency
+  readonly floods: readonly (Latency & Tally & { readonly flood: Flood; readonly burstMs: number })[]
+}
+
+export async function bench(_input: string | undefined, isShort = false): Promise<SharesResult> {
+  const folder = await mkdtemp(join(tmpdir(), 'halley-shares-'))
+  const programs = new Programs()
+  try {
+    const tokens = join(folder, 'tokens')
+    await writeFile(tokens, `operate ${TOKENS.operator}\ncall:seats ${TOKENS.page}\nowned ${TOKENS.owned}\n`)
+    const flags = [
+      '--data',
+      join(folder, 'data'),
+      '--tokens',
+      tokens,
+      '--http',
+      '127.0.0.1:0',
+      '--http-proxy',
+      '127.0.0.1'
+    ]
+    const node = programs.start(process.execPath, [LAUNCHER, 'start', '--json', '--n', '1', ...flags])
+    return await measure(JSON.parse(await node.says('"http"')).http, isShort ? 0.1 : 1)
+  } finally {
+    await programs.stop()
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+/** @param scale shortens the phases */
+async function measure(url: string, scale: number): Promise<SharesResult> {
+  const client = httpClient(url)
+  const heavy = new Worker(new URL('./heavy-visitor.ts', import.meta.url), { workerData: { url } })
+  const tell = async <T>(order: Flood | 'stop'): Promise<T> => {
+    heavy.postMessage(order)
+    return (await once(heavy, 'message'))[0]
+  }
+  const phase = (name: keyof typeof PHASE_MS) => visit(client, scale * PHASE_MS[name])
+  try {
+    const code = await classCode(SEATS)
+    await eventually(async () => {
+      const headers = { authorization: `Bearer ${TOKENS.operator}`, 'content-type': 'text/javascript' }
+      const { status, body } = await client.ask('PUT', '/v1/classes/seats', code, headers)
+      if (status >= 300) throw new Error(body)
+    })
+    await phase('warmUp')
+    const [quiet, floods]: [number[], SharesResult['floods'][number][]] = [[], []]
+    for (const flood of Object.keys(FLOODS) as Flood[]) {
+      quiet.push(...(await phase('quiet')))
+      await tell(flood)
+      const burstMs = figure(Math.max(...(await phase('burst')).filter(Number.isFinite)))
+      floods.push({ flood, burstMs, ...latencyOf(await phase('flooded')), ...(await tell<Tally>('stop')) })
+    }
+    return { quiet: latencyOf(quiet), floods }
+  } finally {
+    await heavy.terminate()
+    client.close()
+  }
+}
+
+/** Sends calls at a steady rate, whether or not earlier ones are answered. Returns their latencies; NaN for those that failed. */
+async function visit(client: HttpClient, ms: number): Promise<number[]> {
+  const call = async (number: number): Promise<number> => {
+    const visitor = number % OTHERS.visitors
+    const path = `/v1/classes/seats/show-${visitor}/${number % 7 === 0 ? 'book' : 'isFree'}`
+    const headers = { ...headersOf(`10.1.0.${visitor}`), 'idempotency-key': randomUUID() }
+    const sent = performance.now()
+    const { status } = await client.ask('POST', path, `[${number % 100}]`, headers)
+    return status === 200 ? performance.now() - sent : Number.NaN
+  }
+  const [calls, begun]: [Promise<number>[], number] = [[], performance.now()]
+  for (let passed = 0; passed < ms; passed = performance.now() - begun) {
+    while (calls.length <= (passed * OTHERS.perSecond) / 1_000) calls.push(call(calls.length))
+    await setTimeout(1)
+  }
+  return Promise.all(calls)
+}
+
+function latencyOf(samples: readonly number[]): Latency {
+  const served = samples.filter(Number.isFinite)
+  const failed = samples.length - served.length
+  return { p50: figure(quantile(served, 0.5)), p99: figure(quantile(served, 0.99)), failed }
+}
+
+export function show({ quiet, floods }: SharesResult): string {
+  const ms = (value: number): string => `${count(value)} ms`
+  return [
+    `One node. ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The target for its [share](security.md#fair-shares) is that their p99 at most doubles. Its first ${PHASE_MS.burst / 1_000} s are shown apart.`,
+    table(
+      [
+        'the heavy visitor sends',
+        'p50',
+        'p99',
+        'factor',
+        'failed',
+        'slowest at first',
+        'its own: taken',
+        'BUSY'
+      ],
+      [
+        ['nothing', ms(quiet.p50), ms(quiet.p99), '', quiet.failed, '', '', ''],
+        ...floods.map(({ flood, p50, p99, failed, burstMs, taken, refused }) => [
+          FLOODS[flood],
+          ms(p50),
+          ms(p99),
+          figure(p99 / quiet.p99),
+          failed,
+          ms(burstMs),
+          taken,
+          refused
+        ])
+      ]
+    )
+  ].join('\n\n')
+}

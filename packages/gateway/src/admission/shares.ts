@@ -1,0 +1,202 @@
+// Decides when a visitor's request may begin, so that one visitor cannot take the CPU from the others. visits.ts applies the decisions.
+//
+// Each request has a price in milliseconds (prices.ts). Handlers and parsers cannot be interrupted, so what others feel is not only how much
+// a visitor takes, but in how large pieces. Hence two kinds of requests:
+//
+//   light   delayed, so that the visitor takes at most a third of the time
+//   heavy   refused once the visitor has taken a tenth of the time. It then gets 0.4 %, which is too little to show in the p99 of others
+//
+// Both rules hold only while others use the node. People who share an address are one visitor here, so a visitor's light requests never
+// wait for its heavy ones, and those on connections of their own count as others.
+//
+// One rule holds even on an idle node: heavy requests that fail may take 2 % of the time. They help nobody.
+import { LruMap, type Millis, type Rate, TokenBucket, type Visitor } from '@halley/model'
+
+/** A request above this price is heavy. */
+export const HEAVY_MS = 4
+
+const RATES = {
+  light: { size: 30, gain: 1, everyMs: 3 },
+  heavy: { size: 150, gain: 1, everyMs: 10 },
+  failed: { size: 300, gain: 1, everyMs: 50 },
+  /** The runs and states of open watches. One write sets off all of them, so the burst is large. */
+  watching: { size: 1_000, gain: 1, everyMs: 3 }
+} as const satisfies Record<string, Rate>
+
+/** After a visitor has used up `heavy`, that bucket fills this many times more slowly, until it has not been refused for PENALTY_MS. */
+const SLOWDOWN = 25
+const PENALTY_MS = 30_000
+
+/** A client counts as a user of the node for this long after its request. */
+const PRESENT_MS = 2_000
+
+/** No request waits for longer. */
+export const MAX_WAIT_MS = 2_000
+
+/** The visitors that have an account, and the kinds of heavy requests that an account remembers. */
+const ACCOUNTS = 10_000
+const KINDS = 64
+
+/** The remembered price of a kind falls by this factor with each request that is cheaper. */
+const DECAY = 0.8
+
+/** Stands for all clients that are not visitors. */
+const TRUSTED: Visitor = ''
+
+export const SHARE_COUNTS = {
+  delayed: 'requests of visitors that waited for their [share](security.md#fair-shares) of the CPU',
+  refused:
+    'requests and watches of visitors that got `BUSY`, because they had used up their [share](security.md#fair-shares) of the CPU'
+}
+
+export interface Visit {
+  readonly visitor: Visitor
+  readonly connection: object
+  /** Requests of one kind are expected to cause similar work: they name the same method, or the same owned key. */
+  readonly kind: string
+  /** The price of reading the request. */
+  readonly inputMs: number
+}
+
+/** A request may begin after `waitMs`, and has been charged `paidMs`. Or it is refused. */
+export type Decision =
+  | { readonly waitMs: Millis; readonly paidMs: number }
+  | { readonly retryAfterMs: Millis }
+
+class Account {
+  readonly light: TokenBucket
+  readonly heavy: TokenBucket
+  readonly failed: TokenBucket
+  readonly watching: TokenBucket
+  /** What requests have cost beyond their input, for the kinds where that was much. */
+  readonly kinds = new LruMap<string, number>(KINDS)
+  penaltyUntil = Number.NEGATIVE_INFINITY
+
+  constructor(now: Millis) {
+    this.light = new TokenBucket(RATES.light, now)
+    this.heavy = new TokenBucket(RATES.heavy, now)
+    this.failed = new TokenBucket(RATES.failed, now)
+    this.watching = new TokenBucket(RATES.watching, now)
+  }
+
+  /** Milliseconds until `heavy` is no longer overdrawn. */
+  heavyWaitMs(now: Millis): Millis {
+    if (this.heavy.at < this.penaltyUntil) this.heavy.refill(Math.min(now, this.penaltyUntil), SLOWDOWN)
+    const waitMs = waitOf(this.heavy, 'heavy', now)
+    return now < this.penaltyUntil ? Math.min(PENALTY_MS, SLOWDOWN * waitMs) : waitMs
+  }
+}
+
+export class Shares {
+  readonly counts = { delayed: 0, refused: 0 }
+  readonly #accounts = new LruMap<Visitor, Account>(ACCOUNTS)
+  readonly #heavyConnections = new WeakSet<object>()
+  #latest = TRUSTED
+  /** When the latest client made its last request, and when any other did. */
+  #latestAt = Number.NEGATIVE_INFINITY
+  #otherAt = Number.NEGATIVE_INFINITY
+  /** When a connection that has had only light requests got its last answer. */
+  #lightAt = Number.NEGATIVE_INFINITY
+
+  /** A client uses the node. @param visitor undefined if it is none */
+  seen(visitor: Visitor = TRUSTED, now: Millis): void {
+    if (visitor !== this.#latest) this.#otherAt = this.#latestAt
+    this.#latest = visitor
+    this.#latestAt = now
+  }
+
+  /** Charges the expected price in advance, or requests that arrive together would all pass. */
+  decide({ visitor, connection, kind, inputMs }: Visit, now: Millis): Decision {
+    const account = this.#accountOf(visitor, now)
+    const price = inputMs + (account.kinds.get(kind) ?? 0)
+    if (price <= HEAVY_MS) {
+      if (!this.#hasOthers(visitor, now)) return { waitMs: 0, paidMs: price }
+      const waitMs = waitOf(account.light, 'light', now)
+      if (waitMs > MAX_WAIT_MS) return { retryAfterMs: waitMs }
+      account.light.charge(price)
+      return { waitMs, paidMs: price }
+    }
+    this.#heavyConnections.add(connection)
+    const waitMs = this.#hurtsOthers(visitor, now) ? account.heavyWaitMs(now) : 0
+    if (waitMs > 0 && now < account.penaltyUntil) account.penaltyUntil = now + PENALTY_MS
+    const retryAfterMs = Math.max(waitMs, waitOf(account.failed, 'failed', now))
+    if (retryAfterMs > 0) return { retryAfterMs }
+    this.#chargeHeavy(account, visitor, price, now)
+    return { waitMs: 0, paidMs: price }
+  }
+
+  /**
+   * The request has ended.
+   * @param workMs its price beyond its input
+   * @param hasFailed for a reason that the visitor could have avoided
+   */
+  settle(visit: Visit, paidMs: number, workMs: number, hasFailed: boolean, now: Millis): void {
+    const { visitor, connection, inputMs } = visit
+    const account = this.#accountOf(visitor, now)
+    const price = inputMs + workMs
+    this.#remember(account, visit, workMs, now)
+    const [heavyMs, paidHeavyMs] = [price > HEAVY_MS ? price : 0, paidMs > HEAVY_MS ? paidMs : 0]
+    if (heavyMs !== paidHeavyMs) this.#chargeHeavy(account, visitor, heavyMs - paidHeavyMs, now)
+    if (heavyMs === 0) {
+      if (this.#hasOthers(visitor, now)) account.light.charge(price - paidMs + paidHeavyMs)
+      if (!this.#heavyConnections.has(connection)) this.#lightAt = now
+      return
+    }
+    this.#heavyConnections.add(connection)
+    if (account.heavy.tokens < 0) account.penaltyUntil = now + PENALTY_MS
+    if (!hasFailed) return
+    account.failed.refill(now)
+    account.failed.charge(price)
+  }
+
+  /** An open watch has caused work. Returns 0, or else the watch has to end, and may begin again after so many milliseconds. */
+  watched(visit: Visit, price: number, now: Millis): Millis {
+    const { visitor } = visit
+    const account = this.#accountOf(visitor, now)
+    if (price > HEAVY_MS) {
+      this.settle({ ...visit, inputMs: 0 }, 0, price, false, now)
+      return this.#hurtsOthers(visitor, now) ? account.heavyWaitMs(now) : 0
+    }
+    if (!this.#hasOthers(visitor, now)) return 0
+    const waitMs = waitOf(account.watching, 'watching', now)
+    account.watching.charge(price)
+    return waitMs
+  }
+
+  #remember({ kinds, penaltyUntil }: Account, { kind, inputMs }: Visit, workMs: number, now: Millis): void {
+    // Large arguments say nothing about the next call of the method, which may be somebody else's.
+    if (inputMs > HEAVY_MS) return
+    const expected = Math.max(workMs, (kinds.get(kind) ?? 0) * (now < penaltyUntil ? 1 : DECAY))
+    if (expected > HEAVY_MS / 4) kinds.set(kind, expected)
+    else kinds.delete(kind)
+  }
+
+  /** What a visitor takes of an otherwise idle node leaves it no debt. */
+  #chargeHeavy(account: Account, visitor: Visitor, ms: number, now: Millis): void {
+    account.heavyWaitMs(now)
+    const { heavy } = account
+    heavy.charge(this.#hurtsOthers(visitor, now) ? ms : Math.min(ms, Math.max(0, heavy.tokens)))
+  }
+
+  #hasOthers(visitor: Visitor, now: Millis): boolean {
+    return now - (visitor === this.#latest ? this.#otherAt : this.#latestAt) < PRESENT_MS
+  }
+
+  #hurtsOthers(visitor: Visitor, now: Millis): boolean {
+    return this.#hasOthers(visitor, now) || now - this.#lightAt < PRESENT_MS
+  }
+
+  #accountOf(visitor: Visitor, now: Millis): Account {
+    let account = this.#accounts.get(visitor)
+    if (account === undefined) {
+      account = new Account(now)
+      this.#accounts.set(visitor, account)
+    }
+    return account
+  }
+}
+
+/** Milliseconds until the bucket is no longer overdrawn. */
+function waitOf(bucket: TokenBucket, rate: keyof typeof RATES, now: Millis): Millis {
+  return Math.ceil(Math.max(0, -bucket.refill(now)) * RATES[rate].everyMs)
+}

@@ -1,0 +1,224 @@
+// Runs the requests of visitors within their shares of the CPU (shares.ts): delays or refuses them, and charges what they have caused.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { setTimeout } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
+import {
+  LruMap,
+  METHOD_RUNS,
+  type MethodRun,
+  type Millis,
+  sha256,
+  sourceOf,
+  type Visitor
+} from '@halley/model'
+import { HalleyError } from 'halley'
+import type { Answer, Call, State } from '../call.ts'
+import type { ExternalMetric } from '../monitoring/metrics.ts'
+import { JWT_HEADER } from '../parsing/read-request.ts'
+import { isWrongRequest, priceOfFailure, priceOfInput, priceOfOutput, priceOfUsage } from './prices.ts'
+import { MAX_WAIT_MS, SHARE_COUNTS, Shares, type Visit } from './shares.ts'
+
+/** A refusal is held back this long for each one that the visitor has waiting. Otherwise it would send its next request at once. */
+const HOLD_MS = 100
+
+/** A WebSocket is not read during a longer wait, because its client can send without waiting for answers. */
+const PAUSE_MS = 50
+
+/** The verified JWTs whose users are remembered. */
+const JWTS = 8_192
+
+type Run = (call: Call) => Answer | Promise<Answer>
+
+/** Is told the price of each run of a method. */
+type Meter = (ms: number) => void
+
+export class Visits {
+  readonly #node: string
+  readonly #now: () => Millis
+  readonly #shares = new Shares()
+  /** The calls and watches in flight, by what a MethodRun shows of them. */
+  readonly #meters = new Map<string, Set<Meter>>()
+  readonly #users = new LruMap<string, Visitor>(JWTS)
+  readonly #held = new Map<Visitor, number>()
+
+  /** @param node the id of the node */
+  constructor(node: string, now = steadyMs) {
+    this.#now = now
+    this.#node = node
+  }
+
+  get metrics(): ExternalMetric[] {
+    return (['delayed', 'refused'] as const).map((name) => ({
+      name: `visitors_${name}`,
+      help: SHARE_COUNTS[name],
+      kind: 'counter',
+      read: () => this.#shares.counts[name]
+    }))
+  }
+
+  /** Begins to listen to the node. Returns a function that ends it. */
+  begin(): () => void {
+    const onRun = (run: unknown): void => this.#meter(run as MethodRun)
+    subscribe(METHOD_RUNS, onRun)
+    return () => void unsubscribe(METHOD_RUNS, onRun)
+  }
+
+  /** @param values in the request's body and query */
+  serve(call: Call, values: number, run: Run): Answer | Promise<Answer> {
+    const { right } = call.about
+    if (right !== 'read' && right !== 'write') return run(call)
+    if (call.isVisitor()) return this.#visit(call, values, run)
+    this.#shares.seen(undefined, this.#now())
+    return run(call)
+  }
+
+  async #visit(call: Call, values: number, run: Run): Promise<Answer> {
+    const { about, params, connection, address, method } = call
+    const jwt = about.isForOwnedKeys ? undefined : call.headers[JWT_HEADER]?.toString()
+    const source = sourceOf(address ?? 'unknown')
+    const visitor = (jwt && this.#users.get(sha256(jwt))) || source
+    const kind = `${method} ${params[0]} ${params[2]}`
+    const visit = { visitor, connection, kind, inputMs: priceOfInput(call, values) }
+    this.#shares.seen(visitor, this.#now())
+    const first = this.#shares.decide(visit, this.#now())
+    const paidMs =
+      'waitMs' in first && first.waitMs === 0 ? first.paidMs : await this.#wait(call, visit, first)
+    const ticket = { call, visit, paidMs, jwt: visitor === source ? jwt : undefined }
+    return about.isEndless ? this.#watch(ticket, run) : this.#ask(ticket, run)
+  }
+
+  /** Returns what was paid. @throws HalleyError BUSY */
+  async #wait(call: Call, visit: Visit, first: ReturnType<Shares['decide']>): Promise<number> {
+    const [gone, { visitor }] = [call.signal(), visit]
+    let decision = first
+    if ('retryAfterMs' in decision) {
+      const held = (this.#held.get(visitor) ?? 0) + 1
+      this.#held.set(visitor, held)
+      await pause(call, Math.min(MAX_WAIT_MS, held * HOLD_MS))
+      const left = (this.#held.get(visitor) as number) - 1
+      if (left === 0) this.#held.delete(visitor)
+      else this.#held.set(visitor, left)
+      if (!gone.aborted) decision = this.#shares.decide(visit, this.#now())
+    }
+    if ('retryAfterMs' in decision) throw this.#busy(decision.retryAfterMs)
+    this.#shares.counts.delayed++
+    if (decision.waitMs > 0) await pause(call, decision.waitMs)
+    // The client may have sent the request to another node since.
+    if (gone.aborted) throw this.#busy(0)
+    return decision.paidMs
+  }
+
+  async #ask({ call, visit, paidMs, jwt }: Ticket, run: Run): Promise<Answer> {
+    let handlerMs = 0
+    const unmeter = this.#addMeter(call, (ms) => {
+      handlerMs += ms
+    })
+    try {
+      const answer = await run(call)
+      const { body = {} } = answer
+      const workMs = Math.max(handlerMs, priceOfUsage(body)) + priceOfOutput(body)
+      this.#shares.settle(visit, paidMs, workMs, false, this.#now())
+      this.#verified(jwt)
+      return answer
+    } catch (error) {
+      const workMs = Math.max(handlerMs, priceOfFailure(call, error))
+      this.#shares.settle(visit, paidMs, workMs, isWrongRequest(error), this.#now())
+      throw error
+    } finally {
+      unmeter()
+    }
+  }
+
+  async #watch(ticket: Ticket, run: Run): Promise<Answer> {
+    const { call } = ticket
+    const overdrawn = new AbortController()
+    const answer = await run({ ...call, signal: () => AbortSignal.any([call.signal(), overdrawn.signal]) })
+    return answer.changes ? { ...answer, changes: this.#states(ticket, answer.changes, overdrawn) } : answer
+  }
+
+  async *#states(
+    { call, visit, paidMs, jwt }: Ticket,
+    states: AsyncIterable<State>,
+    overdrawn: AbortController
+  ): AsyncGenerator<State, void, void> {
+    // Until its first state, a watch is charged like a call.
+    let firstMs: number | undefined = 0
+    const settle = (hasFailed: boolean): void => {
+      if (firstMs !== undefined) this.#shares.settle(visit, paidMs, firstMs, hasFailed, this.#now())
+      firstMs = undefined
+    }
+    const charge = (ms: number): void => {
+      if (firstMs !== undefined) firstMs += ms
+      else if (!overdrawn.signal.aborted) {
+        const retryAfterMs = this.#shares.watched(visit, ms, this.#now())
+        if (retryAfterMs > 0) overdrawn.abort(this.#busy(retryAfterMs))
+      }
+    }
+    const unmeter = this.#addMeter(call, charge)
+    // Nobody asks for the next state of a client that is gone.
+    call.signal().addEventListener('abort', unmeter)
+    try {
+      for await (const state of states) {
+        if (state.error === undefined) charge(priceOfOutput(state.body))
+        if (state.error === undefined && firstMs !== undefined) this.#verified(jwt)
+        settle(false)
+        yield state
+      }
+    } catch (error) {
+      settle(isWrongRequest(error))
+      throw error
+    } finally {
+      settle(false)
+      unmeter()
+    }
+    overdrawn.signal.throwIfAborted()
+  }
+
+  /** Returns a function that removes the meter, which is idempotent. */
+  #addMeter({ address, params, about }: Call, meter: Meter): () => void {
+    const name = `${about.isEndless === true} ${address} ${params.join('/')}`
+    const meters = this.#meters.get(name) ?? new Set()
+    this.#meters.set(name, meters.add(meter))
+    return () => {
+      if (meters.delete(meter) && meters.size === 0) this.#meters.delete(name)
+    }
+  }
+
+  /** Requests that look the same take turns, as they do at the instance. */
+  #meter({ node, address, path, isWatch, ms }: MethodRun): void {
+    const meters = node === this.#node ? this.#meters.get(`${isWatch} ${address} ${path}`) : undefined
+    const [meter] = meters ?? []
+    if (meters === undefined || meter === undefined) return
+    meters.delete(meter)
+    meters.add(meter)
+    meter(ms)
+  }
+
+  /** The node has accepted the JWT, so its user has a share of its own from now on. */
+  #verified(jwt: string | undefined): void {
+    if (!jwt) return
+    const { sub } = JSON.parse(new TextDecoder().decode(Buffer.from(jwt.split('.')[1] ?? '', 'base64url')))
+    if (sub !== undefined) this.#users.set(sha256(jwt), `the user ${JSON.stringify(sub)}`)
+  }
+
+  #busy(retryAfterMs: Millis): HalleyError {
+    this.#shares.counts.refused++
+    const message = 'this visitor has used up its share of the CPU of this node; nothing was done'
+    return new HalleyError('BUSY', message, { retryAfterMs })
+  }
+}
+
+/** A request that may begin. */
+interface Ticket {
+  readonly call: Call
+  readonly visit: Visit
+  readonly paidMs: number
+  /** A JWT whose user is not known yet. */
+  readonly jwt: string | undefined
+}
+
+async function pause({ pauseReading }: Call, ms: Millis): Promise<void> {
+  const resume = ms > PAUSE_MS ? pauseReading?.() : undefined
+  await setTimeout(ms)
+  resume?.()
+}
