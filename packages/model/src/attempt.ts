@@ -3,6 +3,7 @@
 // (packages/order/src/objects/receipts.ts).
 import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
+import { FINGERPRINT_DIGITS } from './record/receipts.ts'
 import type { Attempt, Caller, ClientRequest, ClientResponse } from './request.ts'
 import { encodeMessage } from './wire/codec.ts'
 
@@ -29,6 +30,17 @@ export const OUT_OF_TURN: Failure = {
   code: 'PRECONDITION_FAILED',
   message:
     'the call has to follow another one, which is not known to have run. Send it again when that one is answered'
+}
+
+/** Whether the client says that an earlier attempt may have arrived. */
+export function isRetry(caller: Caller): caller is Caller & { readonly attempt: Attempt } {
+  return (caller.attempt?.elapsedMs ?? 0) > 0
+}
+
+/** Identifies the request in the receipt of a retry (record/receipts.ts). */
+export function fingerprintOf(caller: Caller, attempt: Attempt): number {
+  const [name = ''] = namesOfAttempt(caller, attempt)
+  return Number.parseInt(sha256(name).slice(0, FINGERPRINT_DIGITS), 16)
 }
 
 /**

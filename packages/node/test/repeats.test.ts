@@ -10,11 +10,14 @@ import {
   encodeValue,
   FORMS,
   NO_USAGE,
-  OUTCOME_UNKNOWN
+  OUTCOME_UNKNOWN,
+  RECEIPTS,
+  REMEMBERED_MS,
+  receiptsIn
 } from '@halley/model'
 import { Cluster } from '../../../test/support/cluster.ts'
 import { adapt } from '../src/older-peers.ts'
-import { REMEMBERED_MS, RememberedAnswers } from '../src/request/remembered-answers.ts'
+import { RememberedAnswers } from '../src/request/remembered-answers.ts'
 import { contextOf, told, values } from './words.ts'
 
 const ADD = { op: 'put', key: 'k', value: encodeValue(1) } as const
@@ -102,6 +105,18 @@ describe('a retry at the same coordinator', () => {
     const { cluster, retry, count } = counting()
     cluster.rest(100)
     assert.deepEqual([told(retry('D', ADD)), count()], ['ok', [1]])
+  })
+
+  it('is not carried out again if the disk failed after copies were sent', () => {
+    const { cluster, send } = counting()
+    const put = { ...ADD, key: 'plain' }
+    cluster.rest(100)
+    cluster.breakDisk('A')
+    send('D', put, { elapsedMs: 0 })
+    cluster.breakDisk('A', false)
+    const before = cluster.held('B', 'plain')
+    send('D', put, { elapsedMs: 10 })
+    assert.deepEqual(cluster.held('B', 'plain'), before)
   })
 
   it('of a get that changed nothing is answered afresh', () => {
@@ -252,6 +267,77 @@ describe('a request that names its predecessor', () => {
     const message = { type: 'request', id: 1, request: LOOK, caller } as const
     const sent = adapt('B', message, { lacks, reads: (peer, form) => !lacks(peer, form) })
     assert.partialDeepStrictEqual(sent, { code: 'PRECONDITION_FAILED' })
+  })
+})
+
+describe('a first attempt that its retry has overtaken', () => {
+  type Counting = ReturnType<typeof counting>
+  const DELETE = { op: 'delete', key: 'plain' } as const
+  const SET = { op: 'put', key: 'plain', value: encodeValue('set'), over: 'set' } as const
+  /** A is sure that it has missed nothing only a while after its start. */
+  const started = (): Counting => {
+    const given = counting()
+    given.cluster.rest(100)
+    return given
+  }
+  const overtake = ({ send }: Counting, request: ClientRequest, id = 'one') =>
+    send('B', request, { id, elapsedMs: 10 })
+  const faults: Record<string, (cluster: Cluster) => void> = {
+    'at the next coordinator': (cluster) => cluster.kill('A'),
+    'after a restart': (cluster) => cluster.restart('A'),
+    'at a new first home': (cluster) => cluster.placementChanged('DBCA')
+  }
+  for (const [name, fault] of Object.entries(faults)) {
+    it(`runs no handler again ${name}`, () => {
+      for (const request of [ADD, TAKE]) {
+        const given = started()
+        assert.equal(told(overtake(given, request)), 'ok')
+        fault(given.cluster)
+        assert.deepEqual([given.first('D', request), given.count()], [UNKNOWN, [1]])
+        assert.equal(told(given.send('D', request, { id: 'two', elapsedMs: 0 })), 'ok')
+      }
+    })
+
+    it(`removes no later write ${name}, whether or not the retry found an object`, () => {
+      for (const request of [DELETE, SET])
+        for (const exists of [true, false]) {
+          const given = started()
+          const { cluster } = given
+          if (exists) cluster.put('A', 'plain', 'earlier')
+          const answer = overtake(given, request)
+          assert.equal(answer.ok && 'dots' in answer && answer.dots.length, exists || request === SET ? 1 : 0)
+          cluster.put('A', 'plain', 'later', { over: 'set' })
+          fault(cluster)
+          assert.deepEqual(given.first('D', request), UNKNOWN)
+          assert.deepEqual(values(cluster.get('C', 'plain')), ['later'])
+        }
+    })
+  }
+
+  it('is recognized among the latest retries of the object, and the vector does not grow with them', () => {
+    const given = started()
+    for (let at = 0; at < 3 * RECEIPTS; at++) overtake(given, ADD, `${at}`)
+    given.cluster.kill('A')
+    for (let at = 2 * RECEIPTS; at < 3 * RECEIPTS; at++)
+      assert.deepEqual(given.send('D', ADD, { id: `${at}`, elapsedMs: 0 }), UNKNOWN)
+    assert.equal(Object.keys(given.cluster.held('B', 'k').context).length, RECEIPTS + 1)
+  })
+
+  it('leaves its id free after ten minutes, and its place to the next receipt', () => {
+    const given = started()
+    overtake(given, ADD)
+    given.cluster.rest(REMEMBERED_MS + 80_000)
+    given.cluster.request('A', ADD)
+    given.cluster.restart('A')
+    given.cluster.rest(70_000)
+    assert.equal(told(given.first('D', ADD)), 'ok')
+    assert.equal(told(overtake(given, ADD, 'two')), 'ok')
+    assert.equal(receiptsIn(given.cluster.held('B', 'k').context).length, 1)
+  })
+
+  it('gives the retry the context that a get gives', () => {
+    const given = started()
+    assert.deepEqual(contextOf(overtake(given, SET)), contextOf(given.cluster.get('C', 'plain')))
   })
 })
 

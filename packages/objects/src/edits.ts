@@ -10,6 +10,7 @@ import {
   type Millis,
   type ObjectRecord,
   packLocal,
+  receiptsIn,
   type Sibling,
   sameDot,
   type Ticks,
@@ -51,7 +52,10 @@ export function mergeEdit({ made }: EventContext, sibling: Sibling): Edit | unde
 }
 
 /** The tombstone of a deleted version. */
-export function tombstone(now: Millis, { quorum, born, owner }: Sibling): Content {
+export function tombstone(
+  now: Millis,
+  { quorum, born, owner }: Pick<Sibling, 'quorum' | 'born' | 'owner'>
+): Content {
   return {
     kind: 'tombstone',
     state: new Uint8Array(0),
@@ -89,7 +93,7 @@ export function packedLocal(
 }
 
 /**
- * The context that a client may pass on after its write: what it knew, and what it has written.
+ * The context that a client may pass on after its write: what it knew, what it has written, and the receipts, which name no versions.
  *
  * A version vector cannot name one write of a node without all its earlier writes, so it might cover a version that the client has never
  * seen. Then the context is only what the client knew before. The next put may make a needless sibling, but never loses a version.
@@ -103,5 +107,5 @@ export function contextAfter(
   const unseen = record.siblings.some(
     ({ dot }) => covers(context, dot) && !covers(known, dot) && !dots.some((made) => sameDot(made, dot))
   )
-  return unseen ? known : context
+  return receiptsIn(record.context).reduce(withDot, unseen ? known : context)
 }

@@ -6,7 +6,10 @@ import {
   type Edit,
   EMPTY_VECTOR,
   type Failure,
+  fingerprintOf,
   isOrdered,
+  isRetry,
+  nextReceipt,
   type ObjectRecord,
   sameDot
 } from '@halley/model'
@@ -63,7 +66,9 @@ export function needsPermission(
 
 /** The next step of an event at its object. */
 export function nextStep(ctx: EventContext): Step {
-  const step = isOrdered(ctx.request.key) ? orderedStep(ctx, replicatedStep) : replicatedStep(ctx)
+  const step = isOrdered(ctx.request.key)
+    ? orderedStep(ctx, replicatedStep)
+    : withReceipt(replicatedStep(ctx), ctx)
   const edits = step.do === 'commit' ? step.edits : []
   const failure = edits.map(({ content }) => timersFull(content?.timers)).find((found) => found !== undefined)
   if (failure !== undefined) return { do: 'fail', failure, violation: failure }
@@ -73,6 +78,14 @@ export function nextStep(ctx: EventContext): Step {
 function replicatedStep(ctx: EventContext): Step {
   const step = stepOf(ctx)
   return step.do === 'commit' ? withOwnReplication(step, ctx) : step
+}
+
+/** The write of a retry leaves a receipt, so that an attempt which it has overtaken is not carried out (model/src/record/receipts.ts). */
+function withReceipt(step: Step, { caller, record, now }: EventContext): Step {
+  if (step.do !== 'commit' || !isRetry(caller)) return step
+  const receipt = nextReceipt(record, fingerprintOf(caller, caller.attempt), now)
+  if (receipt === undefined) return step
+  return { ...step, edits: step.edits.map((edit, at) => (at === 0 ? { ...edit, receipt } : edit)) }
 }
 
 /** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */

@@ -337,7 +337,10 @@ export class Objects {
     const fail = (writer: Turn): void => {
       // No other coordinator repeats a write that had permission, so the client is told that its write may still become visible.
       const isUncertain = mayBeVisible && writer.permitted === true
-      this.#end(writer, { ok: false, failure: isUncertain ? uncertainWrite(failure) : failure }, true)
+      const told = mayBeVisible
+        ? { ...failure, details: { ...failure.details, outcome: 'unknown' } }
+        : failure
+      this.#end(writer, { ok: false, failure: isUncertain ? uncertainWrite(failure) : told }, true)
     }
     const shared = this.#takeWritten(id)
     if (shared === undefined) return fail(turn)

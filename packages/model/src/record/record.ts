@@ -96,6 +96,8 @@ export const EMPTY_RECORD: ObjectRecord = Object.freeze({
 export interface Edit {
   readonly supersedes: readonly Dot[]
   readonly content?: Content
+  /** For the write of a retry: the entry that it leaves in the vector (receipts.ts). */
+  readonly receipt?: Dot
 }
 
 /** Merges two records: the result knows every write that either of them knows. */
@@ -170,6 +172,10 @@ export function applyEdits(
       if (isSuperseded) touched.add(dot.actor)
       return !isSuperseded
     })
+    if (edit.receipt !== undefined) {
+      context = withDot(context, edit.receipt)
+      touched.add(edit.receipt.actor)
+    }
     if (edit.content === undefined) continue
     const dot = nextDot({ context, siblings }, actor)
     context = withDot(context, dot)

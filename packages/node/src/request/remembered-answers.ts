@@ -3,10 +3,14 @@
 //
 // When the memory is full, the sources (client addresses) that use most of it lose their oldest answers. So a client that floods the node
 // evicts its own answers, and not those of others.
-import { type ClientResponse, decodeMessage, encodeMessage, type Message, type Millis } from '@halley/model'
-
-/** Answers are kept for this long. A signature is accepted for as long: from five minutes before its time to five minutes after. */
-export const REMEMBERED_MS = 600_000
+import {
+  type ClientResponse,
+  decodeMessage,
+  encodeMessage,
+  type Message,
+  type Millis,
+  REMEMBERED_MS
+} from '@halley/model'
 
 /** Room for about 25,000 answers to writes. */
 const MAX_BYTES = 16 * 1024 * 1024

@@ -11,6 +11,9 @@
 // attempt was sent. It is in doubt if this node is not the first of the key's nodes, or if since then this node has started, was paused,
 // has lost a peer or has dropped an answer, or another node has written the object.
 //
+// A retry may also overtake its first attempt, which then arrives late, and perhaps at another coordinator. So the write of a retry leaves
+// a receipt in the record (model/src/record/receipts.ts). Any attempt that finds its own receipt fails with OUTCOME_UNKNOWN.
+//
 // A get is remembered only if it changed something or called another object, so plain gets take no memory. The call of a
 // method is also remembered unless it is known to be a first attempt: clients pipeline such calls (`Attempt.after`), and a
 // retry must not run after later ones.
@@ -27,8 +30,11 @@ import {
   FAILURES,
   type Failure,
   type FailureCode,
+  fingerprintOf,
+  fingerprintsIn,
   idReused,
   isEmptyRecord,
+  isReceipt,
   type Millis,
   mayTakeEffect,
   type NodeId,
@@ -37,6 +43,7 @@ import {
   type ObjectRecord,
   OUT_OF_TURN,
   OUTCOME_UNKNOWN,
+  REMEMBERED_MS,
   REPLY_LOST,
   type ReadObject,
   sourceOf,
@@ -92,7 +99,7 @@ const CLOCK_SKEW_MS = 60_000
 /** After a pause, the node receives its whole backlog within this time. */
 export const BACKLOG_MS = 5_000
 
-/** Failures of a write that has stored nothing. */
+/** Failures of a write that has stored nothing, unless they say that its outcome is unknown. */
 const NOTHING_STORED: ReadonlySet<string> = new Set(['STORAGE_FAILED', 'STORAGE_EXCEEDED'])
 
 export class Repeats {
@@ -162,12 +169,20 @@ export class Repeats {
   /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
   read(turn: number, object: Read, now: Millis): Failure | undefined {
     const entry = this.#byTurn.get(turn)
-    if (entry !== undefined && 'conditions' in entry.request)
-      entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
-    if (entry?.firstSentAt === undefined || !this.#isInDoubt(entry.firstSentAt, object, now)) return undefined
+    if (entry === undefined) return undefined
+    if (this.#wasOvertaken(entry, object.record, now)) return this.#outcomeUnknown()
+    if ('conditions' in entry.request) entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
+    if (entry.firstSentAt === undefined || !this.#isInDoubt(entry.firstSentAt, object, now)) return undefined
     if (entry.request.op === 'get') entry.doubt = 'reads'
     else if (!isIdempotent(entry.request, object.record)) return this.#outcomeUnknown()
     return undefined
+  }
+
+  // This node remembers the retries that it has run itself. So if no other one has written lately, a match is a coincidence.
+  #wasOvertaken({ caller, attempt }: OpenRequest, record: ObjectRecord, now: Millis): boolean {
+    const fingerprints = fingerprintsIn(record, this.#init.wall())
+    if (fingerprints.length === 0 || !this.#hasOtherWriter(record, now - REMEMBERED_MS, now)) return false
+    return fingerprints.includes(fingerprintOf(caller, attempt))
   }
 
   #isInDoubt(firstSentAt: Millis, { record, list }: Read, now: Millis): boolean {
@@ -179,7 +194,7 @@ export class Repeats {
   #hasOtherWriter(record: ObjectRecord, time: Millis, now: Millis): boolean {
     const since = this.#init.wall() - (now - time) - CLOCK_SKEW_MS
     return Object.entries(record.times ?? {}).some(
-      ([actor, second]) => second * 1_000 >= since && !this.#init.isOwnActor(actor)
+      ([actor, second]) => second * 1_000 >= since && !isReceipt(actor) && !this.#init.isOwnActor(actor)
     )
   }
 
@@ -241,7 +256,7 @@ function isFinal(
   if (code === 'STORAGE_EXCEEDED' && isRetry) return true
   // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
   if (code === 'PRECONDITION_FAILED' && !isRetry && sawOtherWriter) return false
-  if (NOTHING_STORED.has(code)) return false
+  if (NOTHING_STORED.has(code)) return !response.ok && response.failure.details?.outcome !== undefined
   if (effect === 'write') return true
   if (request.op === 'get') {
     const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')

@@ -3,8 +3,8 @@
 // may write for one put, are deleted together.
 //
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
-import { covers, type DeleteRequest, type Sibling } from '@halley/model'
-import { contextAfter, dotsOf, tombstone } from '../edits.ts'
+import { covers, type DeleteRequest, type Edit, isOrdered, isRetry, type Sibling } from '@halley/model'
+import { contextAfter, dotsOf, newIncarnation, tombstone } from '../edits.ts'
 import { type Answer, type EventContext, handles, invoke, localChange, refused, type Step } from '../step.ts'
 import { answerOf } from './put.ts'
 
@@ -35,12 +35,25 @@ export function deleteStep(ctx: EventContext<DeleteRequest>): Step {
 
   const supersedes = targets.flatMap((sibling) => dotsOf(ctx, sibling))
   const edits =
-    targets.length === 0 ? [] : [{ supersedes, content: tombstone(ctx.now, targets[0] as Sibling) }]
+    targets.length === 0
+      ? editsOfAbsent(ctx)
+      : [{ supersedes, content: tombstone(ctx.now, targets[0] as Sibling) }]
   const known = context ?? record.context
   const answer: Answer = (after, dots) => ({
     context: contextAfter(known, after, dots),
-    dots,
+    dots: targets.length === 0 ? [] : dots,
     ...answerOf(outcomes)
   })
   return { do: 'commit', edits, ...localChange(ctx), quorum: ctx.quorum, answer }
+}
+
+/**
+ * There is nothing to delete. A retry without a context still writes a tombstone, to carry its receipt. Otherwise the attempt that it has
+ * overtaken could delete an object that is put later.
+ */
+function editsOfAbsent(ctx: EventContext<DeleteRequest>): Edit[] {
+  const { request, caller, record, now } = ctx
+  if (!isRetry(caller) || request.context !== undefined || isOrdered(request.key)) return []
+  const last = record.siblings.at(-1) ?? { born: newIncarnation(ctx), owner: caller.id }
+  return [{ supersedes: record.siblings.map(({ dot }) => dot), content: tombstone(now, last) }]
 }

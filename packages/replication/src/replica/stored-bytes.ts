@@ -47,11 +47,14 @@ export const NO_GROWTH: Growth = new Map()
 /**
  * The growth that an object's own event causes when `change` turns `before` into `after`. Versions from other homes that arrive with the
  * change do not count, so `after` is compared with the copy as if they had arrived earlier. A change without edits causes no growth. Nor
- * does a deletion, which must always be possible, even if its tombstone becomes a sibling of versions that arrived meanwhile.
+ * does a deletion, which must always be possible, even if its tombstone becomes a sibling of versions that arrived meanwhile. A
+ * tombstone that supersedes nothing does count: any client can have one written for any key, by retrying a delete.
  */
 function growthOf(change: Change, before: Copy, after: Copy): Growth {
   const { record: base, edits = [], local, replacement } = change
-  const isDeletion = edits.length > 0 && edits.every(({ content }) => content?.kind !== 'value')
+  const isDeletion =
+    edits.length > 0 &&
+    edits.every(({ content, supersedes }) => content?.kind !== 'value' && supersedes.length > 0)
   if (isDeletion || (edits.length === 0 && local === undefined && replacement === undefined)) return NO_GROWTH
   return difference(
     { ...before, record: base === undefined ? before.record : merge(before.record, base) },
