@@ -105,6 +105,24 @@ describe('routing a request', () => {
     `)
   })
 
+  it('a refusal becomes a timeout if an earlier coordinator may write without permission', () => {
+    scenario(`
+      > request 5 plain k
+        locate k
+      > located k BCDA
+        to B: request 1 put k
+      > request 6 put k
+        to B: request 2 put k
+      > lost B
+        to C: request 3 put k
+        to C: request 4 put k
+      > from C response 3 BUSY
+        answer 5: TIMEOUT
+      > from C response 4 BUSY
+        answer 6: BUSY
+    `)
+  })
+
   it('if a coordinator names the node that decides about conditions, that node is asked again, once', () => {
     scenario(`
       > request 5 put k

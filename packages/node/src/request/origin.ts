@@ -9,6 +9,9 @@
 //
 // A coordinator that is late gets a ping. If it does not answer that either, the next one is asked long before the request times out.
 // In the state `permitted`, the origin waits for its coordinator and asks no other (permission.ts).
+//
+// A coordinator that the origin has left behind may still make a write that needs no permission. A refusal by the next one then becomes a
+// TIMEOUT, because a refusal tells the client that nothing was written.
 import {
   type Caller,
   type Cancel,
@@ -27,6 +30,7 @@ import {
 import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
 import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
 import { declinedHint, type KeyHints } from './key-hints.ts'
+import { mayWriteUnasked } from './permission.ts'
 import { type OriginView, type Progress, plan, type Way } from './plan.ts'
 import { aged, BACKLOG_MS } from './repeats.ts'
 
@@ -61,6 +65,8 @@ interface Route extends Progress {
   triedDirect: boolean
   readonly tried: Set<NodeId>
   wasRedirected: boolean
+  /** A node that was asked earlier fell silent, or its disk failed after it may have sent copies. */
+  mayHaveRun: boolean
   /** How often permission was granted. It is counted apart from `state`, for assertions. */
   grants: number
   readonly cancelTimeout: Cancel
@@ -85,6 +91,16 @@ const NODE_FAILURES: ReadonlySet<string> = new Set([
 
 /** Failures of the direct way that might not recur at the coordinator. Nothing was written. A handler that throws would throw there too. */
 const DIRECT_FAILURES: ReadonlySet<string> = new Set([...NODE_FAILURES, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
+
+/** Failures that do not promise the client that nothing was written. */
+const INCONCLUSIVE: ReadonlySet<string> = new Set([
+  ...NODE_FAILURES,
+  'TIMEOUT',
+  'NO_REPLICA',
+  'READ_QUORUM_UNMET',
+  'WRITE_QUORUM_UNMET',
+  'CONTEXT_AHEAD'
+])
 
 const ABANDONED: Failure = {
   code: 'TIMEOUT',
@@ -142,6 +158,7 @@ export class Origin {
       triedDirect: false,
       tried: new Set(),
       wasRedirected: false,
+      mayHaveRun: false,
       grants: 0,
       cancelTimeout: this.#deadlines.set(until, 'request times out', { id, what: 'timeout' }),
       cancelPing: () => {}
@@ -303,8 +320,10 @@ export class Origin {
   answered(id: number, by: NodeId, response: ClientResponse): void {
     const route = this.#routes.get(id)
     if (route?.asked !== by) return
-    if (response.ok || route.state === 'permitted') return this.#finish(route, response)
+    if (response.ok) return this.#finish(route, response)
     const { failure } = response
+    if (route.state === 'permitted') return this.#refused(route, failure)
+    if (failure.code === 'STORAGE_FAILED') route.mayHaveRun = true
     if (route.state === 'direct' && DIRECT_FAILURES.has(failure.code)) {
       if (failure.code === HEDGE_DECLINED)
         this.#init.hints.set(route.request.key, declinedHint(route.request))
@@ -320,13 +339,23 @@ export class Origin {
       return this.#tryNext(route, { failure, redirect: decider })
     }
     if (NODE_FAILURES.has(failure.code)) this.#tryNext(route, { failure })
-    else this.#finish(route, response)
+    else this.#refused(route, failure)
+  }
+
+  #refused(route: Route, failure: Failure): void {
+    const isOpen = route.mayHaveRun && mayWriteUnasked(route.request) && !INCONCLUSIVE.has(failure.code)
+    if (!isOpen) return this.#fail(route, failure)
+    const message = `one coordinator failed, and may or may not have made the write; the next one refused it with ${failure.code}`
+    this.#fail(route, { code: 'TIMEOUT', message })
   }
 
   /** The coordinator was lost, or its time is up. */
   #unanswered(route: Route, by: NodeId): void {
     if (route.asked !== by) return
-    if (route.state !== 'permitted') return this.#tryNext(route, {})
+    if (route.state !== 'permitted') {
+      route.mayHaveRun = true
+      return this.#tryNext(route, {})
+    }
     if (this.#init.now() >= route.until) return this.#timeOut(route)
     const message = 'the coordinator was lost while it wrote; the write may or may not have been made'
     this.#fail(route, { code: 'TIMEOUT', message })

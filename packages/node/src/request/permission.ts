@@ -21,22 +21,31 @@ import {
   type Key,
   type Message,
   type MessageId,
+  type Millis,
   type NodeId,
   TransitMap
 } from '@halley/model'
 import type { Objects } from '@halley/objects'
-import type { Replication } from '@halley/replication'
+import type { Replication, ReplicationOptions } from '@halley/replication'
 import type { Hint, KeyHints } from './key-hints.ts'
-import type { OriginInit } from './origin.ts'
 
 /** Whose request a coordinator works on: its own client's, or a peer's, which may have sent its versions of the object along. */
 export type Requester =
   | { readonly client: number }
   | { readonly peer: NodeId; readonly rpc: MessageId; readonly knows?: CausalHistory | undefined }
 
+/** Whether a coordinator may make the request's write without permission, depending on the object that it finds. */
+export function mayWriteUnasked(request: ClientRequest): boolean {
+  if ('conditions' in request) return false
+  if (request.op === 'put') return request.code === undefined || request.restored !== undefined
+  return request.op === 'delete' && request.context !== undefined
+}
+
 // ── the messages ──
 
-export interface PermissionLink extends Pick<OriginInit, 'options' | 'now'> {
+export interface PermissionLink {
+  readonly options: ReplicationOptions
+  readonly now: () => Millis
   readonly replication: Pick<Replication, 'shared' | 'counts'>
   /** Asks this node's own origin. */
   readonly permits: (client: number) => boolean
