@@ -1,6 +1,6 @@
 // Guards against clock skew. A node whose clock is wrong cannot tell whether an object has expired or a timer is due. It refuses such
 // events, so that another coordinator takes them.
-import type { Edit, Failure, Millis, ObjectRecord } from '@halley/model'
+import type { Content, Edit, Failure, Millis, ObjectRecord } from '@halley/model'
 import type { TurnRequest } from './turn-request.ts'
 
 /**
@@ -16,14 +16,18 @@ export function clockFailure(
   const isTimed =
     request.op === 'tick' ||
     (request.op === 'put' && request.expiresAt !== undefined) ||
-    siblings.some(({ expiresAt }) => expiresAt !== undefined)
+    siblings.some(dependsOnTime)
   return aheadMs === 0 || !isTimed ? undefined : failure(aheadMs)
 }
 
-/** The same for an event in which the object gives itself a lifetime. */
+/** The same for an event in which the object gets a lifetime or a timer from its code. */
 export function lifetimeFailure(aheadMs: Millis, edits: readonly Edit[]): Failure | undefined {
-  const isTimed = edits.some(({ content }) => content?.expiresAt !== undefined)
+  const isTimed = edits.some(({ content }) => content !== undefined && dependsOnTime(content))
   return aheadMs === 0 || !isTimed ? undefined : failure(aheadMs)
+}
+
+function dependsOnTime({ expiresAt, timers }: Content): boolean {
+  return expiresAt !== undefined || timers !== undefined
 }
 
 function failure(aheadMs: Millis): Failure {

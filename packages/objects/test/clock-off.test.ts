@@ -21,6 +21,15 @@ describe('with a wrong clock, a coordinator', () => {
       'CLOCK_OFF'
     )
   })
+  it('sets no timer, and leaves objects with timers to others', () => {
+    const timers = [{ name: 'beat', due: 5, on: 'primary' }] as const
+    const ticking = { siblings: plain.siblings.map((sibling) => ({ ...sibling, timers })) }
+    assert.equal(clockFailure(HOUR, put, ticking)?.code, 'CLOCK_OFF')
+    assert.equal(
+      lifetimeFailure(HOUR, [{ supersedes: [], content: { ...content, timers } }])?.code,
+      'CLOCK_OFF'
+    )
+  })
   it('does all else', () => {
     assert.equal(clockFailure(HOUR, put, plain), undefined)
     assert.equal(clockFailure(HOUR, { op: 'get', key: 'k' }, plain), undefined)
