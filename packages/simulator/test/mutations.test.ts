@@ -11,7 +11,7 @@ import { MUTATIONS } from './mutations/table.ts'
 const QUICK: Readonly<Record<string, number | string>> = {
   'lets a handler have side effects on the direct way': 1,
   'does not look for retries among the requests of its own clients': 1,
-  'accepts a checked get although the second home knows more': 8,
+  'accepts a checked get although the second home knows more': 'checked-while-a-home-was-ahead.txt',
   'sends an empty copy along with a get': 1,
   'asks another coordinator although one has permission to write': 3,
   'continues a handler before all its answers have come': 18,
@@ -24,6 +24,8 @@ const QUICK: Readonly<Record<string, number | string>> = {
   'answers a context that covers what the client has not seen': 1,
   'uses a dot twice': 1,
   'forgets the answers that it keeps for retries': 1,
+  'carries out an attempt although it finds the receipt of its retry': 'overtaken-across-a-restart.txt',
+  'passes a refusal on although an earlier coordinator may write': 53,
   'shows values that have expired': 10,
   'takes the entries of another node without checking their signatures': 3,
   'merges the version vectors of owned keys': 1,

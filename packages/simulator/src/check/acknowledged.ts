@@ -4,14 +4,17 @@
 // has superseded it. Only two kinds of writes may supersede it, since a client that never saw a version cannot have meant to replace it:
 //
 // - a put or delete whose context (the versions that its client had seen) covers it;
-// - a delete without a context that had not finished when the put began. That includes a first attempt which its retry has overtaken.
+// - a delete without a context that had not finished when the put began. An attempt that its retry has overtaken counts only if its
+//   coordinator could not find the retry's receipt (once.ts).
+//
+// A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node that may end lifetimes.
 //
 // A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies.
 import type { Dot, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'
 import { Holders } from './holders.ts'
-import { overtaken } from './once.ts'
+import { missesReceipt, type Overtaken, overtaken } from './once.ts'
 import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { TagHistory, tagOf } from './tags.ts'
 import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
@@ -40,7 +43,7 @@ class WriteSafety {
   readonly tags: TagHistory
   readonly #story: Story
   readonly #plan: Plan
-  readonly #overtaken: readonly Operation[]
+  readonly #overtaken: readonly Overtaken[]
   readonly #safe = new Map<string, boolean>()
   /** All operations of a key. Any of them may have superseded another one. */
   readonly #writes = new Map<string, Operation[]>()
@@ -69,15 +72,19 @@ class WriteSafety {
     this.#safe.set(name, false)
     const safe =
       this.tags.isReadable(key, tag) ||
-      this.#mayHaveExpired(operation) ||
+      this.#hasLivedOut(operation, tag) ||
       (this.#writes.get(key) ?? []).some((by) => this.#supersedes(by, operation, dot))
     this.#safe.set(name, safe)
     return safe
   }
 
-  #mayHaveExpired({ request }: Operation): boolean {
-    const expiresAt = request.op === 'put' ? request.expiresAt : undefined
-    return expiresAt !== undefined && expiresAt <= this.#story.latestReading
+  #hasLivedOut(write: Operation, tag: string): boolean {
+    const { request } = write
+    if (request.op !== 'put' || request.expiresAt === undefined) return false
+    const { clocks, endedAt } = this.#story
+    // A version that was superseded within a shared commit has reached no disk.
+    const heldUntil = this.tags.heldUntil(request.key, tag) ?? endOf(write)
+    return request.expiresAt <= clocks.latestTrusted(Math.min(heldUntil, endedAt), this.#plan)
   }
 
   #supersedes(by: Operation, write: Operation, dot: Dot): boolean {
@@ -91,9 +98,9 @@ class WriteSafety {
     const program = this.#plan.keys.find((plan) => plan.key === key)?.program
     if (request.op === 'get') return program === 'once'
     if (request.op === 'delete') {
-      const meant = request.context === undefined ? this.#mayFollow(by, write) : covers(request.context)
+      const meant = request.context === undefined ? this.#mayFollow(by, write, dot) : covers(request.context)
       // If vectors drop entries, the tombstone may not cover the write any more.
-      return meant && (this.tags.wasBuried(key, dot) || forgetsWithin(EVER_MS, this.#plan))
+      return meant && (this.tags.burialOf(key, dot) !== undefined || forgetsWithin(EVER_MS, this.#plan))
     }
     if (request.op !== 'put' || (program !== undefined && COLLECTING.has(program))) return false
     if (request.context === undefined || !covers(request.context)) return false
@@ -109,9 +116,11 @@ class WriteSafety {
 
   // A failed delete may still take effect at any time. A successful one takes effect before its answer, and only once: even if it reached
   // two coordinators, only one of them had permission to delete without a context.
-  #mayFollow(by: Operation, write: Operation): boolean {
-    if (successOf(by) === undefined) return true
-    const attempts = [by, ...this.#overtaken.filter(({ id }) => id === by.id)]
-    return attempts.some((attempt) => endOf(attempt) >= write.askedAt)
+  #mayFollow(by: Operation, write: Operation, dot: Dot): boolean {
+    const success = successOf(by)
+    if (success === undefined || endOf(by) >= write.askedAt) return true
+    const late = this.#overtaken.find(({ first }) => first.id === by.id)
+    if (late === undefined || endOf(late.first) < write.askedAt) return false
+    return missesReceipt(this.tags.burialOf(write.request.key, dot) ?? {}, success.context, this.#plan)
   }
 }

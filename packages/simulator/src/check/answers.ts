@@ -1,13 +1,13 @@
 // Checks the answers to clients in a simulated run: each request gets exactly one, no request fails without a cause, and every value was
 // written by a client. Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
 
-import type { Dot } from '@halley/model'
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
-import { isCalm, refusesCopies } from '../plan/plan.ts'
+import { isCalm, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lacksQuorum, liveNodes, ringFoundedAt } from './homes.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
-import { TagHistory, tagOf, tagsIn } from './tags.ts'
+import { tagOf, tagsIn } from './tags.ts'
+import { hasClockJump } from './versions.ts'
 
 /** An answer may be this much later than the timeout, because the node's clock drifts and its disk takes a moment. */
 const SLACK_MS = 50
@@ -98,31 +98,11 @@ export const available: Checker = (story, plan) => {
     // until the overlay forgets them.
     const own = plan.world.node.quorum
     if (code === 'READ_QUORUM_UNMET' && Math.min(own.n - gone, live) < own.r) return []
+    // In an open network only homes may read copies. If the only home has a wrong clock, no node can serve what depends on the time.
+    const isUnserved =
+      plan.world.node.guardsCopies && quorumOf(plan, request.key).n === 1 && hasClockJump(plan)
+    if (code === 'READ_QUORUM_UNMET' && isUnserved) return []
     const message = `call ${call}, a ${request.op} of ${request.key} at ${node}, failed with ${code}, though nothing is wrong`
     return [{ check: 'available', message, at: first.at }]
-  })
-}
-
-/**
- * A put that was refused with PRECONDITION_FAILED has written nothing. The danger is a retry: a second coordinator must not refuse the put
- * because of the object that the same put has just created at the first one.
- *
- * When the client itself retries, two coordinators that do not see each other may each decide about one attempt (docs/client.md,
- * "Retries"). Then the refusal is wrong only if it names the put's own version.
- */
-export const conditions: Checker = (story) => {
-  const tags = new TagHistory(story)
-  const retried = new Set(story.operations.flatMap(({ id, isRetry }) => (isRetry ? [id] : [])))
-  return story.operations.flatMap(({ call, id, request, answers: [first] }): Violation[] => {
-    const tag = tagOf(request)
-    if (tag === undefined || first?.response.ok !== false) return []
-    if (first.response.failure.code !== 'PRECONDITION_FAILED') return []
-    const { message: refusal } = first.response.failure
-    const isNamed = ({ actor, counter }: Dot) =>
-      new RegExp(`${actor.slice(0, 8)}:${counter}\\b`).test(refusal)
-    const dots = tags.dotsOf(request.key, tag)
-    if (retried.has(id) ? !dots.some(isNamed) : dots.length === 0) return []
-    const message = `call ${call} was refused for its condition, and ${tag} was written all the same`
-    return [{ check: 'conditions', message, at: first.at }]
   })
 }

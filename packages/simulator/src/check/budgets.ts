@@ -3,21 +3,16 @@
 //
 // 1. When the first handler of an event begins, neither budget is exhausted.
 // 2. A crash does not clear an overdraft that an object has had for a while.
-// 3. A put that was refused for its budget has written nothing.
 //
 // The checker computes the budgets from what the trace says about each handler. It counts less than the nodes do: it leaves out penalties,
 // and the costs of state and source.
 import type { Millis, NodeId, Usage } from '@halley/model'
-import { isCalm, type Plan } from '../plan/plan.ts'
-import type { Checker, Story, Violation } from './story.ts'
-import { tagOf, tagsIn } from './tags.ts'
+import type { Checker, Violation } from './story.ts'
 
 const check = 'budgets'
 
-export const budgets: Checker = (story, plan) => [...overdrawn(story, plan), ...refusedAndStored(story, plan)]
-
 /** Handlers that ran although a budget was overdrawn. */
-function overdrawn({ only }: Story, { faults, world: { node: options } }: Plan): Violation[] {
+export const budgets: Checker = ({ only }, { faults, world: { node: options } }) => {
   const objectMicros = options.objectCpuMs * MS
   const nodeMicros = (options.handlerPercent / 100) * MS * MS
   const objects = new Budgets({ max: objectMicros, perMs: objectMicros / MINUTE_MS })
@@ -72,29 +67,6 @@ function accountOf({ node, key, event }: { node: NodeId; key: string; event: str
   return `${node} ${event === 'get'} ${key}`
 }
 
-const BUDGET_FAILURES: ReadonlySet<string> = new Set(['BUDGET_EXCEEDED', 'STORAGE_EXCEEDED'])
-
-/** In a run without faults, only one coordinator tries each put. So if the put was refused, no node may hold its value. */
-function refusedAndStored({ operations, stores }: Story, plan: Plan): Violation[] {
-  if (!isCalm(plan)) return []
-  const refused = new Map<string, number>()
-  for (const { request, call, answers, isRetry } of operations) {
-    // It may have overtaken an earlier attempt, which is still to come.
-    if (isRetry) continue
-    const tag = tagOf(request)
-    const response = answers[0]?.response
-    if (tag !== undefined && response?.ok === false && BUDGET_FAILURES.has(response.failure.code))
-      refused.set(tag, call)
-  }
-  if (refused.size === 0) return []
-  return stores.flatMap(({ node, key, record, at }): Violation[] => {
-    const tag = record.siblings.flatMap(({ state }) => tagsIn(state)).find((tag) => refused.has(tag))
-    if (tag === undefined) return []
-    const message = `${node} holds ${tag} under ${key}, though call ${refused.get(tag)} was refused for its budget`
-    return [{ check, message, at }]
-  })
-}
-
 /** Token buckets, by name. */
 class Budgets {
   readonly #max: number
@@ -125,7 +97,7 @@ class Budgets {
 }
 
 /** After these faults, a disk may lack overdrafts. */
-const LOSES_OVERDRAFTS: ReadonlySet<string> = new Set(['full-disk', 'broken-disk', 'restore'])
+const LOSES_OVERDRAFTS: ReadonlySet<string> = new Set(['full-disk', 'broken-disk', 'restore', 'wipe'])
 
 /** An overdraft is on the disk after this time. */
 const WRITTEN_MS = 3_000

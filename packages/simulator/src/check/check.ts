@@ -3,7 +3,7 @@
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { acknowledged } from './acknowledged.ts'
-import { answers, available, conditions, genuine } from './answers.ts'
+import { answers, available, genuine } from './answers.ts'
 import { budgets } from './budgets.ts'
 import { buried } from './buried.ts'
 import { causality } from './causality.ts'
@@ -20,6 +20,7 @@ import { leftovers } from './leftovers.ts'
 import { once } from './once.ts'
 import { late, permission, serial } from './permission.ts'
 import { proofs } from './proofs.ts'
+import { refusals } from './refusals.ts'
 import { residue } from './residue.ts'
 import { ring } from './ring.ts'
 import { full, room } from './room.ts'
@@ -55,7 +56,7 @@ const CHECKERS: readonly Checker[] = [
   permission,
   late,
   single,
-  conditions,
+  refusals,
   acknowledged,
   buried,
   expiry,

@@ -17,12 +17,13 @@ import { unlessPurgeable, versionsOf } from './versions.ts'
  * One exception: with R = 1 a get reads one home only, so a damaged copy at another home may be unnoticed. It is not compared.
  */
 export const convergence: Checker = (story, plan) => {
+  const now = story.clocks.latest(story.endedAt)
   return plan.keys.flatMap(({ key }): Violation[] => {
     const isRead = (node: string): boolean =>
       quorumOf(plan, key).r > 1 || !story.damages.has(`${node} ${key}`)
     const copies = homesOf(story, plan, key)
       .filter(isRead)
-      .map((node) => ({ node, record: unlessPurgeable(story.held.get(key)?.get(node), plan) }))
+      .map((node) => ({ node, record: unlessPurgeable(story.held.get(key)?.get(node), plan, now) }))
     if (new Set(copies.map(({ record }) => versionsOf(record))).size <= 1) return []
     const shown = copies.map(({ node, record }) => `${node} ${showRecord(record)}`).join('; ')
     return [{ check: 'convergence', message: `the homes of ${key} differ: ${shown}` }]
@@ -39,6 +40,7 @@ export const healing: Checker = (story, plan) => {
   const live = liveNodes(story)
   const promised = promisedWhenHealed(story, plan)
   const healedAt = story.events.find((event) => event.type === 'phase' && event.name === 'reading')?.at ?? 0
+  const now = story.clocks.latest(healedAt)
   // A copy whose lease has ended is dropped by the second background sweep after that.
   const sweptMs = 3 * plan.world.node.sweepEveryMs + SWEEP_MS
   return plan.keys.flatMap(({ key }): Violation[] => {
@@ -46,12 +48,12 @@ export const healing: Checker = (story, plan) => {
     if (live.some((node) => damages.has(`${node} ${key}`))) return []
     const copies = disks.get(key) ?? new Map<NodeId, ObjectRecord>()
     const homes = homesOf(story, plan, key)
-    const held = homes.map((node) => ({ node, record: unlessPurgeable(copies.get(node), plan) }))
+    const held = homes.map((node) => ({ node, record: unlessPurgeable(copies.get(node), plan, now) }))
     const check = 'healing'
     const shown = held.map(({ node, record }) => `${node} ${showRecord(record)}`).join('; ')
     if (new Set(held.map(({ record }) => versionsOf(record))).size > 1)
       return [{ check, message: `the homes of ${key} differ though all is well: ${shown}` }]
-    const holds = (node: NodeId): boolean => unlessPurgeable(copies.get(node), plan).siblings.length > 0
+    const holds = (node: NodeId): boolean => unlessPurgeable(copies.get(node), plan, now).siblings.length > 0
     const isLeased = (node: NodeId): boolean => promised(node, key) + sweptMs > healedAt
     const left = live.filter((node) => !homes.includes(node) && holds(node) && !isLeased(node))
     if (left.length === 0) return []

@@ -2,12 +2,16 @@
 // clients have sent.
 import { decodeValue } from '@halley/model'
 import { VISITS } from '../plan/draw/counting.ts'
-import { overtaken } from './once.ts'
+import { missesReceipt, overtaken } from './once.ts'
 import { type Checker, successOf } from './story.ts'
 
-export const counted: Checker = (story) => {
-  // A first attempt that its retry has overtaken may count as well (once.ts).
-  const gets = [...story.operations, ...overtaken(story)].filter(
+export const counted: Checker = (story, plan) => {
+  // A first attempt that its retry has overtaken may count as well, unless it has found the receipt (once.ts).
+  const late = overtaken(story).flatMap(({ first, retry }) => {
+    const [again, written] = [successOf(first)?.context ?? {}, successOf(retry)?.context]
+    return written === undefined || missesReceipt(again, written, plan) ? [first] : []
+  })
+  const gets = [...story.operations, ...late].filter(
     ({ request }) => request.key === VISITS && request.op === 'get'
   )
   return gets.flatMap((operation) => {

@@ -124,7 +124,7 @@ class HintTracker {
       const kept = this.#keptCopies.get(`${name} ${home}`)
       this.#keptCopies.delete(`${name} ${home}`)
       if (kept === undefined || this.#isOld(node, key, kept, at)) continue
-      if (this.#isWhereItBelongs(node, key, home, kept.context)) continue
+      if (this.#isWhereItBelongs(node, key, home, kept.context, at)) continue
       const message = `${node} drops its hint of ${key} for ${home}, which does not have the copy`
       this.violations.push({ check: 'hints', message, at })
     }
@@ -145,9 +145,13 @@ class HintTracker {
     return isOld(kept) || isOld(this.#disks.get(`${node} ${key}`) ?? EMPTY)
   }
 
-  #isWhereItBelongs(node: NodeId, key: Key, home: NodeId, vector: VersionVector): boolean {
+  #isWhereItBelongs(node: NodeId, key: Key, home: NodeId, vector: VersionVector, at: Millis): boolean {
     // Copies that were deleted or have expired long ago need no home. A damaged copy cannot be delivered.
-    const { context } = unlessPurgeable(this.#disks.get(`${node} ${key}`), this.#plan)
+    const { context } = unlessPurgeable(
+      this.#disks.get(`${node} ${key}`),
+      this.#plan,
+      this.#story.clocks.latest(at)
+    )
     if (knowsAll(NOTHING, context)) return true
     if (this.#story.damages.has(`${node} ${key}`) || this.#has(home, key, vector)) return true
     const { n } = quorumOf(this.#plan, key)

@@ -46,7 +46,7 @@ export const leftovers: Checker = (story, plan) => {
     if (event.type !== 'stored') continue
     const { node, key, record, at, askedAt } = event
     const name = `${node} ${key}`
-    const before = unlessPurgeable(disks.get(name), plan)
+    const held = disks.get(name)
     if (record !== undefined) {
       disks.set(name, record)
       const records = stored.get(key)
@@ -55,6 +55,7 @@ export const leftovers: Checker = (story, plan) => {
     }
     if (event.forgotten !== true) continue
     disks.delete(name)
+    const before = unlessPurgeable(held, plan, story.clocks.latest(at))
     const known = lists.get(name)?.findLast((located) => located.at <= askedAt)?.list ?? []
     const homes = known.slice(0, quorumOf(plan, key).n)
     if (homes.includes(node) || damages.has(name)) continue

@@ -2,9 +2,18 @@
 // "Retries").
 //
 // The test object is the ledger (world/programs.ts). It counts how often each call has changed it, and names the call that made each
-// version. As the manual says, a call may still run twice in two cases: two coordinators do not see each other's write, or a retry
-// overtakes its own first attempt.
-import { decodeValue, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
+// version. As the manual says, a call may still run twice if two coordinators do not see each other's write. That includes an attempt
+// that its retry has overtaken, if it does not find the retry's receipt.
+import {
+  compareDots,
+  decodeValue,
+  type Millis,
+  type NodeId,
+  type ObjectRecord,
+  REMEMBERED_MS,
+  receiptsIn,
+  type VersionVector
+} from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
 import type { Plan } from '../plan/plan.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
@@ -14,36 +23,57 @@ import { maxClockSkew, mayResurrect, nameOf } from './versions.ts'
 
 export const once: Checker = (story, plan) => [...ledgerRuns(story, plan), ...blindDeletes(story)]
 
-/**
- * First attempts that were still in flight when their retry was sent, and whose coordinator may not remember the retry: it is another node,
- * or has restarted since.
- */
-export function overtaken({ byCall, starts }: Story): Operation[] {
+/** A first attempt that was still in flight when the last retry of its call was sent. */
+export interface Overtaken {
+  readonly first: Operation
+  readonly retry: Operation
+}
+
+/** Overtaken attempts whose coordinator may not remember the retry: it is another node, or has restarted since. */
+export function overtaken({ byCall, starts }: Story): Overtaken[] {
   const attempts = [...byCall.values()].filter(({ id }) => id !== undefined)
-  return attempts.filter((first) => {
-    if (first.isRetry) return false
+  return [...Map.groupBy(attempts, ({ id }) => id).values()].flatMap(([first, ...retries]): Overtaken[] => {
+    const retry = retries.at(-1)
+    if (first === undefined || retry === undefined) return []
     const endedAt = endOf(first)
     const servedBy = successOf(first)?.coordinator
-    return attempts.some(
-      (retry) =>
-        retry.id === first.id &&
-        retry.isRetry &&
-        retry.askedAt < endedAt &&
-        (servedBy === undefined ||
-          servedBy !== successOf(retry)?.coordinator ||
-          starts.some(({ node, at }) => node === servedBy && at > retry.askedAt && at < endedAt))
-    )
+    const sentAt = (retries[0] as Operation).askedAt
+    const isRemembered =
+      servedBy !== undefined &&
+      servedBy === successOf(retry)?.coordinator &&
+      !starts.some(({ node, at }) => node === servedBy && at > sentAt && at < endedAt)
+    return sentAt < endedAt && !isRemembered ? [{ first, retry }] : []
   })
+}
+
+/**
+ * Whether an overtaken attempt that wrote a record with `vector` could not find the receipt of its retry. Its coordinator had not seen the
+ * retry's write, or later receipts had displaced this one, or it had lapsed by a wrong clock. A retry that leaves no receipt is no excuse.
+ *
+ * @param written the vector that the retry wrote, whose latest receipt is its own
+ */
+export function missesReceipt(vector: VersionVector, written: VersionVector, plan: Plan): boolean {
+  const receipt = receiptsIn(written).sort(compareDots).at(-1)
+  if (receipt === undefined) return false
+  return (
+    vector[receipt.actor] !== receipt.counter || maxClockSkew(plan) > REMEMBERED_MS / 2 || mayResurrect(plan)
+  )
 }
 
 const SKEW_MS = 60_000
 
+/** Whether a coordinator may take another one's write for older than a call, or have pruned it from the vector. The manual names both. */
+export function missesOtherWriters(plan: Plan): boolean {
+  return maxClockSkew(plan) > SKEW_MS || mayResurrect(plan)
+}
+
 function ledgerRuns(story: Story, plan: Plan): Violation[] {
-  // A coordinator may take another one's write for older than the call, or have pruned it from the vector. The manual names both.
-  const missesOthers = maxClockSkew(plan) > SKEW_MS || mayResurrect(plan)
+  const missesOthers = missesOtherWriters(plan)
   const late = overtaken(story)
   const isOvertaken = (call: string, node: NodeId): boolean =>
-    late.some((first) => callOf(first) === call && (successOf(first)?.coordinator ?? node) === node)
+    late.some(({ first }) => callOf(first) === call && (successOf(first)?.coordinator ?? node) === node)
+  /** The vector of the record in which a call first took effect. */
+  const firstRuns = new Map<string, VersionVector>()
   const violations = new Map<string, Violation>()
   const seen = new Set<string>()
   /** The record in which a node first showed a version that a call had made, by `node call`. */
@@ -59,12 +89,15 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
       // One run may make several versions: one for each sibling.
       const before = made.get(`${node} ${call}`) ?? { record, at }
       made.set(`${node} ${call}`, { record, at })
+      const firstRun = firstRuns.get(call) ?? record.context
+      firstRuns.set(call, firstRun)
       const isAgain = before.record !== record
       if (violations.has(call) || (!isAgain && (missesOthers || runsIn(ledger)[call] === 1))) continue
       const hasRestarted = story.starts.some(
         (start) => start.node === node && start.at > before.at && start.at <= at
       )
-      if ((!isAgain || hasRestarted) && isOvertaken(call, node)) continue
+      const isUnaware = (!isAgain || hasRestarted) && missesReceipt(record.context, firstRun, plan)
+      if (isUnaware && isOvertaken(call, node)) continue
       violations.set(call, { check: 'once', message: `${node} carries out ${call} again, as ${name}`, at })
     }
   }

@@ -4,8 +4,8 @@
 // only thing taken from a node's own report is its work in flight.
 import type { ClientRequest, ClientResponse, Key, Member, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
-import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { Phase, TraceEvent } from '../world/trace.ts'
+import { Clocks } from './clocks.ts'
 
 /** Returns the violations in a run. The plan says how the world was configured. */
 export type Checker = (story: Story, plan: Plan) => Violation[]
@@ -43,8 +43,9 @@ export interface Story {
   readonly held: ReadonlyMap<Key, ReadonlyMap<NodeId, ObjectRecord>>
   /** Copies that were damaged at some time, as `node key`. */
   readonly damages: ReadonlySet<string>
-  /** The latest time that any clock ever showed. */
-  readonly latestReading: Millis
+  readonly clocks: Clocks
+  /** When the run ended. */
+  readonly endedAt: Millis
 }
 
 export type Stored = TraceEvent & { type: 'stored'; record: ObjectRecord }
@@ -60,21 +61,11 @@ export function readStory(events: readonly TraceEvent[]): Story {
   const stores: Stored[] = []
   const held = new Map<Key, Map<NodeId, ObjectRecord>>()
   const damages = new Set<string>()
-  const clocks = new Map<NodeId, ClockOptions>()
-  let latestReading = 0
-  const noteClock = (at: Millis, clock: ClockOptions | undefined): void => {
-    if (clock !== undefined) latestReading = Math.max(latestReading, readingOf(clock, at))
-  }
-  for (const event of only('started', 'clock', 'gone', 'left', 'members', 'damaged', 'stored', 'holds')) {
+  for (const event of only('started', 'gone', 'left', 'members', 'damaged', 'stored', 'holds')) {
     switch (event.type) {
       case 'started':
         nodes.add(event.node)
         starts.push(event)
-        clocks.set(event.node, event.clock)
-        break
-      case 'clock':
-        noteClock(event.at, clocks.get(event.node))
-        clocks.set(event.node, event.clock)
         break
       case 'gone':
         gone.add(event.node)
@@ -98,7 +89,6 @@ export function readStory(events: readonly TraceEvent[]): Story {
       }
     }
   }
-  for (const clock of clocks.values()) noteClock(events.at(-1)?.at ?? 0, clock)
   const operations = joinAttempts(byCall.values())
   return {
     events,
@@ -113,7 +103,8 @@ export function readStory(events: readonly TraceEvent[]): Story {
     stores,
     held,
     damages,
-    latestReading
+    clocks: new Clocks(only('started', 'clock')),
+    endedAt: events.at(-1)?.at ?? 0
   }
 }
 

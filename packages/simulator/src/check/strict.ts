@@ -2,38 +2,55 @@
 // and no fallback nodes. A get then sees every write that was acknowledged before it began, whatever fails and however the network is
 // partitioned.
 //
-// This holds once all members know each other, while they stay the same, no copy is damaged, and quorums overlap.
-import { type Plan, quorumOf } from '../plan/plan.ts'
+// This holds once all members know each other, until they change or a copy of the key is lost, and if quorums overlap.
+import type { Dot, Key, Millis } from '@halley/model'
+import { FOUNDING_MS, type Plan, quorumOf } from '../plan/plan.ts'
 import { ringFoundedAt } from './homes.ts'
-import { type Checker, successOf, type Violation } from './story.ts'
-import { EVER_MS, knows, nameOf, remembered } from './versions.ts'
+import { type Checker, endOf, successOf, type Violation } from './story.ts'
+import { isPurgeable, knows, nameOf, remembered } from './versions.ts'
 
-/** Steps after which other nodes are homes, or a home has lost its copy. */
-const DISPLACING_FAULTS: ReadonlySet<string> = new Set(['join', 'die', 'leave', 'remove', 'corrupt', 'sleep'])
+/** Steps after which other nodes are homes. A dead node stays a home until it is removed. */
+const CHANGES_OF_MEMBERS: ReadonlySet<string> = new Set(['join', 'leave', 'remove'])
 
 export const strict: Checker = (story, plan) => {
-  if (!plan.world.node.strict || plan.faults.some((step) => DISPLACING_FAULTS.has(step.do))) return []
+  if (!plan.world.node.strict) return []
+  const changes = plan.faults
+    .filter((step) => CHANGES_OF_MEMBERS.has(step.do))
+    .map(({ atMs }) => FOUNDING_MS + atMs)
+  // When the faults have ended, an operator removes the dead.
+  const healed = story.only('phase').filter(({ name }) => name === 'healed' && story.gone.size > 0)
+  const changedAt = Math.min(...changes, ...healed.map(({ at }) => at))
+  const damages = story.only('damaged')
+  // A deleted object leaves nothing after the grace time.
+  const mayBePurged = (key: Key, dot: Dot, at: Millis): boolean => {
+    const now = story.clocks.latest(at)
+    return story.stores.some(
+      (one) => one.key === key && knows(one.record.context, dot) && isPurgeable(one.record, plan, now)
+    )
+  }
   const foundedAt = ringFoundedAt(story)
   const writes = story.operations.flatMap((operation) => {
     const success = successOf(operation)
     const at = operation.answers[0]?.at
     if (success === undefined || at === undefined || !('dots' in success)) return []
     if (operation.askedAt < foundedAt) return []
-    return success.dots.map((dot) => ({ key: operation.request.key, dot, at }))
+    return success.dots.map((dot) => ({ key: operation.request.key, dot, at, begunAt: operation.askedAt }))
   })
   return story.operations.flatMap((operation): Violation[] => {
     const success = successOf(operation)
     const { request, call, askedAt } = operation
     if (success?.op !== 'get' || !overlaps(plan, request.key)) return []
-    // A deleted object leaves nothing after the grace time.
-    const isPurged = Object.keys(success.context).length === 0 && plan.world.node.graceMs < EVER_MS
-    if (isPurged) return []
+    const endedAt = endOf(operation)
+    if (endedAt > changedAt) return []
+    const damagedAt = damages.findLast(({ key, at }) => key === request.key && at <= endedAt)?.at ?? 0
     const missed = writes.find(
-      ({ key, dot, at }) =>
+      ({ key, dot, at, begunAt }) =>
         key === request.key &&
+        begunAt > damagedAt &&
         at < askedAt &&
         !knows(success.context, dot) &&
-        knows(remembered({ [dot.actor]: dot.counter }, success.context, plan), dot)
+        knows(remembered({ [dot.actor]: dot.counter }, success.context, plan), dot) &&
+        !mayBePurged(key, dot, endedAt)
     )
     if (missed === undefined) return []
     const message = `call ${call}, a get, does not know ${nameOf(request.key, missed.dot)}, which was acknowledged before`

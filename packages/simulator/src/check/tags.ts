@@ -7,6 +7,7 @@ import {
   type EncodedValue,
   type Key,
   type Millis,
+  type NodeId,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
   type Value,
@@ -54,8 +55,10 @@ export class TagHistory {
   readonly #seen = new Map<string, Millis>()
   /** The contexts of all tombstones of a key. */
   readonly #tombstones = new Map<Key, VersionVector[]>()
+  readonly #only: Story['only']
 
-  constructor({ operations, stores, held }: Story) {
+  constructor({ only, operations, stores, held }: Story) {
+    this.#only = only
     for (const operation of operations) this.#noteSeen(operation)
     const known = new WeakSet<ObjectRecord>()
     for (const { key, record } of stores) {
@@ -86,9 +89,21 @@ export class TagHistory {
     return (this.#seen.get(`${client} ${key} ${tag}`) ?? Number.POSITIVE_INFINITY) <= at
   }
 
-  /** Whether a tombstone that supersedes this write was ever stored. */
-  wasBuried(key: Key, dot: Dot): boolean {
-    return (this.#tombstones.get(key) ?? []).some((vector) => knows(vector, dot))
+  /** The context of the first record with a tombstone that covers this write. */
+  burialOf(key: Key, dot: Dot): VersionVector | undefined {
+    return this.#tombstones.get(key)?.find((vector) => knows(vector, dot))
+  }
+
+  /** When the last disk that held the tag gave it up: Infinity if one still holds it, and undefined if none ever did. */
+  heldUntil(key: Key, tag: string): Millis | undefined {
+    const holders = new Set<NodeId>()
+    let until: Millis | undefined
+    for (const { node, key: stored, record, forgotten, at } of this.#only('stored')) {
+      if (stored !== key || (record === undefined && forgotten !== true)) continue
+      if (record?.siblings.some(({ state }) => tagsIn(state).includes(tag))) holders.add(node)
+      else if (holders.delete(node)) until = at
+    }
+    return holders.size > 0 ? Number.POSITIVE_INFINITY : until
   }
 
   #noteSeen(operation: Operation): void {

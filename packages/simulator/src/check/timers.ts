@@ -3,12 +3,11 @@
 // 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without faults it runs once, at one node.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.
 import { decodeValue, type EncodedValue, unpackLocal, type Value } from '@halley/model'
-import { isCalm, isScarce, lacksRoom, type Plan, quorumOf } from '../plan/plan.ts'
-import { type ClockOptions, readingOf } from '../world/clock.ts'
+import { isCalm, isScarce, lacksRoom, noticesWrongClocks, type Plan, quorumOf } from '../plan/plan.ts'
 import { BEATS, programOf } from '../world/programs.ts'
 import { liveNodes } from './homes.ts'
 import type { Checker, Story, Violation } from './story.ts'
-import { mayResurrect } from './versions.ts'
+import { EVER_MS, hasClockJump, mayResurrect } from './versions.ts'
 
 const check = 'timers'
 
@@ -46,23 +45,24 @@ function repeated({ only }: Story): Violation[] {
   })
 }
 
-/** Timers that have been long overdue at the end, although enough nodes are left for a quorum. */
+/** Timers that are due in hours, or that have been long overdue at the end although enough nodes are left for a quorum. */
 function overdue(story: Story, plan: Plan): Violation[] {
-  const clocks = new Map<string, ClockOptions>()
-  for (const event of story.only('started', 'clock')) clocks.set(event.node, event.clock)
-  const end = story.events.at(-1)?.at ?? 0
+  // A node that has not noticed that its clock is hours ahead may have put the next tick off by as much.
+  if (hasClockJump(plan) && !noticesWrongClocks(plan)) return []
+  const trusted = story.clocks.latestTrusted(story.endedAt, plan)
   const found: Violation[] = []
   const live = liveNodes(story)
   for (const node of live) {
-    const clock = clocks.get(node)
-    if (clock === undefined) continue
-    const late = readingOf(clock, end) - LATE_MS
+    const late = Math.min(story.clocks.earliest(node, story.endedAt, story.endedAt), trusted) - LATE_MS
     for (const [key, copies] of story.held) {
       const { r, w } = quorumOf(plan, key)
       if (story.damages.has(`${node} ${key}`) || live.length < Math.max(r, w)) continue
       const timers = copies.get(node)?.siblings.at(-1)?.timers ?? []
       for (const { name, due, on } of timers) {
-        if (on !== 'primary' || due > late) continue
+        if (on !== 'primary') continue
+        if (due > trusted + EVER_MS / 2)
+          found.push({ check, message: `"${name}" of ${key} was set by a wrong clock` })
+        if (due > late) continue
         found.push({ check, message: `${node} knows that "${name}" of ${key} has been due since ${due}` })
       }
     }

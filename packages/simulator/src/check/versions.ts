@@ -69,6 +69,11 @@ export function maxClockSkew({ nodes, clocks, faults }: Plan): Millis {
   return Math.max(...offsets) - Math.min(...offsets)
 }
 
+/** Whether some clock is wrong by more than any run lasts. */
+export function hasClockJump(plan: Plan): boolean {
+  return maxClockSkew(plan) > EVER_MS / 2
+}
+
 /**
  * The part of `vector` that a node whose own vector is `by` must still know. Actors without an entry in `by` do not count if vectors drop
  * entries within the run. Nothing counts if superseded versions may come back.
@@ -120,15 +125,20 @@ export function resurrected(before: ObjectRecord, after: ObjectRecord): Dot[] {
 const NOTHING: ObjectRecord = { context: {}, siblings: [] }
 
 /**
- * The record, or an empty one if the object was deleted or has expired and the grace time ends within the run. One home may then have
- * purged the tombstone already, and another one not yet.
+ * The record, or an empty one if the object was deleted or has expired at least the grace time ago. One home may then have purged the
+ * tombstone already, and another one not yet.
+ *
+ * @param now the latest time that a clock has shown
  */
-export function unlessPurgeable(record: ObjectRecord | undefined, { world: { node } }: Plan): ObjectRecord {
-  if (record === undefined) return NOTHING
-  const isGone = record.siblings.every(
-    ({ kind, expiresAt }) => kind === 'tombstone' || expiresAt !== undefined
+export function unlessPurgeable(record: ObjectRecord | undefined, plan: Plan, now: Millis): ObjectRecord {
+  return record === undefined || isPurgeable(record, plan, now) ? NOTHING : record
+}
+
+export function isPurgeable({ siblings }: ObjectRecord, { world: { node } }: Plan, now: Millis): boolean {
+  return siblings.every(
+    ({ kind, writtenAt, expiresAt = Number.POSITIVE_INFINITY }) =>
+      (kind === 'tombstone' ? writtenAt : expiresAt) + node.graceMs <= now
   )
-  return isGone && node.graceMs < EVER_MS ? NOTHING : record
 }
 
 /** The node that made each version: the first one to send it or to store it. The other homes may store it before its coordinator has. */

@@ -3,8 +3,10 @@
 // immediately followed by another.
 import { covers, distinctSiblings, liveSiblings, type Millis, type ObjectRecord } from '@halley/model'
 import { isCalm, isScarce } from '../plan/plan.ts'
+import { readingOf } from '../world/clock.ts'
 import { homesOf, liveNodes } from './homes.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
+import { AHEAD } from './versions.ts'
 
 /** A write is shown within this time, even if all notices of it are lost. */
 const SOON_MS = 6_000
@@ -12,9 +14,9 @@ const SOON_MS = 6_000
 export const watched: Checker = (story, plan) => {
   // Without a budget, onGet does not run for watchers.
   if (plan.watchers.length === 0 || isScarce(plan)) return []
-  const { events, only, operations, stores, held, latestReading } = story
+  const { only, operations, stores, held, clocks, endedAt } = story
   const live = liveNodes(story)
-  const end = events.at(-1)?.at ?? 0
+  const times = [readingOf(AHEAD, endedAt), clocks.latestTrusted(endedAt, plan)]
   const last = new Map<string, string>()
   for (const event of only('shown')) {
     const { response } = event
@@ -27,9 +29,9 @@ export const watched: Checker = (story, plan) => {
       .every((operation) => successOf(operation) !== undefined)
   return plan.watchers.flatMap(({ node, key }, at): Violation[] => {
     const changedAt = stores.findLast((stored) => stored.key === key)?.at ?? 0
-    if (!live.includes(node) || !isReadable(key) || changedAt > end - SOON_MS) return []
+    if (!live.includes(node) || !isReadable(key) || changedAt > endedAt - SOON_MS) return []
     const present = new Set(
-      homesOf(story, plan, key).map((home) => shownOf(held.get(key)?.get(home), latestReading))
+      homesOf(story, plan, key).flatMap((home) => times.map((now) => shownOf(held.get(key)?.get(home), now)))
     )
     const seen = last.get(`w${at}`) ?? 'nothing'
     if (present.has(seen)) return []

@@ -151,6 +151,18 @@ const REQUESTS: readonly Mutation[] = [
     file: 'node/src/request/repeats.ts',
     find: '!this.#isInDoubt(entry.firstSentAt, object, now)',
     replace: 'true'
+  },
+  {
+    what: 'carries out an attempt although it finds the receipt of its retry',
+    file: 'node/src/request/repeats.ts',
+    find: 'if (this.#wasOvertaken(entry, object.record, now))',
+    replace: 'if (false)'
+  },
+  {
+    what: 'passes a refusal on although an earlier coordinator may write',
+    file: 'node/src/request/origin.ts',
+    find: 'if (!isOpen) return this.#fail(route, failure)',
+    replace: 'if (true) return this.#fail(route, failure)'
   }
 ]
 
@@ -267,8 +279,8 @@ const REPLICATION: readonly Mutation[] = [
     way: 'forwarded',
     what: 'asks another coordinator although one has permission to write',
     file: 'node/src/request/origin.ts',
-    find: "if (route.state !== 'permitted') return this.#tryNext(route, {})",
-    replace: 'if (route.id > 0) return this.#tryNext(route, {})'
+    find: "if (route.state !== 'permitted') {",
+    replace: 'if (route.id > 0) {'
   },
   {
     what: 'never renews a preference list',
@@ -346,8 +358,8 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'answers a context that covers what the client has not seen',
     file: 'objects/src/edits.ts',
-    find: 'return unseen ? known : context',
-    replace: 'return unseen ? context : context'
+    find: 'unseen ? known : context',
+    replace: 'unseen ? context : context'
   },
   {
     what: 'deletes more than the context covers',

@@ -199,6 +199,21 @@ export function drawRestores(
   )
 }
 
+/** The share of plans in which disks are replaced. */
+const WIPING = 0.1
+
+/** In some runs, nodes restart on empty disks. */
+export function drawWipes(
+  prng: Prng,
+  { nodes, spanMs }: Pick<FaultsOptions, 'nodes' | 'spanMs'>
+): FaultStep[] {
+  if (!prng.chance(WIPING)) return []
+  return Array.from(
+    { length: 1 + prng.below(2) },
+    (): FaultStep => ({ atMs: Math.round(prng.next() * spanMs), do: 'wipe', node: prng.pick(nodes) })
+  )
+}
+
 // ── faults of a ring ──
 //
 // The ring may begin as two islands that do not know each other. One node may leave. Dead nodes are removed.

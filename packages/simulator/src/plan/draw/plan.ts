@@ -3,10 +3,11 @@
 import { createPrng, type Millis, type Prng } from '@halley/model'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
 import { drawClients, drawKeys, drawWatchers } from './clients.ts'
+import { withClockJump } from './clock-jump.ts'
 import { withCounting } from './counting.ts'
 import { withCrowds } from './crowds.ts'
 import { withLargeValues, withOddKeys } from './extremes.ts'
-import { drawFaults, drawRestores, drawRingSteps } from './faults.ts'
+import { drawFaults, drawRestores, drawRingSteps, drawWipes } from './faults.ts'
 import { withNat } from './nat.ts'
 import { withOlderPeers } from './older-peers.ts'
 import { withPeerRules } from './open.ts'
@@ -89,14 +90,16 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
     watchers: drawWatchers(prng.fork('watchers'), nodes, keys),
     faults: isRing ? [...faults, ...ringSteps].sort((a, b) => a.atMs - b.atMs) : faults
   }
-  const isLasting = calm || long || deaths > 0 || isRing
-  const away = isLasting ? 0 : Math.min(1, count - joins - max)
+  const isLasting = calm || long || deaths > 0
+  const away = isLasting ? 0 : Math.min(prng.fork('sleepers').pick([1, 1, 2, 3]), count - joins - max)
   const rested = withSleep(prng.fork('sleep'), plan, { max: away, spanMs: spanOf(clients) })
   const vary = (whole: Plan): Plan =>
     Object.entries(VARIATIONS).reduce((varied, [name, add]) => add(prng.fork(name), varied), whole)
   if (calm || rested !== plan) return vary(rested)
   const restores = drawRestores(prng.fork('restores'), { nodes, ...times })
-  return vary({ ...plan, faults: [...plan.faults, ...restores].sort((a, b) => a.atMs - b.atMs) })
+  const wipes = drawWipes(prng.fork('wipes'), { nodes, ...times })
+  const harmed = { ...plan, faults: [...plan.faults, ...restores, ...wipes].sort((a, b) => a.atMs - b.atMs) }
+  return withClockJump(prng.fork('clock jump'), vary(harmed), times.spanMs)
 }
 
 /**

@@ -1,0 +1,64 @@
+// A helper for checkers: what the wall clocks of a simulated run showed.
+import type { Millis, NodeId } from '@halley/model'
+import { noticesWrongClocks, type Plan } from '../plan/plan.ts'
+import { type ClockOptions, readingOf } from '../world/clock.ts'
+import type { TraceEvent } from '../world/trace.ts'
+
+/** A node does not notice that its clock is wrong by less than a minute (docs/timers.md). It measures the others' with some delay. */
+const UNNOTICED_MS = 65_000
+
+/** A time in which no clock is set. It lasts until the next one begins. */
+interface Period {
+  readonly from: Millis
+  readonly clocks: ReadonlyMap<NodeId, ClockOptions>
+}
+
+export class Clocks {
+  readonly #periods: Period[] = []
+
+  constructor(events: readonly (TraceEvent & { type: 'started' | 'clock' })[]) {
+    for (const { at, node, clock } of events)
+      this.#periods.push({ from: at, clocks: new Map(this.#periods.at(-1)?.clocks).set(node, clock) })
+  }
+
+  /** The latest time that any clock has shown until `at`. */
+  latest(at: Millis): Millis {
+    return Math.max(...this.#readingsUntil(at).flat())
+  }
+
+  /**
+   * The latest time by which a node may have ended a lifetime until `at`. A node that hears from most others notices that its clock is
+   * far ahead of theirs, and then ends none (docs/timers.md, "Wrong clocks").
+   */
+  latestTrusted(at: Millis, plan: Plan): Millis {
+    if (!noticesWrongClocks(plan)) return this.latest(at)
+    const trusted = this.#readingsUntil(at).flatMap((readings) => {
+      const median = readings.toSorted((a, b) => a - b)[readings.length >> 1] as Millis
+      return readings.filter((reading) => reading < median + UNNOTICED_MS)
+    })
+    return Math.max(...trusted)
+  }
+
+  /** The earliest time that the node's clock showed between the two moments. */
+  earliest(node: NodeId, from: Millis, to: Millis): Millis {
+    const readings = this.#periods.flatMap((period, index) => {
+      const clock = period.clocks.get(node)
+      const overlaps = period.from <= to && this.#endOf(index) >= from
+      return clock !== undefined && overlaps ? [readingOf(clock, Math.max(period.from, from))] : []
+    })
+    return Math.min(...readings)
+  }
+
+  /** What all clocks showed at the end of each period before `at`, and at `at`. */
+  #readingsUntil(at: Millis): Millis[][] {
+    return this.#periods
+      .filter(({ from }) => from <= at)
+      .map(({ clocks }, index) =>
+        [...clocks.values()].map((clock) => readingOf(clock, Math.min(at, this.#endOf(index))))
+      )
+  }
+
+  #endOf(index: number): Millis {
+    return this.#periods[index + 1]?.from ?? Number.POSITIVE_INFINITY
+  }
+}

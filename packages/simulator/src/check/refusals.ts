@@ -1,0 +1,76 @@
+// Checks that a refused put of a simulated run has written nothing (docs/consistency.md, "After an error"). The danger is a second
+// coordinator: it must not refuse for good what the first one has written, or is about to write.
+//
+// A refusal with `details.outcome` promises nothing. If the client has retried, the refusal speaks for the last attempt only if it is for
+// load or for a signature. Any other refusal speaks for all attempts, except one that was carried out by another coordinator, whose write
+// the refusing one had not seen (docs/client.md, "Retries").
+import type { Dot, Failure, Millis, NodeId } from '@halley/model'
+import type { Plan } from '../plan/plan.ts'
+import { missesOtherWriters } from './once.ts'
+import type { Checker, Operation, Story, Violation } from './story.ts'
+import { TagHistory, tagOf } from './tags.ts'
+import { knows, nameOf, VersionAuthors } from './versions.ts'
+
+/** Refusals that a node gives without looking for earlier attempts, or that it does not remember for later ones. */
+const OF_ONE_ATTEMPT = /^(BUSY|BUDGET_EXCEEDED|PROOF_\w+)$/
+
+/** The other failures with a status of 4xx that simulated puts meet, and the refusal for lack of room. */
+const OF_ALL_ATTEMPTS =
+  /^(PRECONDITION_FAILED|REFUSED|HANDLER_THREW|SIBLINGS_FULL|RECORD_FULL|VALUE_TOO_LARGE|STORAGE_EXCEEDED)$/
+
+export const refusals: Checker = (story, plan) => {
+  const tags = new TagHistory(story)
+  const authors = new VersionAuthors()
+  for (const event of story.only('sent', 'stored')) authors.note(event)
+  return story.operations.flatMap(({ call, request, isRetry, answers: [answer] }): Violation[] => {
+    const tag = tagOf(request)
+    if (tag === undefined || answer?.response.ok !== false) return []
+    const { failure } = answer.response
+    const { code, details } = failure
+    if (details?.outcome !== undefined) return []
+    if (!OF_ALL_ATTEMPTS.test(code) && (isRetry || !OF_ONE_ATTEMPT.test(code))) return []
+    const attempt = story.byCall.get(call) as Operation
+    const isExcused = (dot: Dot): boolean =>
+      isRetry && isUnseen(story, plan, attempt, failure, dot, authors.of(nameOf(request.key, dot)))
+    if (tags.dotsOf(request.key, tag).every(isExcused)) return []
+    const message = `call ${call} was refused with ${code}, and ${tag} was written all the same`
+    return [{ check: 'refusals', message, at: answer.at }]
+  })
+}
+
+/** Whether the coordinator that refused the retry did not know of this version, which an earlier attempt has made. */
+function isUnseen(
+  story: Story,
+  plan: Plan,
+  retry: Operation,
+  failure: Failure,
+  dot: Dot,
+  author: NodeId | undefined
+): boolean {
+  const { key } = retry.request
+  const refuser = refuserOf(story, retry, failure)
+  const storedAt = (node: NodeId | undefined): Millis =>
+    story.stores.find((one) => one.node === node && one.key === key && knows(one.record.context, dot))?.at ??
+    Number.POSITIVE_INFINITY
+  const madeAt = storedAt(author)
+  const [from, to] = [Math.min(madeAt, retry.askedAt), Math.max(madeAt, retry.answers[0]?.at ?? 0)]
+  const hasRestarted = story.starts.some(({ node, at }) => node === refuser && at > from && at < to)
+  if (author === refuser && !hasRestarted) return false
+  if (missesOtherWriters(plan) || story.damages.has(`${refuser} ${key}`)) return true
+  const isNamed = new RegExp(`${dot.actor.slice(0, 8)}:${dot.counter}\\b`).test(failure.message)
+  return !isNamed && storedAt(refuser) >= retry.askedAt
+}
+
+/** The peer that sent this failure to the attempt's node, or else that node itself. */
+function refuserOf({ only }: Story, { node, askedAt, answers }: Operation, { message }: Failure): NodeId {
+  const received = only('received').findLast(
+    (event) =>
+      event.node === node &&
+      event.at >= askedAt &&
+      event.at <= (answers[0]?.at ?? 0) &&
+      event.message.type === 'response' &&
+      !event.message.response.ok &&
+      event.message.response.failure.message === message
+  )
+  return received?.from ?? node
+}
