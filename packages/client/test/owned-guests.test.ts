@@ -174,6 +174,17 @@ test('guestBytes bounds what a guest stores, with deletions and concurrent puts'
     await assert.rejects(as(ann).share(book, { validator, guestBytes }), { code: 'REQUEST_INVALID' })
 })
 
+test('concurrent puts give a guest at most guestBytes for each node that takes them, and nothing more afterwards', async () => {
+  const book = await newBook({ validator, guestBytes: 1_000 })
+  const deletions = await entriesOf(eve, book, 22, { kind: 'deleted', body: '' })
+  const through = (at: number) =>
+    (nodes[at % 2] as ModifiedNode).node.owned.write(book, [deletions[at] as SignedEntry])
+  await Promise.allSettled(Array.from({ length: 20 }, (_, at) => through(at)))
+  const [{ entries = 0 } = {}] = (await as(ann).get(book)).guests ?? []
+  assert.ok(entries >= 3 && entries <= 6, `${entries}`)
+  for (const at of [20, 21]) await assert.rejects(through(at), { code: 'RECORD_FULL' })
+})
+
 test('a guest cannot store padding that the validator does not see', async () => {
   const book = await newBook()
   const codeOf = async (body: string) =>

@@ -1,9 +1,9 @@
 // Visitors are charged for what their requests cause at a real node. The shares' clock stands still, so nothing is paid back.
 import assert from 'node:assert/strict'
+import { generateKeyPairSync } from 'node:crypto'
 import test, { type TestContext } from 'node:test'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { createUser } from '../../client/src/index.ts'
 import { Nodes } from '../../halley/test/ordered-nodes.ts'
 import { limited } from '../src/admission/limited.ts'
 import { ParsedValues } from '../src/admission/sizes.ts'
@@ -116,7 +116,7 @@ test('at a node', async (t) => {
 
   await t.test('the signatures of an owned put are charged before they are checked', async (t) => {
     const send = visiting(t, ownedRoutes(node.owned, t.signal))
-    const { id: author } = await createUser()
+    const author = generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' }).x
     const entry = { author, seq: 1, kind: 'value', body: '0', signature: 'A'.repeat(86) }
     const entries = Array.from({ length: 1_200 }, (_, at) => ({ ...entry, name: `${at}` }))
     await send(ANN, 'GET', [`${author}/other`])

@@ -1,9 +1,10 @@
 // A visitor cannot take all of a node's storage: when its share is used up, others can still write.
 import assert from 'node:assert/strict'
+import { generateKeyPairSync, sign } from 'node:crypto'
 import { test } from 'node:test'
+import { signedText } from '@halley/model'
 import { classCode, MERGING } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { createUser, ownedKeys } from '../../client/src/index.ts'
 import type { HalleyError } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
@@ -54,10 +55,14 @@ test('the owned keys of one address leave others a fifth of the storage', async 
   await using nodes = new Nodes({ ...ALONE, tuning: { storageBytes: 500_000 } })
   await nodes.start('a')
   const { owned } = nodes.at('a')
-  const put = async (address: string): Promise<unknown> => {
-    const user = await createUser()
-    const write: typeof owned.write = (key, entries) => owned.write(key, entries, { address })
-    return ownedKeys({ owned: { ...owned, write } }, { user }).put(`${user.id}/note`, TEXT)
+  const put = (address: string): Promise<unknown> => {
+    const { publicKey, privateKey } = generateKeyPairSync('ed25519')
+    const author = publicKey.export({ format: 'jwk' }).x as string
+    const entry = { author, name: '', seq: 1, kind: 'value', body: JSON.stringify(TEXT) } as const
+    const signature = sign(null, Buffer.from(signedText(`${author}/note`, entry)), privateKey).toString(
+      'base64url'
+    )
+    return owned.write(`${author}/note`, [{ ...entry, signature }], { address })
   }
   const stored = await fill(() => put('10.0.0.1'))
   assert.ok(stored >= 17 && stored <= 20, `${stored}`)
