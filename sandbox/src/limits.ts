@@ -78,7 +78,7 @@ export function resolveLimits(base: Limits, overrides: Partial<Limits> | undefin
   const limits: Record<string, number> = { ...base }
   for (const [name, value] of Object.entries(overrides)) {
     if (value === undefined) continue
-    const max = MAXIMAL_LIMITS[name as keyof Limits]
+    const max = Object.hasOwn(MAXIMAL_LIMITS, name) ? MAXIMAL_LIMITS[name as keyof Limits] : undefined
     if (max === undefined) throw new RangeError(`there is no limit named ${name}`)
     if (!Number.isInteger(value) || value < 1 || value > max) {
       throw new RangeError(`the limit ${name} must be an integer from 1 to ${max}, not ${value}`)

@@ -1,4 +1,4 @@
-// A few seconds of the network fuzzer, and proof that it notices a crash. main.ts fuzzes for longer.
+// A few seconds of the network fuzzer and of the client's, and proof that the first notices a crash. main.ts fuzzes for longer.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
 
-function fuzz(t: TestContext, ...words: string[]): Promise<{ code: unknown; output: string }> {
-  const command = [join(import.meta.dirname, 'main.ts'), '--seed', '1', ...words]
+function fuzz(t: TestContext, file: string, ...words: string[]): Promise<{ code: unknown; output: string }> {
+  const command = [join(import.meta.dirname, file), '--seed', '1', ...words]
   return new Promise((resolve) =>
     execFile(process.execPath, command, { signal: t.signal }, (error, out, err) =>
       resolve({ code: error?.code ?? error?.signal ?? 0, output: out + err })
@@ -15,9 +15,16 @@ function fuzz(t: TestContext, ...words: string[]): Promise<{ code: unknown; outp
   )
 }
 
+it('the client survives a gateway that sends odd answers', async (t) => {
+  const { code, output } = await fuzz(t, 'client.ts', '--rounds', '1000')
+  assert.equal(code, 0, output)
+  for (const outcome of ['ANSWER_INVALID', 'SIGNATURE_INVALID', 'STEPPED_BACK', 'ok'])
+    assert.ok(output.includes(`${outcome} ×`), output)
+})
+
 describe('the network fuzzer', { concurrency: true }, () => {
   it('reaches every protocol, and nodes survive its odd messages', async (t) => {
-    const { code, output } = await fuzz(t, '--quick')
+    const { code, output } = await fuzz(t, 'main.ts', '--quick')
     for (const line of output.split('\n')) if (/skipped|no network namespace/.test(line)) t.diagnostic(line)
     assert.equal(code, 0, output)
     for (const setup of ['open', 'guarded']) assert.match(output, new RegExp(`^${setup}: .* MB live`, 'm'))
@@ -36,6 +43,7 @@ describe('the network fuzzer', { concurrency: true }, () => {
     )
     const { code, output } = await fuzz(
       t,
+      'main.ts',
       '--minutes',
       '5',
       '--setup',

@@ -204,13 +204,7 @@ export class Link<Request extends LinkRequestOptions> {
 /** Undefined if the text is not from a node: a proxy may have routed the connection elsewhere. */
 function parseReply(text: string): (Reply & { readonly id?: number }) | undefined {
   try {
-    const {
-      id,
-      status,
-      headers = {},
-      body = {},
-      more
-    } = JSON.parse(text, MAY_NAME_PROTOTYPE.test(text) ? refusePrototype : undefined)
+    const { id, status, headers = {}, body = {}, more } = parseForeign(text)
     const isWhole =
       Number.isInteger(status) &&
       [headers, body].every((part) => typeof part === 'object' && part !== null) &&
@@ -220,6 +214,11 @@ function parseReply(text: string): (Reply & { readonly id?: number }) | undefine
   } catch {
     return undefined
   }
+}
+
+/** @throws SyntaxError unless the text is JSON without the name `__proto__` */
+export function parseForeign(text: string): ReturnType<typeof JSON.parse> {
+  return JSON.parse(text, MAY_NAME_PROTOTYPE.test(text) ? refusePrototype : undefined)
 }
 
 /** Nodes escape no letters. Other answers are parsed without the check, which is slow. */

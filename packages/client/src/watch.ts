@@ -166,7 +166,10 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     // A node of an earlier version sends only whole values.
     if (code === 'REQUEST_INVALID' && this.#takesPatches) this.#takesPatches = false
     else if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) this.#refusals++
-    else if (code === 'JWT_UNAVAILABLE' || (this.#hasBegun && (mayRenew || code === 'PROOF_EXPIRED'))) {
+    else if (
+      code === 'JWT_UNAVAILABLE' ||
+      ((this.#hasBegun || this.#isInterrupted) && (mayRenew || code === 'PROOF_EXPIRED'))
+    ) {
       if (code === 'JWT_INVALID') this.#refusals++
       this.#failures++
       this.#show(error)

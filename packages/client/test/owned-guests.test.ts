@@ -219,3 +219,24 @@ test('the owner sees and bans more made-up guests than the rules can list, and g
   assert.deepEqual([left?.length, entries.length, missing], [1, 2, []])
   await assert.rejects(as(eve).put(book, 1), { code: 'NOT_A_WRITER' })
 })
+
+test('a gateway cannot fill the memory of a reader with guests of its own', async () => {
+  const key = `${ann.id}/flooded`
+  const rules = await entryOf(ann, key, { name: '', kind: 'rules', body: JSON.stringify({ validator }) })
+  const real = await entryOf(bob, key, {})
+  let answer = [rules, real]
+  const items = new Map<string, string>()
+  const memory = { getItem: (name: string) => items.get(name), setItem: items.set.bind(items) }
+  // This reader checks no signatures.
+  const reader = ownedKeys({ owned: { ...home.node.owned, read: async () => answer } }, { memory })
+  const flood = (round: number, length: number) =>
+    Array.from({ length }, (_, at) => ({ ...real, author: eve.id, name: `${round} ${at}` }))
+  await reader.get(key)
+  for (let round = 0; round < 8; round++) {
+    answer = [rules, ...flood(round, 1_000)]
+    assert.ok((await reader.get(key)).missing.some(({ author }) => author === bob.id))
+  }
+  assert.ok(Object.keys(JSON.parse([...items.values()].join())).length < 3_500)
+  answer = [rules, ...flood(8, 10_000)]
+  await assert.rejects(reader.get(key), { code: 'SIGNATURE_INVALID' })
+})

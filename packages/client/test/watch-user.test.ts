@@ -97,7 +97,7 @@ test('the user of a watch', { concurrency: true }, async (t) => {
         refresh ? (renewals.shift()?.() ?? setTimeout(1_500, fresh)) : stale
       )
       const { seen, reaches } = collect(client.watch(t.name))
-      await reaches('JWT_EXPIRED')
+      await until(() => seen.includes('JWT_EXPIRED'))
       await node.put(t.name, { value: 0 })
       await reaches([ANN, null, 1])
       assert.ok(seen.includes('JWT_UNAVAILABLE'))

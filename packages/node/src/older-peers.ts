@@ -134,14 +134,14 @@ function withoutWatching(message: RequestMessage): RequestMessage {
   return { ...message, request: { ...get, alone: true } }
 }
 
-const FORM_OF_FAILURE: Readonly<Record<string, number>> = {
-  CLOCK_OFF: FORMS.clockOff,
-  CLUSTER_MISMATCH: FORMS.clusterMismatch
-}
+const FORM_OF_FAILURE = new Map<string, number>([
+  ['CLOCK_OFF', FORMS.clockOff],
+  ['CLUSTER_MISMATCH', FORMS.clusterMismatch]
+])
 
 function adaptResponse(to: NodeId, response: ClientResponse, { reads }: PeerForms): ClientResponse {
   if (!response.ok) {
-    const form = FORM_OF_FAILURE[response.failure.code]
+    const form = FORM_OF_FAILURE.get(response.failure.code)
     if (form !== undefined && !reads(to, form))
       return { ok: false, failure: { ...response.failure, code: 'STORAGE_FAILED' } }
   }

@@ -14,6 +14,9 @@ export type Seen = Readonly<Record<string, number>>
 /** Without a memory of its own, a client remembers this many keys. */
 const KEYS = 10_000
 
+/** As many entries of guests as a key can hold. A gateway that shows new ones in each answer must not fill the page's storage. */
+const MISSING_GUESTS = 2_400
+
 export class History {
   readonly #memory: Memory
 
@@ -31,7 +34,11 @@ export class History {
     // Answers arrive in any order. What one with earlier rules shows may be revoked by now.
     if ((shown.rules ?? 0) < (before.rules ?? 0)) return
     const seen = { ...shown }
-    for (const { slot, seq, isDue } of gapsIn(key, entries, before)) seen[slot] = isDue ? seq : -seq
+    const gaps = gapsIn(key, entries, before)
+    // Those that have been missing longest come last, so that a gateway cannot push them out.
+    const guests = gaps.filter(({ standing }) => standing === 'guest').slice(-MISSING_GUESTS)
+    const members = gaps.filter(({ standing }) => standing === 'member')
+    for (const { slot, seq, isDue } of [...members, ...guests]) seen[slot] = isDue ? seq : -seq
     if (Object.entries(seen).some(([slot, seq]) => before[slot] !== seq))
       this.#memory.setItem(`halley:seen:${key}`, JSON.stringify(seen))
   }

@@ -4,6 +4,7 @@
 //                      └──► SIGNATURE_INVALID      └──► read every home, once ──► STEPPED_BACK, or for guests `missing`
 import { wallMs } from '@halley/clock'
 import {
+  bytesOfEntry,
   compareEntries,
   ENTRY_BODY_BYTES,
   ENTRY_NAME_BYTES,
@@ -23,6 +24,7 @@ import {
 } from '@halley/model/entries'
 import { HalleyError, inDoubt } from '../errors.ts'
 import { checkKey } from '../limits.ts'
+import { parseForeign } from '../link.ts'
 import type { Sent } from '../types.ts'
 import { newId, type User } from '../user.ts'
 import { fromJson, toJson, type Value } from '../values.ts'
@@ -74,7 +76,7 @@ export interface OwnedResult<T = Value, E = Value> extends Partial<Omit<OwnedEnt
   readonly guests?: readonly Guest[]
   /** Entries that were left out, because they could not be decrypted or decoded. */
   readonly skipped: number
-  /** Entries of guests that were left out, because their signature is invalid. Usually that means that the gateway lies. */
+  /** Entries of guests that were left out, because their signature or size is invalid. Usually that means that the gateway lies. */
   readonly forged: number
   /** Entries of guests that this client has seen, and that the homes now lack or have older versions of. Nodes lie, or have lied before. */
   readonly missing: readonly Pick<OwnedEntry, 'author' | 'name' | 'seq'>[]
@@ -102,6 +104,9 @@ type ContentOf = (place: Pick<SignedEntry, 'author' | 'name'>, cipher?: Cipher) 
 
 /** A writer's sequence number is not followed beyond this, so that no writer can use up the owner's. */
 const HIGHEST_FOLLOWED = 2 ** 52
+
+/** Twice what a key can hold. Anybody can sign any number of entries as a guest, and each costs a reader a check and memory. */
+const ANSWER_BYTES = 2 * 1024 * 1024
 
 /** Owned keys through a node of the library. That node runs in the same program and has verified the signatures, so they are not checked again. */
 export function ownedKeys(node: { readonly owned: EntrySource }, options: OwnedKeysOptions = {}): OwnedKeys {
@@ -309,6 +314,8 @@ export class OwnedKeys {
   async #verify(key: string, answer: unknown): Promise<Verified> {
     const sent = parseEntries(key, answer)
     if (sent === undefined) throw forgery('the node has not sent a list of signed entries')
+    if (sent.reduce((bytes, entry) => bytes + bytesOfEntry(entry), 0) > ANSWER_BYTES)
+      throw forgery('the node has sent more entries than a key can hold')
     const all = latestEntries(sent)
     const rules = rulesOf(all)
     const areValid = await Promise.all(all.map((entry) => this.#signatures.isValid(key, entry)))
@@ -318,7 +325,7 @@ export class OwnedKeys {
         throw forgery(`the node has sent an entry of ${entry.author}, who may not write it`)
       if (!areValid[at] && standing === 'member')
         throw forgery(`the node has sent an entry that ${entry.author} has not signed`)
-      return areValid[at]
+      return areValid[at] && (standing === 'member' || !isOversized(entry))
     })
     return { entries, rules, forged: all.length - entries.length }
   }
@@ -375,7 +382,7 @@ async function resultOf<T, E>(
     try {
       // In a private key, a guest without the secret has nothing to say.
       if (!isGuest || cipher === undefined || kind === 'encrypted')
-        return { author, name, seq, value: (await decode(key, entry, cipher)) as V }
+        return { author, name, seq, value: (await decode(key, entry, cipher, isGuest)) as V }
     } catch (error) {
       if (!isGuest) failures.push({ author, error: error as HalleyError })
     }
@@ -402,7 +409,12 @@ async function resultOf<T, E>(
 }
 
 /** @throws HalleyError DECRYPTION_FAILED; any error if the body is not a value in JSON */
-async function decode(key: string, entry: SignedEntry, cipher: Cipher | undefined): Promise<Value> {
+async function decode(
+  key: string,
+  entry: SignedEntry,
+  cipher: Cipher | undefined,
+  isGuest: boolean
+): Promise<Value> {
   const what = entry.name === '' ? 'the value' : `the entry ${JSON.stringify(entry.name)}`
   let json = entry.body
   if (entry.kind === 'encrypted') {
@@ -412,7 +424,7 @@ async function decode(key: string, entry: SignedEntry, cipher: Cipher | undefine
       throw new HalleyError('DECRYPTION_FAILED', `${entry.author} has encrypted ${what} with another secret`)
     })
   }
-  return fromJson(JSON.parse(json))
+  return fromJson(isGuest ? parseForeign(json) : JSON.parse(json))
 }
 
 function steppedBack(): HalleyError {

@@ -239,7 +239,7 @@ const RUNS: Readonly<Record<string, string>> = {
 }
 
 function explain(handlers: readonly string[]) {
-  const runs = handlers.filter((handler) => RUNS[handler] !== undefined)
+  const runs = handlers.filter((handler) => Object.hasOwn(RUNS, handler))
   return (
     <>
       An <strong>active object</strong>: the nodes that store it run its code

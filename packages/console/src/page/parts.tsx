@@ -10,7 +10,10 @@ import { grouped, printable, shortId } from './text.ts'
 export function Problem({ error }: { readonly error: ApiError | undefined }) {
   if (error === undefined) return null
   // A method chooses its own codes, so Halley's advice does not apply.
-  const remedy = error.details?.method === undefined ? REMEDIES[error.code] : undefined
+  const remedy =
+    error.details?.method === undefined && Object.hasOwn(REMEDIES, error.code)
+      ? REMEDIES[error.code]
+      : undefined
   return (
     <div class="problem" role="alert">
       <p>
