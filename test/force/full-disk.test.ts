@@ -117,6 +117,57 @@ test('rows that have filled all disks can be read and deleted, and then writes r
   await processes.kill(...nodes)
 })
 
+const alarm = (ordered: boolean, onTimer: string) => `import { comet } from 'halley-dht/object'
+export default class Alarm {
+  static ordered = ${ordered}
+  rung = []
+  // Small writes would still fit into the reserve.
+  padding = 'x'.repeat(90_000)
+  set() {
+    comet.setTimer('once', { after: '1s' })
+    comet.setTimer('again', { every: '5s' })
+  }
+  onTimer({ name }) { ${onTimer} }
+  read() { return this.rung.toSorted() }
+}`
+
+test('timers that fail while the disk is full run once when both are fixed', { skip }, async () => {
+  const node = await startOnSmallDisk('timers', [], ['--n', '1', '--r', '1', '--w', '1'])
+  const ballast = join(`/proc/${node.process.pid}/root`, processes.folderOf('timers'), 'ballast')
+  const names = ['ordered', 'loose']
+  const deploy = async (onTimer: string) => {
+    for (const name of names) {
+      const code = await classCode(alarm(name === 'ordered', onTimer))
+      await eventually(async () =>
+        assert.ifError((await ask(node, 'PUT', `classes/${name}`, { code })).error)
+      )
+    }
+  }
+  const counter = async (name: string) =>
+    Number(
+      new RegExp(`^halley_${name}_total (\\d+)`, 'm').exec(
+        await (await fetch(`${node.http}/metrics`)).text()
+      )?.[1]
+    )
+  await deploy("throw new Error('no bell')")
+  for (const name of names) assert.ifError((await ask(node, 'POST', `classes/${name}/a/set`, [])).error)
+  writeUntilFull(ballast)
+  // The database has free pages of its own, which have to be used up as well.
+  let written = 0
+  await until(async () => {
+    await ask(node, 'PUT', `objects/fill-${written++}`, { value: VALUE })
+    return (await counter('ticks_put_off')) >= 4
+  }, 'retries that cannot be stored')
+
+  rmSync(ballast)
+  await deploy('this.rung.push(name); comet.clearTimer(name)')
+  for (const name of names)
+    await eventually(async () =>
+      assert.deepEqual((await ask(node, 'POST', `classes/${name}/a/read`, [])).value, ['again', 'once'])
+    )
+  await processes.kill(node)
+})
+
 interface Reply {
   readonly value?: unknown
   readonly beforeStop?: readonly string[]
@@ -134,11 +185,15 @@ async function assertMayStop(node: Started): Promise<void> {
 }
 
 /** Starts a node that sees a small file system in place of its data folder. */
-async function startOnSmallDisk(name: string, bootstrap: readonly string[] = []): Promise<Started> {
+async function startOnSmallDisk(
+  name: string,
+  bootstrap: readonly string[] = [],
+  flags: readonly string[] = []
+): Promise<Started> {
   const folder = processes.folderOf(name)
   await mkdir(folder, { recursive: true })
   const mounting = `mount -t tmpfs -o size=${DISK_BYTES} tmpfs "$0" && exec "$@"`
-  return processes.start(name, bootstrap, [], { within: ['unshare', '-rm', 'sh', '-c', mounting, folder] })
+  return processes.start(name, bootstrap, flags, { within: ['unshare', '-rm', 'sh', '-c', mounting, folder] })
 }
 
 async function putAll(node: Started, name: string, count: number): Promise<string[]> {

@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { eventually } from '../../../test/support/wait.ts'
 import { run } from '../src/program.ts'
 import { captured, GREETING, running } from './captured.ts'
 import { badGateway, startProxy } from './proxy.ts'
@@ -146,6 +147,22 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
     assert.equal((await halley('class', 'status', 'counter', '--wait')).code, 0)
     const { out: listed } = await halley('class', 'instances', 'counter')
     assert.deepEqual(listed.split('\n').sort(), ['a\tversion 3', 'b\tversion 3'])
+  })
+
+  await t.test('status and inspect show a timer that fails', async () => {
+    const alarm = `import { comet } from 'halley-dht/object'
+      export default class Alarm {
+        set() { comet.setTimer('ring', { after: '1s' }) }
+        onTimer() { throw new Error('no bell') }
+      }`
+    await halley('deploy', await classFile(t, alarm), '--name', 'alarm')
+    await halley('call', 'alarm', 'early', 'set')
+    const failing = /1 timer fails\. "halley logs alarm\/ID --ordered" says why.*\n +early +ring +\d+ /s
+    await eventually(async () => assert.match((await halley('class', 'status', 'alarm')).out, failing))
+    const { out } = await halley('inspect', 'alarm/early', '--ordered')
+    assert.match(out, /timer +ring: .*, once; has failed \d+ times?, "halley logs" says why/)
+    assert.match((await halley('logs', 'alarm/early', '--ordered')).out, /no bell/)
+    assert.equal((await halley('class', 'remove', 'alarm', '--yes')).code, 0)
   })
 
   await t.test('remove says what it deletes, and needs a confirmation', async () => {

@@ -8,7 +8,9 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readObject } from '@halley/aso'
 import type { Page } from 'playwright-core'
+import { classCode } from '../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { until } from '../../../test/support/wait.ts'
 import { running } from '../../cli/test/captured.ts'
 import { startProxy } from '../../cli/test/proxy.ts'
 import { NO_BROWSER, startBrowser } from '../../client/test/browser.ts'
@@ -399,6 +401,26 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     assert.equal(await page.locator('main img:not(.cm-widgetBuffer)').count(), 0)
     await shoot(page, 'outbox')
     await send(node, 'DELETE', '/v1/ordered/sender')
+  })
+
+  await t.test('a timer that fails is shown', async () => {
+    const code = await classCode(`import { comet } from 'halley-dht/object'
+      export default class Alarm {
+        set() { comet.setTimer('ring', { after: '1s' }) }
+        onTimer() { throw new Error('no bell') }
+      }`)
+    const post = (method: string, path: string, body: unknown) =>
+      fetch(`${node}/v1/classes/${path}`, {
+        method,
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify(body)
+      })
+    assert.ok((await post('PUT', 'alarm', { code })).ok)
+    assert.ok((await post('POST', 'alarm/early/set', [])).ok)
+    const inspected = async () => (await fetch(`${node}/v1/ordered/alarm%2Fearly/inspect`)).text()
+    await until(async () => (await inspected()).includes('"failures"'))
+    await page.goto(`${node}/console#objects.ordered/alarm%2Fearly`)
+    await page.getByText(/Failed attempts: \d/).waitFor()
   })
 
   await t.test('an object is deleted', async () => {

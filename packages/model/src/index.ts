@@ -73,4 +73,5 @@ export {
   writeRequest
 } from './wire/request.ts'
 export { readResponse, toLegacyResponse, writeResponse } from './wire/response.ts'
+export { asStored, isCrowded, packedRetryAfter } from './wire/timer-retries.ts'
 export { Writer } from './wire/writer.ts'

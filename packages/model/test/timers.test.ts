@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
+import { createPrng } from '../src/prng.ts'
 import { mergeTimers, wakeOf, wakesOf } from '../src/record/object-timers.ts'
 import type { ObjectRecord } from '../src/record/record.ts'
 import { dueAtReplica, jitterOf, missedBy, type Timer } from '../src/record/timer.ts'
@@ -9,7 +10,7 @@ import { packLocal, unpackLocal, unpackTicks } from '../src/stored/local-state.t
 import { compareWakes, readWake, wakeKey } from '../src/stored/wake-entry.ts'
 import { encodeValue } from '../src/values/value.ts'
 import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
-import { entriesOf, timersOf } from '../src/wire/timer-retries.ts'
+import { asStored, entriesOf, packedRetryAfter, timersOf } from '../src/wire/timer-retries.ts'
 import { life, record } from './words.ts'
 
 function timer(name: string, due: number, every?: number, on: Timer['on'] = 'primary'): Timer {
@@ -126,8 +127,27 @@ describe('timers on the disk', () => {
     assert.deepEqual(known, [timer('a', 5, 60_000)])
     assert.ok(retry !== undefined && retry.due > Date.UTC(4000, 0) && retry.every === undefined)
     assert.deepEqual(timersOf([retry, timer('a', 60_005, 60_000)]), [timer('a', 60_005, 60_000)])
-    const full = Array.from({ length: 16 }, (_, at) => ({ ...failing, name: `t${at}` }))
-    assert.equal(entriesOf(full).length, 16)
+  })
+
+  it('keep all retries however many timers there are', () => {
+    const prng = createPrng('retries')
+    for (let round = 0; round < 100; round++) {
+      const timers = Array.from({ length: 9 + prng.below(8) }, (_, at): Timer => {
+        const scheduled = 1_800_000_000_000 + prng.below(1e9)
+        const now = scheduled + prng.below(prng.pick([1e4, 1e6, 1e9])) * prng.pick([1, 1_000])
+        const due = packedRetryAfter(scheduled, now)
+        assert.ok(due > now && due - now <= Math.max(300_000, (now - scheduled) / 10))
+        return { ...timer(`t${at}`, due, 60_000), failures: 1, scheduled }
+      })
+      const read = decodeRecord(encodeRecord(timed('{a1} a1=x!timer', timers))).siblings[0]?.timers ?? []
+      assert.deepEqual(read, asStored(timers))
+      assert.deepEqual(
+        read.map((one) => ({ ...one, failures: 1 })),
+        timers
+      )
+    }
+    const never = [8.64e15, Number.MAX_SAFE_INTEGER].map((due) => timer('a', due, 60_000))
+    assert.deepEqual(timersOf(never), never)
   })
 
   it('are refused if they are malformed', () => {

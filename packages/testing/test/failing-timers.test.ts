@@ -74,6 +74,37 @@ for (const ordered of [true, false]) {
     assert.deepEqual(await world.timers(), [{ name: 'bill', due: first + every, every, on: 'primary' }])
     assert.equal((await node.classes.status('lot')).timersFailing, 0)
   })
+
+  test(`all 16 repeating timers of ${kind} class outlast a faulty version and a restart`, async () => {
+    await using world = await start(ordered, THROWS)
+    const { network, node, lot } = world
+    const at = network.time + 30_000
+    for (let count = 0; count < 16; count++) {
+      // The last ones take the room of retries.
+      if (count === 7) await network.advance('2m')
+      await lot.start(`bill${count}`, count < 7 ? { at, every: '30d' } : { after: '5s', every: '30d' })
+    }
+    await network.advance('10m')
+    node.crash()
+    node.restart()
+    await network.advance('10m')
+    assert.equal((await node.classes.status('lot')).timersFailing, 16)
+    const failing = await world.timers()
+    for (const { failures = 0, due } of failing)
+      assert.ok(failures >= 7 && failures <= 10 && due > network.time)
+    await world.deploy(WORKS)
+    await network.advance('30s')
+    const ticks = (await lot.read()).sort((a, b) => (a.name < b.name ? -1 : 1))
+    assert.deepEqual(
+      ticks,
+      failing.map(({ name, scheduled }) => ({ name, due: scheduled, missed: 0 }))
+    )
+    const every = 30 * 86_400_000
+    assert.deepEqual(
+      await world.timers(),
+      ticks.map(({ name, due }) => ({ name, due: due + every, every, on: 'primary' }))
+    )
+  })
 }
 
 test('the tick that succeeds counts those that failed, and onUpgrade can clear a timer', async () => {
