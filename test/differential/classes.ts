@@ -145,16 +145,25 @@ const HEAD = `let calls = 0
 class Point { x = 1; y = [2] }
 class Money { cents = 5; twice() { return 2 * this.cents } }
 class Secret { #key = 1 }
+class Base {
+  static unit = 2
+  scaled(value) { return value * Base.unit }
+  *_pairs(record) { for (const key in record) yield [key, record[key]] }
+}
 const show = (value) => JSON.stringify(value, (_, part) => typeof part === 'bigint' ? part + 'n' : part) ?? 'undefined'
 `
 
 function written(prng: Prng, shape: Omit<Version, 'head' | 'members'>, upgrade: string): Version {
   const { isOrdered, fields, methods } = shape
+  const count = `this.${nameOf(fields.find(({ kind }) => kind === 'number')!)}`
   const members = [
     isOrdered ? '' : 'static ordered = false',
     ...fields.map((field) => `${nameOf(field)}${field.kind === 'any' ? '?: any' : ''} = ${field.initial};`),
     upgrade && `onUpgrade(previous) { ${upgrade} }`,
     `dump() { return { ${fields.map((field) => `${field.base}: this.${nameOf(field)}`).join(', ')}, own: Object.keys(this).sort() } }`,
+    `get #total() { return ${count} }`,
+    `set #total(value) { if (value > 50) throw new RangeError('too far'); ${count} = value }`,
+    `scaled(value) { return super.scaled(value) + this.#total }`,
     `async #check(isFine) { if (!isFine) throw new Refusal('UNCHECKED', 'the check has failed') }`,
     ...methods.map((parameters, at) => new Method(prng, shape, parameters).text(`m${at}`))
   ]
@@ -223,7 +232,7 @@ class Method {
 const NUMERIC = [
   ...['1', '3', '0.1', '$COUNT', '$LIST.length', '++calls', 'draft.a', 'Object.keys($RECORD).length'],
   ...['($NUMBER + $NUMBER)', '($NUMBER * -1)', '($NUMBER % 3)', '($NUMBER | 0)', 'Math.round($NUMBER / 2)'],
-  ...['$TEXT.length', '$LIST.indexOf($ANY)']
+  ...['$TEXT.length', 'this.#total', 'this.scaled($NUMBER)', '$LIST.indexOf($ANY)']
 ]
 
 const TEXTUAL = [
@@ -265,7 +274,8 @@ const ANY = [
     '({ b: $ANY, a: $ANY })',
     '({ ...$RECORD })',
     'Object.entries($RECORD)',
-    'new Point()'
+    'new Point()',
+    '[...this._pairs($RECORD)]'
   ],
   ...[
     '$LIST.map(show).sort()',
@@ -312,7 +322,13 @@ const STEPS = [
     '$RECORD = Object.fromEntries(Object.entries($RECORD).reverse())'
   ],
   '{ const record = $RECORD, key = $KEY, value = record[key]; delete record[key]; record[key] = value ?? 0 }',
-  ...['draft.a++', 'draft.list.push($NUMBER)', 'if ($SLOT?.a !== undefined) $SLOT.a = $NUMBER'],
+  ...[
+    'draft.a++',
+    'this.#total += $NUMBER',
+    'try { $STEP } finally { $COUNT++ }',
+    'draft.list.push($NUMBER)',
+    'if ($SLOT?.a !== undefined) $SLOT.a = $NUMBER'
+  ],
   ...[
     'if ($TEST) { $STEP } else { $STEP }',
     'for (const _ of [1, 2]) { $STEP }',

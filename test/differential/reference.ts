@@ -204,7 +204,7 @@ export class Reference {
   #load(version: Version): Loaded {
     const privates = version.fields.map(nameOf).filter((name) => name.startsWith('#'))
     const source = stripTypeScriptTypes(`${version.head}
-      class Generated {
+      class Generated extends Base {
         ${version.members}
         static readPrivates(it) { return { ${privates.map((name) => `'${name}': it.${name}`).join()} } }
         static writePrivates(it, state) { ${privates.map((name) => `it.${name} = state['${name}']`).join(';')} }

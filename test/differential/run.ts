@@ -19,7 +19,7 @@ const SINK = await classCode(`export default class Sink {
 }`)
 
 const sourceOf = ({ head, members }: Version) =>
-  `import { comet, Refusal } from 'halley-dht/object'\n${head}export default class Generated {\n${members}\n}\n`
+  `import { comet, Refusal } from 'halley-dht/object'\n${head}export default class Generated extends Base {\n${members}\n}\n`
 
 /** @returns the differences that the run has needed @throws AssertionError that tells the run up to a difference that is not excused */
 export async function compare(seed: number): Promise<ReadonlySet<Difference>> {
