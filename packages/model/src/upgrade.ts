@@ -77,16 +77,16 @@ export function planUpgrade(
     ([from]) => stored.includes(from) || former?.valued.includes(from)
   )
   const plan: UpgradePlan = { fields, added: [], renamed, lost: [] }
-  // A removed field may return with another visibility.
-  const retiredAs = (field: string): string | undefined =>
-    [
-      field,
-      ...['', '#', '_'].map((prefix) => prefix + bare(field)).filter((name) => !fields.includes(name))
-    ].find((name) => marks.has(encodeURIComponent(name)))
+  /** The names that a field may have had, with any visibility. */
+  const namesOf = (field: string): string[] => [
+    field,
+    ...['', '#', '_'].map((prefix) => prefix + bare(field)).filter((name) => !fields.includes(name))
+  ]
   for (const field of next.valued) {
     const isPresent =
       formerFields.includes(field) || stored.includes(field) || renamed.some(([, to]) => to === field)
-    const was = (isPresent ? undefined : retiredAs(field)) ?? field
+    const was =
+      (isPresent ? undefined : namesOf(field).find((name) => marks.has(encodeURIComponent(name)))) ?? field
     if (was !== field && stored.includes(was)) renamed.push([was, field])
     const name = encodeURIComponent(was)
     const mark = marks.get(name)
@@ -94,16 +94,19 @@ export function planUpgrade(
     if (stored.includes(field) || former?.valued.includes(field) || renamed.some(([, to]) => to === field))
       continue
     const isOptional = next.optional.includes(field)
-    const wasDeclared = former?.empty.includes(field)
+    const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
     if (mark === '+' && !isOptional && !wasDeclared) plan.lost.push(field)
     if (mark !== undefined || (isOptional && wasDeclared !== false)) continue
     // The filter may be wrong, so the author has to decide.
     if (mayHave(filter, encodeURIComponent(bare(field)))) plan.lost.push(field)
     else plan.added.push(field)
   }
-  for (const field of former?.valued ?? [])
-    if (!next.valued.includes(field) && !renamed.some(([from]) => from === field))
-      marks.set(encodeURIComponent(field), stored.includes(field) ? '+' : '=')
+  const moved = new Map(renamed)
+  for (const from of moved.keys()) marks.delete(encodeURIComponent(from))
+  for (const field of former?.valued ?? []) {
+    const name = moved.get(field) ?? field
+    if (!next.valued.includes(name)) marks.set(encodeURIComponent(name), stored.includes(field) ? '+' : '=')
+  }
   return { plan, retired: filter + Array.from(marks, ([name, mark]) => mark + name).join('') }
 }
 

@@ -108,6 +108,14 @@ test('an instance that arrives after the code of its version was dropped keeps i
   assert.deepEqual(await shop.call('show'), { later: [], gift: 10 })
 })
 
+test('a cleared field stays absent if it gets another visibility and an initial value at once', async () => {
+  await using shop = await start('n = 0; add() { this.n++ }')
+  await shop.deploy('#coupon?: string')
+  await shop.call('add')
+  await shop.deploy(`coupon?: string = 'NEW'`)
+  assert.deepEqual(await shop.call('show'), { n: 1 })
+})
+
 test('a field of a version that the instance has skipped is new to it', async () => {
   await using shop = await start('n = 0; add() { this.n++ }')
   await shop.deploy('')
