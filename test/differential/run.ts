@@ -11,6 +11,10 @@ import { Reference, type Seen, shown } from './reference.ts'
 
 const STEPS = 60
 
+/** A state may grow exponentially. A run ends once it has this many characters, so that no call comes near the limits. */
+const STATE_CHARACTERS = 3_000
+const LIMITS = { instructions: 5_000_000, memoryBytes: 8_000_000, stateBytes: 1_000_000 }
+
 const SINK = await classCode(`export default class Sink {
   static senders = { take: ['made'] }
   taken = []
@@ -31,6 +35,7 @@ export async function compare(seed: number): Promise<ReadonlySet<Difference>> {
   await using network = await createTestNetwork({
     ...size,
     story: false,
+    limits: LIMITS,
     webhooks: { out: { receive: ({ body }) => void webhooks.push(fromJson(body)) } }
   })
   const classes = () => prng.pick(network.nodes).classes
@@ -93,7 +98,7 @@ export async function compare(seed: number): Promise<ReadonlySet<Difference>> {
     )
   }
 
-  for (let step = 0; step < STEPS; step++) {
+  for (let step = 0; step < STEPS && shown(reference.dump()).length < STATE_CHARACTERS; step++) {
     await (prng.chance(0.08) ? deploy(step) : callBoth())
     agree(await call('made', 'dump'), reference.dump())
   }
