@@ -240,6 +240,8 @@ function headersOf(
     ...(pin !== undefined && { 'Halley-Pin': pin }),
     ...(lastEvent !== undefined && { 'Last-Event-ID': lastEvent }),
     ...(heartbeatMs !== undefined && { 'Halley-Heartbeat': heartbeatMs }),
+    // The commands know the source of an import, and raise the revisions only if they have to.
+    ...(path.startsWith('/v1/import') && { 'Halley-Keep-Revisions': 'true' }),
     ...(update && { 'Halley-Update': 'true' }),
     ...(body !== undefined && {
       'Content-Type': 'application/json',

@@ -110,8 +110,9 @@ export const CLI_ERRORS = {
   },
   DOWNGRADE_UNSAFE: {
     means:
-      '`halley downgrade` has found objects that earlier versions would remove as damaged, and nothing was changed; details: keys',
-    advice: 'Start the node, export the objects, and delete or shrink them. `--force` accepts their loss.',
+      '`halley downgrade` has found objects that earlier versions would remove as damaged, or revisions that they would lower, and nothing was changed; details: keys',
+    advice:
+      'Start the node, export the objects, and delete or shrink them. `--force` accepts their loss, and lower revisions.',
     retry: false
   },
   STOP_UNSAFE: {

@@ -73,6 +73,40 @@ test('revisions stay above those of the source, also for a deleted key and a res
   }
 })
 
+test('an import through the library or HTTP raises the revisions, and a downgrade is then refused', async (t) => {
+  const folder = temporaryFolder(t)
+  let source = await startNode(t, join(folder, 'first'))
+  const imports = {
+    library: ({ node }: typeof source) => node.ordered.import('kept', [{ value: 1 }]),
+    http: ({ url }: typeof source) =>
+      fetch(`${url}/v1/import`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: '{"objects":[{"key":"kept","ordered":true,"value":1}]}'
+      }).then((response) => response.text())
+  }
+  const downgrade = async (name: string) => {
+    await source.gateway.stop()
+    await source.node.stop()
+    return captured('downgrade', join(folder, name))
+  }
+  const { revision: kept = Infinity } = await source.node.ordered.import('kept', [{ value: 1 }], {
+    keepRevisions: true
+  })
+  assert.ok(kept < 1_000)
+  for (const [name, load] of Object.entries(imports)) {
+    for (let turn = 0; turn < 20; turn++) await source.node.ordered.set('lock', turn)
+    const { revision: last = Infinity } = await source.node.ordered.set('lock', 'Ann')
+    if (name === 'library') assert.equal((await downgrade('first')).code, 0)
+    source = await startNode(t, join(folder, name))
+    await load(source)
+    const { revision = 0 } = await source.node.ordered.set('lock', 'Ben')
+    assert.ok(revision > last, `${revision} follows ${last}`)
+  }
+  assert.match((await downgrade('http')).err, /would hand out lower ones.*DOWNGRADE_UNSAFE/)
+  assert.equal((await captured('downgrade', join(folder, 'http'), '--force')).code, 0)
+})
+
 test('revisions are raised only if they have to be, and older nodes fail an import only if they stay lower', async (t) => {
   const folder = temporaryFolder(t)
   const [source, fresh] = [

@@ -217,14 +217,15 @@ export interface OrderedObjects extends ObjectStore {
   exportOne(key: string, options?: ExportOneOptions): Promise<ExportPage>
   /**
    * Takes each entry of an export, in order: `import(entry.key, entry.versions, entry)`. The object is replaced with its last entry.
-   * In another cluster, first raise the revisions with `cut({ leaseMs: 0, above })`; the export's last page has the source's `revision`.
+   * Revisions are first [raised](backup.md#revisions) above those of any source. `keepRevisions` skips that, for an export of this cluster.
+   * @returns with a `flaw` if they could not be raised
    * @throws HalleyError CONFLICT if an earlier part of its rows is missing
    */
   import(
     key: string,
     versions: readonly ExportedVersion[],
-    options?: { readonly ifAbsent?: boolean } & ExportedRows
-  ): Promise<WriteResult>
+    options?: { readonly ifAbsent?: boolean; readonly keepRevisions?: boolean } & ExportedRows
+  ): Promise<WriteResult & { readonly flaw?: string }>
   /**
    * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with `isImport` for the whole import: timers then
    * wait, and a send that is imported twice is recognised.

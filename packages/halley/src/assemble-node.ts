@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { every, steadyMs, wallMs } from '@halley/clock'
 import {
   actorOfStart,
+  FORMS,
   FRAME_BYTES,
   formatPeerVersion,
   type Key,
@@ -20,7 +21,7 @@ import {
   loadOrCreateIdentity,
   type Network
 } from '@halley/network'
-import { type Input, Node, seatsOn } from '@halley/node'
+import { groupsSurvey, type Input, Node, seatsOn } from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
 import { AddressBook, byNode } from './adapters/address-book.ts'
@@ -57,7 +58,7 @@ import { orderedObjects } from './ordered.ts'
 import { ownedEntries } from './owned.ts'
 import { RunningNode } from './running-node.ts'
 import type { Provider } from './sign-in/provider.ts'
-import { OWN_VERSION } from './versions.ts'
+import { OWN_VERSION, programsView } from './versions.ts'
 import { type Destinations, destinationsOf, settingsOf } from './webhooks/destinations.ts'
 import type { Poster } from './webhooks/poster.ts'
 
@@ -161,6 +162,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     logs,
     importCatalog: (value) => classes.arrivals.importCatalog(value),
     importing: (...step) => classes.arrivals.importing(...step),
+    raising: { wall: wallMs, mayRaise: () => programsView(node, network).readByAll >= FORMS.raised },
     recovered: () => classes.arrivals.recovered(),
     groups: () => node.groups
   })
@@ -220,6 +222,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       quorum: settings.quorum,
       copies: new Copies(requests, health.refusals, feed),
       groups: () => requests.survey('order.survey', feed),
+      hasRaisedRevisions: () => groupsSurvey([orderDisk(storage)])?.isRaised === true,
       groupsInBackground: () => requests.surveyInBackground(feed)
     })
   )

@@ -104,13 +104,15 @@ export function surveyCopies(
 ): AsyncGenerator<{
   readonly cluster: string
   readonly revision: number
+  /** An import has raised the revisions, which earlier versions would lower again. */
+  readonly isRaised: boolean
   readonly at: number
   readonly flaws: readonly string[]
 }> {
   return withStorages(folders, function* (storages) {
     const survey = groupsSurvey(storages.map(orderDisk), cut)
     if (survey === undefined) return
-    const { cluster, revision, at, missing, lagging } = survey
+    const { cluster, revision, isRaised, at, missing, lagging } = survey
     const flaws = [
       ...(missing.length === 0
         ? []
@@ -121,7 +123,7 @@ export function surveyCopies(
             `these groups may lack their latest writes, because most of their members are missing: ${lagging.join(', ')}`
           ])
     ]
-    yield { cluster, revision, at: at || wallMs(), flaws }
+    yield { cluster, revision, isRaised, at: at || wallMs(), flaws }
   })
 }
 

@@ -22,6 +22,7 @@ import { type AskOutbox, askFor, takeCut, withRaisedRevision } from './cuts.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedObject, type ExportPage, exported } from './exports.ts'
 import { failedSends } from './failed-sends.ts'
+import { type RaiseParts, revisionRaiser } from './import-revisions.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
@@ -44,6 +45,8 @@ export interface OrderedParts {
   /** Runs each other step of an import, and is told of a recovery. Both may bring outdated instances of classes. */
   readonly importing?: Arrivals['importing']
   readonly recovered?: Arrivals['recovered']
+  /** Without these, an import leaves the revisions as they are. */
+  readonly raising?: RaiseParts
   /** The number of groups, if the node knows that they were created. */
   readonly groups: () => number | undefined
 }
@@ -66,12 +69,15 @@ export function orderedObjects({
   importCatalog,
   importing = (step) => step(),
   recovered = async () => {},
+  raising,
   groups: knownGroupCount
 }: OrderedParts): { readonly api: OrderedObjects } & Pick<ClassParts, 'scanOrdered' | 'hasGroups'> {
   const client = clientWith(unreserved)
   const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
   // Listing must not create the groups, so that a cluster without ordered objects stays without them.
   const groupCount = async (): Promise<number> => knownGroupCount() ?? (await groups()).length
+  const raise =
+    raising && revisionRaiser(raising, (above) => takeCut(outbox, groupCount, { leaseMs: 0, above }))
   const list = async (group: number, listing: Listing): Promise<Page> => {
     const page = await ask(group, listing)
     if ('code' in page) throw errorOf(page)
@@ -227,11 +233,14 @@ export function orderedObjects({
     inspect: client.inspect.bind(client),
     source: client.source.bind(client),
     import: async (key, versions, options = {}) => {
-      if (key === CATALOG_KEY) return importCatalog(versions.at(-1)?.value ?? null)
       const fullKey = checkedOrderedKey(key)
+      const flaw = options.keepRevisions === true ? undefined : await raise?.()
       const store = async () =>
         clientWith(orderedKey).restore(key, versions, options, await stageRows(rows, fullKey, options))
-      return importing(store, fullKey, versions)
+      const result = await (key === CATALOG_KEY
+        ? importCatalog(versions.at(-1)?.value ?? null)
+        : importing(store, fullKey, versions))
+      return flaw === undefined ? result : { ...result, flaw }
     },
     rows: async (key, options = {}) => listRows(rows, checkedOrderedKey(key), options),
     logs: (key, after): Logged => logs.read(checkedOrderedKey(key), after),

@@ -137,6 +137,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       logs,
       importCatalog: (value) => time.during(classes.arrivals.importCatalog(value)),
       importing: (...step) => time.during(classes.arrivals.importing(...step)),
+      raising: { wall: () => simulation.clock(id), mayRaise: () => true },
       recovered: () => time.during(classes.arrivals.recovered()),
       groups: () => simulation.groups(id)
     })

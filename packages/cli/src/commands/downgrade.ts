@@ -11,12 +11,15 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
     .command('downgrade')
     .description('Prepare the data folder of a stopped node for an earlier version.')
     .argument('<folder>', 'data folder that no node uses')
-    .option('--force', 'continue although earlier versions will remove objects that are too large for them')
+    .option(
+      '--force',
+      'continue although earlier versions will remove objects that are too large for them, or lower revisions'
+    )
     .action(async (folder: string, { force }: { force?: boolean }) => {
       if (!hasDatabase(folder))
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
       // Loaded only here, because other commands need no database.
-      const { downgradeFolder, findOversized } = await import('halley')
+      const { downgradeFolder, findOversized, surveyCopies } = await import('halley')
       const { objects, values } = await findOversized(folder)
       const warn = (keys: readonly string[], heading: string): void => {
         if (keys.length > 0)
@@ -30,6 +33,14 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       if (objects.length > 0 && !force) {
         const message = `earlier versions would remove ${plural(objects.length, 'object')} from ${folder}, so nothing was changed; start the node and delete or shrink what is listed, or accept the loss with --force`
         throw new CliError('DOWNGRADE_UNSAFE', message, { keys: objects })
+      }
+      for await (const { isRaised } of surveyCopies([folder])) {
+        if (!isRaised) continue
+        const lowered =
+          'an import has raised the revisions of ordered objects, and earlier versions would hand out lower ones'
+        const message = `${lowered}, so nothing was changed; if no program relies on revisions as fencing tokens, continue with --force`
+        if (!force) throw new CliError('DOWNGRADE_UNSAFE', message, { keys: [] })
+        terminal.err(`halley: ${lowered}`)
       }
       const copies = await downgradeFolder(folder)
       const caveat = objects.length + values.length === 0 ? '' : ', with the losses listed above'

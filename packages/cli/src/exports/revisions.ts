@@ -1,8 +1,8 @@
 // Keeps the revisions of ordered objects growing across an import. Revisions are fencing tokens, so they have to be above all that the source
-// has handed out, also after the export or backup was made. They are raised only if need be, because a downgrade undoes a raise.
+// has handed out, also after the export or backup was made. They are raised only if need be, because a raise rules out a downgrade.
 import { randomUUID } from 'node:crypto'
 import { wallMs } from '@halley/clock'
-import { decodeContext, FORMS, orderedKey } from '@halley/model'
+import { decodeContext, FORMS, orderedKey, REVISIONS_PER_MS } from '@halley/model'
 import type { GroupView, Status } from 'halley'
 import { CliError } from '../errors.ts'
 import { isTransient, type Retries } from '../retries.ts'
@@ -15,9 +15,6 @@ export interface Source {
   readonly revision?: number | undefined
   readonly at: number
 }
-
-/** A recovery takes revisions to the wall clock at this rate (order/src/groups/seats.ts). No group is as fast. */
-const PER_MS = 2 ** 16 / 1_000
 
 /** Allows for clocks that differ by twelve days, or for seven recoveries of the source that the export does not know of. */
 const MARGIN = 2 ** 36
@@ -53,7 +50,9 @@ export async function raiseRevisions(
   // A cluster that was started on older copies has the same id, but is behind.
   if (cluster !== undefined && here?.cluster === cluster && here.highest >= revision) return 'higher'
   const now = wallMs()
-  const reached = Math.ceil(Math.max(now * PER_MS, revision + Math.max(0, now - at) * PER_MS))
+  const reached = Math.ceil(
+    Math.max(now * REVISIONS_PER_MS, revision + Math.max(0, now - at) * REVISIONS_PER_MS)
+  )
   const lowest = here?.lowest ?? 0
   if (lowest >= reached) return 'higher'
   const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body

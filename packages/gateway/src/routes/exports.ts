@@ -59,6 +59,10 @@ const IMPORT: RouteDescription = {
   does: 'Stores an object from an export in place of the current one. No handler runs.',
   right: 'operate',
   query: { ifNoneMatch: '`*`: only if there is no object' },
+  headers: {
+    'Halley-Keep-Revisions':
+      '`true`: do not [raise the revisions](backup.md#revisions) of ordered objects first, as for an export of this cluster'
+  },
   body: {
     key: 'name of the object',
     ordered: '`true` for an ordered object. An old node refuses this property',
@@ -73,6 +77,7 @@ const IMPORT: RouteDescription = {
   answer: {
     versions: 'names of the new versions; empty if the object had expired, and for a part of its rows',
     revision: 'of an ordered object',
+    flaw: 'present if the revisions could not be raised: why',
     results: 'for `objects`: the answer to each, or its `error`'
   },
   errors: [
@@ -132,10 +137,13 @@ export function exportRoutes(node: HalleyNode): Route[] {
         const { ifNoneMatch } = readQuery(call)
         if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
           throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
-        const ifAbsent = ifNoneMatch === '*'
+        const options = {
+          ifAbsent: ifNoneMatch === '*',
+          keepRevisions: call.headers['halley-keep-revisions'] === 'true'
+        }
         const { objects, ...one } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
-        if (objects === undefined) return { status: 200, body: await importOne(node, one, ifAbsent) }
-        return { status: 200, body: { results: await importAll(node, objects, one, ifAbsent) } }
+        if (objects === undefined) return { status: 200, body: await importOne(node, one, options) }
+        return { status: 200, body: { results: await importAll(node, objects, one, options) } }
       }
     }
   ]
@@ -182,13 +190,24 @@ async function exportPage(
   }
 }
 
-async function importOne(node: HalleyNode, properties: Record<string, unknown>, ifAbsent: boolean) {
-  const { key, ordered, versions, ...rows } = readObject(properties)
-  const result = await (ordered ? node.ordered : node).import(key, versions, { ...rows, ifAbsent })
-  return { versions: result.versions, revision: result.revision }
+interface ImportOptions {
+  readonly ifAbsent: boolean
+  readonly keepRevisions: boolean
 }
 
-function importAll(node: HalleyNode, objects: unknown, others: object, ifAbsent: boolean): Promise<object[]> {
+async function importOne(node: HalleyNode, properties: Record<string, unknown>, options: ImportOptions) {
+  const { key, ordered, versions, ...rows } = readObject(properties)
+  if (!ordered) return { versions: (await node.import(key, versions, options)).versions }
+  const result = await node.ordered.import(key, versions, { ...rows, ...options })
+  return { versions: result.versions, revision: result.revision, flaw: result.flaw }
+}
+
+function importAll(
+  node: HalleyNode,
+  objects: unknown,
+  others: object,
+  options: ImportOptions
+): Promise<object[]> {
   const isList = Array.isArray(objects) && objects.length <= BATCH_OBJECTS && objects.every(isPlainObject)
   if (!isList || Object.keys(others).length > 0)
     throw new ModelError(
@@ -199,7 +218,7 @@ function importAll(node: HalleyNode, objects: unknown, others: object, ifAbsent:
     if (!(error instanceof CodedError)) throw error
     return { error: { code: error.code, message: error.message } }
   }
-  return Promise.all(objects.map((object) => importOne(node, object, ifAbsent).catch(failed)))
+  return Promise.all(objects.map((object) => importOne(node, object, options).catch(failed)))
 }
 
 function readObject(properties: Record<string, unknown>): ExportedObject {

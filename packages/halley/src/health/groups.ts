@@ -72,6 +72,17 @@ export function judgeGroups(
   }
 }
 
+/** The warning if an import has raised the revisions, and a member runs a version that does not know of that. */
+export function loweredRevisions(
+  groups: readonly GroupView[],
+  isOlder: (node: string) => boolean,
+  areRaised: () => boolean
+): string | undefined {
+  const older = new Set(groups.flatMap(({ members }) => members.map(({ node }) => node)).filter(isOlder))
+  if (older.size === 0 || !areRaised()) return undefined
+  return `an import has raised the revisions, and an older version hands out lower ones as a leader, which breaks fencing tokens${named('update', [...older])}`
+}
+
 /** No node can tell whether another one will return, so the operator has to. */
 const LOST_REMEDY =
   'Bring the missing nodes back, and the groups continue by themselves. Only if their data is gone for good, see "halley recover", which can lose acknowledged writes'

@@ -2,7 +2,7 @@
 // asks.
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
-import type { Millis, Quorum } from '@halley/model'
+import { FORMS, type Millis, type Quorum } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { GroupView, Node } from '@halley/node'
 import { steadyNow } from '../adapters/clock.ts'
@@ -20,7 +20,7 @@ import {
   type Snapshot,
   type UntimedEvent
 } from './event-monitor.ts'
-import { judgeGroups } from './groups.ts'
+import { judgeGroups, loweredRevisions } from './groups.ts'
 import { GroupsMonitor } from './groups-monitor.ts'
 import { Refusals } from './refusals.ts'
 
@@ -44,6 +44,8 @@ interface MonitoredNode {
   readonly copies: Copies
   /** Fetches the state of the Raft groups of ordered objects. */
   readonly groups: () => Promise<readonly GroupView[]>
+  /** Whether an import has raised the revisions. This reads the logs of all groups. */
+  readonly hasRaisedRevisions: () => boolean
   readonly groupsInBackground: () => Promise<readonly GroupView[]>
 }
 
@@ -140,11 +142,17 @@ export class Health {
             lacksGroups: (id) => node.lacksGroups(id)
           })
     const snapshot = this.#snapshotOf(monitored)
+    const lowering = loweredRevisions(
+      groups,
+      (id) => node.peers.versions.lacks(id, FORMS.raised),
+      monitored.hasRaisedRevisions
+    )
     const text = copiesText(copies)
     const reasons = [
       isFullyReplicated(copies) ? undefined : text,
       quorumShortage(snapshot) ?? quorumShortageWithoutOne(snapshot),
       verdict?.beforeStop,
+      lowering,
       this.#isDraining ? 'this node is about to stop' : undefined,
       snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
       diskRefusal(snapshot)
@@ -164,6 +172,7 @@ export class Health {
       warnings: [
         ...warnings,
         ...(verdict?.warning === undefined ? [] : [verdict.warning]),
+        ...(lowering === undefined ? [] : [lowering]),
         ...this.#otherWarnings()
       ]
     }

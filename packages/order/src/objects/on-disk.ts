@@ -77,7 +77,7 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
  */
 export function groupsSurvey(disks: readonly Disk[], cut?: string) {
   if (cut === undefined && disks.every((disk) => disk.read(FOUNDING_KEY) === undefined)) return undefined
-  const found = { revision: 0, at: 0, missing: [] as number[], lagging: [] as number[] }
+  const found = { revision: 0, isRaised: false, at: 0, missing: [] as number[], lagging: [] as number[] }
   const { views, actor } = groupsOn(disks, cut)
   for (const group of views.keys()) {
     const best = longestLog(disks, group)
@@ -95,6 +95,7 @@ export function groupsSurvey(disks: readonly Disk[], cut?: string) {
       !log.isCutShort && isMajority(log.configuration.members, (seat) => seats.includes(seat))
     if (!hasMajority && viewAt(view, cut) === undefined) found.lagging.push(group)
     const position = new Positions(view, era, log.last.index).of(log.last.index)
+    found.isRaised ||= position > log.last.index
     found.revision = Math.max(found.revision, revisionAt(position, false))
     found.at = Math.max(found.at, unlessDamaged(() => CLOCKS.decode(view.read(KEYS.clocks)))?.time ?? 0)
   }

@@ -1,0 +1,40 @@
+// Raises the revisions of ordered objects before a program imports one. Revisions are fencing tokens, so they have to be above all that the
+// source has handed out. A single object does not name its source, so they go above what any cluster has by the wall clock. The commands
+// know their source, and decide for themselves (cli/src/exports/revisions.ts).
+import { REVISIONS_PER_MS } from '@halley/model'
+
+export interface RaiseParts {
+  readonly wall: () => number
+  /** Whether all nodes keep raised revisions. As a leader, an older one would go back to the low ones. */
+  readonly mayRaise: () => boolean
+}
+
+/** Half a year of the clock, or 16 of the margins that the commands add to the revisions of their sources. */
+const MARGIN = 2 ** 40
+
+/** One raise serves the objects that are imported within this time. */
+const VALID_MS = 10_000
+
+const NOT_RAISED =
+  'revisions may be lower than at the source, because some nodes run an older version. Update all nodes, and import again'
+
+/** Returns a function that raises them if that is due. It resolves to the reason if they cannot be raised. */
+export function revisionRaiser(
+  { wall, mayRaise }: RaiseParts,
+  raise: (above: number) => Promise<unknown>
+): () => Promise<string | undefined> {
+  let last: { readonly at: number; readonly done: Promise<unknown> } | undefined
+  return async () => {
+    if (!mayRaise()) return NOT_RAISED
+    const at = wall()
+    if (last === undefined || Math.abs(at - last.at) > VALID_MS) {
+      const done = raise(Math.ceil(at * REVISIONS_PER_MS) + MARGIN).catch((error) => {
+        last = undefined
+        throw error
+      })
+      last = { at, done }
+    }
+    await last.done
+    return undefined
+  }
+}
