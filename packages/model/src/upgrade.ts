@@ -15,6 +15,8 @@ export interface ClassFields {
   readonly empty: readonly string[]
   /** The fields that the source shows may be absent. */
   readonly optional: readonly string[]
+  /** The accessors that have a setter. They keep a value somewhere else, such as in a row. */
+  readonly setters?: readonly string[]
   /** Why there are no initial values. */
   readonly failure?: string
 }
@@ -28,6 +30,8 @@ export type UpgradePlan = {
   readonly renamed: [from: string, to: string][]
   /** The fields that return after an upgrade has removed their values. The upgrade fails unless onUpgrade sets them. */
   readonly lost: string[]
+  /** The fields that were accessors. The same holds for these. */
+  readonly converted: string[]
 }
 
 /**
@@ -39,13 +43,19 @@ export type RetiredFields = string
 
 /** Undefined if the reply is not that of a trial. */
 export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | undefined {
-  const { valued, empty, optional, failure } = {
+  const {
+    valued,
+    empty,
+    optional,
+    setters = [],
+    failure
+  } = {
     ...(reply && (decodeValue(reply, 'the reply') as object))
   } as ClassFields
   const isNames = (list: unknown): boolean =>
     Array.isArray(list) && list.every((name) => typeof name === 'string')
-  if (![valued, empty, optional].every(isNames)) return undefined
-  return { valued, empty, optional, ...(typeof failure === 'string' ? { failure } : {}) }
+  if (![valued, empty, optional, setters].every(isNames)) return undefined
+  return { valued, empty, optional, setters, ...(typeof failure === 'string' ? { failure } : {}) }
 }
 
 const bare = (field: string): string => field.replace(/^[#_]/, '')
@@ -76,7 +86,15 @@ export function planUpgrade(
   const renamed = renamedFields(formerFields, fields).filter(
     ([from]) => stored.includes(from) || former?.valued.includes(from)
   )
-  const plan: UpgradePlan = { fields, added: [], renamed, lost: [] }
+  const [formerSetters, setters] = [former?.setters ?? [], next.setters ?? []]
+  // A new setter also takes the value of a field that had another visibility.
+  const left = formerFields.filter(
+    (field) => stored.includes(field) && !renamed.some(([from]) => from === field)
+  )
+  const newSetters = setters.filter((name) => !formerSetters.includes(name))
+  renamed.push(...renamedFields(left, [...fields, ...newSetters]).filter(([, to]) => newSetters.includes(to)))
+  const goneSetters = formerSetters.filter((name) => !setters.includes(name)).map(bare)
+  const plan: UpgradePlan = { fields, added: [], renamed, lost: [], converted: [] }
   /** The names that a field may have had, with any visibility. */
   const namesOf = (field: string): string[] => [
     field,
@@ -97,8 +115,9 @@ export function planUpgrade(
     const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
     if (mark === '+' && !isOptional && !wasDeclared) plan.lost.push(field)
     if (mark !== undefined || (isOptional && wasDeclared !== false)) continue
+    if (goneSetters.includes(bare(field))) plan.converted.push(field)
     // The filter may be wrong, so the author has to decide.
-    if (mayHave(filter, encodeURIComponent(bare(field)))) plan.lost.push(field)
+    else if (mayHave(filter, encodeURIComponent(bare(field)))) plan.lost.push(field)
     else plan.added.push(field)
   }
   const moved = new Map(renamed)

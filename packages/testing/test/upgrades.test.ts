@@ -177,6 +177,25 @@ test('a member that changes its kind keeps its value, or the upgrade fails by na
   }
 })
 
+test('a value moves from a field into a row, and back only through onUpgrade', async () => {
+  await using shop = await start()
+  const inField = '#count = 0; set() { this.#count = 7 } read() { return this.#count }'
+  const inRow = `get count() { return comet.rows.get('n') ?? 0 } set count(n) { comet.rows.put('n', n) } read() { return this.count }`
+  await shop.deploy(inField)
+  await shop.call('set')
+  assert.equal(await shop.deploy(inRow), '')
+  assert.deepEqual([await shop.call('read'), await shop.call('show')], [7, {}])
+  assert.match(await shop.rollback(), /field #count/)
+  await using other = await start('set() { this.count = 7 }')
+  await other.deploy(inRow)
+  await other.call('set')
+  assert.match(await other.deploy('count = 0'), /field count was an accessor/)
+  await other.rollback()
+  assert.equal(await other.call('read'), 7)
+  assert.equal(await shop.deploy(`count = 0; onUpgrade() { this.count = comet.rows.get('n') }`), '')
+  assert.deepEqual(await shop.call('show'), { count: 7 })
+})
+
 test('the rows, timers and webhooks of a constructor happen once, and those of a refused upgrade never', async () => {
   await using shop = await start(`ticks = 0
     constructor() { comet.rows.put('name', 'guest'); comet.setTimer('t', { after: '1m' }); comet.webhook('out') }

@@ -44,7 +44,10 @@ function construction(Class, { optional, initialised }) {
     const valued = (initialised ?? []).filter((field) => Object.hasOwn(fields, field) || !memberOf(field))
     const empty = []
     for (const field of Object.keys(fields)) if (!valued.includes(field)) (fields[field] === undefined ? empty : valued).push(field)
-    globalThis.comet.answer({ valued, empty, optional, failure })
+    const setters = []
+    for (let at = own; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
+      for (const name of Object.getOwnPropertyNames(at)) if (memberOf(name)?.set) setters.push(name)
+    globalThis.comet.answer({ valued, empty, optional, setters, failure })
   }
 
   const memberOf = (name) => {
@@ -52,7 +55,7 @@ function construction(Class, { optional, initialised }) {
       if (Object.hasOwn(at, name) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, name)
   }
 
-  const upgrade = (state, initial, previous, { fields, added, renamed, lost }, caller) => {
+  const upgrade = (state, initial, previous, { fields, added, renamed, lost, converted = [] }, caller) => {
     replace(state, isObject(previous) ? previous : {})
     for (const field of added) if (Object.hasOwn(initial, field)) define(state, field, initial[field])
     for (const [from, to] of renamed)
@@ -85,6 +88,9 @@ function construction(Class, { optional, initialised }) {
       for (const field of lost)
         if (!Object.hasOwn(next, field))
           throw invalid('an earlier version has removed the field ' + field + ', which must not begin again with its initial value; deploy this code with an onUpgrade that sets it')
+      for (const field of converted)
+        if (!Object.hasOwn(next, field))
+          throw invalid('the field ' + field + ' was an accessor, whose value would be lost; deploy this code with an onUpgrade that sets it')
       return next
     }
     const result = own.onUpgrade?.call(state, given, caller)
