@@ -225,7 +225,7 @@ export interface OrderedObjects extends ObjectStore {
     key: string,
     versions: readonly ExportedVersion[],
     options?: { readonly ifAbsent?: boolean; readonly keepRevisions?: boolean } & ExportedRows
-  ): Promise<WriteResult & { readonly flaw?: string }>
+  ): Promise<WriteResult>
   /**
    * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with `isImport` for the whole import: timers then
    * wait, and a send that is imported twice is recognised.

@@ -197,7 +197,8 @@ interface ImportOptions {
 
 async function importOne(node: HalleyNode, properties: Record<string, unknown>, options: ImportOptions) {
   const { key, ordered, versions, ...rows } = readObject(properties)
-  if (!ordered) return { versions: (await node.import(key, versions, options)).versions }
+  if (!ordered)
+    return { versions: (await node.import(key, versions, { ifAbsent: options.ifAbsent })).versions }
   const result = await node.ordered.import(key, versions, { ...rows, ...options })
   return { versions: result.versions, revision: result.revision, flaw: result.flaw }
 }
