@@ -20,6 +20,11 @@ export function threadMicros(): number | undefined {
   return usage && usage.user + usage.system
 }
 
+/** Milliseconds for which this thread's event loop has not been idle. Unlike CPU time, this includes waiting for a core. */
+export function activeMs(): number {
+  return performance.eventLoopUtilization().active
+}
+
 /**
  * Calls `act` every `ms` milliseconds, without keeping the process alive. All such timers of a process are aligned, because waking an idle
  * node costs more than the work that it then does.

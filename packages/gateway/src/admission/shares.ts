@@ -3,7 +3,7 @@
 // Each request has a price in milliseconds (prices.ts). Handlers and parsers cannot be interrupted, so what others feel is not only how much
 // a visitor takes, but in how large pieces. Hence two kinds of requests:
 //
-//   light   delayed, so that the visitor takes at most a third of the time
+//   light   delayed, so that the visitor takes at most a third of the time, and less while the node is saturated
 //   heavy   refused once the visitor has taken a tenth of the time. It then gets 0.4 %, which is too little to show in the p99 of others
 //
 // Both rules hold only while others use the node. People who share an address are one visitor here, so a visitor's light requests never
@@ -26,6 +26,10 @@ const RATES = {
 /** After a visitor has used up `heavy`, that bucket fills this many times more slowly, until it has not been refused for PENALTY_MS. */
 const SLOWDOWN = 25
 const PENALTY_MS = 30_000
+
+/** While the node's thread is more utilized than this, the strain grows by STRAIN.step with each sample. Otherwise it falls back to 1. */
+const SATURATED = 0.8
+const STRAIN = { step: 1.5, most: 8 }
 
 /** A client counts as a user of the node for this long after its request. */
 const PRESENT_MS = 2_000
@@ -98,6 +102,15 @@ export class Shares {
   /** When a connection that has had only light requests got its last answer. */
   #lightAt = Number.NEGATIVE_INFINITY
 
+  /** Multiplies the charge for light work. A third of the time is too much if several flood, or if the machine is slower than the prices say. */
+  #strain = 1
+
+  /** @param utilization of the node's thread since the last sample, from 0 to 1 */
+  sampled(utilization: number): void {
+    const factor = utilization > SATURATED ? STRAIN.step : 1 / STRAIN.step
+    this.#strain = Math.min(STRAIN.most, Math.max(1, this.#strain * factor))
+  }
+
   /** A client uses the node. @param visitor undefined if it is none */
   seen(visitor: Visitor = TRUSTED, now: Millis): void {
     if (visitor !== this.#latest) this.#otherAt = this.#latestAt
@@ -113,12 +126,12 @@ export class Shares {
       if (!this.#hasOthers(visitor, now)) return { waitMs: 0, paidMs: price }
       const waitMs = waitOf(account.light, 'light', now)
       if (waitMs > MAX_WAIT_MS) return { retryAfterMs: waitMs }
-      account.light.charge(price)
+      account.light.charge(price * this.#strain)
       return { waitMs, paidMs: price }
     }
     this.#heavyConnections.add(connection)
     const waitMs = this.#hurtsOthers(visitor, now) ? account.heavyWaitMs(now) : 0
-    if (waitMs > 0 && now < account.penaltyUntil) account.penaltyUntil = now + PENALTY_MS
+    if (waitMs > 0) account.penaltyUntil = now + PENALTY_MS
     const retryAfterMs = Math.max(waitMs, waitOf(account.failed, 'failed', now))
     if (retryAfterMs > 0) return { retryAfterMs }
     this.#chargeHeavy(account, visitor, price, now)
@@ -138,7 +151,7 @@ export class Shares {
     const [heavyMs, paidHeavyMs] = [price > HEAVY_MS ? price : 0, paidMs > HEAVY_MS ? paidMs : 0]
     if (heavyMs !== paidHeavyMs) this.#chargeHeavy(account, visitor, heavyMs - paidHeavyMs, now)
     if (heavyMs === 0) {
-      if (this.#hasOthers(visitor, now)) account.light.charge(price - paidMs + paidHeavyMs)
+      if (this.#hasOthers(visitor, now)) account.light.charge((price - paidMs + paidHeavyMs) * this.#strain)
       if (!this.#heavyConnections.has(connection)) this.#lightAt = now
       return
     }
@@ -159,7 +172,7 @@ export class Shares {
     }
     if (!this.#hasOthers(visitor, now)) return 0
     const waitMs = waitOf(account.watching, 'watching', now)
-    account.watching.charge(price)
+    account.watching.charge(price * this.#strain)
     return waitMs
   }
 

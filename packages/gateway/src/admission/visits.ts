@@ -1,7 +1,7 @@
 // Runs the requests of visitors within their shares of the CPU (shares.ts): delays or refuses them, and charges what they have caused.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
+import { activeMs, steadyMs } from '@halley/clock'
 import {
   LruMap,
   METHOD_RUNS,
@@ -24,6 +24,9 @@ const HOLD_MS = 100
 /** A WebSocket is not read during a longer wait, because its client can send without waiting for answers. */
 const PAUSE_MS = 50
 
+/** While visitors send requests, the utilization of the thread is sampled this often. */
+const SAMPLE_MS = 100
+
 /** The verified JWTs whose users are remembered. */
 const JWTS = 8_192
 
@@ -40,6 +43,7 @@ export class Visits {
   readonly #meters = new Map<string, Set<Meter>>()
   readonly #users = new LruMap<string, Visitor>(JWTS)
   readonly #held = new Map<Visitor, number>()
+  #sample = { at: 0, active: 0 }
 
   /** @param node the id of the node */
   constructor(node: string, now = steadyMs) {
@@ -79,12 +83,21 @@ export class Visits {
     const visitor = (jwt && this.#users.get(sha256(jwt))) || source
     const kind = `${method} ${params[0]} ${params[2]}`
     const visit = { visitor, connection, kind, inputMs: priceOfInput(call, values) }
+    this.#sampleIfDue()
     this.#shares.seen(visitor, this.#now())
     const first = this.#shares.decide(visit, this.#now())
     const paidMs =
       'waitMs' in first && first.waitMs === 0 ? first.paidMs : await this.#wait(call, visit, first)
     const ticket = { call, visit, paidMs, jwt: visitor === source ? jwt : undefined }
     return about.isEndless ? this.#watch(ticket, run) : this.#ask(ticket, run)
+  }
+
+  #sampleIfDue(): void {
+    const at = this.#now()
+    if (at - this.#sample.at < SAMPLE_MS) return
+    const active = activeMs()
+    this.#shares.sampled((active - this.#sample.active) / (at - this.#sample.at))
+    this.#sample = { at, active }
   }
 
   /** Returns what was paid. @throws HalleyError BUSY */
