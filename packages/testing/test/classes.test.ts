@@ -433,3 +433,18 @@ test('an import keeps later classes and later code, and hides no instance', asyn
   await here.classes.deploy('counter', { code: await counterCode(3) })
   assert.deepEqual(await all('edition'), [3, 3, 3])
 })
+
+test('an instance is upgraded that a call from before the deploy creates after the sweep', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const [deployer, late] = [network.nodes[0]!, network.nodes[1]!]
+  await deployer.classes.deploy('counter', { code: await counterCode(1) })
+  await counter(late, 'early').add()
+  const code = await counterCode(2)
+  const counts = async () =>
+    (await deployer.classes.status('counter')).versions.map(({ instances }) => instances)
+  late.pause(4_000)
+  await Promise.all([counter(late, 'late').add(), deployer.classes.deploy('counter', { code })])
+  assert.deepEqual([(await deployer.classes.list())[0]?.state, await counts()], ['current', [1, 1]])
+  await network.advance('20s')
+  assert.deepEqual(await counts(), [0, 2])
+})
