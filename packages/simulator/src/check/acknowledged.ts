@@ -9,12 +9,14 @@
 //
 // A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node that may end lifetimes.
 //
-// A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies.
+// A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies. It is also excused if
+// some have, and all other holders were away for longer than the grace time: such a copy looks like that of a deleted object.
 import type { Dot, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'
 import { Holders } from './holders.ts'
 import { missesReceipt, type Overtaken, overtaken } from './once.ts'
+import { Absences } from './sleepers.ts'
 import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { TagHistory, tagOf } from './tags.ts'
 import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
@@ -22,6 +24,7 @@ import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
 export const acknowledged: Checker = (story, plan) => {
   const safety = new WriteSafety(story, plan)
   const holders = new Holders(story)
+  const absences = new Absences(story, plan)
   return story.operations.flatMap((operation): Violation[] => {
     const success = successOf(operation)
     const tag = tagOf(operation.request)
@@ -31,6 +34,8 @@ export const acknowledged: Checker = (story, plan) => {
     if (dot === undefined || safety.isSafe(operation, dot)) return []
     const lost = holders.lost(key, dot)
     if (lost.length >= quorumOf(plan, key).w) return []
+    const others = [...story.nodes].filter((node) => !lost.includes(node) && holders.everHeld(node, key, dot))
+    if (lost.length > 0 && others.length > 0 && others.every((node) => absences.wasAway(node))) return []
     const isHeld = safety.tags.isHeld(key, tag)
     const missing = isHeld ? 'cannot be read, though a disk has it' : 'is lost'
     const message = `${tag}, acknowledged by call ${operation.call} as ${nameOf(key, dot)}, ${missing}; lost holders: ${lost.join(' ') || 'none'}`

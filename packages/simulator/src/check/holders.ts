@@ -21,6 +21,13 @@ export class Holders {
     }
   }
 
+  /** Whether the node has ever stored the event. */
+  everHeld(node: NodeId, key: Key, dot: Dot): boolean {
+    return this.#story.stores.some(
+      (one) => one.node === node && one.key === key && knows(one.record.context, dot)
+    )
+  }
+
   /** Nodes that held the event, and have died or had their copy damaged. */
   lost(key: Key, dot: Dot): NodeId[] {
     const { gone, damages } = this.#story

@@ -17,6 +17,7 @@ import { knows, knowsAll, remembered, supersedes, unlessPurgeable } from './vers
 export const leftovers: Checker = (story, plan) => {
   const { only, damages } = story
   const disks = new Map<string, ObjectRecord>()
+  const purged = new Map<string, ObjectRecord>()
   const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
   const violations: Violation[] = []
   const stored = new Map<Key, ObjectRecord[]>()
@@ -33,7 +34,8 @@ export const leftovers: Checker = (story, plan) => {
     absences.isFromBefore(before, node, at) &&
     homes.filter((home) => absences.isWitness(home, before)).length >= WITNESSES
   const holdsAll = (home: NodeId, key: Key, { context }: ObjectRecord): boolean => {
-    const known = disks.get(`${home} ${key}`)?.context ?? {}
+    // A home may purge its tombstone just after it has vouched.
+    const known = (disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`))?.context ?? {}
     return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))
   }
   for (const event of only('located', 'stored')) {
@@ -56,6 +58,7 @@ export const leftovers: Checker = (story, plan) => {
     if (event.forgotten !== true) continue
     disks.delete(name)
     const before = unlessPurgeable(held, plan, story.clocks.latest(at))
+    if (held !== undefined && before !== held) purged.set(name, held)
     const known = lists.get(name)?.findLast((located) => located.at <= askedAt)?.list ?? []
     const homes = known.slice(0, quorumOf(plan, key).n)
     if (homes.includes(node) || damages.has(name)) continue

@@ -21,7 +21,7 @@ export class Absences {
   readonly absentees: ReadonlySet<NodeId>
   readonly #away: ReadonlySet<NodeId>
   readonly #graceMs: Millis
-  /** The wall time by which each node that joined during the run, or seems to have, was known as a home. */
+  /** The wall time by which each node that joined during the run was known as a home. */
   readonly #joinedAt = new Map<NodeId, Millis>()
 
   constructor(story: Story, plan: Plan) {
@@ -36,7 +36,6 @@ export class Absences {
     this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
     this.absentees = new Set([...this.#away, ...late, ...seemingNewcomers(plan)])
     this.#graceMs = graceMs
-    for (const node of seemingNewcomers(plan)) this.#joinedAt.set(node, readingOf(AHEAD, noticeMs))
     for (const step of faults)
       if (step.do === 'join')
         this.#joinedAt.set(step.node, readingOf(AHEAD, FOUNDING_MS + step.atMs + noticeMs))
@@ -49,7 +48,7 @@ export class Absences {
   /** Whether the home can tell that the copy's object was deleted. An isolated node may have written its copy after a latecomer joined. */
   isWitness(home: NodeId, { siblings }: ObjectRecord): boolean {
     if (!this.absentees.has(home)) return true
-    const joinedAt = this.#joinedAt.get(home) ?? Number.POSITIVE_INFINITY
+    const joinedAt = this.#joinedAt.get(home) ?? 0
     return !this.#away.has(home) && siblings.every(({ writtenAt }) => joinedAt < writtenAt)
   }
 
