@@ -6,8 +6,8 @@
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
 // - A node was away for longer than tombstones are kept (the grace time), and fewer than two of the key's replicas (homes) stayed up
-//   throughout, with room for all copies, to tell it about the deletion; or it wrote the version itself, with W = 1. The rules are in
-//   replication/src/repair/long-absence.ts.
+//   throughout, with room for all copies, to tell it about the deletion; or it wrote the version itself, with W = 1; or
+//   two homes were away, and confirm each other's copies. The rules are in replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf, refusesCopies } from '../plan/plan.ts'
 import { Holders } from './holders.ts'
@@ -38,6 +38,7 @@ export const buried: Checker = (story, plan) => {
     const homes = homesOf(story, plan, key)
     return (
       homes.filter((home) => !absent.has(home)).length >= WITNESSES &&
+      homes.filter((home) => absences.wasAway(home)).length < 2 &&
       !wasKeptForAll(story, absent, key, homes)
     )
   }

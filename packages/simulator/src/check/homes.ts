@@ -7,7 +7,10 @@ import { nearestToKey } from '../world/network/overlay.ts'
 import type { Story } from './story.ts'
 
 export function homesOf(story: Story, plan: Plan, key: Key): readonly NodeId[] {
-  const { n } = quorumOf(plan, key)
+  // The retry of a delete that finds no object cannot know its quorum, and writes its tombstone with the default one.
+  const last = story.stores.findLast((stored) => stored.key === key)?.record.siblings.at(-1)
+  const isDefault = last?.kind === 'tombstone' && last.quorum === undefined
+  const { n } = isDefault ? plan.world.node.quorum : quorumOf(plan, key)
   if (plan.world.node.placement === 'xor') return nearestToKey(key, liveNodes(story), n)
   return ringOf(story, plan).list(key).slice(0, n)
 }

@@ -16,12 +16,16 @@ const NOTES_IN_GRACE = 16
 /** Allows for the difference of clocks, and for the time until a new node is known as a home. */
 const NOTICE_MS = 5_000
 
+const BEHIND = { ...AHEAD, offsetMs: -AHEAD.offsetMs }
+
 export class Absences {
   /** Nodes that were away, and all that joined after the first one left, or shortly before. They cannot tell what was deleted. */
   readonly absentees: ReadonlySet<NodeId>
   readonly #away: ReadonlySet<NodeId>
   readonly #graceMs: Millis
-  /** The wall time by which each node that joined during the run was known as a home. */
+  /** The wall time by which all sleepers were asleep. */
+  readonly #asleepAt: Millis
+  /** The earliest wall time at which each node that joined during the run may seem to have joined. */
   readonly #joinedAt = new Map<NodeId, Millis>()
 
   constructor(story: Story, plan: Plan) {
@@ -36,9 +40,9 @@ export class Absences {
     this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
     this.absentees = new Set([...this.#away, ...late, ...seemingNewcomers(plan)])
     this.#graceMs = graceMs
+    this.#asleepAt = readingOf(AHEAD, FOUNDING_MS + Math.max(0, ...sleeps.map(({ atMs }) => atMs)))
     for (const step of faults)
-      if (step.do === 'join')
-        this.#joinedAt.set(step.node, readingOf(AHEAD, FOUNDING_MS + step.atMs + noticeMs))
+      if (step.do === 'join') this.#joinedAt.set(step.node, readingOf(BEHIND, FOUNDING_MS + step.atMs))
   }
 
   wasAway(node: NodeId | undefined): boolean {
@@ -49,7 +53,10 @@ export class Absences {
   isWitness(home: NodeId, { siblings }: ObjectRecord): boolean {
     if (!this.absentees.has(home)) return true
     const joinedAt = this.#joinedAt.get(home) ?? 0
-    return !this.#away.has(home) && siblings.every(({ writtenAt }) => joinedAt < writtenAt)
+    return (
+      !this.#away.has(home) &&
+      joinedAt < Math.max(this.#asleepAt, ...siblings.map(({ writtenAt }) => writtenAt))
+    )
   }
 
   /** Whether the node was away past the grace time, and the copy is from before that. */

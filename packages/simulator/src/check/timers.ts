@@ -55,8 +55,10 @@ function overdue(story: Story, plan: Plan): Violation[] {
   for (const node of live) {
     const late = Math.min(story.clocks.earliest(node, story.endedAt, story.endedAt), trusted) - LATE_MS
     for (const [key, copies] of story.held) {
-      const { r, w } = quorumOf(plan, key)
+      const { n, r, w } = quorumOf(plan, key)
       if (story.damages.has(`${node} ${key}`) || live.length < Math.max(r, w)) continue
+      // Only homes run timers, and one with a wrong clock runs none.
+      if (n === 1 && hasClockJump(plan)) continue
       const timers = copies.get(node)?.siblings.at(-1)?.timers ?? []
       for (const { name, due, on } of timers) {
         if (on !== 'primary') continue
