@@ -103,3 +103,11 @@ test('requests that arrive together cannot overdraw a share together', () => {
   assert.equal(admitted(90), 2)
   assert.equal(admitted(3), 233)
 })
+
+test('a stall does not make the others look absent, but a flood is served again once they have left', () => {
+  const shares = new Shares()
+  const isAdmitted = (now: number): boolean =>
+    'waitMs' in shares.decide({ visitor: 'eve', connection: {}, kind: '', inputMs: 250 }, now)
+  shares.seen('ann', 0)
+  assert.deepEqual([0, 0, 3_000, 11_000, 11_000].map(isAdmitted), [true, false, false, true, true])
+})

@@ -34,6 +34,9 @@ const STRAIN = { step: 1.5, most: 8 }
 /** A client counts as a user of the node for this long after its request. */
 const PRESENT_MS = 2_000
 
+/** The same for a visitor under a penalty. Its requests may have stalled the node, and kept those of others from being read. */
+const PRESENT_IN_PENALTY_MS = 10_000
+
 /** No request waits for longer. */
 export const MAX_WAIT_MS = 2_000
 
@@ -191,12 +194,13 @@ export class Shares {
     heavy.charge(this.#hurtsOthers(visitor, now) ? ms : Math.min(ms, Math.max(0, heavy.tokens)))
   }
 
-  #hasOthers(visitor: Visitor, now: Millis): boolean {
-    return now - (visitor === this.#latest ? this.#otherAt : this.#latestAt) < PRESENT_MS
+  #hasOthers(visitor: Visitor, now: Millis, withinMs = PRESENT_MS): boolean {
+    return now - (visitor === this.#latest ? this.#otherAt : this.#latestAt) < withinMs
   }
 
   #hurtsOthers(visitor: Visitor, now: Millis): boolean {
-    return this.#hasOthers(visitor, now) || now - this.#lightAt < PRESENT_MS
+    const withinMs = now < this.#accountOf(visitor, now).penaltyUntil ? PRESENT_IN_PENALTY_MS : PRESENT_MS
+    return this.#hasOthers(visitor, now, withinMs) || now - this.#lightAt < withinMs
   }
 
   #accountOf(visitor: Visitor, now: Millis): Account {
