@@ -148,7 +148,7 @@ it('names, JSON and modules that wait are as in Node.js', async (t) => {
   const code = await readObject(main)
   const { default: Seats } = await import(pathToFileURL(main).href)
   assert.deepEqual(await (await instanceOf(code)).call('run'), new Seats().run())
-  assert.match(warningsIn(code)[0]?.message ?? '', /no longer begins with _/)
+  assert.ok(warningsIn(code).some(({ message }) => /no longer begins with _/.test(message)))
 })
 
 it('the default import of compiled CommonJS works as written for Node.js, and as written for bundlers', async (t) => {

@@ -22,7 +22,8 @@ export function threadMicros(): number | undefined {
 
 /** Milliseconds for which this thread's event loop has not been idle. Unlike CPU time, this includes waiting for a core. */
 export function activeMs(): number {
-  return performance.eventLoopUtilization().active
+  // Browsers load this file too, so it can import nothing from Node.
+  return process.getBuiltinModule('node:perf_hooks').performance.eventLoopUtilization().active
 }
 
 /**
