@@ -1,11 +1,7 @@
 // Runs a node with its gateway, from start to clean stop. `halley start` calls this after it has checked its arguments. It is a separate
 // module because it loads the networking code, which other commands do not need.
 
-import { flushCompileCache } from 'node:module'
-import { PerformanceObserver } from 'node:perf_hooks'
 import { setTimeout } from 'node:timers/promises'
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
 import { wallMs } from '@halley/clock'
 import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
@@ -14,6 +10,7 @@ import { type CreateNodeOptions, createNode, type HalleyNode, type LogEvent } fr
 import { beginBittorrent } from './bittorrent.ts'
 import { NO_TOKENS_WARNING } from './commands/status.ts'
 import { CliError } from './errors.ts'
+import { tuneHeap } from './heap.ts'
 import { type LogFormat, logLine } from './log-line.ts'
 import { aligned } from './print.ts'
 import { remoteFolder } from './remote-folder.ts'
@@ -79,7 +76,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
         served = await application?.begin(running, (text) => warn('application', text))
         announce(running, gateway, torrents, served?.url, options, terminal)
         logNow(started(running, gateway, options))
-        globalThis.setTimeout(settleMemory, SETTLED_MS, torrents !== undefined).unref()
+        void tuneHeap(torrents !== undefined)
         const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
         if (why === 'left') await setTimeout(LEFT_MS)
         if (!json) terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')
@@ -204,50 +201,4 @@ async function inTime(stopping: Promise<void> | undefined): Promise<void> {
   } finally {
     clearTimeout(timer)
   }
-}
-
-/** Time after which a started node has joined its network, in milliseconds. */
-const SETTLED_MS = 3_000
-
-function settleMemory(hasSwarms: boolean): void {
-  freeStartMemory()
-  // By default V8 lets the heap grow to four times what is live before it collects, and so multiplies every limit on memory. The flag is
-  // set only now, because V8 rejects the saved code of modules once a flag differs.
-  setFlagsFromString('--heap-growing-percent=100')
-  if (hasSwarms) limitYoungGeneration()
-  // The V8 of Node 24 collects the whole heap after every 64 MB of buffers, which takes half the CPU time of large puts. With this flag they
-  // count towards the heap's own limit. That costs memory, which a tracker needs for its peers.
-  else if (process.versions.v8.startsWith('13.'))
-    setFlagsFromString('--external-memory-accounted-in-global-limit')
-}
-
-/** Both halves together. */
-const YOUNG_BYTES = 16 * 1_024 * 1_024
-
-// The requests that wait for a tracker's batch survive collections, so V8 would grow the young generation to 128 MB: more than a million
-// peers take. Its size cannot be set once the process runs, but its growth can be stopped.
-function limitYoungGeneration(): void {
-  let isLimited = false
-  new PerformanceObserver(() => {
-    const { space_size: bytes = 0 } =
-      getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space') ?? {}
-    if (isLimited === bytes >= YOUNG_BYTES) return
-    isLimited = !isLimited
-    setFlagsFromString(`--semi-space-growth-factor=${isLimited ? 1 : 2}`)
-  }).observe({ type: 'gc' })
-}
-
-// Starting takes twice the memory that the node needs later. V8 would keep it for hours, because it sees no need to collect it. So the
-// garbage is collected once, in a pause of about 50 ms, before the node has much to do. That includes compiled code: most functions ran
-// only for the start, and the others are compiled again.
-function freeStartMemory(): void {
-  // The code compiled so far is saved for the next start. A process that is killed later could not save it.
-  flushCompileCache()
-  // V8 offers `gc` only to contexts that are made while this flag is set.
-  setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as (options: object) => void
-  setFlagsFromString('--no-expose-gc')
-  setFlagsFromString('--stress-flush-code')
-  collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
-  setFlagsFromString('--no-stress-flush-code')
 }

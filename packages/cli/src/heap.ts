@@ -1,0 +1,67 @@
+// Adapts V8's garbage collector to a node that runs for a long time, once it has started.
+import { flushCompileCache } from 'node:module'
+import { PerformanceObserver } from 'node:perf_hooks'
+import { setTimeout } from 'node:timers/promises'
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { activeMs } from '@halley/clock'
+
+/** Time after which a started node has joined its network, in milliseconds. */
+const SETTLED_MS = 3_000
+
+/** The node is quiet if its event loop has worked for at most this many milliseconds of a second. */
+const QUIET_MS = 100
+
+/** To be called when the node has started. Its timers do not keep the process running. */
+export async function tuneHeap(hasSwarms: boolean): Promise<void> {
+  await setTimeout(SETTLED_MS, undefined, { ref: false })
+  // The code compiled so far is saved for the next start. A process that is killed later could not save it.
+  flushCompileCache()
+  setFlags(hasSwarms)
+  for (let isQuiet = false; !isQuiet; ) {
+    const before = activeMs()
+    await setTimeout(1_000, undefined, { ref: false })
+    isQuiet = activeMs() - before <= QUIET_MS
+  }
+  freeStartMemory()
+}
+
+function setFlags(hasSwarms: boolean): void {
+  // By default V8 lets the heap grow to four times what is live before it collects, and so multiplies every limit on memory. The flag is
+  // set only now, because V8 rejects the saved code of modules once a flag differs.
+  setFlagsFromString('--heap-growing-percent=100')
+  if (hasSwarms) limitYoungGeneration()
+  // The V8 of Node 24 collects the whole heap after every 64 MB of buffers, which takes half the CPU time of large puts. With this flag they
+  // count towards the heap's own limit. That costs memory, which a tracker needs for its peers.
+  else if (process.versions.v8.startsWith('13.'))
+    setFlagsFromString('--external-memory-accounted-in-global-limit')
+}
+
+/** Both halves together. */
+const YOUNG_BYTES = 16 * 1_024 * 1_024
+
+// The requests that wait for a tracker's batch survive collections, so V8 would grow the young generation to 128 MB: more than a million
+// peers take. Its size cannot be set once the process runs, but its growth can be stopped.
+function limitYoungGeneration(): void {
+  let isLimited = false
+  new PerformanceObserver(() => {
+    const { space_size: bytes = 0 } =
+      getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space') ?? {}
+    if (isLimited === bytes >= YOUNG_BYTES) return
+    isLimited = !isLimited
+    setFlagsFromString(`--semi-space-growth-factor=${isLimited ? 1 : 2}`)
+  }).observe({ type: 'gc' })
+}
+
+// Starting takes twice the memory that the node needs later. V8 would keep it for hours, because it sees no need to collect it. So the
+// garbage is collected once, in a pause of about 50 ms. That includes compiled code: most functions ran only for the start, and the others
+// are compiled again. A node that is busy, as after a restart under load, needs that code and has no time for this.
+function freeStartMemory(): void {
+  // V8 offers `gc` only to contexts that are made while this flag is set.
+  setFlagsFromString('--expose-gc')
+  const collect = runInNewContext('gc') as (options: object) => void
+  setFlagsFromString('--no-expose-gc')
+  setFlagsFromString('--stress-flush-code')
+  collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+  setFlagsFromString('--no-stress-flush-code')
+}
