@@ -143,10 +143,12 @@ function importByPath(file) {
   const paths = text
     .replace(
       /(?<=\b(?:from |import |import\()['"])(?:@halley\/)?(\w+)(?:\/(\w+))?(?=['"])/g,
-      (name, folder, part = 'index') => {
+      (name, folder, part) => {
         if (!name.startsWith('@') && name !== 'halley') return name
-        const entry = name === '@halley/sandbox' ? ENTRIES.sandbox : `packages/${folder}/src/${part}`
-        return posix.relative(dirname(file), `${entry}.js`).replace(/^(?!\.)/, './')
+        const home = folder === 'sandbox' ? folder : `packages/${folder}`
+        const { exports } = JSON.parse(readFileSync(join(ROOT, home, 'package.json'), 'utf8'))
+        const source = posix.join(home, exports[part === undefined ? '.' : `./${part}`] ?? exports)
+        return posix.relative(dirname(file), source.replace(/\.ts$/, '.js')).replace(/^(?!\.)/, './')
       }
     )
     // TypeScript does this in modules, not in declarations.

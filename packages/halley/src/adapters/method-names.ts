@@ -34,7 +34,7 @@ export function namedFailure(failure: Failure, invocation: Invocation): Failure 
   const { event, source } = invocation
   if (classNameOf(source) === undefined || !isOfTheCode(failure)) return failure
   const { message, details } = failure
-  const stack = typeof details?.stack === 'string' ? { stack: details.stack.replace(ADAPTER_FRAMES, '') } : {}
+  const stack = typeof details?.stack === 'string' && { stack: details.stack.replace(ADAPTER_FRAMES, '') }
   const method = methodOf(invocation)
   if (method === undefined) {
     const named = event === 'put' ? message.replace(/^onPut\b/, 'the constructor or onPut') : message
