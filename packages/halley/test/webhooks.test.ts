@@ -192,6 +192,33 @@ test('a receiver that hangs costs one attempt, and a status stands whatever beco
   await Promise.all(closed)
 })
 
+test('a 2xx stands whatever its headers and its encoding', async (t) => {
+  const ok = (headers: string, body = 'ok') =>
+    `HTTP/1.1 200 OK\r\nConnection: close\r\n${headers}\r\n\r\n${body}`
+  const cutOff = { status: 200, missingBody: 'cut-off' }
+  const responses = [
+    [ok(`X-Trace: ${'x'.repeat(17_000)}`), { status: 200, body: 'ok' }],
+    [ok('Content-Encoding: gzip'), { status: 200, body: 'ok' }],
+    [ok(`X-Trace: ${'x'.repeat(300_000)}`), cutOff],
+    [ok('Transfer-Encoding: chunked', 'ZZ\r\n'), cutOff],
+    [ok('Content-Length: 2\r\nTransfer-Encoding: chunked'), cutOff],
+    [ok('Content-Length: two'), cutOff],
+    [`HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n${ok('Bad Name: 1')}`, cutOff],
+    ['HTTP/1.0 200 OK\nServer: script\n\nok', cutOff]
+  ] as const
+  const failures = [
+    `HTTP/1.1 500 Error\r\nBad Name: 1\r\n\r\n${ok('A: 1')}`,
+    'HTTP/1.1 2000\r\n\r\n',
+    'hello'
+  ]
+  const texts = [...responses.map(([text]) => text), ...failures]
+  const { url } = await receiver(t, (response, path) => response.socket?.end(texts[Number(path.slice(1))]!))
+  const post = (text: string) => posterFor(t, { url })({ path: String(texts.indexOf(text)) })
+  for (const [text, expected] of responses)
+    assert.partialDeepStrictEqual(await post(text), expected, text.slice(0, 80))
+  for (const text of failures) assert.match(String((await post(text)).problem), /failed \(HPE_/)
+})
+
 test('a response becomes a value, without the credentials that it repeats', async (t) => {
   const json = { 'content-type': 'application/problem+json; charset=utf-8' }
   const nested = (levels: number) => '['.repeat(levels) + ']'.repeat(levels)

@@ -402,6 +402,21 @@ test('a 409 to a retry means that the first attempt still runs, but not for more
   assert.deepEqual(statusesOf(await world.stateOf('a')), [409, 201, 409])
 })
 
+test('a 409 from an attempt that still runs uses up no attempts, for an hour', async () => {
+  const busy = { status: 409 }
+  const script = [HANGS, busy, busy, busy, { status: 503 }, { status: 201 }, HANGS]
+  const { webhooks } = shop((attempt) => script[attempt - 1] ?? busy)
+  await using world = await start({ webhooks, nodes: 1, n: 1 })
+  await world.call('a', 'hook', 'shop', { attempts: 3 })
+  await world.network.advance('5m')
+  assert.deepEqual(statusesOf(await world.stateOf('a')), [201])
+  await world.call('a', 'hook', 'shop', { attempts: 2 })
+  await world.network.advance('55m')
+  assert.deepEqual(statusesOf(await world.stateOf('a')), [201])
+  await world.network.advance('20m')
+  assert.deepEqual(statusesOf(await world.stateOf('a')), [201, 409])
+})
+
 test('a 409 to the first attempt of a new leader is not final', async () => {
   const { requests, webhooks } = shop((attempt) => [HANGS, { status: 409 }][attempt - 1])
   await using world = await start({ webhooks })

@@ -4,7 +4,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createHmac } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
-import http, { type IncomingMessage } from 'node:http'
+import http, { type ClientRequest, type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { wallMs } from '@halley/clock'
 import {
@@ -23,6 +23,12 @@ import type { Destination, Destinations } from './destinations.ts'
 
 /** An idle connection is closed before most servers close it, so that few requests meet a connection that is closing. */
 const IDLE_MS = 2_000
+
+/** What Chromium accepts. Node.js stops at 16 KiB, which cookies and traces can exceed. */
+const HEADER_BYTES = 256 * 1_024
+
+/** The final status line is expected within this much of a response. Only interim responses come before it. */
+const START_BYTES = 16_384
 
 export class Poster {
   readonly #targets: ReadonlyMap<string, Destination & { readonly agent: http.Agent }>
@@ -49,11 +55,14 @@ export class Poster {
     const url = urlOf(target.url, path)
     if (typeof url === 'string') return { problem: url, isFinal: true }
     const signal = AbortSignal.timeout(timeoutMs)
+    let start = () => ''
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         const { request } = url.protocol === 'https:' ? https : http
         const options = { method, headers: headersOf(webhook, target, now()), agent: target.agent, signal }
-        request(url, options, resolve)
+        const sent = request(url, { ...options, maxHeaderSize: HEADER_BYTES }, resolve)
+        start = recordStart(sent)
+        sent
           .on('error', reject)
           // A response that switches protocols ends the request without an error.
           .on('close', () => reject(new Error('closed')))
@@ -63,6 +72,11 @@ export class Poster {
       // A body without a length ends with its connection, also if the time-out has closed that.
       return resultOf(response, signal.aborted ? 'cut-off' : received, target, now())
     } catch (error) {
+      // The destination has done its work, even if the parser refuses the headers with which it says so.
+      const status = /^HPE_/.test((error as NodeJS.ErrnoException).code ?? '')
+        ? successIn(start())
+        : undefined
+      if (status !== undefined) return { status, missingBody: 'cut-off' }
       return {
         problem: signal.aborted ? `the destination gave no answer within ${timeoutMs} ms` : problemOf(error)
       }
@@ -96,6 +110,26 @@ function headersOf(
     'webhook-timestamp': timestamp,
     ...(signatures.length === 0 ? {} : { 'webhook-signature': signatures.join(' ') })
   }
+}
+
+/** Keeps the first bytes of the response, because an error of the parser does not tell the status. */
+function recordStart(request: ClientRequest): () => string {
+  let start = ''
+  const record = (chunk: Buffer) => {
+    start += chunk.toString('latin1', 0, START_BYTES - start.length)
+  }
+  request.once('socket', (socket) => {
+    socket.prependListener('data', record)
+    request.once('response', () => socket.off('data', record))
+  })
+  return () => start
+}
+
+/** The final status in the start of a response, if it is a 2xx. */
+function successIn(start: string): number | undefined {
+  const head = start.split(/\r?\n\r?\n/).find((one) => !/^HTTP\/1\.[01] 1/.test(one))
+  const status = /^HTTP\/1\.[01] (2\d\d)\s/.exec(head ?? '')?.[1]
+  return status === undefined ? undefined : Number(status)
 }
 
 /** The status stands even if the body is lost. The connection is then closed. */

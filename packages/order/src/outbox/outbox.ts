@@ -349,9 +349,12 @@ export class Outbox {
       entry.conflictSince =
         'status' in result && result.status === 409 ? (entry.conflictSince ?? now) : undefined
       const isRetry = attempts > 0 || entry.isInherited === true
-      const { answer, retryInMs } = judge(result, isRetry && now - (entry.conflictSince ?? now) < OVERLAP_MS)
-      if (retryInMs === undefined || attempts + 1 >= maxAttempts)
-        return this.#settle(lane, [[entry, answer]], done)
+      const isRecentConflict = entry.conflictSince !== undefined && now - entry.conflictSince < OVERLAP_MS
+      const { answer, retryInMs } = judge(result, isRetry && isRecentConflict)
+      // Waiting for an earlier attempt uses up no attempts: that one may yet succeed.
+      if (isRecentConflict) entry.conflicts = (entry.conflicts ?? 0) + 1
+      const isLast = !isRecentConflict && attempts + 1 - (entry.conflicts ?? 0) >= maxAttempts
+      if (retryInMs === undefined || isLast) return this.#settle(lane, [[entry, answer]], done)
       const pauseMs = Math.max(retryInMs, this.#failed(entry, answer.error as SendError, 'long'))
       // The slot stays taken for a moment. A destination that is down then gets few attempts, however many webhooks wait for it.
       this.#later(BACKOFF.long.firstMs, done)

@@ -45,6 +45,8 @@ export interface Entry {
   retry?: (() => void) | undefined
   /** An earlier leader, or another cluster, may have made an attempt that it did not record. */
   isInherited?: true
+  /** How many of its attempts under this leader met a 409, and so do not count against `maxAttempts`. */
+  conflicts?: number | undefined
   /** Since when its destination has answered nothing but 409 to this leader. */
   conflictSince?: Millis | undefined
 }
