@@ -249,10 +249,18 @@ function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): 
   const origin = map.firstIn(stack)
   const place =
     origin === undefined ? '' : `, ${error.limit === undefined ? 'at' : 'near'} ${showOrigin(origin)}`
+  // A package that fails while it starts may have no line of the author's in its stack.
+  const library = error.code === 'CODE_INVALID' ? map.packageIn(stack) : undefined
+  const within = library === undefined ? '' : `, in the package ${library}`
   const message = error.message
     .replace(`, at line ${line}, column ${column}`, '')
     .replace(`, near ${MODULE_NAME}:${line}:${column}`, '')
-  return { ...error, message: map.translate(message) + place, stack: map.translate(stack), ...origin }
+  return {
+    ...error,
+    message: map.translate(message) + within + place,
+    stack: map.translate(stack),
+    ...origin
+  }
 }
 
 function withOrigins(action: Action, { code }: Invocation): Action {

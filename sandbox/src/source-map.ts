@@ -74,6 +74,14 @@ export class SourceMap {
       .find(Boolean)
   }
 
+  /** The package in which a stack ends, if it does not end in the author's files. */
+  packageIn(stack: string): string | undefined {
+    const innermost = [...stack.matchAll(PLACE)]
+      .map(([, line, column]) => this.#find(Number(line), Number(column)))
+      .find(Boolean)
+    return innermost?.file.startsWith(PACKAGES) ? innermost.file.slice(PACKAGES.length) : undefined
+  }
+
   /** Replaces each place in a text. A place in a package becomes the package's name. */
   translate(text: string): string {
     return text.replace(PLACE, (_, line, column) => {

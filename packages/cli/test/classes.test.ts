@@ -188,9 +188,14 @@ test('deploy takes several classes, and never a file as a key', async (t) => {
   for (const name of ['lot.ts', 'lot.mts', 'wallet.ts']) await writeFile(inFolder(name), counter('gone() {}'))
   for (const name of ['a.js', 'b.ts']) await writeFile(inFolder(name), 'export default {}')
   for (const name of ['a.json', 'b.json']) await writeFile(inFolder(name), '1')
+  await writeFile(inFolder('clock.ts'), `\nconst t = Date.now()\nexport default class { t() { return t } }`)
+  await writeFile(inFolder('throws.ts'), `JSON.parse('{')\nexport default class {}`)
 
   for (const [line, message] of [
     ['deploy lot.ts wallet.ts a.js', /a\.js has no "export default class"/],
+    ['deploy lot.ts clock.ts', /clock\.ts:2:\d+: loading the module read the clock/],
+    ['deploy clock.ts', /clock\.ts:2:\d+: loading the module read the clock/],
+    ['deploy lot.ts throws.ts wallet.ts', /throws\.ts:1:\d+: the code is invalid: SyntaxError/],
     ['deploy lott.ts wallet.ts', /lott\.ts/],
     ['deploy lot.ts lot.mts', /would both be the class lot/],
     ['deploy lot.ts wallet.ts --name one', /is for one class/],
@@ -210,6 +215,13 @@ test('deploy takes several classes, and never a file as a key', async (t) => {
   const { out, err } = await halley('deploy', 'lot.ts')
   assert.deepEqual(out.match(/\S+ +\(new\)/g), ['reset()  (new)'])
   assert.match(err, /^warning: clients can no longer call gone/)
+
+  await writeFile(inFolder('wallet.ts'), counter('static ordered = false'))
+  await writeFile(inFolder('last.ts'), counter(''))
+  assert.match(
+    (await halley('deploy', 'lot.ts', 'wallet.ts', 'last.ts')).err,
+    /wallet\.ts: .*cannot change their kind.*; already deployed: \S+lot\.ts; not tried: \S+last\.ts /
+  )
 })
 
 test('try calls the methods of a new instance', async (t) => {

@@ -11,7 +11,7 @@ import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from
 import { invalidValue } from './failures.ts'
 import { isOrdinary } from './footprint.ts'
 import type { HeapImage, Images } from './image.ts'
-import type { Instance } from './instance.ts'
+import { ClockForbidden, type Instance } from './instance.ts'
 import {
   call,
   evaluateModule,
@@ -24,7 +24,7 @@ import {
 } from './interpreter.ts'
 import { type InvocationError, InvocationFailure, type Used } from './outcome.ts'
 import { examine } from './problems.ts'
-import { describe, position, settle } from './running.ts'
+import { describe, position, settle, stackAtTrap } from './running.ts'
 
 export interface Program {
   /** Unique among the programs of one machine. */
@@ -68,7 +68,9 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
     head = serialiseHead(interpreter, adopted)
   } catch (stopped) {
     const error = explain(instance, stopped, 'loading the module', budget, floor)
-    throw new InvocationFailure(asCodeError(error), spent(floor, instance, budget))
+    const used = spent(floor, instance, budget)
+    const place = stopped instanceof ClockForbidden ? placeOfTrap(interpreter, budget) : {}
+    throw new InvocationFailure({ ...asCodeError(error), ...place }, used)
   }
   const used = { ...spent(floor, instance, budget), stack: images.resting - (meters.stackLow.value >>> 0) }
   disarm(instance)
@@ -139,6 +141,12 @@ function loadBudget(limits: Limits): Budget {
 // A module that reads the clock or throws is invalid code, not a failing handler.
 function asCodeError(error: InvocationError): InvocationError {
   return error.code === 'HANDLER_THREW' ? { ...error, code: 'CODE_INVALID' } : error
+}
+
+function placeOfTrap(interpreter: Interpreter, budget: Budget): Partial<InvocationError> {
+  arm(interpreter.instance, budget)
+  const stack = stackAtTrap(interpreter, false)
+  return { stack, ...position(stack) }
 }
 
 function evaluateAndAdopt(interpreter: Interpreter, code: string): Pointer {

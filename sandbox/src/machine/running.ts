@@ -63,7 +63,7 @@ const UNREADABLE = 'something that could not be described'
  *
  * @param atProgramCounter whether it stopped between two instructions, in which case the meter has the position
  */
-function stackAtTrap(interpreter: Interpreter, atProgramCounter: boolean): string {
+export function stackAtTrap(interpreter: Interpreter, atProgramCounter: boolean): string {
   const { instance, runtime, bootstrap } = interpreter
   const { view, meters } = instance
   const frame = view.getUint32(runtime + CURRENT_FRAME, true)

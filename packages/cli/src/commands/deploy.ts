@@ -7,12 +7,14 @@ import type { ClassView } from 'halley'
 import { classArgument, keyArgument, pinArgument, refuseFileAsKey } from '../arguments.ts'
 import { ask } from '../ask.ts'
 import { classPath, nameOfFile, showClass, showWarnings, warnOfStall, withStall } from '../classes.ts'
+import { CliError } from '../errors.ts'
 import { readCode } from '../files.ts'
 import { askObject } from '../objects.ts'
 import { example, integerOption, type ObjectOptions, refuseFlags, withNode, withOrdered } from '../options.ts'
 import { printable, quoted } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
-import { check, showWarning } from '../trial/warnings.ts'
+import { errorIn, failure } from '../trial/show.ts'
+import { check, load, showWarning } from '../trial/warnings.ts'
 import { showWritten } from './put.ts'
 
 interface DeployCommand extends ObjectOptions {
@@ -80,7 +82,7 @@ interface CompiledClass {
   readonly code: string
 }
 
-/** Compiles all classes first, so that a mistake in one file deploys none. */
+/** Compiles and loads all classes first, so that a mistake in one file deploys none. */
 async function deployClasses(
   command: Command,
   files: readonly string[],
@@ -98,7 +100,31 @@ async function deployClasses(
   }
   refuseFlags(command, ['ordered'], 'is for a single object; a class says "static ordered = true"')
   refuseFlags(command, ['dryRun', 'pin', 'update', 'signature'], 'is for a single object, not for a class')
-  for (const compiled of classes) await deployClass(compiled, options, terminal)
+  // The node loads a class before it deploys it, which is enough for a single one.
+  for (const { file, code } of classes.length > 1 ? classes : []) {
+    const outcome = await load(code)
+    if (!outcome.ok) throw failure(file, outcome)
+  }
+  for (const [at, compiled] of classes.entries())
+    await deployClass(compiled, options, terminal).catch((error: unknown) => {
+      throw refusalOf(error, classes, at)
+    })
+}
+
+/** Names the file at which the command stopped, and what became of the others. */
+function refusalOf(error: unknown, classes: readonly CompiledClass[], at: number): unknown {
+  if (!(error instanceof CliError)) return error
+  const files = classes.map(({ file }) => file)
+  const file = files[at] as string
+  const placed = errorIn(file, error) as CliError
+  if (files.length === 1) return placed
+  const [deployed, untried] = [files.slice(0, at), files.slice(at + 1)]
+  const parts = [
+    placed.details.file === file ? placed.message : `${file}: ${placed.message}`,
+    ...(deployed.length > 0 ? [`already deployed: ${deployed.join(', ')}`] : []),
+    ...(untried.length > 0 ? [`not tried: ${untried.join(', ')}`] : [])
+  ]
+  return new CliError(error.code, parts.join('; '), { file, ...placed.details }, error)
 }
 
 async function compile(command: Command, file: string, options: DeployCommand): Promise<CompiledClass> {

@@ -6,6 +6,12 @@ import { printableLine } from '../print.ts'
 
 /** Loads the code in this process, because only that reveals all its handlers. Code that does not load is left to the node to refuse. */
 export async function check(code: string): Promise<Warning[]> {
+  const outcome = await load(code)
+  return outcome.ok ? warningsAbout(code, outcome) : []
+}
+
+/** Loads the code with the highest limits, so that it fails only if every node would refuse it. */
+export async function load(code: string) {
   // The sandbox is loaded only here, so that the other commands start faster.
   const { createSandbox } = await import('@halley/sandbox')
   const sandbox = await createSandbox({ workers: 0 })
@@ -17,7 +23,7 @@ export async function check(code: string): Promise<Warning[]> {
       { event: 'load' },
       HIGHEST_OBJECT_LIMITS
     )
-    return outcome.ok ? await warningsAbout(code, outcome) : []
+    return outcome
   } finally {
     await sandbox.close()
   }
