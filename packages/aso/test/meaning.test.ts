@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import { warningsIn } from '@halley/model'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { readObject } from '../src/index.ts'
-import { bundled, failed, instanceOf, write } from './support.ts'
+import { bundled, failed, instanceOf, run, succeeded, write } from './support.ts'
 
 const settings = (compilerOptions: object, more = {}) => JSON.stringify({ compilerOptions, ...more })
 
@@ -223,5 +223,63 @@ it('a package is bundled in the build that runs without a DOM and without Node.j
       expected,
       expected === 'web' ? /^$/ : /^"p" is no longer bundled in its build for web pages/
     )
+  }
+})
+
+const usesOld = (body: string, path = 'old.cjs') => ({
+  'a.js': `import old from '${path === 'old.cjs' ? './old.cjs' : 'old'}'\nexport default class { run() { return old(1) } }`,
+  [path]: body
+})
+
+it('CommonJS that relies on sloppy mode is named', async (t) => {
+  const warningOf = async (body: string, path?: string) =>
+    warningsIn(await bundled(t, usesOld(body, path)))
+      .map(({ message }) => message)
+      .join('\n')
+  for (const [body, expected] of [
+    ['total = a; for (i in a); [x, { y }] = a', /^old\.cjs is CommonJS .* undeclared i, total, x, y throws$/],
+    ['a = 2; return arguments[0]', /do not change together$/],
+    ['(() => arguments[0]++)(); return a', /do not change together$/],
+    ['return arguments.callee', /callee throws$/],
+    ['(function () { this.x = 1 })()', /this is undefined/],
+    ['"use strict"; total = a; a = 2; return arguments[0]', /^$/],
+    ['var n; n = a = arguments.length; try {} catch (e) { e = 1 } exports = n; return this.x', /^$/],
+    ['a = 2; return function () { return arguments[0] }', /^$/]
+  ] as const)
+    assert.match(await warningOf(`module.exports = function (a) { ${body} }`), expected, body)
+  assert.equal(await warningOf('"use strict"\nmodule.exports = () => { total = 1 }'), '')
+  assert.match(
+    await warningOf('module.exports = () => { total = 1 }', 'node_modules/old/index.js'),
+    /^old\/index\.js is CommonJS/
+  )
+  await assert.rejects(warningOf('module.exports = (a) => { with (a) return b }'), /old\.cjs:1:\d+: With/)
+})
+
+const WATCH =
+  'const now = Date.now, start = [now(), +new Date()], read = () => [...start, now(), +new Date()]'
+const WATCHES = [`${WATCH}\nexport { read }`, `${WATCH}\nexports.read = read`]
+
+it('a package that starts sees the time 0, and later the real one', async (t) => {
+  for (const watch of WATCHES) {
+    const code = await bundled(t, {
+      'a.js': "import { read } from 'watch'\nexport default { onGet() { return [...read(), Date.now()] } }",
+      'node_modules/watch/index.js': watch
+    })
+    assert.deepEqual(succeeded(await run(code, { time: 7 })).reply, [0, 0, 7, 7, 7])
+  }
+})
+
+it('what cannot be read while a module loads is refused with its package and its place', async (t) => {
+  const refusal = async (top: string, watch: string) => {
+    const code = await bundled(t, {
+      'a.js': `import { read } from 'watch'\n${top}\nexport default { onGet() { return read() } }`,
+      'node_modules/watch/index.js': watch
+    })
+    return failed(await run(code, { type: 'load' })).message
+  }
+  for (const watch of WATCHES) {
+    assert.match(await refusal('read()', watch), /read the clock.*, in the package watch, at a\.js:2:\d+$/)
+    assert.match(await refusal('Date.now()', watch), /read the clock.* result, at a\.js:2:\d+$/)
+    assert.match(await refusal('', `Math.random()\n${watch}`), /Math\.random.*, in the package watch/)
   }
 })

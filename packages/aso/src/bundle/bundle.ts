@@ -23,6 +23,9 @@ import { parseOutput } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
 import { checkOutput } from './output.ts'
 import { choosePackageBuilds, NODE_ENV } from './package-builds.ts'
+import { CLOCK_PRELUDE, withPackageClock } from './package-clock.ts'
+import { sectionsOf } from './sections.ts'
+import { sloppyWarnings } from './sloppy.ts'
 import { inlineMap } from './source-map.ts'
 import { Sources } from './sources.ts'
 import { nearest } from './tsconfig.ts'
@@ -98,9 +101,13 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   const portable = withNodeDefaults(outputFiles[0]?.text ?? '').replace(WRAPPER_NAME, '$1"')
   const program = parseOutput(portable)
   checkOutput(portable, program, sources, ownName)
-  const { code, map } = await transform(withoutNeedlessNames(portable, program), {
+  const sections = sectionsOf(portable, program)
+  for (const message of sloppyWarnings(portable, program, sections, fileName))
+    sources.warnings.push({ kind: 'warning', message })
+  const text = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
+  const { code, map } = await transform(text, {
     ...OUTPUT,
-    banner: PRELUDES.flatMap(([sign, prelude]) => (portable.includes(sign) ? prelude : [])).join(''),
+    banner: PRELUDES.flatMap(([sign, prelude]) => (text.includes(sign) ? prelude : [])).join(''),
     minifyWhitespace: true,
     treeShaking: true,
     sourcemap: 'external'
@@ -125,6 +132,7 @@ function withNodeDefaults(code: string): string {
 
 /** Code that runs first, if the bundle contains the text beside it. */
 const PRELUDES = [
+  CLOCK_PRELUDE,
   // zod compiles each schema when it is first used. Every event starts from a fresh heap, so every event would pay for that again.
   ['__zod_globalConfig', 'globalThis.__zod_globalConfig={jitless:true};'],
   // The sandbox's engine lacks the symbols that `using` looks for.
@@ -136,6 +144,11 @@ const PRELUDES = [
 
 function ownName(source: string): string | undefined {
   return source.startsWith(`${OWN}:`) ? source.slice(OWN.length + 1) : undefined
+}
+
+/** The file of a package is named from the package on, wherever that is installed. */
+function fileName(source: string): string {
+  return ownName(source) ?? source.replace(/^.*node_modules\//, '')
 }
 
 function generate(bundler: PluginBuild, entry: () => Promise<string>): void {

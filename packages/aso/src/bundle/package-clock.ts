@@ -1,0 +1,48 @@
+// Lets packages read the clock while they start, as lodash and Yjs do. A module has no clock while it loads, because every node must arrive at
+// the same heap. So the clock shows 0 while the top level of a package runs. The author's own top level is still refused, also if it asks a
+// package for the time, because the author would take 1970 for the present.
+
+import type { Node } from '@babel/types'
+import MagicString from 'magic-string'
+import { packageOf } from '../files.ts'
+import { walk } from './module.ts'
+import { declaredIn, type Section } from './sections.ts'
+
+const SWITCH = '__halley_starting'
+
+/** A package may keep the `Date.now` that it finds, so that one tells the real time afterwards. */
+export const CLOCK_PRELUDE = [
+  SWITCH,
+  `const ${SWITCH}=((D)=>{let starts;const real=D.now,now=()=>starts?0:real();return(on)=>{starts=on;D.now=on?now:real}})(globalThis.Date);`
+] as const
+
+/** The name that a statement declares for running a module later, and the statement of an importer that runs it. */
+const WRAPPER = /^var ([\w$]+) = __(?:commonJS|esm)\(/
+const IMPORT = /^(?:var [\w$]+ = )?(?:await |__toESM\(|__reExport\([\w$]+, )*([\w$]+)\(\)(?:, 1)?\)*;$/
+
+/** Keeps the lines of the code, and the columns of the author's, so that its source map still holds. */
+export function withPackageClock(code: string, program: Node, sections: readonly Section[]): string {
+  const textOf = ({ start, end }: Node) => code.slice(start ?? 0, end ?? 0)
+  const foreign = new Set(
+    sections.filter(({ source }) => packageOf(source) !== undefined).map(({ statement }) => statement)
+  )
+  const readers = [...foreign].filter((node) => /\bDate\d*\.now\b|\bnew Date\(\)/.test(textOf(node)))
+  if (readers.length === 0) return code
+
+  const result = new MagicString(code)
+  if (!declaredIn(program).has('Date'))
+    for (const reader of readers)
+      walk(reader, (node) => {
+        if (node.type === 'NewExpression' && textOf(node) === 'new Date()')
+          result.appendLeft((node.end ?? 0) - 1, 'Date.now()')
+      })
+  const wrappers = new Set([...foreign].flatMap((node) => WRAPPER.exec(textOf(node))?.[1] ?? []))
+  const starts = sections.map(
+    ({ statement }) => foreign.has(statement) || wrappers.has(IMPORT.exec(textOf(statement))?.[1] ?? '')
+  )
+  for (const [at, { statement }] of sections.entries()) {
+    if (starts[at] && !starts[at - 1]) result.appendLeft(statement.start ?? 0, `${SWITCH}(true);`)
+    if (starts[at] && !starts[at + 1]) result.appendLeft(statement.end ?? 0, `${SWITCH}(false);`)
+  }
+  return result.toString()
+}
