@@ -139,3 +139,21 @@ test('a damaged row without another copy fails the events that read it, until it
   assert.equal((await ordered.get('log', { payload: 'precious' })).value, 'new')
   assert.equal((await ordered.rows('log')).count, 601)
 })
+
+test('imported rows may use the room of those that they replace, and leave nothing behind if they do not fit', async () => {
+  await using nodes = new Nodes({ n: 1, r: 1, w: 1, tuning: { ...ONE_GROUP, storageBytes: 1_000_000 } })
+  await nodes.start('a')
+  const node = nodes.at('a')
+  const importRows = async (key: string, series: string, parts: number) => {
+    for (let part = 0; part < parts; part++) {
+      const rows = [{ key: `row ${part}`, value: 'x'.repeat(50_000) }]
+      const versions =
+        part === parts - 1 ? [{ code: LOG, handlers: ['onGet'], value: { length: parts } }] : []
+      await node.ordered.import(key, versions, { rows, series, part })
+    }
+  }
+  await create(node)
+  for (const series of ['first', 'second']) await importRows('log', series, 14)
+  await assert.rejects(importRows('other', 'third', 14), { code: 'STORAGE_EXCEEDED' })
+  await importRows('small', 'fourth', 4)
+})

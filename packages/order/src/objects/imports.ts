@@ -2,6 +2,7 @@
 // in a hidden object, part by part. The put that restores the state then takes over that object's life, and with it the rows.
 //
 // The hidden object counts towards the storage limits and expires like any other, so an import that is abandoned leaves nothing behind.
+// It may use the room of the object that it replaces, or a cluster that is half full could not restore its own backup.
 // Its state is the token of its last part. Each part names the token before it, so none can be missing, or come from another import.
 import {
   type Content,
@@ -14,12 +15,13 @@ import {
   type Sibling,
   sha256
 } from '@halley/model'
+import { unlessDamaged } from '../disk/layout.ts'
 import type { RowPart } from '../notes.ts'
 import { HIDDEN } from './format.ts'
 import type { Draft, Store } from './store.ts'
 
 /** How long staged rows wait for their next part. */
-const STAGED_MS = 3_600_000
+const STAGED_MS = 600_000
 
 /** A token is 16 hex digits that begin with these. A restored version names one as its `born`, which has no other meaning there. */
 const TOKEN_MARK = '5746ed00'
@@ -36,6 +38,8 @@ export function stage(
   { after: previous, token, rows }: RowPart
 ): Failure | undefined {
   const hidden = hiddenKey(key)
+  // An import may be the repair of a damaged object.
+  const replaced = unlessDamaged(() => store.load(key))
   const before = store.load(hidden)
   if (previous !== undefined && tokenOf(before) !== previous)
     return tokenOf(before) === token ? undefined : INCOMPLETE
@@ -54,8 +58,11 @@ export function stage(
   const bytes = attached.reduce((sum, [name, value]) => sum + name.length + value.length, 0)
   const draft = { key: hidden, before, after, attached }
   const failure =
-    rowsFull(store.attachmentsOf(after).totals(ROWS_TABLE).bytes + bytes) ?? store.roomFailure(draft)
+    rowsFull(store.attachmentsOf(after).totals(ROWS_TABLE).bytes + bytes) ??
+    store.roomFailure(draft, undefined, replaced)
   if (failure === undefined) store.append([], draft)
+  // The earlier parts would take the last of the room from everybody else.
+  else if (before !== undefined) store.append([], { key: hidden, before, after: undefined })
   return failure
 }
 

@@ -203,10 +203,14 @@ export class Store {
     this.#init.changed(draft.key, wakeTime(draft.after))
   }
 
-  /** Why there is no room for the draft, if so. Otherwise the visitor is charged for it. */
-  roomFailure(draft: Draft, visitor?: Visitor): Failure | undefined {
+  /**
+   * Why there is no room for the draft, if so. Otherwise the visitor is charged for it.
+   * @param replaced an object that the draft is going to replace, and whose room it may use already
+   */
+  roomFailure(draft: Draft, visitor?: Visitor, replaced?: Sibling): Failure | undefined {
     const { options, groups, elsewhere, diskFailure, visitors } = this.#init
     const growths = this.#growthOf(draft)
+    const freed = replaced && this.#growthOf({ key: draft.key, before: replaced, after: undefined })
     if (draft.after !== undefined) {
       const failure = diskFailure(
         [['', draft.after.state], ...this.#attachingOf(draft).changes],
@@ -217,7 +221,7 @@ export class Store {
     for (const [key, growth] of growths) {
       const isAll = key === KEYS.usage
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
-      const here = countOf(this.view.read(key)) + growth
+      const here = countOf(this.view.read(key)) + growth + (freed?.get(key) ?? 0)
       // While no group has more than its share, the node as a whole is within the limit.
       const free = allowed / groups - here + growth
       if (
