@@ -147,8 +147,8 @@ export class Caller {
   /** If the JWT has expired, the request is sent once more with a fresh one, unless that is another user's. */
   async #askWithJwt(jwts: Jwts, http: HttpRequest, key: string, terms: RequestOptions): Promise<Reply> {
     const leftMs = countdown(terms)
-    const headersOf = async (jwt: Promise<string | undefined>) =>
-      jwt.then((text) => (text === undefined ? {} : { 'halley-jwt': text }))
+    const headersOf = (jwt: Promise<string | undefined>): Promise<Headers> =>
+      jwt.then((text) => (text === undefined ? undefined : { 'halley-jwt': text }))
     const first = jwts.get(false, leftMs(), terms.signal)
     const reply = await this.#send(http, key, headersOf(first), terms, leftMs)
     if (reply.status !== 403 || errorOf(reply).code !== 'JWT_EXPIRED' || !jwts.isRenewable) return reply
