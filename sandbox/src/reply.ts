@@ -110,8 +110,7 @@ function formerSize({ event: { type, incoming, siblings }, state }: Invocation):
   if (type === 'put') return 0
   const versions = type === 'merge' && siblings !== undefined && isArray(siblings) ? siblings : []
   const states = [
-    state,
-    type === 'upgrade' ? incoming : undefined,
+    type === 'upgrade' ? incoming : state,
     ...versions.map((version) => (isPlainObject(version) ? version.state : undefined))
   ]
   return Math.max(...states.map((former) => encodedSize(former ?? null)))

@@ -3,7 +3,9 @@
 // A field that is absent from a state may be new, or used up: a method has deleted it, or set it to undefined. The state cannot tell which.
 // So the node asks both versions for their fields, and an instance remembers the fields that its earlier versions had.
 import { sha256 } from './key.ts'
-import { decodeValue, type EncodedValue } from './values/value.ts'
+import { PLAIN_VALUE_BYTES } from './limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from './object-limits.ts'
+import { decodeValue, type EncodedValue, encodeValue } from './values/value.ts'
 
 /** The payload of an upgrade that only runs the constructor. Its reply is the ClassFields. */
 export const TRIAL_PAYLOAD = 'halley.construct'
@@ -17,6 +19,8 @@ export interface ClassFields {
   readonly optional: readonly string[]
   /** The accessors that have a setter. They keep a value somewhere else, such as in a row. */
   readonly setters?: readonly string[]
+  /** Whether the author has written an onUpgrade. */
+  readonly hasOnUpgrade?: boolean
   /** Why there are no initial values. */
   readonly failure?: string
 }
@@ -48,6 +52,7 @@ export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | un
     empty,
     optional,
     setters = [],
+    hasOnUpgrade,
     failure
   } = {
     ...(reply && (decodeValue(reply, 'the reply') as object))
@@ -55,16 +60,46 @@ export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | un
   const isNames = (list: unknown): boolean =>
     Array.isArray(list) && list.every((name) => typeof name === 'string')
   if (![valued, empty, optional, setters].every(isNames)) return undefined
-  return { valued, empty, optional, setters, ...(typeof failure === 'string' ? { failure } : {}) }
+  return {
+    valued,
+    empty,
+    optional,
+    setters,
+    hasOnUpgrade: hasOnUpgrade === true,
+    ...(typeof failure === 'string' ? { failure } : {})
+  }
+}
+
+/**
+ * The `this` of the upgrade: the initial values of the new fields, and for an onUpgrade a copy of the previous state. The sandbox does not
+ * charge for its input, whereas a handler that copied a large state would run out of instructions.
+ */
+export function upgradeInput(
+  previous: Readonly<Record<string, unknown>>,
+  initial: EncodedValue,
+  { added }: UpgradePlan,
+  { hasOnUpgrade }: ClassFields
+): EncodedValue {
+  const values = Object.entries(decodeValue(initial, 'the state', PLAIN_VALUE_BYTES) ?? {})
+  const fresh = Object.fromEntries(values.filter(([field]) => added.includes(field)))
+  const encoded = (state: object) => encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
+  const both = hasOnUpgrade ? encoded({ ...previous, ...fresh }) : undefined
+  // The sandbox accepts no larger state. The handler then has to make the copy.
+  return both !== undefined && both.length <= HIGHEST_OBJECT_LIMITS.stateBytes ? both : encoded(fresh)
 }
 
 const bare = (field: string): string => field.replace(/^[#_]/, '')
 
-/** The fields that have only changed their visibility, as from `count` to `#count` or `_count`. They keep their values. */
+/**
+ * The fields that have only changed their visibility, as from `count` to `#count` or `_count`. They keep their values. A value moves to one
+ * name only: the last of `next` that fits.
+ */
 export function renamedFields(former: readonly string[], next: readonly string[]): UpgradePlan['renamed'] {
-  const gone = new Map(former.filter((field) => !next.includes(field)).map((field) => [bare(field), field]))
-  return next.flatMap((to): UpgradePlan['renamed'] => {
-    const from = former.includes(to) ? undefined : gone.get(bare(to))
+  const only = (these: readonly string[], others: readonly string[]) =>
+    new Map(these.filter((field) => !others.includes(field)).map((field) => [bare(field), field]))
+  const gone = only(former, next)
+  return [...only(next, former)].flatMap(([name, to]): UpgradePlan['renamed'] => {
+    const from = gone.get(name)
     return from === undefined ? [] : [[from, to]]
   })
 }
@@ -83,7 +118,10 @@ export function planUpgrade(
   const marks = new Map(entries.map((one) => [one.slice(1), one[0]]))
   const fields = [...next.valued, ...next.empty]
   const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
-  const renamed = renamedFields(formerFields, fields).filter(
+  // Of two names that fit, one that the instance has had before keeps its own value.
+  const returning = fields.filter((field) => stored.includes(field) || marks.has(encodeURIComponent(field)))
+  const targets = [...returning, ...fields.filter((field) => !returning.includes(field))]
+  const renamed = renamedFields(formerFields, targets).filter(
     ([from]) => stored.includes(from) || former?.valued.includes(from)
   )
   const [formerSetters, setters] = [former?.setters ?? [], next.setters ?? []]

@@ -34,6 +34,23 @@ test('each surprising edit has its warning, and an ordinary one has none', async
   }
 })
 
+test('a field that becomes an accessor is not blamed on onUpgrade', async () => {
+  const inRow = `get n() { return comet.rows.get('n') } set n(n) { comet.rows.put('n', n) }`
+  const edits = [
+    ['n', inRow],
+    ['#n', `${inRow} onUpgrade() {}`],
+    ['n', 'get n() { return 1 }']
+  ] as const
+  for (const [at, [field, members]] of edits.entries()) {
+    await classes.deploy(`accessor${at}`, { code: await codeOf(`${field} = 1`) })
+    const { warnings = [] } = await classes.deploy(`accessor${at}`, { code: await codeOf(members) })
+    assert.match(
+      warnings.join('\n'),
+      new RegExp(`^the field ${field} is now an accessor, so a rollback[^\n]*$`)
+    )
+  }
+})
+
 test("the bundler's warnings appear once, and its changes only after an earlier release", async () => {
   const lines = warningLines([
     { kind: 'warning', message: 'look\nhere' },

@@ -249,3 +249,120 @@ test('a class that is a single object upgrades in the same way', async () => {
   assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { later: [], gift: 1 })
   assert.equal(shop.webhooks.length, 1)
 })
+
+test('onUpgrade changes `this` without changing `previous`, also if the node supplies no copy', async () => {
+  const members = `tags = []; #deep = {}
+    onUpgrade(previous) {
+      this.tags.length = 0
+      for (const tag of previous.tags) this.tags.push(tag.toLowerCase())
+      this.#deep.list[0].bytes[0] = 0
+      delete this.#deep.list[0].price
+      const [{ price, bytes }] = previous.deep.list
+      this.#deep = [price, bytes[0]]
+    }`
+  await using shop = await start()
+  await shop.deploy(
+    `tags = []; deep = {}; set() { this.tags = ['A', 'B']; this.deep = { list: [{ price: 5n, bytes: Uint8Array.of(9) }] } }`
+  )
+  await shop.call('set')
+  assert.equal(await shop.deploy(members), '')
+  assert.deepEqual(await shop.call('show'), { tags: ['a', 'b'], '#deep': [5n, 9] })
+
+  // An older node runs the upgrade like this.
+  const url = `data:text/javascript,${encodeURIComponent(await shop.codeOf(members))}`
+  const deep = () => ({ list: [{ price: 5n, bytes: Uint8Array.of(9) }] })
+  const shared = deep()
+  const previous = { tags: ['A'], deep: shared, '#deep': shared }
+  assert.deepEqual((await import(url)).default.onUpgrade.call({}, previous, {}).tags, ['a'])
+  assert.deepEqual(shared, deep())
+})
+
+test('the copy for onUpgrade costs a large state no instructions, and does not raise its limit', async () => {
+  await using shop = await start(
+    'items = []; add(items) { this.items = this.items.concat(items) } size() { return this.items.length }'
+  )
+  await shop.deploy('')
+  const items = Array.from({ length: 4_500 }, () => ({ id: [1], on: true }))
+  for (const _ of [1, 2]) await shop.call('add', items)
+  assert.match(await shop.deploy(`text = 'x'.repeat(20_000); onUpgrade() {}`), /bytes/)
+  assert.equal(
+    await shop.deploy('onUpgrade({ items }) { this.items.length = 0; this.items = items.slice(1) }'),
+    ''
+  )
+  assert.equal(await shop.call('size'), 8_999)
+})
+
+test('onMerge changes `this` without changing the siblings', async () => {
+  await using network = await createTestNetwork({ nodes: 2, n: 2, r: 1, w: 1, story: false })
+  const code = await classCode(`export default class Tags {
+    tags = []
+    add(tag) { this.tags.push(tag) }
+    list() { return this.tags.toSorted() }
+    onMerge(siblings) { this.tags.length = 0; for (const { state } of siblings) this.tags.push(...state.tags) }
+  }`)
+  const first = network.nodes[0]!
+  await first.put('tags', { code })
+  await network.advance('1s')
+  network.partition([first])
+  await Promise.all(network.nodes.map((node, at) => node.get('tags', { payload: ['add', at] })))
+  network.heal()
+  await network.advance('2m')
+  assert.deepEqual((await first.get('tags', { payload: ['list'] })).value, [0, 1])
+})
+
+test('an object that a handler returns replaces the state only if it has the fields', async () => {
+  const edits: [members: string, expected: Value | RegExp][] = [
+    ['onUpgrade() { return { migrated: 0 } }', /onUpgrade returned an object without the field balance/],
+    ['n = 0; async onUpgrade() { return { n: 1 } }', /without the field balance/],
+    ['onUpgrade() { return this.balance = 8 }', /onUpgrade returned a number/],
+    ['onUpgrade() { return [] }', /onUpgrade returned an array/],
+    ['cents = 0; onUpgrade() { delete this.balance; return { migrated: 0 } }', /without the field/],
+    ['n = 0; onUpgrade({ balance }) { return { balance: balance * 2 } }', { balance: 14 }],
+    ['onUpgrade() { return { balance: undefined } }', {}]
+  ]
+  await using shop = await start(`balance = 0; note?: string = 'a'; set() { this.balance = 7 }`)
+  await shop.deploy('')
+  await shop.call('set')
+  for (const [members, expected] of edits) {
+    assert.match(await shop.deploy(members), expected instanceof RegExp ? expected : /^$/, members)
+    assert.deepEqual(
+      await shop.call('show'),
+      expected instanceof RegExp ? { balance: 7, note: 'a' } : expected
+    )
+  }
+
+  const { ordered } = shop.node
+  const put = async (members: string) => ordered.put('single', { code: await shop.codeOf(members) })
+  await assert.rejects(
+    put('onPut() { return { user: 1 } }'),
+    /onPut returned an object without the field balance/
+  )
+  await assert.rejects(put('onPut() { return false }'), /onPut returned a boolean/)
+  await put('onPut() { return { balance: 1 } } onUpdate(incoming) { return { ...incoming } }')
+  await assert.rejects(
+    ordered.put('single', { value: { ok: true } }),
+    /onUpdate returned an object without the field balance/
+  )
+  await ordered.put('single', { value: { balance: 2 } })
+  assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { balance: 2 })
+})
+
+test('two fields that differ only in their visibility get their own values back', async () => {
+  await using shop = await start()
+  await shop.deploy('n = 0; _n = 0; set() { this.n = 7; this._n = 8 }')
+  await shop.call('set')
+  for (const members of ['n = 0; _n = 0', '_n = 0; n = 0']) {
+    await shop.deploy('#n = 0')
+    assert.equal(await shop.deploy(members), '')
+    assert.deepEqual(await shop.call('show'), { n: 7, _n: 8 })
+  }
+})
+
+test('the advice for a private field that becomes a method works', async () => {
+  await using shop = await start()
+  await shop.deploy('#n = 0; set() { this.#n = 7 }')
+  await shop.call('set')
+  const [advice] = /previous\[.*\]/.exec(await shop.deploy('#n() {}')) ?? []
+  assert.equal(await shop.deploy(`m = 0; #n() {} onUpgrade(previous) { this.m = ${advice} }`), '')
+  assert.deepEqual(await shop.call('show'), { m: 7 })
+})

@@ -83,12 +83,11 @@ export function adapt(Class, name, methods, fields) {
       // A message omits the undefined arguments at its end.
       while (message.args.length < received[method][1]) message.args.push(undefined)
       return run(this, method, received[method], message.args)
-    },
-    onUpdate: () => null
+    }
   }
   if (Object.keys(received).length === 0 && !own.onMessage) delete object.onMessage
   if (!ordered) object.onMerge = (siblings) => siblings.reduce((a, b) => (b.writtenAt < a.writtenAt ? a : b)).state
-  for (const handler of ['onUpdate', 'onDelete', 'onTimer', 'onMerge', 'onAnswer', 'selectReplicas']) if (own[handler]) object[handler] = own[handler]
+  for (const handler of ['onDelete', 'onTimer', 'onMerge', 'onAnswer', 'selectReplicas']) if (own[handler]) object[handler] = own[handler]
   return object
 }
 `

@@ -1,8 +1,9 @@
-// The part of the adapter (adapter.ts) that creates and upgrades an instance. A node upgrades in two kinds of runs, which it tells apart by
-// their payloads (model/src/upgrade.ts):
+// The part of the adapter (adapter.ts) that creates, replaces and upgrades the state of an instance. A node upgrades in two kinds of runs,
+// which it tells apart by their payloads (model/src/upgrade.ts):
 //
 //   TRIAL_PAYLOAD     runs the constructor, and names the fields. The node keeps the initial values, and drops all effects.
-//   an UpgradePlan    `this` holds those initial values. Applies the plan to the previous state, and runs the author's onUpgrade.
+//   an UpgradePlan    `this` holds the initial values of the new fields, and a copy of the previous state if the author has an onUpgrade.
+//                     Applies the plan to the previous state, and runs that onUpgrade.
 //
 // Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
 // absent fields are not new.
@@ -20,6 +21,29 @@ function construction(Class, { optional, initialised }) {
   const replace = (state, fields) => {
     for (const field of Object.keys(state)) delete state[field]
     for (const field of Object.keys(fields)) define(state, field, fields[field])
+  }
+
+  const copy = (value) => {
+    if (typeof value !== 'object' || value === null) return value
+    if (value instanceof Uint8Array) return value.slice()
+    const result = Array.isArray(value) ? value.slice() : { ...value }
+    for (const name in result) if (typeof result[name] === 'object') result[name] = copy(result[name])
+    return result
+  }
+
+  const after = (result, finish) => (result instanceof Promise ? result.then(finish) : finish(result))
+
+  // A returned object replaces the state. That is a mistake, such as the result of a helper, if it drops a field that the class needs, or all.
+  const checked = (handler, result, state, fields, added = []) => {
+    if (result === undefined || result === null || result === state) return result
+    if (!isObject(result))
+      throw invalid(handler + ' returned ' + (Array.isArray(result) ? 'an array' : 'a ' + typeof result) + ', which cannot be the new state; return nothing to store this, or null to refuse')
+    const held = fields.filter((field) => Object.hasOwn(state, field) && state[field] !== undefined)
+    const missing = held.filter((field) => !Object.hasOwn(result, field))
+    const isUnrelated = Object.keys(result).length > 0 && !Object.keys(result).some((field) => fields.includes(field) || Object.hasOwn(state, field))
+    const field = missing.find((field) => isUnrelated || !(optional.includes(field) || added.includes(field)))
+    if (field === undefined) return result
+    throw invalid(handler + ' returned an object without the field ' + field + ', and it would replace the whole state; return nothing to store this, or include the field')
   }
 
   const construct = () => {
@@ -47,7 +71,7 @@ function construction(Class, { optional, initialised }) {
     const setters = []
     for (let at = own; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
       for (const name of Object.getOwnPropertyNames(at)) if (memberOf(name)?.set) setters.push(name)
-    globalThis.comet.answer({ valued, empty, optional, setters, failure })
+    globalThis.comet.answer({ valued, empty, optional, setters, hasOnUpgrade: !!own.onUpgrade, failure })
   }
 
   const memberOf = (name) => {
@@ -56,7 +80,10 @@ function construction(Class, { optional, initialised }) {
   }
 
   const upgrade = (state, initial, previous, { fields, added, renamed, lost, converted = [] }, caller) => {
-    replace(state, isObject(previous) ? previous : {})
+    // onUpgrade must see the previous state unchanged while it changes its own. Copying here costs instructions, so nodes supply the copy.
+    const kept = isObject(previous) ? { ...previous } : {}
+    if (own.onUpgrade) for (const field of Object.keys(kept)) kept[field] = Object.hasOwn(state, field) ? state[field] : copy(kept[field])
+    replace(state, kept)
     for (const field of added) if (Object.hasOwn(initial, field)) define(state, field, initial[field])
     for (const [from, to] of renamed)
       if (Object.hasOwn(state, from)) define(state, to, state[from])
@@ -76,14 +103,14 @@ function construction(Class, { optional, initialised }) {
     const given = hiding.length === 0 ? previous : new Proxy(previous, { get: (_, name) => (read.push(name), previous[name]) })
 
     const finish = (result) => {
-      const next = result === undefined ? state : result === given ? previous : result
-      if (!isObject(next)) return next
+      if (result === null) return null
+      const next = checked('onUpgrade', result === given ? previous : result, state, fields, added) ?? state
       for (const [from] of renamed) delete next[from]
       for (const name of hiding.filter((name) => Object.hasOwn(next, name))) {
         const [value, { get }] = [next[name], memberOf(name)]
         delete next[name]
         if (!read.includes(name) && !(get && get.call(next) === value))
-          throw invalid('the stored field ' + name + ' is now ' + (get ? 'a getter' : 'a method') + ', so its value would be lost; let onUpgrade(previous) take it from previous.' + name + ', or delete it')
+          throw invalid('the stored field ' + name + ' is now ' + (get ? 'a getter' : 'a method') + ', so its value would be lost; let onUpgrade(previous) take it from previous' + (/^[a-z_$][\\w$]*$/i.test(name) ? '.' + name : "['" + name + "']") + ', or delete it')
       }
       for (const field of lost)
         if (!Object.hasOwn(next, field))
@@ -93,14 +120,19 @@ function construction(Class, { optional, initialised }) {
           throw invalid('the field ' + field + ' was an accessor, whose value would be lost; deploy this code with an onUpgrade that sets it')
       return next
     }
-    const result = own.onUpgrade?.call(state, given, caller)
-    return result instanceof Promise ? result.then(finish) : finish(result)
+    return after(own.onUpgrade?.call(state, given, caller), finish)
   }
 
   return {
     onPut(caller) {
       replace(this, construct())
-      return own.onPut?.call(this, caller)
+      if (!own.onPut) return
+      const fields = Object.keys(this)
+      return after(own.onPut.call(this, caller), (result) => checked('onPut', result, this, fields))
+    },
+    onUpdate(incoming, caller) {
+      if (!own.onUpdate) return null
+      return after(own.onUpdate.call(this, incoming, caller), (result) => (result === incoming ? result : checked('onUpdate', result, this, initialised)))
     },
     onUpgrade(previous, caller) {
       const plan = caller?.payload

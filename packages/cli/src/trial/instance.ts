@@ -1,7 +1,7 @@
 // Prepares `halley try` for a class: creates the instance on which the method is tried. An instance has no state until its constructor has
 // run, and its class decides whether it is ordered.
 import { runEvent, type Trial } from '@halley/console'
-import type { ObjectLimits, Value } from '@halley/model'
+import { isPlainObject, type ObjectLimits, type Value } from '@halley/model'
 import type { Finished, Sandbox } from '@halley/sandbox'
 import type { ClassView } from 'halley'
 import { CliError } from '../errors.ts'
@@ -30,8 +30,10 @@ export async function newInstance(
   const { reply } = await run({ event: 'get', payload: [] })
   const { ordered, methods } = reply as unknown as Instance
   // These events create the state themselves.
-  if (trial.event === 'put' || trial.event === 'upgrade')
-    return { ordered, methods, state: state ?? {}, rows }
+  if (trial.event === 'put') return { ordered, methods, state: state ?? {}, rows }
+  // As on a node, an upgrade gets a copy of the previous state as its `this`.
+  if (trial.event === 'upgrade')
+    return { ordered, methods, state: isPlainObject(trial.previous) ? trial.previous : {}, rows }
   const created = await run({ event: 'put', ordered })
   if (created.decision === 'refuse')
     throw new CliError('REFUSED', `${file}: onPut refused to create the instance for this caller`, { file })

@@ -10,9 +10,12 @@ import {
   encodeValue,
   NO_ATTACHMENTS,
   orderedKey,
+  PLAIN_VALUE_BYTES,
   planUpgrade,
   sha256,
   TRIAL_PAYLOAD,
+  type UpgradePlan,
+  upgradeInput,
   warningsIn
 } from '@halley/model'
 import type { Invocation, Succeeded } from '@halley/objects'
@@ -134,9 +137,19 @@ async function fieldWarnings(before: Tried, after: Tried): Promise<string[]> {
       ),
     ...(await deletedFields(before, after)).map(
       (field) =>
-        `onUpgrade deletes the field ${field}, so a rollback would fail for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
+        `${causeOfLoss(field, planOf(before, after), after.fields)}, so a rollback would fail for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
     )
   ]
+}
+
+function causeOfLoss(
+  field: string,
+  { renamed }: UpgradePlan,
+  { hasOnUpgrade, setters }: ClassFields
+): string {
+  return hasOnUpgrade && !setters?.includes(new Map(renamed).get(field) ?? field)
+    ? `onUpgrade deletes the field ${field}`
+    : `the field ${field} is now an accessor`
 }
 
 function planOf(from: Tried, to: Tried) {
@@ -146,15 +159,18 @@ function planOf(from: Tried, to: Tried) {
 /** The fields that a new instance of one version needs, and loses in the upgrade to the other. */
 async function deletedFields(from: Tried, to: Tried): Promise<string[]> {
   const plan = planOf(from, to)
-  const kept = [...plan.fields, ...plan.renamed.map(([field]) => field), ...from.fields.optional]
+  const moved = plan.renamed.filter(([, name]) => plan.fields.includes(name))
+  const kept = [...plan.fields, ...moved.map(([field]) => field), ...from.fields.optional]
   const gone = without(from.fields.valued, kept)
   if (gone.length === 0) return []
   const upgraded = await to.upgrade({
     incoming: from.outcome.state,
-    state: to.outcome.state,
+    state: upgradeInput({}, to.outcome.state, plan, to.fields),
     payload: encodeValue(plan)
   })
-  return upgraded ? without(gone, Object.keys(decodeValue(upgraded.state, 'the state') ?? {})) : []
+  return upgraded
+    ? without(gone, Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {}))
+    : []
 }
 
 function without(names: readonly string[], others: readonly string[]): string[] {

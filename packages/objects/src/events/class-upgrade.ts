@@ -19,7 +19,8 @@ import {
   planUpgrade,
   type RetiredFields,
   type Sibling,
-  TRIAL_PAYLOAD
+  TRIAL_PAYLOAD,
+  upgradeInput
 } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { type EventContext, invoke, propertiesOf, type Step } from '../step.ts'
@@ -57,8 +58,9 @@ export function classUpgrade(
   // An earlier release has compiled this code, and it plans the upgrade itself.
   if (fields === undefined)
     return upgrade === undefined ? { next: invoke(ctx, code, 'upgrade', { incoming }) } : ended(upgrade, 2)
+  const previous = propertiesOf(version) ?? {}
   const { plan, retired } = planUpgrade(
-    Object.keys(propertiesOf(version) ?? {}),
+    Object.keys(previous),
     retiredIn(formerCode),
     former?.ok ? classFieldsOf(former.reply) : undefined,
     fields
@@ -67,10 +69,10 @@ export function classUpgrade(
     const message = `the new field ${plan.added[0]} has no initial value, because ${fields.failure}`
     return ended({ ok: false, failure: { code: 'HANDLER_THREW', message }, usage: trial.usage }, 1)
   }
-  if (upgrade === undefined)
-    return {
-      next: invoke(ctx, code, 'upgrade', { incoming, state: trial.state, payload: encodeValue(plan) })
-    }
+  if (upgrade === undefined) {
+    const state = upgradeInput(previous, trial.state, plan, fields)
+    return { next: invoke(ctx, code, 'upgrade', { incoming, state, payload: encodeValue(plan) }) }
+  }
   return ended(upgrade.ok ? { ...upgrade, handlers: withRetired(upgrade.handlers, retired) } : upgrade, 2)
 }
 
