@@ -65,7 +65,7 @@ it('only public methods can be called, and the state is neither shown nor replac
     assert.equal(failed(await seats.attempt(name)).thrown, 'METHOD_UNKNOWN', String(name))
   assert.equal(failed(await run(code, {}, seats.state)).thrown, 'METHOD_UNKNOWN')
   const { decision, handlers } = succeeded(await run(code, { type: 'update', incoming: {} }, seats.state))
-  assert.deepEqual([decision, handlers], ['refuse', ['onPut', 'onUpgrade', 'onGet', 'onUpdate', 'onTimer']])
+  assert.deepEqual([decision, handlers], ['refuse', ['onPut', 'onUpdate', 'onUpgrade', 'onGet', 'onTimer']])
 })
 
 it("the methods of a package's base class are not public, and other classes keep their private fields", async (t) => {
