@@ -43,9 +43,12 @@ it('a compiled base class has the public methods of its declarations or its sour
 
 it('without these, its methods are not public, and the author is told', async (t) => {
   const told = /m\.js seems to be compiled, and no \.d\.ts says whether list, promote, audit are public/
+  const indirect = "import { Members as Base } from './m.js'\nexport class Members extends Base {}"
   for (const [main, path, more] of [
     ['club.js', 'shared/dist/m.js', {}],
     ['club.ts', 'vendor/m.js', {}],
+    ['club.ts', 'm.js', {}],
+    ['club.ts', 'base.js', { 'base.js': indirect, 'm.js': JS }],
     ['club.js', 'm.js', { 'm.js': `${JS}\n//# sourceMappingURL=gone.map` }],
     ['club.js', 'm.js', { 'm.d.ts': 'export declare class Members {' }],
     ['club.js', 'm.js', { 'm.d.ts': 'export declare class Members {}' }],
@@ -75,6 +78,7 @@ it('JavaScript that is a source says what is public with JSDoc', async (t) => {
     twice() {}
     /** @private */ twice() {} }`
   await check(t, { 'club.js': club('./lib/m.js'), 'lib/m.js': base }, 'list')
+  await check(t, { 'club.js': club('./m.js'), 'm.js': JS }, 'list promote audit')
   const allowed = { 'tsconfig.json': '{ "compilerOptions": { "allowJs": true } }' }
   await check(t, { 'club.ts': club('./lib/m.js'), 'lib/m.js': base, ...allowed }, 'list')
   const marked = 'export class Members { /** @public */ list() {} audit() {} }'

@@ -14,10 +14,10 @@ const SOURCE_MAP = /^\/\/# sourceMappingURL=(\S+)/m
 const OUTPUT_FOLDER = /^(?:dist(?:[-.].*)?|build|out)$/i
 const COMPILER_HELPER = /\b__(?:decorate|esDecorate|awaiter|classPrivateField|publicField)/
 
-/** Whether anything suggests that a compiler wrote the file. @param importer the file of the class that extends one in it */
+/** Whether anything suggests that a compiler wrote the file. @param subclasses the files of the classes that extend one in it */
 export async function isCompiled(
   { path, text }: Module,
-  importer: Module | undefined,
+  subclasses: readonly Module[],
   sources: Sources
 ): Promise<boolean> {
   if (SOURCE_MAP.test(text) || COMPILER_HELPER.test(text)) return true
@@ -34,9 +34,8 @@ export async function isCompiled(
   )
     return true
   // A project in TypeScript says `allowJs` if it has JavaScript of its own.
-  if (importer === undefined || !isTypeScript(importer.path) || dirname(importer.path) === dirname(path))
-    return false
-  return (await sources.tsconfigs.of(importer.path))?.options.allowJs !== true
+  const typed = subclasses.findLast((one) => isTypeScript(one.path))
+  return typed !== undefined && (await sources.tsconfigs.of(typed.path))?.options.allowJs !== true
 }
 
 /** The class as TypeScript has it: in the files beside this one, else in its source map, else in the types of its package. */

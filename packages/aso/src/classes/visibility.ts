@@ -42,7 +42,8 @@ const PUBLIC_TAG = /(?<![\w/])@(?:access\s+)?public\b/
 /** @param chain the class, followed by its base classes @throws SourceError */
 export async function publicMethods(chain: readonly Declared[], sources: Sources): Promise<PublicMethod[]> {
   const levels: Level[] = []
-  for (const [at, owner] of chain.entries()) levels.push(await levelOf(owner, chain[at - 1]?.module, sources))
+  const modules = chain.map(({ module }) => module)
+  for (const [at, owner] of chain.entries()) levels.push(await levelOf(owner, modules.slice(0, at), sources))
   const found: PublicMethod[] = []
   const taken = new Set(HANDLERS)
   for (const [at, level] of levels.entries()) {
@@ -68,7 +69,7 @@ export async function publicMethods(chain: readonly Declared[], sources: Sources
     if (unknown.length === 0) continue
     const why = `${file} seems to be compiled, and no .d.ts says whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} public`
     const advice =
-      'use its TypeScript source, compile it with "declaration": true, or mark public methods with /** @public */'
+      'use its TypeScript source, compile it with "declaration": true, or mark public methods with /** @public */; if it is written by hand, set "allowJs" in tsconfig.json'
     if (at === 0 && found.length === 0) throw owner.module.mistake(owner.node, `${why}; ${advice}`)
     sources.warnings.push({ kind: 'warning', message: `${why}, so clients cannot call that; ${advice}` })
   }
@@ -93,9 +94,9 @@ function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: 
   return isPublic
 }
 
-async function levelOf(owner: Declared, importer: Module | undefined, sources: Sources): Promise<Level> {
+async function levelOf(owner: Declared, subclasses: readonly Module[], sources: Sources): Promise<Level> {
   const written = (name: string) => writtenVisibility(owner, name)
-  if (isTypeScript(owner.module.path) || !(await isCompiled(owner.module, importer, sources)))
+  if (isTypeScript(owner.module.path) || !(await isCompiled(owner.module, subclasses, sources)))
     return { owner, visibilityOf: written }
   const originals = await originalsOf(owner, sources)
   const visibilityOf = (name: string): Visibility | undefined => {
