@@ -74,6 +74,30 @@ test('a credential is masked however it is escaped or encoded', () => {
     assert.match(mask(base64(`${before}${KEY} is unknown`)), /^\w{10,13}\*\*\*\w{14,17}=*$/)
 })
 
+test('a credential is masked in upper-case hex, in wrapped lines, and if it was escaped before it was encoded', () => {
+  const key = 'sk_live/9fA+Qz7&Lm<2>x=="R'
+  const mask = maskOf({ headers: { 'x-key': key } })
+  assert.equal(mask(`${Buffer.from(key).toString('hex').toUpperCase()}\n next`), '***\n next')
+  for (const lineBreak of ['\n', '\r\n', '\n  ', '\\r\\n'])
+    for (const encoding of ['base64', 'hex'] as const) {
+      const lines = Buffer.from(key)
+        .toString(encoding)
+        .match(/.{1,16}/g)!
+      assert.equal(mask(['a', ...lines, 'b'].join(lineBreak)), ['a', '***', 'b'].join(lineBreak))
+    }
+  for (const escaped of [
+    'sk_live/9fA+Qz7&Lm<2>x==\\"R',
+    'sk_live/9fA+Qz7&Lm<2>x==\\\\\\"R',
+    'sk_live\\/9fA+Qz7&Lm<2>x==\\"R',
+    'sk_live/9fA+Qz7\\u0026Lm\\u003c2\\u003ex==\\"R',
+    'sk_live/9fA\\u002BQz7\\u0026Lm\\u003C2\\u003Ex==\\u0022R',
+    'sk_live/9fA+Qz7&amp;Lm&lt;2&gt;x==&quot;R',
+    encodeURIComponent(key)
+  ])
+    for (const name of ['a', 'ab', 'abc'])
+      assert.match(mask(base64(`{"${name}":"${escaped}"}`)), /^\w{8,11}\*\*\*\w{2,5}=*$/, escaped)
+})
+
 test('all else arrives as it was sent', () => {
   const headers = {
     Accept: 'application/vnd.github+json',

@@ -225,6 +225,18 @@ test('a response becomes a value, without the credentials that it repeats', asyn
   const responses = [
     [json, '\ufeff{"a":[1]}', { a: [1] }],
     [json, '{"a":', '{"a":'],
+    [{}, '\ufeffhello', '\ufeffhello'],
+    [
+      json,
+      '[19.90,0.0,0e0,-1.5E+3,0.30000000000000004,0.10000000000000001]',
+      [19.9, 0, 0, -1500, 0.1 + 0.2, 0.1]
+    ],
+    ...[
+      '[12345678901234567.89]',
+      '1.000000000000000001',
+      '123456789.123456789',
+      '\ufeff9007199254740993e0'
+    ].map((rounded) => [json, rounded, rounded] as const),
     ...['1e999', '[-1e999]', '1e-999', '{"id":12345678901234567890}', '{"a":1,"a":2}', '"\\ud800"'].map(
       (lossy) => [json, lossy, lossy] as const
     ),

@@ -1,7 +1,8 @@
 // Replaces the credentials that a response repeats with `***`, and leaves every other byte as it is.
 //
 // A service may escape what it repeats, for a URL, JSON or HTML, and may do so more than once. So the body is unescaped step by step, and
-// searched after each step. Each step remembers where its characters came from. All texts here have one character for each byte.
+// searched after each step. Each step remembers where its characters came from. A service may also encode an escaped credential,
+// so the usual escaped spellings are searched in hex and base64 as well. All texts here have one character for each byte.
 
 /** A shorter credential would match ordinary words. */
 export const SHORTEST_CREDENTIAL = 6
@@ -23,6 +24,8 @@ interface Decoded {
   readonly origins: readonly number[]
 }
 
+type Range = readonly [start: number, end: number]
+
 export class Mask {
   readonly #forms: readonly string[]
 
@@ -31,7 +34,8 @@ export class Mask {
       .filter(({ length }) => length >= SHORTEST_CREDENTIAL)
       // A header is sent as Latin-1.
       .flatMap((credential) => [bytesOf(credential), credential])
-      .flatMap((credential) => decodings(credential).flatMap(({ text }) => formsOf(text)))
+      .flatMap((credential) => decodings(credential).map(({ text }) => text))
+      .flatMap((credential) => [...new Set(spellingsOf(credential))].flatMap(formsOf))
     this.#forms = [...new Set(forms.map(withPluses))]
   }
 
@@ -40,18 +44,58 @@ export class Mask {
     const original = body.toString('latin1')
     const isMasked = new Uint8Array(body.length)
     for (const { text, origins } of decodings(original)) {
-      const searched = withPluses(text)
-      for (const form of this.#forms)
-        for (let at = searched.indexOf(form); at >= 0; at = searched.indexOf(form, at + form.length)) {
-          const end = at + form.length
-          const isInWord = /[a-z0-9]/i.test(text.charAt(at - 1) + text.charAt(end))
-          if (form.length >= UNMISTAKABLE || !isInWord) isMasked.fill(1, origins[at], origins[end])
-        }
+      for (const [at, end] of [...this.#find(text), ...this.#findWrapped(text)])
+        isMasked.fill(1, origins[at], origins[end])
     }
     if (!isMasked.includes(1)) return body
     const kept = Array.from(original, (byte, at) => (isMasked[at] ? (isMasked[at - 1] ? '' : '***') : byte))
     return Buffer.from(kept.join(''), 'latin1')
   }
+
+  *#find(text: string): Generator<Range> {
+    const searched = withPluses(text)
+    for (const form of this.#forms)
+      for (let at = searched.indexOf(form); at >= 0; at = searched.indexOf(form, at + form.length)) {
+        const end = at + form.length
+        const isInWord = /[a-z0-9]/i.test(text.charAt(at - 1) + text.charAt(end))
+        if (form.length >= UNMISTAKABLE || !isInWord) yield [at, end]
+      }
+  }
+
+  /** MIME, PEM and hex dumps break their lines anywhere. */
+  *#findWrapped(text: string): Generator<Range> {
+    if (!text.includes('\n')) return
+    const positions: number[] = []
+    let joined = ''
+    for (const { 1: line = '', index } of text.matchAll(/([^\r\n]*)(?:[\r\n]+[ \t]*|$)/g)) {
+      for (let at = 0; at < line.length; at++) positions.push(index + at)
+      joined += line
+    }
+    for (const [at, end] of this.#find(joined))
+      if (end - at >= UNMISTAKABLE) yield [positions[at] as number, (positions[end - 1] as number) + 1]
+  }
+}
+
+/** The credential as it is, and as the usual libraries escape it for JSON, a URL or HTML. */
+function spellingsOf(credential: string): string[] {
+  const inJson = (text: string) => JSON.stringify(text).slice(1, -1)
+  const hex = (character: string) => character.charCodeAt(0).toString(16).padStart(2, '0')
+  const json = inJson(credential)
+  return [
+    credential,
+    json,
+    inJson(json),
+    // PHP, Go and .NET escape more than JSON requires.
+    json.replaceAll('/', '\\/'),
+    json.replace(/[<>&]/g, (one) => `\\u00${hex(one)}`),
+    credential.replace(/[\\<>&'"+`]/g, (one) => (one === '\\' ? '\\\\' : `\\u00${hex(one).toUpperCase()}`)),
+    credential.replace(/[^\w.~-]/g, (one) => `%${hex(one).toUpperCase()}`),
+    credential.replace(/[^\w.~!*'()-]/g, (one) => `%${hex(one).toUpperCase()}`),
+    credential.replace(
+      /[&<>"]/g,
+      (one) => `&${Object.entries(ENTITIES).find(([, meant]) => meant === one)?.[0]};`
+    )
+  ]
 }
 
 /** The credential as it is, in hex, and in base64: alone, and at each of the three offsets that it can have in a longer text. */
@@ -64,7 +108,8 @@ function formsOf(credential: string): string[] {
   )
   const base64 = [bytes.toString('base64'), ...embedded.filter(({ length }) => length >= UNMISTAKABLE)]
   const urlSafe = base64.map((text) => text.replaceAll('+', '-').replaceAll('/', '_'))
-  return [credential, bytes.toString('hex'), ...base64, ...urlSafe]
+  const hex = bytes.toString('hex')
+  return [credential, hex, hex.toUpperCase(), ...base64, ...urlSafe]
     .flatMap((form) => [form, form.replace(/=+$/, '')])
     .filter(({ length }) => length >= SHORTEST_CREDENTIAL)
 }

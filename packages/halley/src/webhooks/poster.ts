@@ -170,10 +170,10 @@ function retryAfterOf(header: string, now: number): number | undefined {
 /** JSON if it says so and a handler can receive it without loss. Otherwise text, or bytes if it is not UTF-8. */
 function encodedBody(bytes: Buffer, contentType: string): Uint8Array {
   if (!isUtf8(bytes)) return encodeValue(new Uint8Array(bytes))
-  const text = new TextDecoder().decode(bytes)
+  const text = bytes.toString()
   try {
     const isJson = /^application\/([\w.-]+\+)?json\b/i.test(contentType)
-    const value = isJson ? parseJsonText(text, 'the body') : text
+    const value = isJson ? parseJsonText(text.replace(/^\ufeff/, ''), 'the body', 'exact') : text
     checkAnswer(value)
     return encodeValue(value)
   } catch (error) {

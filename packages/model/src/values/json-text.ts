@@ -4,15 +4,17 @@
 //   {"id": 9007199254740993}     … has the number 9007199254740993, which would become 9007199254740992; write {"$bigint": "…"}
 //   {"value": 1, "value": 2}     … repeats the name "value"
 //
-// A number with a fraction or an exponent is rounded to the nearest double, as usual.
+// A number with a fraction or an exponent is rounded to the nearest double, as usual, unless the caller asks for `exact` fractions.
 import { ModelError } from '../errors.ts'
+
+type Fractions = 'rounded' | 'exact'
 
 /**
  * Like JSON.parse, with these checks.
  * @param what the name of the text in an error message, such as "the body"
  * @throws ModelError VALUE_INVALID
  */
-export function parseJsonText(text: string, what: string): unknown {
+export function parseJsonText(text: string, what: string, fractions: Fractions = 'rounded'): unknown {
   let json: unknown
   try {
     json = JSON.parse(text)
@@ -22,7 +24,7 @@ export function parseJsonText(text: string, what: string): unknown {
       `${what} is not JSON: ${(error as Error).message}${cause === undefined ? '' : `; ${cause}`}`
     )
   }
-  checkLosses(text, what)
+  checkLosses(text, what, fractions)
   return json
 }
 
@@ -32,11 +34,11 @@ interface Level {
   nameIsNext: boolean
 }
 
-/** A number that a double cannot hold exactly has 16 digits in a row, or an exponent. */
-const MAY_LOSE_PRECISION = /\d{16}|\d[eE]/
+/** A number that a double cannot hold exactly has 16 digits, or an exponent. */
+const MAY_LOSE_PRECISION = /[\d.]{16}|\d[eE]/
 
 // The text is valid JSON, so only strings, brackets and numbers need to be checked.
-function checkLosses(text: string, what: string): void {
+function checkLosses(text: string, what: string, fractions: Fractions): void {
   const mayLosePrecision = MAY_LOSE_PRECISION.test(text)
   const levels: Level[] = []
   for (let at = 0; at < text.length; at++) {
@@ -68,7 +70,7 @@ function checkLosses(text: string, what: string): void {
       default:
         if (mayLosePrecision && /[-\d]/.test(character)) {
           const number = numberAt(text, at)
-          checkNumber(number, what)
+          checkNumber(number, what, fractions)
           at += number.length - 1
         }
     }
@@ -87,7 +89,7 @@ function checkName(name: string, names: Set<string>, what: string): void {
   names.add(name)
 }
 
-function checkNumber(written: string, what: string): void {
+function checkNumber(written: string, what: string, fractions: Fractions): void {
   const number = Number(written)
   const prefix = `${what} has the number ${written.length > 100 ? `${written.slice(0, 100)}…` : written}, which`
   if (!Number.isFinite(number))
@@ -101,6 +103,14 @@ function checkNumber(written: string, what: string): void {
   }
   if (number === 0 && /^[^e]*[1-9]/i.test(written))
     throw invalid(`${prefix} would become 0; write it as text`)
+  if (fractions === 'exact' && isRounded(written, number))
+    throw invalid(`${prefix} would become ${number}; write it as text`)
+}
+
+/** Many programs print a double with 17 digits, so 0.10000000000000001 stands for 0.1. */
+function isRounded(written: string, number: number): boolean {
+  const significant = (text: string) => digitsOf(text.replace(/^[-0.]+|\.|e.*/gi, ''))
+  return ![number.toExponential(), number.toExponential(16)].map(significant).includes(significant(written))
 }
 
 /** The digits without the sign and without zeros at the end. */
