@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { latestEntries, ownedKey, ownedRecord, parseRules, type SignedEntry } from '@halley/model'
+import { ED25519_TORSION_SUBGROUP } from '@noble/curves/ed25519.js'
 import { type ModifiedNode, startModifiedNodes } from '../../../test/support/modified-nodes.ts'
 import { LIMIT_MS } from '../../../test/support/wait.ts'
 import { createUser, ownedKeys, type Rules, type User } from '../src/index.ts'
@@ -16,7 +17,8 @@ const nodes = await startModifiedNodes(2, {
   n: 2,
   r: 2,
   w: 2,
-  tuning: { replicaTimeoutMs: LIMIT_MS, requestTimeoutMs: LIMIT_MS }
+  // A slow machine must not lower the limit of requests in flight.
+  tuning: { replicaTimeoutMs: LIMIT_MS, requestTimeoutMs: LIMIT_MS, requestPatienceMs: LIMIT_MS }
 })
 after(() => Promise.all(nodes.map(({ node }) => node.stop())))
 const [home, peer] = nodes as [ModifiedNode, ModifiedNode]
@@ -239,4 +241,20 @@ test('a gateway cannot fill the memory of a reader with guests of its own', asyn
   assert.ok(Object.keys(JSON.parse([...items.values()].join())).length < 3_500)
   answer = [rules, ...flood(8, 10_000)]
   await assert.rejects(reader.get(key), { code: 'SIGNATURE_INVALID' })
+})
+
+test('a key of small order writes nothing, and an entry of one that is stored does not hide the others', async () => {
+  const key = await newBook()
+  const identity = `AQ${'A'.repeat(41)}`
+  const signature = `AQ${'A'.repeat(84)}`
+  const unsigned = { ...(await entryOf(eve, key, {})), author: identity, signature }
+  const unreduced = ['ed', 'ee'].map((first) => `${first}${'ff'.repeat(30)}7f`)
+  for (const point of [...ED25519_TORSION_SUBGROUP, ...unreduced]) {
+    const author = Buffer.from(point, 'hex').toString('base64url')
+    assert.deepEqual(await costOf(() => put(key, [{ ...unsigned, author }])), ['SIGNATURE_INVALID', 0, 0])
+  }
+  await plant(key, [...(await home.node.owned.read(key)), unsigned])
+  assert.equal(await put(key, [await entryOf(bob, key, {})]), 'stored')
+  const { entries, forged } = await as(ann).get(key)
+  assert.deepEqual([entries.map(({ author }) => author), forged], [[bob.id], 1])
 })

@@ -276,3 +276,12 @@ test('a node that lies about a user is found out by the coordinator', async (t) 
   while (answers.length < lies.length) await setImmediate()
   for (const answer of answers) assert.equal(!answer.ok && answer.failure.code, 'PROOF_INVALID')
 })
+
+test('a key of small order is no user', async () => {
+  const [header, claims = ''] = (await prove(await createUser(), { op: 'get', key: 'k' })).split('.')
+  const weak = { ...JSON.parse(Buffer.from(claims, 'base64url').toString()), sub: `AQ${'A'.repeat(41)}` }
+  const proof = [header, Buffer.from(JSON.stringify(weak)).toString('base64url'), `AQ${'A'.repeat(84)}`].join(
+    '.'
+  )
+  await assert.rejects(nodes[0]!.get('k', { proof }), { code: 'PROOF_INVALID' })
+})

@@ -90,6 +90,15 @@ export function isPublicKey(text: unknown): text is string {
   return typeof text === 'string' && PUBLIC_KEY.test(text)
 }
 
+// The first 30 bytes of all encodings of the eight points of small order: y is 0, 1, p - 1, p, p + 1, or that of a point of order 8.
+const SMALL_ORDER =
+  /^(?:A[AQ]A{38}|7[Pfv]_{38}|JuiVj8KyJ7BFw_SJ8u-Y8NXfrAXTxjM5sTgCiG1T|xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5Ks)/
+
+/** Whether anybody can sign for this public key. RFC 8032 permits such keys, so OpenSSL accepts their signatures. */
+export function isWeakKey(publicKey: string): boolean {
+  return SMALL_ORDER.test(publicKey)
+}
+
 /** The owner of a key such as `OWNER/NAME`. Undefined if the key has another form. */
 export function ownerOf(key: string): string | undefined {
   const owner = key.slice(0, PUBLIC_KEY_CHARACTERS)

@@ -11,6 +11,7 @@ import {
   type Guest,
   guestsOf,
   isOversized,
+  isWeakKey,
   latestEntries,
   ownerOf,
   parseEntries,
@@ -310,7 +311,7 @@ export class OwnedKeys {
     }
   }
 
-  // Implementations of Ed25519 differ about degenerate keys. A guest must not make a key unreadable with one, so its entry is left out.
+  // Implementations of Ed25519 differ about weak keys. A guest must not make a key unreadable with one, so its entry is left out.
   async #verify(key: string, answer: unknown): Promise<Verified> {
     const sent = parseEntries(key, answer)
     if (sent === undefined) throw forgery('the node has not sent a list of signed entries')
@@ -325,7 +326,7 @@ export class OwnedKeys {
         throw forgery(`the node has sent an entry of ${entry.author}, who may not write it`)
       if (!areValid[at] && standing === 'member')
         throw forgery(`the node has sent an entry that ${entry.author} has not signed`)
-      return areValid[at] && (standing === 'member' || !isOversized(entry))
+      return areValid[at] && (standing === 'member' || !(isOversized(entry) || isWeakKey(entry.author)))
     })
     return { entries, rules, forged: all.length - entries.length }
   }

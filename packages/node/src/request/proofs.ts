@@ -23,6 +23,7 @@ import {
   type Failure,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
+  isWeakKey,
   type Key,
   type Millis,
   PLAIN_VALUE_BYTES,
@@ -102,7 +103,8 @@ export class Proofs {
     const [header = '', text = '', signature = '', ...more] = proof.split('.')
     try {
       const claims = decodePart(text) as Claims
-      const isWellFormedProof = more.length === 0 && isHeader(header) && isWellFormed(claims)
+      const isWellFormedProof =
+        more.length === 0 && isHeader(header) && isWellFormed(claims) && !isWeakKey(claims.sub)
       const isSame =
         isWellFormedProof &&
         claims.req === sha256(signedPart(request)) &&

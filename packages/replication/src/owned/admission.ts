@@ -1,11 +1,12 @@
 // What a client's node checks of a put before it spends a signature check or a validator on it.
 //
-// Some of these limits hold only here: the entries of guests in one put, padding, and `guestBytes`. Homes must not apply them. Which of a
+// Some of these limits hold only here: the entries of guests in one put, weak keys, padding, and `guestBytes`. Homes must not apply them. Which of a
 // guest's entries exceeds its share depends on the order of arrival, and earlier releases know none of them, so copies would differ for ever.
 import {
   type Failure,
   GUEST_ENTRIES_PER_PUT,
   guestsOf,
+  isWeakKey,
   type Key,
   latestEntries,
   ModelError,
@@ -38,6 +39,7 @@ export function refusalOfPut(
   held: readonly SignedEntry[],
   put: readonly SignedEntry[]
 ): Failure | undefined {
+  if (put.some(({ author }) => isWeakKey(author))) return WEAK_KEY
   const rules = rulesOf([...held, ...put])
   const standing = (entry: SignedEntry, seq = entry.seq) =>
     standingOf(signedKey(key), rules, { ...entry, seq })
@@ -94,6 +96,11 @@ function isPadded({ kind, body }: SignedEntry): boolean {
     if (error instanceof ModelError) return false
     throw error
   }
+}
+
+const WEAK_KEY: Failure = {
+  code: 'SIGNATURE_INVALID',
+  message: 'the author of an entry is a public key of small order, for which anybody can sign'
 }
 
 const PADDED: Failure = {
