@@ -332,24 +332,38 @@ test('classes', async (t) => {
     assert.deepEqual(values, [1, 1, 2, 3, 2])
   })
 
-  await t.test('visitors create instances at a limited rate for each address', async () => {
-    const from = (address: string, id: string, token = 'page') =>
-      curl(`POST /merging/${id}/add`, token, '', { 'x-forwarded-for': address })
-    let created = 0
-    const { status, json, headers } = await until(async () => {
-      const answers = await Promise.all(
-        Array.from({ length: 10 }, () => from('192.0.2.7', `many-${created++}`))
-      )
-      return answers.find(({ json }) => json.error?.code === 'TOO_MANY_INSTANCES')
-    })
-    assert.deepEqual([status, headers['retry-after'], created > 100], [429, '1', true], json.error.message)
-    for (const answer of [
-      await from('192.0.2.7', 'many-0'),
-      await from('192.0.2.8', 'more'),
-      await from('192.0.2.7', 'most', 'writer')
-    ])
-      assert.equal(answer.status, 200)
-  })
+  await t.test(
+    'visitors create instances at a limited rate for each address, and users for each user',
+    async () => {
+      const from = (address: string, id: string, token = 'page') =>
+        curl(`POST /merging/${id}/add`, token, '', { 'x-forwarded-for': address })
+      let created = 0
+      const { status, json, headers } = await until(async () => {
+        const answers = await Promise.all(
+          Array.from({ length: 10 }, () => from('192.0.2.7', `many-${created++}`))
+        )
+        return answers.find(({ json }) => json.error?.code === 'TOO_MANY_INSTANCES')
+      })
+      assert.deepEqual([status, headers['retry-after'], created > 100], [429, '1', true], json.error.message)
+      const users = await Promise.all(Array.from({ length: 20 }, (_, at) => provider.sign(`user-${at}`)))
+      const signedIn = (jwt: string, id: string, address: string) =>
+        curl(`POST /merging/${id}/add`, 'page', '', { 'x-forwarded-for': address, 'halley-jwt': jwt })
+      // A user has one limit at all addresses, and others at the same address are not affected.
+      await until(async () => {
+        const answers = await Promise.all(
+          Array.from({ length: 10 }, (_, at) => signedIn(users[0]!, `many-${created++}`, `192.0.3.${at}`))
+        )
+        return answers.some(({ json }) => json.error?.code === 'TOO_MANY_INSTANCES')
+      })
+      for (const answer of [
+        ...(await Promise.all(users.slice(1).map((jwt, at) => signedIn(jwt, `cart-${at}`, '192.0.2.7')))),
+        await from('192.0.2.7', 'many-0'),
+        await from('192.0.2.8', 'more'),
+        await from('192.0.2.7', 'most', 'writer')
+      ])
+        assert.equal(answer.status, 200)
+    }
+  )
 
   await t.test('an operator rolls out, lists, rolls back and removes', async () => {
     await curl('PUT /other', 'operator', code)

@@ -338,6 +338,11 @@ export class Client {
     })
   }
 
+  /** @throws HalleyError unless the JWT is valid */
+  async userOf(jwt: string): Promise<string> {
+    return (await this.#signIn.verify(jwt)).login.user
+  }
+
   async #send(
     request: ClientRequest,
     options: SendOptions = {},

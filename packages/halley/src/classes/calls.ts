@@ -27,9 +27,9 @@ import type { Catalog, Records } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, takesCalls, targetOf } from './record.ts'
 
-/** The rate at which visitors (clients with a page's shared token) at one address may create instances through one node. */
+/** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
-const ADDRESSES = 10_000
+const CREATORS = 10_000
 
 /** Errors that waiting cannot cure, so they end a watch. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
@@ -39,7 +39,7 @@ type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
 export class Calls {
   readonly #parts: ClassParts
   readonly #catalog: Catalog
-  readonly #creations = new LruMap<Source, TokenBucket>(ADDRESSES)
+  readonly #creations = new LruMap<Source | string, TokenBucket>(CREATORS)
 
   constructor(parts: ClassParts, catalog: Catalog) {
     this.#parts = parts
@@ -54,9 +54,14 @@ export class Calls {
     try {
       if (!isVisitor) return resultOf(await get('call'))
       // Only the instance knows whether the call would create it.
-      const existing = get('call-existing').catch((error: HalleyError) => {
+      const existing = get('call-existing').catch(async (error: HalleyError) => {
         if (error.code !== 'TOO_MANY_INSTANCES') throw error
-        this.#chargeCreation(error, options.address)
+        // A user with a key of its own counts as its address, because keys cost nothing.
+        const { jwt, address } = options
+        this.#chargeCreation(
+          error,
+          jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`
+        )
         return get('call')
       })
       return resultOf(await existing)
@@ -149,8 +154,8 @@ export class Calls {
     return { client: clientOf(this.#parts, record), key, terms: targetOf(record, key) }
   }
 
-  #chargeCreation({ code, message }: HalleyError, address: string | undefined): void {
-    const [source, now] = [sourceOf(address), this.#parts.steady()]
+  #chargeCreation({ code, message }: HalleyError, source: Source | string): void {
+    const now = this.#parts.steady()
     const bucket = this.#creations.get(source) ?? new TokenBucket(CREATIONS, now)
     this.#creations.set(source, bucket)
     if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
