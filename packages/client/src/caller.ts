@@ -56,7 +56,7 @@ export class Caller {
   constructor({ connection, user, jwt, closed, cluster, timeoutMs }: CallerInit) {
     this.#connection = connection
     this.#user = user
-    this.#jwts = Jwts.of(jwt, timeoutMs)
+    this.#jwts = Jwts.of(jwt)
     this.#closed = closed
     this.#cluster = cluster
     this.#timeoutMs = timeoutMs

@@ -4,7 +4,7 @@ import { type Remote, remote, type Watched } from '@halley/aso/remote'
 import { markUndefined, withoutUndefined } from '@halley/model/arguments'
 import { Caller, type CallerInit } from './caller.ts'
 import { CLASSES_PATH } from './connection.ts'
-import { decoded, HalleyError } from './errors.ts'
+import { decoded, HalleyError, invalidAnswer } from './errors.ts'
 import { checkGuards, checkKey } from './limits.ts'
 import type { ObjectOptions } from './types.ts'
 import { hexOf } from './user.ts'
@@ -32,7 +32,7 @@ export class Instances {
             return { ...watchOf(request), earlier: earlier && watchOf(earlier) }
           },
           initial: {},
-          decode: ({ value }) => ({ value: fromJson(value) }),
+          decode: ({ value }) => ({ value: resultOf(value) }),
           signal: options.signal
         }) as AsyncGenerator<Watched<unknown>, void, void>
     })
@@ -57,10 +57,17 @@ export class Instances {
       wait,
       signal
     })
+    const result = decoded(() => resultOf(reply.status === 200 ? reply.body.value : undefined), true)
     if (reply.body.revision === undefined) this.#alwaysWritable.add(name)
     else this.#alwaysWritable.delete(name)
-    return decoded(() => fromJson(reply.body.value), true)
+    return result
   }
+}
+
+/** A node sends `null` for a method that returns nothing. */
+function resultOf(json: unknown): unknown {
+  if (json === undefined) throw invalidAnswer('it lacks the result of the method')
+  return fromJson(json)
 }
 
 type CallRequest = ReturnType<typeof requestOf>

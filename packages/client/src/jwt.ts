@@ -32,27 +32,30 @@ export class Jwts {
   latest: Login = { identity: undefined }
   readonly isRenewable: boolean
   readonly #source: Exclude<JwtSource, string>
-  readonly #timeoutMs: number
   readonly #listeners = new Set<() => void>()
   #calls = 0
   #latestCall = 0
   #poll: ReturnType<typeof setInterval> | undefined
 
   /** All callers with one function share an instance, so that a request of any tells all watches who the user is. */
-  static of(source: JwtSource | undefined, timeoutMs: number): Jwts | undefined {
-    if (typeof source !== 'function') return source == null ? undefined : new Jwts(source, timeoutMs)
-    if (!shared.has(source)) shared.set(source, new Jwts(source, timeoutMs))
+  static of(source: JwtSource | undefined): Jwts | undefined {
+    if (typeof source !== 'function') return source == null ? undefined : new Jwts(source)
+    if (!shared.has(source)) shared.set(source, new Jwts(source))
     return shared.get(source)
   }
 
-  private constructor(source: JwtSource, timeoutMs: number) {
+  private constructor(source: JwtSource) {
     this.isRenewable = typeof source !== 'string'
     this.#source = typeof source === 'string' ? () => source : source
-    this.#timeoutMs = timeoutMs
   }
 
   /** Calls the function at once, so that a request is made by whoever is signed in at that moment. */
   get(refresh: boolean, ms: number, signal?: AbortSignal): Promise<string | undefined> {
+    return inTime(this.#call(refresh), ms, signal)
+  }
+
+  /** The listeners are told of a failure. */
+  #call(refresh: boolean): Promise<string | undefined> {
     const call = ++this.#calls
     const jwt = (async () => (await this.#source({ refresh })) ?? undefined)()
     jwt.then(
@@ -63,23 +66,14 @@ export class Jwts {
         }),
       (error) => this.#note(call, { identity: undefined, error })
     )
-    return inTime(jwt, ms, signal)
+    return jwt
   }
 
   /** Calls `listener` when `latest` gets another identity, until the returned function is called. */
   follow(listener: () => void): () => void {
     this.#listeners.add(listener)
-    let isAsking = false
-    const asked = () => {
-      isAsking = false
-    }
-    if (this.isRenewable)
-      this.#poll ??= setInterval(() => {
-        if (isAsking) return
-        isAsking = true
-        // The listeners are told of a failure.
-        this.get(false, this.#timeoutMs).then(asked, asked)
-      }, POLL_MS)
+    // A call that hangs must not delay the next one, which may report a sign-out.
+    if (this.isRenewable) this.#poll ??= setInterval(() => this.#call(false), POLL_MS)
     return () => {
       this.#listeners.delete(listener)
       if (this.#listeners.size > 0) return

@@ -3,7 +3,7 @@
 import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import type { HttpRequest, Reply, RequestOptions, Transport } from './connection.ts'
-import { checked, decoded, errorOf, foundOrNot, HalleyError, invalidAnswer } from './errors.ts'
+import { checked, decoded, errorOf, foundOrNot, HalleyError, inDoubt, invalidAnswer } from './errors.ts'
 import { checkGuards, checkKey, checkText } from './limits.ts'
 import type {
   Change,
@@ -231,6 +231,7 @@ export class KeySpace {
 
 function resultOf(reply: Reply): WriteResult {
   const { value, ...written } = reply.body
+  if (!Array.isArray(written.versions)) throw inDoubt(invalidAnswer('it does not say what was written'))
   const answered = value === undefined ? {} : { value: decoded(() => fromJson(value), true) }
   return { ...(written as unknown as WriteResult), ...answered, context: contextOf(reply) }
 }

@@ -131,7 +131,7 @@ test('a node of an earlier version gets no ids, and no retry that could take eff
     if (path === '/v1/hello') return { status: 404, body: { error: { code: 'ROUTE_UNKNOWN', message: '' } } }
     if (path?.endsWith('/inspect')) return { body: { versions: [{ handlers }] } }
     runs++
-    if (!losesNext) return { body: { value: 'there' } }
+    if (!losesNext) return { body: { value: 'there', versions: [] } }
     losesNext = false
     return void socket.terminate()
   })
@@ -163,7 +163,7 @@ test('an update keeps the lifetime at a node of an earlier version', async (t) =
     return {
       body: path?.endsWith('/inspect')
         ? { versions: [{ kind: 'value', handlers: [], expiresAt }] }
-        : { value: 1 }
+        : { value: 1, versions: [] }
     }
   })
   const client = createClient({ nodes: node.url })
@@ -330,4 +330,21 @@ test('addresses of nodes are checked', () => {
     assert.throws(() => createClient({ nodes }), { code: 'REQUEST_INVALID' })
   for (const nodes of ['localhost:7070', 'https://node.example', 'http://[::1]:7070/', 'node/a/path'])
     createClient({ nodes }).close()
+})
+
+test('an answer without a result is no success', async (t) => {
+  for (const answer of [{}, { body: undefined }, { status: 304 }, { status: 304, body: { value: 1 } }]) {
+    const { url } = await serve(t, () => answer)
+    const client = createClient({ nodes: url })
+    t.after(() => client.close())
+    const invalid = { code: 'ANSWER_INVALID', details: { outcome: 'unknown' } }
+    await assert.rejects(client.object<{ book(): void }>('inn', 'a').book(), invalid)
+    await assert.rejects(client.set('k', 1), invalid)
+    await assert.rejects(client.delete('k'), invalid)
+  }
+  const { url } = await serve(t, () => ({ more: true }))
+  const client = createClient({ nodes: url })
+  t.after(() => client.close())
+  const { value } = await client.object<{ free(): number }>('inn', 'a').free.watch().next()
+  assert.equal(value?.error?.code, 'ANSWER_INVALID')
 })

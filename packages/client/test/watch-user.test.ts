@@ -89,6 +89,21 @@ test('the user of a watch', { concurrency: true }, async (t) => {
       ])
     }),
 
+    t.test('changes although an earlier call of the function hangs', async (t) => {
+      const ann = await idp.sign('ann')
+      await node.deploy(t.name, { code: WHO })
+      let current = (): Promise<string> | string | undefined => ann
+      const client = createClient({ nodes: gateway.url, jwt: () => current(), timeoutMs: 100 * LIMIT_MS })
+      t.after(() => client.close())
+      const { reaches } = collect(client.watch(t.name))
+      await reaches([ANN, null, 0])
+      current = () => {
+        current = () => undefined
+        return new Promise(() => {})
+      }
+      await reaches([null, null, 0])
+    }),
+
     t.test('stays through renewals that fail at first, and then are slow', async (t) => {
       await node.deploy(t.name, { code: WHO })
       const [fresh, stale] = [await idp.sign('ann'), await idp.sign('ann', { exp: inSeconds(4) })]
