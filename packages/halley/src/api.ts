@@ -350,6 +350,8 @@ export interface GroupsView {
   readonly lateMs: number
   /** The part of `budgets.storedBytes` that ordered objects and their rows take. */
   readonly storedBytes: number
+  /** What the answers that are kept for retries take, in addition to that. Nodes of earlier versions do not report it. */
+  readonly receiptBytes?: number
 }
 
 /** How many copies always-writable objects have. With up to 64 nodes, all objects are counted; otherwise only those of which this node has a copy. */

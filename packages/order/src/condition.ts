@@ -4,6 +4,7 @@ import { keyNumber } from './disk/journal.ts'
 import { unlessDamaged } from './disk/layout.ts'
 import type { Group } from './groups/group.ts'
 import { BYTES, KEYS } from './objects/format.ts'
+import { receiptBytesOf } from './objects/receipt-room.ts'
 import type { OrderOptions } from './options.ts'
 
 export interface Condition {
@@ -11,6 +12,8 @@ export interface Condition {
   readonly storedBytes: number
   /** Those bytes as a share of the limit. */
   readonly storageUsed: number
+  /** Bytes that receipts take in these groups, in addition. */
+  readonly receiptBytes: number
   /** Owners that have no room left. */
   readonly ownersFull: number
   /** The groups that this node leads which have fewer than N current members. */
@@ -29,6 +32,7 @@ export function conditionOf(groups: readonly Group[], options: OrderOptions, wal
   return {
     storedBytes,
     storageUsed: storedBytes / options.storageBytes,
+    receiptBytes: groups.reduce((sum, group) => sum + receiptBytesOf(group.read(KEYS.receiptBytes)), 0),
     ownersFull: [...usage.values()].filter((bytes) => bytes >= options.ownerStorageBytes).length,
     short: led.filter((group) => currentMembers(group) < options.quorum.n).length,
     lateMs: Math.max(0, ...led.map((group) => wall - firstWake(group)))

@@ -36,6 +36,14 @@ function menu() {
   return { cluster, method, call, revision, receiptBytes }
 }
 
+function reportedBytes(cluster: Cluster): number {
+  let bytes = Number.NaN
+  cluster.at('b', (core) => {
+    bytes = core.condition.receiptBytes
+  })
+  return bytes
+}
+
 const codeOf = (response: ClientResponse): string => (response.ok ? 'ok' : response.failure.code)
 
 test('large answers of calls that change nothing are all given, but few are stored', () => {
@@ -60,12 +68,13 @@ test('an address whose receipts fill its share is refused without an effect, unt
   const codes = Array.from({ length: 30 }, (_, count) => codeOf(call(`write-${count}`)))
   assert.deepEqual([...new Set(codes)], ['ok', 'BUSY'])
   assert.ok(receiptBytes() <= RESERVED_BYTES / 2)
+  assert.ok(Math.abs(reportedBytes(cluster) - receiptBytes()) < LARGE.length)
   assert.equal(codeOf(call('other', '10.0.0.2')), 'ok')
   method.answer = encodeValue('small')
   assert.equal(codeOf(call('neighbour')), 'ok')
   assert.deepEqual(call('first'), first)
   cluster.pass(2.5 * MINUTE)
-  assert.equal(receiptBytes(), 0)
+  assert.deepEqual([receiptBytes(), reportedBytes(cluster)], [0, 0])
   method.answer = LARGE
   assert.equal(codeOf(call('write-29')), 'ok')
 })

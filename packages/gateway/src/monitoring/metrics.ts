@@ -270,6 +270,11 @@ function addGroups(external: MetricFactory, read: () => ReturnType<HalleyNode['s
     'the part of `halley_stored_bytes` that ordered objects and their rows take up',
     () => read().groups?.storedBytes ?? 0
   )
+  external.gauge(
+    'halley_receipt_bytes',
+    'what the answers that are kept for retries of ordered requests take up, in addition to `halley_stored_bytes`',
+    () => read().groups?.receiptBytes ?? 0
+  )
 }
 
 function addTimings(registry: Registry, node: HalleyNode): void {

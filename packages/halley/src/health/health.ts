@@ -117,7 +117,7 @@ export class Health {
   usageOf(node: Node): { readonly budgets: BudgetsView; readonly groups?: GroupsView } {
     const plain = node.budgets(steadyNow())
     if (node.groups === undefined) return { budgets: plain }
-    const { storedBytes, storageUsed, ownersFull, short, lateMs } = node.groupsCondition
+    const { storedBytes, receiptBytes, storageUsed, ownersFull, short, lateMs } = node.groupsCondition
     return {
       budgets: {
         ...plain,
@@ -125,7 +125,7 @@ export class Health {
         storageUsed: Math.max(plain.storageUsed, storageUsed),
         ownersFull: plain.ownersFull + ownersFull
       },
-      groups: { states: this.#groups.counts, leaderless: node.leaderless, short, lateMs, storedBytes }
+      groups: { states: this.#groups.counts, leaderless: node.leaderless, short, lateMs, storedBytes, receiptBytes }
     }
   }
 

@@ -1,9 +1,9 @@
 // Bounds the disk space of receipts (receipts.ts). They cannot be dropped early, or a retry would run twice. So a request whose receipt has
 // no room is refused, and its changes are discarded.
 //
-// The receipts of all groups at a node may take as much as its objects may, and each group has RESERVED_BYTES in any case. An address is
-// refused when it holds four times what is still free, and for a large receipt when it holds as much as is free. So other addresses still
-// find room, and so do small answers at the same address.
+// The receipts of all groups at a node may take as much as its objects may. Each group has its part of that in any case, and at least
+// RESERVED_BYTES, even if another group has taken more. An address is refused when it holds four times what is still free, and for a large
+// receipt when it holds as much as is free. So other addresses still find room, and so do small answers at the same address.
 import { type Source, sourceOf } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -106,9 +106,14 @@ export class ReceiptRoom {
 
   get #allowedHere(): number {
     const { elsewhere, allowed } = this.#init
-    const counts = elsewhere(KEYS.receiptBytes).map(countOf)
-    return counts.reduce((left, { current, previous }) => left - current - previous, allowed)
+    return elsewhere(KEYS.receiptBytes).reduce((left, stored) => left - receiptBytesOf(stored), allowed)
   }
+}
+
+/** The bytes of a group's receipts, by its stored count. */
+export function receiptBytesOf(stored: Uint8Array | undefined): number {
+  const { current, previous } = countOf(stored)
+  return current + previous
 }
 
 function tally(bytes: number): Tally {
