@@ -125,7 +125,14 @@ export class Health {
         storageUsed: Math.max(plain.storageUsed, storageUsed),
         ownersFull: plain.ownersFull + ownersFull
       },
-      groups: { states: this.#groups.counts, leaderless: node.leaderless, short, lateMs, storedBytes, receiptBytes }
+      groups: {
+        states: this.#groups.counts,
+        leaderless: node.leaderless,
+        short,
+        lateMs,
+        storedBytes,
+        receiptBytes
+      }
     }
   }
 
