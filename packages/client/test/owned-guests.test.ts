@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { latestEntries, ownedKey, ownedRecord, parseRules, type SignedEntry } from '@halley/model'
-import { ED25519_TORSION_SUBGROUP } from '@noble/curves/ed25519.js'
 import { type ModifiedNode, startModifiedNodes } from '../../../test/support/modified-nodes.ts'
 import { LIMIT_MS } from '../../../test/support/wait.ts'
 import { createUser, ownedKeys, type Rules, type User } from '../src/index.ts'
@@ -248,11 +247,21 @@ test('a key of small order writes nothing, and an entry of one that is stored do
   const identity = `AQ${'A'.repeat(41)}`
   const signature = `AQ${'A'.repeat(84)}`
   const unsigned = { ...(await entryOf(eve, key, {})), author: identity, signature }
-  const unreduced = ['ed', 'ee'].map((first) => `${first}${'ff'.repeat(30)}7f`)
-  for (const point of [...ED25519_TORSION_SUBGROUP, ...unreduced]) {
-    const author = Buffer.from(point, 'hex').toString('base64url')
+  // The eight points, and two encodings that are not reduced.
+  const authors = [
+    'AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA',
+    'xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5KsA3o',
+    'AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAIA',
+    'JuiVj8KyJ7BFw_SJ8u-Y8NXfrAXTxjM5sTgCiG1T_AU',
+    '7P_______________________________________38',
+    'JuiVj8KyJ7BFw_SJ8u-Y8NXfrAXTxjM5sTgCiG1T_IU',
+    'AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA',
+    'xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5KsA_o',
+    '7f_______________________________________38',
+    '7v_______________________________________38'
+  ]
+  for (const author of authors)
     assert.deepEqual(await costOf(() => put(key, [{ ...unsigned, author }])), ['SIGNATURE_INVALID', 0, 0])
-  }
   await plant(key, [...(await home.node.owned.read(key)), unsigned])
   assert.equal(await put(key, [await entryOf(bob, key, {})]), 'stored')
   const { entries, forged } = await as(ann).get(key)
