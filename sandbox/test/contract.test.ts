@@ -335,10 +335,3 @@ test('there is no way out of the heap', async () => {
   )
   assert.equal(await reply(sandbox, 'return import("fs").then(() => "loaded", () => "refused")'), 'refused')
 })
-
-test('a rejection that nothing handles fails the event, which keeps its log lines', async () => {
-  const outcome = await get(sandbox, 'comet.log("first"); Promise.reject(new Error("late")); return 1')
-  assert.ok(!outcome.ok)
-  assert.match(outcome.error.message, /^onGet did not await a promise, which was rejected with Error: late/)
-  assert.deepEqual(outcome.logs, ['first'])
-})

@@ -38,7 +38,9 @@ export const BOOTSTRAP = {
   /** () → whether the code is a class that refuses to lose parts of instances (losses.ts) */
   isStrict: 14,
   /** Not a function: the prototypes of plain objects, arrays and callers. */
-  prototypes: 15
+  prototypes: 15,
+  /** () → whether the code is a compiled class */
+  isClass: 16
 } as const
 
 /** Actions and calls that one event may ask for. */
@@ -99,7 +101,6 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   const Wrong = TypeError
   const Trace = Error
   const Later = Promise
-  const then = Promise.prototype.then
   const Stand = Proxy
   const draw = Math.random
   // A compiled class names its prototype under this key. The state then inherits from that, and not from the default export's methods.
@@ -190,9 +191,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     const id = announce()
     if (requests === undefined) requests = []
     define(requests, requests.length, { __proto__: null, id, type, key, [type === 'put' ? 'value' : 'payload']: data, nodes: named }, true, true)
-    const call = { __proto__: null }
-    waiting[id] = call
-    return call.promise = new Later((resolve, reject) => { call.resolve = resolve; call.reject = reject })
+    return new Later((resolve, reject) => { waiting[id] = { __proto__: null, resolve, reject } })
   }
 
   const texts = (what, nodes) => {
@@ -494,8 +493,6 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
       else {
         const failure = new Trace(message)
         define(failure, 'code', code, true, true)
-        // An object without a class may make a call and ignore its result. What its own code then rejects still counts as unhandled.
-        if (inherited === undefined) apply(then, call.promise, [undefined, wrap])
         call.reject(failure)
       }
     }
@@ -569,5 +566,5 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     for (let index = 0; index < names.length; index++) define(world, names[index], globals[names[index]], false, true)
   }
 
-  return [adopt, receive, prepare, collect, examine, describe, whereabouts, requested, answer, wrap, bind, guardFormats, guardComparison, provide, () => strict, [plain, Array.prototype, located]]
+  return [adopt, receive, prepare, collect, examine, describe, whereabouts, requested, answer, wrap, bind, guardFormats, guardComparison, provide, () => strict, [plain, Array.prototype, located], () => inherited !== undefined]
 }`

@@ -350,7 +350,9 @@ export class Machine {
     host.journal = {
       log: (line) => journal.lines.push(interpreter.heap.textAt(line)!),
       copy: (operands) => journal.copy(interpreter, meter, operands, { strictness, limits }),
-      rejected: (promise, isHandled) => journal.rejections.track(interpreter, promise, isHandled)
+      rejected: (promise, isHandled) => {
+        if (program.isClass) journal.rejections.track(interpreter, promise, isHandled)
+      }
     }
     host.clock = PURE_EVENTS.has(type) ? undefined : time
     host.clockRead = false

@@ -37,6 +37,8 @@ export interface Program {
   readonly initial: { readonly at: Pointer; readonly bytes: Uint8Array } | undefined
   /** Whether instances that would lose their methods are refused (losses.ts). */
   readonly isStrict: boolean
+  /** Only the events of a class fail on an unhandled rejection. Stored objects without one may rely on ignoring it. */
+  readonly isClass: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
   readonly used: {
@@ -215,12 +217,10 @@ function describeProgram(
   const initial = isWatched
     ? { at: native.getIndex(context, adopted, 0), bytes: new Uint8Array(head) }
     : undefined
-  const isStrict = !same(
-    interpreter,
-    call(interpreter, bootstrap.isStrict, undefinedValue, []),
-    interpreter.falseValue
-  )
-  return { image: images.capture(images.base), initial, isStrict, data, handlers, methods }
+  const says = (question: Pointer): boolean =>
+    !same(interpreter, call(interpreter, question, undefinedValue, []), interpreter.falseValue)
+  const [isStrict, isClass] = [says(bootstrap.isStrict), says(bootstrap.isClass)]
+  return { image: images.capture(images.base), initial, isStrict, isClass, data, handlers, methods }
 }
 
 function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } {

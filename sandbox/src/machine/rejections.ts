@@ -1,4 +1,4 @@
-// Tracks the rejected promises of one run of a handler that nothing has handled so far, through QuickJS's rejection tracker. If one is left
+// Tracks the rejected promises of one run of a class's handler that nothing has handled so far, through QuickJS's rejection tracker. If one is left
 // when the handler ends, the event fails with its reason. Otherwise an error behind a forgotten `await` would commit half of the work.
 import { type Interpreter, type Pointer, release } from './interpreter.ts'
 
