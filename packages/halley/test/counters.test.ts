@@ -24,9 +24,9 @@ test('every name is counted somewhere, but for those that only released versions
 })
 
 test('no two parts count under the same name', () => {
-  // What a BitTorrent gateway counts is no part of the node (packages/bittorrent/test/counts.test.ts).
+  // What the gateways count is no part of the node.
   const tables = sources().filter(
-    (source) => /_COUNTS = \{/.test(source) && !/BITTORRENT_COUNTS/.test(source)
+    (source) => /_COUNTS = \{/.test(source) && !/(BITTORRENT|SHARE)_COUNTS = /.test(source)
   )
   const names = tables.flatMap((source) =>
     [...source.matchAll(/^ {2}([a-z]\w*):\s+['A-Z]/gm)].map(([, name]) => name as string)
