@@ -16,8 +16,8 @@ import { FLOODS, type Flood, headersOf, IN_FLIGHT, SEATS, type Tally, TOKENS } f
 
 const OTHERS = { visitors: 20, perSecond: 300 }
 
-/** `burst`: the heavy visitor has begun, and uses up what it may take at once. */
-const PHASE_MS = { warmUp: 3_000, quiet: 2_000, burst: 1_500, flooded: 4_000 }
+/** `burst`: the heavy visitor has begun, and uses up what it may take at once. In a shorter flood, one checkpoint would decide the p99. */
+const PHASE_MS = { warmUp: 3_000, quiet: 3_000, burst: 1_500, flooded: 10_000 }
 
 interface Latency {
   readonly p50: number
@@ -47,7 +47,7 @@ export async function bench(_input: string | undefined, isShort = false): Promis
       '127.0.0.1'
     ]
     const node = programs.start(process.execPath, [LAUNCHER, 'start', '--json', '--n', '1', ...flags])
-    return await measure(JSON.parse(await node.says('"http"')).http, isShort ? 0.1 : 1)
+    return await measure(JSON.parse(await node.says('"http"')).http, isShort ? 0.05 : 1)
   } finally {
     await programs.stop()
     await rm(folder, { recursive: true, force: true })

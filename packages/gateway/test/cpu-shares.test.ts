@@ -76,14 +76,14 @@ test('a flood of light requests is slowed to a third of the time, and none is re
   assert.ok(share > 0.3 && share < 0.35 && refused === 0, `${share}`)
 })
 
-test('while the node is saturated that share shrinks, but a visitor who is alone keeps all', () => {
+test('while the node is busy that share shrinks, but a visitor who is alone keeps all', () => {
   const shareAfter = (samples: readonly number[], other?: string): number => {
     const shares = new Shares()
     for (const utilization of samples) shares.sampled(utilization)
     return Math.round(100 * run({ inputMs: 2, other }, shares).share)
   }
-  const [saturated, relaxed] = [Array(20).fill(1), Array(6).fill(0.5)]
-  assert.equal(shareAfter(saturated, 'ann'), 4)
+  const [saturated, relaxed] = [Array(20).fill(1), Array(8).fill(0.4)]
+  assert.equal(shareAfter(saturated, 'ann'), 1)
   assert.equal(shareAfter(saturated), 100)
   assert.equal(shareAfter([...saturated, ...relaxed], 'ann'), 33)
 })

@@ -3,7 +3,7 @@
 // Each request has a price in milliseconds (prices.ts). Handlers and parsers cannot be interrupted, so what others feel is not only how much
 // a visitor takes, but in how large pieces. Hence two kinds of requests:
 //
-//   light   delayed, so that the visitor takes at most a third of the time, and less while the node is saturated
+//   light   delayed, so that the visitor takes at most a third of the time, and less while the node is busy
 //   heavy   refused once the visitor has taken a tenth of the time. It then gets 0.4 %, which is too little to show in the p99 of others
 //
 // Both rules hold only while others use the node. People who share an address are one visitor here, so a visitor's light requests never
@@ -27,9 +27,12 @@ const RATES = {
 const SLOWDOWN = 25
 const PENALTY_MS = 30_000
 
-/** While the node's thread is more utilized than this, the strain grows by STRAIN.step with each sample. Otherwise it falls back to 1. */
-const SATURATED = 0.8
-const STRAIN = { step: 1.5, most: 8 }
+/**
+ * While the node's thread is more utilized than this, the strain grows by STRAIN.step with each sample. Otherwise it falls back to 1.
+ * Queues form long before a thread is saturated: with 0.8, a flood made the p99 of others 18 times as long.
+ */
+const BUSY = 0.5
+const STRAIN = { step: 1.5, most: 24 }
 
 /** A client counts as a user of the node for this long after its request. */
 const PRESENT_MS = 2_000
@@ -110,7 +113,7 @@ export class Shares {
 
   /** @param utilization of the node's thread since the last sample, from 0 to 1 */
   sampled(utilization: number): void {
-    const factor = utilization > SATURATED ? STRAIN.step : 1 / STRAIN.step
+    const factor = utilization > BUSY ? STRAIN.step : 1 / STRAIN.step
     this.#strain = Math.min(STRAIN.most, Math.max(1, this.#strain * factor))
   }
 

@@ -107,7 +107,8 @@ export class Visits {
     if ('retryAfterMs' in decision) {
       const held = (this.#held.get(visitor) ?? 0) + 1
       this.#held.set(visitor, held)
-      await pause(call, Math.min(MAX_WAIT_MS, held * HOLD_MS))
+      // Refusals that end together would bring their next requests together, and reading those stalls the node.
+      await pause(call, Math.min(MAX_WAIT_MS, held * HOLD_MS) * (1 - Math.random() / 2))
       const left = (this.#held.get(visitor) as number) - 1
       if (left === 0) this.#held.delete(visitor)
       else this.#held.set(visitor, left)
