@@ -283,3 +283,13 @@ it('what cannot be read while a module loads is refused with its package and its
     assert.match(await refusal('', `Math.random()\n${watch}`), /Math\.random.*, in the package watch/)
   }
 })
+
+it('a tsconfig.json that holds no object is refused by its name', async (t) => {
+  for (const text of ['```json\n{}\n```', '[]', '{}, {}']) {
+    const main = write(temporaryFolder(t), {
+      'a.ts': 'export default class { run() {} }',
+      'tsconfig.json': text
+    })
+    await assert.rejects(readObject(main), /tsconfig\.json.*one JSON object/)
+  }
+})

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import { dirname, join, resolve, sep } from 'node:path'
 import { parseExpression } from '@babel/parser'
 import type { Node } from '@babel/types'
-import type { BundleWarning } from '@halley/model'
+import { type BundleWarning, isPlainObject } from '@halley/model'
 import { keyOf, syntaxError } from './module.ts'
 
 export interface Tsconfig {
@@ -86,7 +86,10 @@ export class Tsconfigs {
   async #json(path: string): Promise<unknown> {
     const text = await this.#sources.text(path)
     try {
-      return (literalOf(parseExpression(`[${text}\n]`)) as unknown[])[0]
+      const items = literalOf(parseExpression(`[${text}\n]`)) as unknown[]
+      if (items.length > 1 || !items.every(isPlainObject))
+        throw new SyntaxError('the file has to hold one JSON object')
+      return items[0]
     } catch (error) {
       throw syntaxError(this.#sources.nameOf(path), error)
     }
