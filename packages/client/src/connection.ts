@@ -394,6 +394,9 @@ export function backoffMs(attempts: number): number {
   return Math.min(5_000, 50 * 2 ** attempts) * (0.5 + Math.random())
 }
 
-export function pause(attempts: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, backoffMs(attempts)))
+export function pause(attempts: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, backoffMs(attempts))
+    signal?.addEventListener('abort', () => resolve(clearTimeout(timer)))
+  })
 }

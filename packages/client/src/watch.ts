@@ -2,7 +2,7 @@
 //
 // Each round of the loop is one request, for one user. The round ends when the node fails or sends nonsense, when the signature or the JWT
 // is too old, or when the user changes. The next round resumes from the last state, unless that was another user's.
-import { backoffMs, type HttpRequest, type Reply, type RequestOptions } from './connection.ts'
+import { type HttpRequest, pause, type Reply, type RequestOptions } from './connection.ts'
 import { decoded, errorOf, HalleyError, invalidAnswer, knowsNoUndefined } from './errors.ts'
 import { identityOf, type Jwts, type Login } from './jwt.ts'
 import { applyPatch } from './patch.ts'
@@ -90,7 +90,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
         })
         if (this.#isStopped || this.#hasNewLogin) continue
         this.#round = new AbortController()
-        await sleep(backoffMs(this.#failures), this.#round.signal)
+        await pause(this.#failures, this.#round.signal)
       }
     } finally {
       ended.removeEventListener('abort', this.#stop)
@@ -209,12 +209,4 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     this.#isInterrupted = true
     this.states.show({ ...(this.#last?.state ?? this.#watched.initial), error })
   }
-}
-
-/** Ends early if the signal aborts. */
-function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms)
-    signal.addEventListener('abort', () => resolve(clearTimeout(timer)))
-  })
 }

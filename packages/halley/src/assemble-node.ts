@@ -58,7 +58,7 @@ import { orderedObjects } from './ordered.ts'
 import { ownedEntries } from './owned.ts'
 import { RunningNode } from './running-node.ts'
 import type { Provider } from './sign-in/provider.ts'
-import { OWN_VERSION, programsView } from './versions.ts'
+import { OWN_VERSION } from './versions.ts'
 import { type Destinations, destinationsOf, settingsOf } from './webhooks/destinations.ts'
 import type { Poster } from './webhooks/poster.ts'
 
@@ -162,7 +162,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     logs,
     importCatalog: (value) => classes.arrivals.importCatalog(value),
     importing: (...step) => classes.arrivals.importing(...step),
-    raising: { wall: wallMs, mayRaise: () => programsView(node, network).readByAll >= FORMS.raised },
+    raising: { wall: wallMs, mayRaise: () => driver.readByAll() >= FORMS.raised },
     recovered: () => classes.arrivals.recovered(),
     groups: () => node.groups
   })
