@@ -74,7 +74,15 @@ export const FORMS = {
   /** The source of a class that is larger than CLASS_BYTES, which is stored in pieces. */
   largeClasses: 29,
   /** Dates, maps and sets in values (values/value.ts). */
-  valueTypes: 30
+  valueTypes: 30,
+  /** Sends that are the requests of a workflow's `fetch`, and their responses. */
+  requests: 31,
+  /** Workflows, and the runs that they store. */
+  workflows: 32,
+  /** The connections of rooms, and their presence and broadcasts. */
+  rooms: 33,
+  /** Groups keep the indexes of classes, and answer queries. */
+  indexes: 34
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))
