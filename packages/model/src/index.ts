@@ -1,6 +1,7 @@
 // The public interface of `@halley/model`. Files of this package import each other directly.
 //
 //   record/        versions of an object, and how they are merged; timers, which are a part of them
+//   indexes/       the indexes of classes: their definitions, entries and queries
 //   stored/        what a database has besides the records: indexes, and the state of one replica
 //   values/        states, payloads and replies: their types, their bytes, and their form in JSON
 //   wire/          messages and records as bytes
@@ -18,6 +19,7 @@ export * from './counts.ts'
 export * from './entries.ts'
 export * from './errors.ts'
 export * from './failure.ts'
+export * from './indexes/definition.ts'
 export * from './instance.ts'
 export * from './key.ts'
 export * from './limits.ts'

@@ -1,0 +1,183 @@
+// The indexes of an ordered class, their queries and their pages, as plain data. No code runs to keep an index: each Raft group derives the
+// entries of its own instances from their states (docs/internals/raft.md).
+//
+// A version's definitions are `versions[n].indexes` in the class's record (halley/src/classes/record.ts), as `IndexDefinitions`. The groups
+// keep those of the latest version, and during a rollout to a share those of the stable version too. A deploy only has to write the record.
+import { ModelError } from '../errors.ts'
+import { isPlainObject, type Value } from '../values/value.ts'
+
+/** A part of a key. Text is in the order of its code points. A field that is missing counts as null, which comes first. */
+export type IndexValue = null | boolean | number | bigint | Date | string
+
+export const INDEX_TYPES = ['boolean', 'number', 'bigint', 'date', 'string'] as const
+
+export type IndexType = (typeof INDEX_TYPES)[number]
+
+export interface IndexDefinition {
+  /**
+   * The fields by which the entries are sorted. A dot leads into an object: `address.city`. One field may be an array or a Set, which gives
+   * an entry for each item; `bids.user` and `bids.amount` then belong to the same item.
+   */
+  readonly key: readonly string[]
+  /** Only instances in which this field is truthy, or in which all these fields have these values. */
+  readonly where?: string | Readonly<Record<string, null | boolean | number | string>>
+  /** Further fields of the instance that an entry carries. */
+  readonly with?: readonly string[]
+  /** The types of the key's fields, or of their items, where the deploy can know them. A call that stores another type, except null, fails. */
+  readonly types?: Readonly<Record<string, IndexType>>
+}
+
+/** By the names of the indexes. */
+export type IndexDefinitions = Readonly<Record<string, IndexDefinition>>
+
+export const INDEX_LIMITS = {
+  /** Of one version of a class. */
+  indexes: 16,
+  keyFields: 8,
+  /** In `where`, and in `with`. */
+  otherFields: 16,
+  /** Of a field's name with its dots, and of a text in `where`. */
+  nameCharacters: 128,
+  /** Of all fields of a key together. */
+  keyBytes: 1_024,
+  /** Of the fields in `with` together. */
+  withBytes: 4_096,
+  /** Of one instance in one index. */
+  entries: 1_000,
+  /** Of all these entries together. */
+  entriesBytes: 256 * 1_024,
+  /** Items of a page. */
+  page: 1_000,
+  defaultPage: 100
+} as const
+
+/** Bounds of one field. They have the same type, and only values of that type match. */
+export interface IndexBounds<T = IndexValue> {
+  readonly gt?: T | undefined
+  readonly gte?: T | undefined
+  readonly lt?: T | undefined
+  readonly lte?: T | undefined
+  /** Only text that begins with this. */
+  readonly prefix?: string | undefined
+}
+
+/** Which entries to count. */
+export interface IndexRange {
+  /** Values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
+  readonly where?: Readonly<Record<string, IndexValue | IndexBounds>> | undefined
+}
+
+export interface IndexQuery extends IndexRange {
+  /** From the highest key to the lowest. */
+  readonly reverse?: boolean | undefined
+  /** The most items of the page. */
+  readonly limit?: number | undefined
+  /** `next` of the page before. */
+  readonly after?: string | undefined
+}
+
+export interface IndexItem {
+  /** Of the instance. Entries with equal keys are in the order of their ids. */
+  readonly id: string
+  /** The fields of the key and of `with`, by their names in the definition. A list in the key is represented by the entry's item. */
+  readonly fields: Readonly<Record<string, Value>>
+}
+
+export interface IndexPage {
+  readonly items: readonly IndexItem[]
+  /** The cursor of the next page. Absent on the last one. */
+  readonly next?: string
+  /**
+   * How many instances the index cannot hold, if any. A call cannot store such a state, but it may be older than the index, or imported.
+   * `IndexStatus` names them.
+   */
+  readonly unindexed?: number
+}
+
+export interface IndexStatus {
+  readonly name: string
+  readonly definition: IndexDefinition
+  /** - `replaced`: an earlier definition, which serves until the new one is ready */
+  readonly state: 'building' | 'ready' | 'replaced'
+  /** How many of the groups have built it. */
+  readonly groups: { readonly ready: number; readonly all: number }
+  /** The instances that the build has read so far. */
+  readonly scanned: number
+  readonly entries: number
+  readonly bytes: number
+  /** The instances that it cannot hold, and the first few of them. */
+  readonly unindexed: number
+  readonly failures: readonly { readonly id: string; readonly reason: string }[]
+}
+
+/** What the library offers, as a part of `node.classes`. */
+export interface IndexReader {
+  /** Sees every change that was answered before it began. It fails if a group does not answer, or while the index is first built. */
+  query(className: string, index: string, query?: IndexQuery): Promise<IndexPage>
+  count(className: string, index: string, range?: IndexRange): Promise<number>
+  indexes(className: string): Promise<IndexStatus[]>
+  /**
+   * Calls `changed` whenever the index may have changed since this call, a few times a second at most. Returns a function that stops it.
+   * All watchers of a class at a node share one long poll for each leading node.
+   */
+  watchIndex(className: string, index: string, changed: () => void): () => void
+}
+
+/** Checks definitions from an untrusted source. @throws ModelError REQUEST_INVALID */
+export function parseIndexDefinitions(value: unknown): IndexDefinitions {
+  if (!isPlainObject(value)) throw new ModelError('REQUEST_INVALID', 'the indexes must be an object')
+  const all = Object.entries(value)
+  if (all.length > INDEX_LIMITS.indexes)
+    throw new ModelError(
+      'REQUEST_INVALID',
+      `a class may have ${INDEX_LIMITS.indexes} indexes, not ${all.length}`
+    )
+  return Object.fromEntries(all.map(([name, definition]) => [name, parseIndexDefinition(name, definition)]))
+}
+
+/** @throws ModelError REQUEST_INVALID */
+export function parseIndexDefinition(name: string, value: unknown): IndexDefinition {
+  const refuse = (why: string): never => {
+    throw new ModelError('REQUEST_INVALID', `the index ${JSON.stringify(name.slice(0, 80))} ${why}`)
+  }
+  if (!/^[a-z]\w{0,63}$/i.test(name))
+    refuse('needs a name of up to 64 ASCII letters, digits and underscores, which begins with a letter')
+  if (!isPlainObject(value)) return refuse("must be an object such as { key: ['score'] }")
+  const { key, where, with: carried, types, ...rest } = value
+  for (const other of Object.keys(rest)) refuse(`has "${other.slice(0, 80)}"; known are key, where and with`)
+
+  const fields = (list: unknown, what: string, least: number, most: number): string[] => {
+    if (!Array.isArray(list) || list.length < least || list.length > most)
+      return refuse(`needs a list of ${least} to ${most} fields in "${what}"`)
+    if (!list.every(isFieldName)) refuse(`has something in "${what}" that is not the name of a field`)
+    if (new Set(list).size < list.length) refuse(`has a field twice in "${what}"`)
+    return [...list]
+  }
+  const keyFields = fields(key, 'key', 1, INDEX_LIMITS.keyFields)
+  if (where !== undefined)
+    fields(isPlainObject(where) ? Object.keys(where) : [where], 'where', 1, INDEX_LIMITS.otherFields)
+  if (isPlainObject(where) && !Object.values(where).every(isConstant))
+    refuse('can compare a field in "where" only with null, a boolean, a number or a short text')
+  const isTyped = ([field, type]: [string, unknown]): boolean =>
+    keyFields.includes(field) && INDEX_TYPES.some((known) => known === type)
+  if (types !== undefined && !(isPlainObject(types) && Object.entries(types).every(isTyped)))
+    refuse(`can have only these types for the fields of its key: ${INDEX_TYPES.join(', ')}`)
+  return {
+    key: keyFields,
+    ...(where !== undefined && { where: where as NonNullable<IndexDefinition['where']> }),
+    ...(carried !== undefined && { with: fields(carried, 'with', 0, INDEX_LIMITS.otherFields) }),
+    ...(types !== undefined && { types: types as NonNullable<IndexDefinition['types']> })
+  }
+}
+
+function isFieldName(name: unknown): boolean {
+  return isShortText(name) && name.split('.').every((part) => part !== '' && part !== '__proto__')
+}
+
+function isShortText(text: unknown): text is string {
+  return typeof text === 'string' && text.length <= INDEX_LIMITS.nameCharacters && text.isWellFormed()
+}
+
+function isConstant(value: unknown): boolean {
+  return value === null || typeof value === 'boolean' || Number.isFinite(value) || isShortText(value)
+}
