@@ -1,0 +1,90 @@
+// The HTTP requests of a workflow's `fetch` (docs/build/fetch.md). A request is a send like a webhook (mail.ts), but it names a URL, has
+// headers both ways, and every response goes to its sender, a streamed one in several parts.
+//
+// Code in the sandbox has two functions for them, which sandbox/src/guest/fetch.js expects the workflow's runtime to call:
+//
+//   comet[Symbol.for('halley.request')]({ ...RequestOptions, key, context })    sends it; onAnswer gets one or more `RequestAnswer`s
+//   comet[Symbol.for('halley.abort')](context)                                  closes it; onAnswer gets nothing more. Without a context: all
+import { type DestinationUsers, mayUse, type SendError } from './mail.ts'
+
+/** Names are in lower case. Each character stands for a byte. */
+export type HeaderList = readonly (readonly [name: string, value: string])[]
+
+export type RequestContent = {
+  readonly url: string
+  readonly headers: HeaderList
+  readonly body?: Uint8Array
+  /** The Idempotency-Key, unless the headers have one: up to 64 letters, digits, hyphens and underscores. Default: the id of the send. */
+  readonly key?: string
+}
+
+export type RequestOptions = RequestContent & { readonly method: string }
+
+export type ResponseHead = {
+  readonly status: number
+  readonly statusText: string
+  readonly headers: HeaderList
+}
+
+/** A response, or a part of a streamed one. */
+export type ResponsePart = {
+  /** In the first part, unless no response came. */
+  readonly head?: ResponseHead
+  /** Up to BODY_BYTES. */
+  readonly body?: Uint8Array
+  /** In the last part: why no response came, or why its body ends early. */
+  readonly error?: SendError
+  /** Further parts follow. */
+  readonly more?: true
+}
+
+/** The argument of onAnswer. */
+export type RequestAnswer = ResponsePart & { readonly kind: 'request'; readonly context?: unknown }
+
+/** The size limit for the body of a request, and for that of a response. */
+export const BODY_BYTES = 1024 * 1024
+
+/** The same for a stream of events, in which each word of a model takes some 250 bytes. */
+export const STREAM_BYTES = 8 * BODY_BYTES
+
+/** The size limit for all headers of a request, and for those of a response. */
+export const HEADERS_BYTES = 32 * 1024
+
+export const URL_CHARACTERS = 8_192
+
+/** An encoded request or response, with its headers and its context. */
+export const EXCHANGE_BYTES = BODY_BYTES + 256 * 1024
+
+/** How long an attempt may take, unless its destination has a `timeout`. */
+export const REQUEST_TIMEOUT_MS = 600_000
+
+/** For each destination, the URL below which `fetch` reaches it. */
+export type DestinationUrls = ReadonlyMap<string, string>
+
+/** The destination with the longest URL that the request lies below, if the sender may use it, and the rest of the request's URL. */
+export function route(
+  url: string,
+  urls: DestinationUrls | undefined,
+  users: DestinationUsers | undefined,
+  sender: string | undefined
+): { readonly destination: string; readonly path: string } | undefined {
+  const matches = [...(urls ?? [])].flatMap(([destination, base]) => {
+    const prefix = base.replace(/\/$/, '')
+    const path = url.slice(prefix.length)
+    return url.startsWith(prefix) && /^([/?]|$)/.test(path) ? { destination, path } : []
+  })
+  // A narrower destination is closed to a sender that only a wider one lists.
+  const shortest = Math.min(...matches.map(({ path }) => path.length))
+  return matches.find(
+    ({ destination, path }) => path.length === shortest && mayUse(users, destination, sender)
+  )
+}
+
+/** What `route` compares with: a URL without its query, which may hold a credential. */
+export function baseOf({ origin, pathname }: URL): string {
+  return origin + pathname
+}
+
+export function headerOf(headers: HeaderList, name: string): string | undefined {
+  return headers.find(([own]) => own === name)?.[1]
+}
