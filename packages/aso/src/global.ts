@@ -49,6 +49,7 @@ const WRONG_CODE = 'the first argument of Refusal is a code in capitals, such as
 export const IN_BUNDLE = `
 export const comet = globalThis.comet
 export const limits = (lowered) => lowered
+export { count, indexes, query } from 'halley:queries'
 export class Refusal extends Error {
   name = 'Refusal'
   constructor(code, message = code) {

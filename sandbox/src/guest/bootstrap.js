@@ -340,6 +340,9 @@
       },
       remaining,
       [Symbol.for('halley.uncounted')]: uncounted,
+      [Symbol.for('halley.replaceCaller')](other) {
+        caller = other
+      },
       log(...parts) {
         let line = ''
         for (let index = 0; index < parts.length; index++)

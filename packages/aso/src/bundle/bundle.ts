@@ -17,6 +17,7 @@ import { type BuildFailure, build, type Loader, type Message, type PluginBuild, 
 import MagicString from 'magic-string'
 import { ADAPTER } from '../classes/adapter.ts'
 import { compileClass } from '../classes/compile.ts'
+import { QUERY_ADAPTER } from '../classes/query-adapter.ts'
 import { mistakeAt, SourceError } from '../errors.ts'
 import { isTypeScript, packageOf } from '../files.ts'
 import { IN_BUNDLE } from '../global.ts'
@@ -157,7 +158,7 @@ function fileName(source: string): string {
 }
 
 function generate(bundler: PluginBuild, entry: () => Promise<string>): void {
-  bundler.onResolve({ filter: /^halley:(entry|adapter)$/ }, ({ path }) => ({
+  bundler.onResolve({ filter: /^halley:(entry|queries|adapter)$/ }, ({ path }) => ({
     path: path.slice('halley:'.length),
     namespace: GENERATED
   }))
@@ -167,6 +168,7 @@ function generate(bundler: PluginBuild, entry: () => Promise<string>): void {
   }))
   bundler.onLoad({ filter: /^entry$/, namespace: GENERATED }, async () => ({ contents: await entry() }))
   bundler.onLoad({ filter: /^adapter$/, namespace: GENERATED }, () => ({ contents: ADAPTER }))
+  bundler.onLoad({ filter: /^queries$/, namespace: GENERATED }, () => ({ contents: QUERY_ADAPTER }))
   bundler.onLoad({ filter: /^halley-dht/, namespace: GENERATED }, () => ({
     contents: IN_BUNDLE
   }))

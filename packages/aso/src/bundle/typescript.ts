@@ -112,6 +112,14 @@ export async function verbatimImports(
 /** The imports that a bundle replaces by Halley's own code. */
 export const IS_GENERATED = /^(halley-dht\/object|@halley\/aso)$/
 
+/** Whether an expression is this export of 'halley-dht/object'. */
+export function isOurs(module: Module, node: Node, name: string): boolean {
+  const binding = module.binding(node)
+  return (
+    binding !== undefined && 'from' in binding && binding.name === name && IS_GENERATED.test(binding.from)
+  )
+}
+
 function find({ statements }: Module, test: (node: Node) => boolean): Node | undefined {
   let found: Node | undefined
   for (const statement of statements)

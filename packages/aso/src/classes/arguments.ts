@@ -50,16 +50,17 @@ export class ArgumentChecks {
     const mayBeOmitted = parameters.map(
       ({ type, isOptional, isRest }) =>
         !isRest &&
-        (isOptional || this.#alternatives(type, scope).some(({ node }) => node.type === 'TSUndefinedKeyword'))
+        (isOptional ||
+          this.#names.alternatives(type, scope).some(({ node }) => node.type === 'TSUndefinedKeyword'))
     )
     const checks = parameters.map(({ type, isRest }, index) => {
       const value = isRest ? `a.slice(${index})` : `a[${index}]`
       const test = this.#test(type, value, scope)
       if (test === ANY) return ''
       // Programs that speak plain JSON send a Date as text.
-      const isDate = this.#alternatives(type, scope).some(
-        (one) => one.scope.module.textOf(one.node) === 'Date'
-      )
+      const isDate = this.#names
+        .alternatives(type, scope)
+        .some((one) => one.scope.module.textOf(one.node) === 'Date')
       const convert = isDate ? `if (!(${test})) ${value} = toDate(${value}); ` : ''
       if (!mayBeOmitted[index]) return `${convert}if (!(${test})) return ${index};`
       // JSON has no undefined, so null stands for it where the type has no null.
@@ -95,7 +96,7 @@ export class ArgumentChecks {
         return type.types.map(test).includes(ANY) ? ANY : `(${type.types.map(test).join(' || ')})`
       case 'TSIntersectionType': {
         // In `string & { brand: 'id' }` the object exists only for the compiler.
-        const others = type.types.filter((one) => !this.#alternatives(one, scope).every(isObjectType))
+        const others = type.types.filter((one) => !this.#names.alternatives(one, scope).every(isObjectType))
         return all((others.length > 0 ? others : type.types).map(test))
       }
       case 'TSArrayType':
@@ -195,10 +196,14 @@ export class ArgumentChecks {
 
   /** Partial, Pick and Omit of an object type whose members are all known. */
   #mapped(name: string, of: Node | undefined, keys: Node | undefined, scope: Scope): string {
-    const members = this.#membersOf(this.#alternatives(of, scope))
-    const listedKeys = this.#alternatives(keys, scope).map(({ node }) =>
-      node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral' ? node.literal.value : undefined
-    )
+    const members = this.#membersOf(this.#names.alternatives(of, scope))
+    const listedKeys = this.#names
+      .alternatives(keys, scope)
+      .map(({ node }) =>
+        node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral'
+          ? node.literal.value
+          : undefined
+      )
     if (members === undefined || listedKeys.includes(undefined)) return ANY
     const tests = members.map(({ node, scope }) => {
       const key = node.type === 'TSPropertySignature' ? keyOf(node) : undefined
@@ -258,20 +263,6 @@ export class ArgumentChecks {
     // An unknown base may be an array.
     if (bases.some((found) => found.length === 0) && node.body.body.length === 0) return ANY
     return all([this.#namedType(bases.flat(), 'v'), this.#members(node.body.body, 'v', scope)])
-  }
-
-  /** The members of a union, with aliases resolved. */
-  #alternatives(node: Node | undefined, scope: Scope, seen: readonly Node[] = []): Scoped[] {
-    if (node === undefined || seen.includes(node)) return []
-    const of = (inner: Node, within = scope) => this.#alternatives(inner, within, [...seen, node])
-    if (node.type === 'TSUnionType') return node.types.flatMap((one) => of(one))
-    if (node.type === 'TSParenthesizedType' || node.type === 'TSTypeAliasDeclaration')
-      return of(node.typeAnnotation)
-    const declarations =
-      node.type === 'TSTypeReference' ? this.#names.declarationsOf(node.typeName, scope) : []
-    return declarations.length > 0
-      ? declarations.flatMap((one) => of(one.node, one.scope))
-      : [{ node, scope }]
   }
 }
 

@@ -9,6 +9,7 @@ import type { Sources } from '../bundle/sources.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { checkFieldTypes } from './field-types.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
+import { declaredIndexes } from './indexes.ts'
 import { checkInitialValues } from './initial-values.ts'
 import { declaredLimits } from './limits.ts'
 import { surprisesIn } from './surprises.ts'
@@ -43,14 +44,22 @@ export async function compileClass(
   for (const { module } of chain) await names.read(module, sources, bundler)
   await checkFieldTypes(chain, names, (module, binding) => finder.follow(module, binding))
   const checks = new ArgumentChecks(names)
-  const methods = (await publicMethods(chain, sources)).map(
-    ({ name, method, owner }) => `${JSON.stringify(name)}: ${checks.entryOf(method, owner)}`
-  )
+  const tableOf = async (isStatic: boolean): Promise<string> => {
+    const entries = (await publicMethods(chain, sources, isStatic)).map(
+      ({ name, method, owner }) => `${JSON.stringify(name)}: ${checks.entryOf(method, owner)}`
+    )
+    return `{ __proto__: null, ${entries.join(', ')} }`
+  }
   const name = nameOf(exported)
+  const indexes = declaredIndexes(chain, names)
+  let object = `adapt(Class, ${JSON.stringify(name)}, ${await tableOf(false)}, ${JSON.stringify(declaredFields(chain))})`
+  if (indexes !== undefined)
+    object = `withQueries(adapt, ${object}, Class, ${JSON.stringify(name)}, ${JSON.stringify(indexes)}, ${await tableOf(true)})`
   const entry = `import Class from 'halley:main'
     import { adapt, isRecord, isTable, toDate, uncounted } from 'halley:adapter'
+    ${indexes === undefined ? '' : "import { withQueries } from 'halley:queries'"}
     ${checks.functions.join('\n')}
-    export default adapt(Class, ${JSON.stringify(name)}, { __proto__: null, ${methods.join(', ')} }, ${JSON.stringify(declaredFields(chain))})`
+    export default ${object}`
   return { name, entry, limits: declaredLimits(chain) }
 }
 

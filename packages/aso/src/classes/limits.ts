@@ -5,7 +5,7 @@
 import type { CallExpression, Node } from '@babel/types'
 import { CLASS_LIMITS, type ClassLimits, HIGHEST_OBJECT_LIMITS } from '@halley/model'
 import { keyOf, type Module } from '../bundle/module.ts'
-import { IS_GENERATED } from '../bundle/typescript.ts'
+import { isOurs } from '../bundle/typescript.ts'
 import type { Declared } from './fields.ts'
 
 /**
@@ -17,7 +17,7 @@ export function declaredLimits(chain: readonly Declared[]): ClassLimits {
     node.body.body.flatMap((member) => {
       if (!('value' in member)) return []
       const { value } = member
-      if (value?.type !== 'CallExpression' || !isLimits(module, value.callee)) return []
+      if (value?.type !== 'CallExpression' || !isOurs(module, value.callee, 'limits')) return []
       if (!member.static || keyOf(member) !== 'limits')
         throw module.mistake(member, `limits() has no effect here; write: ${USAGE}`)
       return entriesOf(module, value)
@@ -27,13 +27,6 @@ export function declaredLimits(chain: readonly Declared[]): ClassLimits {
 }
 
 const USAGE = 'static limits = limits({ memoryBytes: 8_000_000 })'
-
-function isLimits(module: Module, callee: Node): boolean {
-  const binding = module.binding(callee)
-  return (
-    binding !== undefined && 'from' in binding && binding.name === 'limits' && IS_GENERATED.test(binding.from)
-  )
-}
 
 function entriesOf(module: Module, call: CallExpression): [string, number][] {
   const [object] = call.arguments

@@ -49,6 +49,19 @@ export class TypeNames {
     return namespace?.name === '*' ? this.#exported(module, namespace.from, name.right.name, []) : []
   }
 
+  /** The members of a union, with aliases resolved. */
+  alternatives(node: Node | undefined, scope: Scope, seen: readonly Node[] = []): Scoped[] {
+    if (node === undefined || seen.includes(node)) return []
+    const of = (inner: Node, within = scope) => this.alternatives(inner, within, [...seen, node])
+    if (node.type === 'TSUnionType') return node.types.flatMap((one) => of(one))
+    if (node.type === 'TSParenthesizedType' || node.type === 'TSTypeAliasDeclaration')
+      return of(node.typeAnnotation)
+    const declarations = node.type === 'TSTypeReference' ? this.declarationsOf(node.typeName, scope) : []
+    return declarations.length > 0
+      ? declarations.flatMap((one) => of(one.node, one.scope))
+      : [{ node, scope }]
+  }
+
   /** @param way the modules that have re-exported the name so far, to detect cycles */
   #local(module: Module, name: string, way: readonly Module[]): Scoped[] {
     const imported = module.imported(name)

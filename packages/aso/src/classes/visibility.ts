@@ -39,22 +39,32 @@ const HANDLERS = [
 const HIDING_TAG = /@(?:access\s+(?:private|protected|package)|private|protected)\b/
 const PUBLIC_TAG = /(?<![\w/])@(?:access\s+)?public\b/
 
-/** @param chain the class, followed by its base classes @throws SourceError */
-export async function publicMethods(chain: readonly Declared[], sources: Sources): Promise<PublicMethod[]> {
+/**
+ * @param chain the class, followed by its base classes
+ * @param isStatic asks for the query functions instead, which are static and async
+ * @throws SourceError
+ */
+export async function publicMethods(
+  chain: readonly Declared[],
+  sources: Sources,
+  isStatic = false
+): Promise<PublicMethod[]> {
   const levels: Level[] = []
   const modules = chain.map(({ module }) => module)
-  for (const [at, owner] of chain.entries()) levels.push(await levelOf(owner, modules.slice(0, at), sources))
+  for (const [at, owner] of chain.entries())
+    levels.push(await levelOf(owner, modules.slice(0, at), sources, isStatic))
   const found: PublicMethod[] = []
   const taken = new Set(HANDLERS)
   for (const [at, level] of levels.entries()) {
     const { owner } = level
     const { path, name: file } = owner.module
     const unknown: string[] = []
-    for (const [name, members] of membersOf(owner.node)) {
+    for (const [name, members] of membersOf(owner.node, isStatic)) {
       if (taken.has(name) || members.every(({ type }) => type === 'TSDeclareMethod')) continue
       taken.add(name)
       const method = members.at(-1)
       if (method?.type !== 'ClassMethod' || method.kind !== 'method') continue
+      if (isStatic && !method.async) continue
       if (/^[_#]/.test(name) || name in Object.prototype) continue
       // The methods of a package are not written for the clients of this class.
       if (!sources.isOwn(path) && !isTypeScript(path)) continue
@@ -94,13 +104,18 @@ function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: 
   return isPublic
 }
 
-async function levelOf(owner: Declared, subclasses: readonly Module[], sources: Sources): Promise<Level> {
-  const written = (name: string) => writtenVisibility(owner, name)
+async function levelOf(
+  owner: Declared,
+  subclasses: readonly Module[],
+  sources: Sources,
+  isStatic: boolean
+): Promise<Level> {
+  const written = (name: string) => writtenVisibility(owner, name, isStatic)
   if (isTypeScript(owner.module.path) || !(await isCompiled(owner.module, subclasses, sources)))
     return { owner, visibilityOf: written }
   const originals = await originalsOf(owner, sources)
   const visibilityOf = (name: string): Visibility | undefined => {
-    const declared = originals.map((one) => writtenVisibility(one, name))
+    const declared = originals.map((one) => writtenVisibility(one, name, isStatic))
     if ([written(name), ...declared].includes('hidden')) return 'hidden'
     if (written(name) !== 'default') return written(name)
     return declared.length === 0 || declared.includes(undefined) ? 'unknown' : 'public'
@@ -109,8 +124,8 @@ async function levelOf(owner: Declared, subclasses: readonly Module[], sources: 
 }
 
 /** By the modifiers and JSDoc tags of the member and its overloads. Undefined if the class has no such member. */
-function writtenVisibility({ node }: Declared, name: string): Visibility | undefined {
-  const members = membersOf(node).get(name)
+function writtenVisibility({ node }: Declared, name: string, isStatic: boolean): Visibility | undefined {
+  const members = membersOf(node, isStatic).get(name)
   if (members === undefined) return undefined
   const modifiers = members.map((member) => ('accessibility' in member ? member.accessibility : undefined))
   const parts = members.flatMap((member): Node[] => [member, member.key, ...(member.decorators ?? [])])
@@ -121,10 +136,10 @@ function writtenVisibility({ node }: Declared, name: string): Visibility | undef
   return modifiers.includes('public') || PUBLIC_TAG.test(jsdoc) ? 'public' : 'default'
 }
 
-/** The members of instances, by name. */
-function membersOf({ body }: Class) {
+/** The members of instances, or of the class itself, by name. */
+function membersOf({ body }: Class, isStatic: boolean) {
   const members = body.body
     .filter((member) => 'key' in member)
-    .filter((member) => !member.static && keyOf(member) !== undefined)
+    .filter((member) => Boolean(member.static) === isStatic && keyOf(member) !== undefined)
   return Map.groupBy(members, (member) => keyOf(member) as string)
 }

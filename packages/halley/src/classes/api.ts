@@ -1,7 +1,7 @@
 // The public types of `node.classes`, which deploys and manages classes, and of `node.object`, which calls their instances
 // (docs/build/classes.md).
 import type { Watched } from '@halley/aso/remote'
-import type { Value } from '@halley/model'
+import type { IndexDefinitions, Value } from '@halley/model'
 import type { GetOptions, GetResult, WatchOptions } from '../api/requests.ts'
 
 export interface Classes {
@@ -88,6 +88,8 @@ export interface VersionView {
   readonly deployedAt: number
   /** A rollback has taken this code back. */
   readonly isRolledBack?: true
+  /** The indexes that it declares, if any. */
+  readonly indexes?: IndexDefinitions
 }
 
 export interface ClassView {
@@ -102,6 +104,8 @@ export interface ClassView {
   readonly stable: number
   /** The public methods of the latest version. */
   readonly methods: readonly MethodView[]
+  /** Its query functions, if it has indexes. */
+  readonly queries?: readonly MethodView[]
   /** `upgrading`, `removing`: the sweep has not finished. */
   readonly state: 'current' | 'upgrading' | 'removing'
   /** Why the sweep cannot finish at present. It keeps trying. */

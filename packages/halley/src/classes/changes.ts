@@ -45,7 +45,8 @@ export async function changesOf(
   former: Version | undefined,
   next: Version & { readonly code: string }
 ): Promise<Pick<ClassView, 'newMethods' | 'warnings'>> {
-  const methodsOf = ({ methods }: Version) => methods.map((method) => method.name)
+  const methodsOf = ({ methods, queries = [] }: Version) =>
+    [...methods, ...queries].map((method) => method.name)
   const newMethods = without(methodsOf(next), methodsOf(former ?? next))
   const closed = without(methodsOf(former ?? next), methodsOf(next))
   const warnings = bundlerWarnings(former?.code, next.code)

@@ -11,6 +11,7 @@ import {
   encodeValue,
   FORMS,
   parseClassName,
+  parseIndexDefinitions,
   sha256
 } from '@halley/model'
 import { checked, errorOf, HalleyError } from '../api/errors.ts'
@@ -179,8 +180,14 @@ export class NodeClasses {
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
     const reply =
       'reply' in outcome && outcome.reply !== undefined ? decodeValue(outcome.reply, 'the reply') : null
-    const { ordered, methods } = { ...(reply as Partial<Description>) }
-    if (typeof ordered === 'boolean' && Array.isArray(methods)) return { ordered, methods }
+    const { ordered, methods, queries = [], indexes } = { ...(reply as Partial<Description>) }
+    if (indexes !== undefined && ordered === false)
+      throw new HalleyError(
+        'CODE_INVALID',
+        'only an ordered class can have indexes, and this one is always-writable'
+      )
+    const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
+    if (typeof ordered === 'boolean' && Array.isArray(methods)) return { ordered, methods, ...indexed }
     throw new HalleyError(
       'CODE_INVALID',
       'this is not the code of a class. Write "export default class", and read the file with readObject or deploy it with "halley deploy"'

@@ -5,7 +5,7 @@
 // version's number and hash.
 import { type ClassVersion, sha256, stubOf } from '@halley/model'
 import { HalleyError } from '../api/errors.ts'
-import type { ClassView, FailedUpgrade, MethodView, VersionView } from './api.ts'
+import type { ClassView, FailedUpgrade, VersionView } from './api.ts'
 
 export interface ClassRecord
   extends Omit<ClassView, 'name' | 'state' | 'stalled' | 'newMethods' | 'warnings'> {
@@ -41,10 +41,7 @@ interface Progress {
 export const MAX_REPORTED_FAILURES = 20
 
 /** What the code of a class says about itself. */
-export interface Description {
-  readonly ordered: boolean
-  readonly methods: readonly MethodView[]
-}
+export type Description = Pick<ClassView, 'ordered' | 'methods' | 'queries'> & Pick<VersionView, 'indexes'>
 
 /** Versions that stay available for a rollback, although no instance has them. */
 const KEPT_VERSIONS = 10
@@ -56,6 +53,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     percent,
     stable,
     methods,
+    queries = [],
     state,
     failures,
     progress,
@@ -77,7 +75,9 @@ export function isClassRecord(value: unknown): value is ClassRecord {
       versions,
       ({ version, hash }) => isNumber(version) && typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash)
     ) &&
-    isList(methods, ({ name, parameters }) => typeof name === 'string' && Array.isArray(parameters)) &&
+    [methods, queries].every((list) =>
+      isList(list, ({ name, parameters }) => typeof name === 'string' && Array.isArray(parameters))
+    ) &&
     [failures, ...(progress ? [progress.failures] : [])].every((list) =>
       isList(list, ({ id }) => typeof id === 'string')
     ) &&
@@ -119,16 +119,16 @@ export function versionReader({
 /** The record after a deploy. @throws HalleyError CODE_INVALID, REQUEST_INVALID */
 export function deployed(
   before: ClassRecord | undefined,
-  { ordered, methods }: Description,
+  { ordered, methods, queries, indexes }: Description,
   { hash, deployedAt }: Omit<VersionView, 'version'>,
   percent: number
 ): ClassRecord {
   const version = before === undefined ? 1 : latestOf(before).version + 1
-  const added = { version, hash, deployedAt }
+  const added = { version, hash, deployedAt, ...(indexes && { indexes }) }
+  const described = { ordered, methods, ...(queries && { queries }) }
   if (before === undefined || before.state === 'removed')
     return {
-      ordered,
-      methods,
+      ...described,
       versions: [added],
       percent: 100,
       stable: version,
@@ -146,7 +146,7 @@ export function deployed(
   if (isKnownVersion && percent <= before.percent) return before
   const versions = isKnownVersion ? before.versions : [...before.versions, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
-  return { ordered, methods, versions, percent, stable, state: 'upgrading', failures: [] }
+  return { ...described, versions, percent, stable, state: 'upgrading', failures: [] }
 }
 
 /** The version that a rollback goes to by default. Skipping those that were rolled back keeps a second rollback from undoing the first. */
@@ -262,10 +262,11 @@ export function rolloutOf(record: ClassRecord): string {
 
 /** @param own what has stopped this node's sweep. It may have been unable to write that into the catalog */
 export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassView {
-  const { ordered, methods, versions, percent, stable, state } = record
+  const { ordered, methods, queries, versions, percent, stable, state } = record
   const stalled = stallOf(record) ?? stallOf(record, own)
   return {
     ...{ name, ordered, methods, versions, percent, stable },
+    ...(queries && { queries }),
     state: state === 'removed' ? 'removing' : state,
     ...(stalled !== undefined && { stalled })
   }

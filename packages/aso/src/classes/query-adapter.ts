@@ -1,0 +1,68 @@
+// The part of a bundle that runs the query functions of a class: its public `static async` methods. Only a class with indexes has it.
+//
+// The client's node runs a function as a get of the key `CLASS/`, which no instance has (halley/src/queries/run.ts). `query` and `count`
+// reach that node as `comet.get`, so the run is suspended like any handler that waits.
+//
+// A run for many watchers is not told who they are. Its state lists the `hidden` properties of the caller. If the function asks for one of
+// them, the reply names it in `needs` instead of a `value`, and the node runs the function for each user.
+//
+// It imports nothing, because that would change the order of modules, and so the hash, of bundles that do not use it.
+
+export const QUERY_ADAPTER = `
+let running
+
+export const indexes = (declared) => declared
+
+const ask = (kind, Class, index, range = {}) => {
+  if (running === undefined)
+    throw Object.assign(new Error(kind + '() works only in a query function, because a call is a transaction of one instance. Move it into a "static async" method of a class with indexes; a client or a workflow can call that, and pass the result to this method'), { code: 'QUERY_MISPLACED' })
+  if (Class !== running.Class && !Object.prototype.isPrototypeOf.call(Class ?? {}, running.Class))
+    throw new TypeError(kind + '() takes the class itself as its first argument; a class can query only its own indexes')
+  if (running.needs.length > 0) throw new Error('the caller is hidden')
+  return globalThis.comet.get(kind, undefined, { index, range })
+}
+
+export const query = (Class, index, range) => ask('query', Class, index, range)
+
+export const count = (Class, index, range) => ask('count', Class, index, range)
+
+const hide = (caller, hidden, needs) => {
+  const trap = (name) => (target, property, ...rest) => {
+    const asked = hidden.filter((one) => name === 'ownKeys' || one === property)
+    if (asked.length === 0) return Reflect[name](target, property, ...rest)
+    needs.push(...asked)
+    throw new Error('the caller is hidden')
+  }
+  const traps = ['get', 'has', 'ownKeys', 'getOwnPropertyDescriptor'].map((name) => [name, trap(name)])
+  globalThis.comet[Symbol.for('halley.replaceCaller')](new Proxy(caller, Object.fromEntries(traps)))
+}
+
+export function withQueries(adapt, object, Class, name, definitions, functions) {
+  // The adapter of methods checks the arguments.
+  class Functions {}
+  for (const one of Object.keys(functions)) Functions.prototype[one] = (...args) => Class[one](...args)
+  const adapted = adapt(Functions, name, functions, { optional: [] })
+
+  const run = async ({ hidden }, caller) => {
+    const needs = []
+    running = { Class, needs }
+    if (hidden.length > 0) hide(caller, hidden, needs)
+    try {
+      const value = await adapted.onGet.call({}, caller)
+      return needs.length > 0 ? { needs } : { value }
+    } catch (error) {
+      if (needs.length > 0) return { needs }
+      throw error
+    }
+  }
+
+  const { onGet } = object
+  object.onGet = function (caller) {
+    if (caller.payload?.length === 0 && Array.isArray(caller.payload))
+      return { ...onGet.call(this, caller), indexes: definitions, queries: adapted.onGet(caller).methods }
+    const key = globalThis.comet.getASOKey()
+    return key && key.indexOf('/') === key.length - 1 ? run(this, caller) : onGet.call(this, caller)
+  }
+  return object
+}
+`

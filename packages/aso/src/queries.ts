@@ -1,0 +1,109 @@
+// What a class imports from 'halley-dht/object' to declare indexes and to query them, with the types that follow from its fields
+// (docs/build/indexes.md). A bundle gets the functions of classes/query-adapter.ts instead.
+
+export interface IndexDeclaration {
+  /**
+   * The fields by which the entries are sorted. A dot leads into an object, as in `address.city`. One field may be an array or a Set, which
+   * gives an entry for each item.
+   */
+  readonly key: readonly [string, ...string[]]
+  /** Only instances in which this field is truthy, or in which all these fields have these values. */
+  readonly where?: string | Readonly<Record<string, null | boolean | number | string>>
+  /** Further fields that a query returns. */
+  readonly with?: readonly string[]
+}
+
+/** Declares the indexes of a class: `static indexes = indexes({ best: { key: ['score'] } })`. The bundler reads them from the source. */
+export function indexes<const Declared extends Record<string, IndexDeclaration>>(
+  declared: Declared
+): Declared {
+  return declared
+}
+
+/** One page of an index, for a query function of the class: `await query(Player, 'best', { reverse: true, limit: 10 })`. */
+export async function query<Class extends IndexedClass, Name extends IndexName<Class>>(
+  _class: Class,
+  _index: Name,
+  _query?: Query<Class, Name>
+): Promise<QueryPage<Class, Name>> {
+  throw new TypeError(`query() ${ONLY_IN_SANDBOX}`)
+}
+
+/** The number of an index's entries that match. */
+export async function count<Class extends IndexedClass, Name extends IndexName<Class>>(
+  _class: Class,
+  _index: Name,
+  _range?: Pick<Query<Class, Name>, 'where'>
+): Promise<number> {
+  throw new TypeError(`count() ${ONLY_IN_SANDBOX}`)
+}
+
+const ONLY_IN_SANDBOX = 'works only in the sandbox; run the class with halley-dht/testing'
+
+interface IndexedClass {
+  readonly prototype: unknown
+  readonly indexes: Readonly<Record<string, IndexDeclaration>>
+}
+
+type IndexName<Class extends IndexedClass> = keyof Class['indexes'] & string
+
+export interface Query<Class extends IndexedClass, Name extends IndexName<Class>> {
+  /** Values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
+  readonly where?: Where<Class['prototype'], Class['indexes'][Name]['key']> | undefined
+  /** From the highest key to the lowest. */
+  readonly reverse?: boolean | undefined
+  /** At most 1,000. Default: 100. */
+  readonly limit?: number | undefined
+  /** `next` of the page before. */
+  readonly after?: string | undefined
+}
+
+export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Class>> {
+  readonly items: {
+    /** Of the instance. */
+    readonly id: string
+    /** The fields of `key` and `with`. A list in the key is represented by the entry's item. */
+    readonly fields: Fields<Class['prototype'], Class['indexes'][Name]>
+  }[]
+  /** Absent on the last page. */
+  readonly next?: string
+  /** How many instances the index cannot hold, if any. `halley class status` names them. */
+  readonly unindexed?: number
+}
+
+type Fields<State, Index extends IndexDeclaration> = {
+  readonly [Path in Index['key'][number] | Carried<Index>]: Path extends Index['key'][number]
+    ? KeyPart<State, Path>
+    : OrNull<At<State, Path>>
+}
+
+type Carried<Index> = Index extends { readonly with: readonly (infer Path extends string)[] } ? Path : never
+
+/** A field has a value only if all before it have one, and no field follows one with bounds. */
+type Where<State, Key> = Key extends readonly [infer First extends string, ...infer Rest extends string[]]
+  ?
+      | ({ readonly [_ in First]?: Bounds<NonNullable<KeyPart<State, First>>> } & {
+          readonly [_ in Rest[number]]?: never
+        })
+      | ({ readonly [_ in First]: KeyPart<State, First> } & Where<State, Rest>)
+  : unknown
+
+type Bounds<T> = { readonly [_ in 'gt' | 'gte' | 'lt' | 'lte']?: T | undefined } & {
+  readonly prefix?: (Extract<T, string> extends never ? never : string) | undefined
+}
+
+type KeyPart<State, Path extends string> = Known<OrNull<ItemOf<At<State, Path>>>>
+
+/** Types cannot see a `#private` field. */
+type Known<T> = unknown extends T ? null | boolean | number | bigint | string | Date : T
+
+/** Unlike `keyof`, the intersection also finds `private` fields. */
+type At<T, Path extends string> = T extends null | undefined
+  ? undefined
+  : Path extends `${infer Field}.${infer Rest}`
+    ? At<ItemOf<(T & Record<string, unknown>)[Field]>, Rest>
+    : (T & Record<string, unknown>)[Path]
+
+type ItemOf<T> = T extends readonly (infer Item)[] | ReadonlySet<infer Item> ? Item : T
+
+type OrNull<T> = T extends undefined ? null : T
