@@ -7,9 +7,10 @@ import { isClassName, ModelError, type Value } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassView, MethodView } from 'halley'
 import { ask, type Target } from './ask.ts'
+import { shortId } from './commands/groups.ts'
 import { typedValue } from './dev/typed-value.ts'
 import { CliError } from './errors.ts'
-import { aligned, printableLine } from './print.ts'
+import { aligned, plural, printableLine } from './print.ts'
 import type { Terminal } from './terminal.ts'
 
 /** The name of the class in a file: `seats` for `examples/seats/seats.ts`. Undefined if a class cannot have that name. */
@@ -93,6 +94,16 @@ export function warnOfStall(terminal: Terminal, { name, stalled }: ClassView): v
     terminal.err(
       printableLine(`note: the sweep of the class ${name} cannot finish yet, and keeps trying: ${stalled}`)
     )
+}
+
+/** @throws CliError INSTANCES_INCOMPLETE */
+export function checkComplete(silent: readonly string[]): void {
+  if (silent.length === 0) return
+  const why = silent[0]?.startsWith('group ')
+    ? `this node is no member of ${silent.join(', ')}`
+    : `${plural(silent.length, 'node')} did not answer: ${silent.map(shortId).join(', ')}`
+  const message = `instances may be missing, because ${why}. Without a secret, only a node that --allow-export names can list all`
+  throw new CliError('INSTANCES_INCOMPLETE', message, { silent })
 }
 
 export function showClass(view: ClassView): string {

@@ -88,13 +88,14 @@ export const CLI_ERRORS = {
     retry: false
   },
   UPGRADE_FAILED: {
-    means: '`halley class status` has found instances whose upgrade failed; details: outdated',
+    means:
+      '`halley class status` has found instances whose upgrade failed, or `halley deploy --dry-run` some for which it would; details: outdated',
     advice: 'They keep working with their version. Deploy a correction, or roll back.',
     retry: false
   },
   INSTANCES_INCOMPLETE: {
     means:
-      '`halley class status` or `instances` may have missed instances, because nodes did not answer; details: silent',
+      '`halley class status`, `class instances` or `deploy --dry-run` may have missed instances, because nodes did not answer; details: silent',
     advice: 'Start the nodes that are down, and ask again.',
     retry: true
   },

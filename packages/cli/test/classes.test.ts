@@ -68,7 +68,7 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
     await writeFile(file, counter('static ordered = false'))
     assert.equal((await json('deploy', file, '--name', 'loose')).ordered, false)
     assert.match((await halley('class', 'list')).out, /loose +always-writable +current +1/)
-    assert.equal((await halley('deploy', file, '--dry-run')).code, 2)
+    assert.equal((await halley('deploy', file, '--update')).code, 2)
   })
 
   await t.test('call reads arguments as set does, and acts as a user', async () => {
@@ -220,8 +220,9 @@ test('deploy takes several classes, and never a file as a key', async (t) => {
   await writeFile(inFolder('last.ts'), counter(''))
   assert.match(
     (await halley('deploy', 'lot.ts', 'wallet.ts', 'last.ts')).err,
-    /wallet\.ts: .*cannot change their kind.*; already deployed: \S+lot\.ts; not tried: \S+last\.ts /
+    /wallet\.ts: .*cannot change their kind.*; nothing was deployed /
   )
+  assert.deepEqual(await deployed(), ['lot', 'wallet'])
 })
 
 test('try calls the methods of a new instance', async (t) => {

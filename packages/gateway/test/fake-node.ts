@@ -144,6 +144,7 @@ export class FakeNode implements HalleyNode {
   /** Classes are tested with real nodes. */
   readonly classes: HalleyNode['classes'] = {
     deploy: noClass,
+    tryUpgrade: noClass,
     rollback: noClass,
     remove: noClass,
     status: noClass,

@@ -9,7 +9,10 @@ import type { Time } from './time.ts'
 export function testClasses(
   simulation: Simulation,
   time: Time,
-  parts: Pick<ClassParts, 'self' | 'evaluate' | 'announce' | 'clients' | 'scanOrdered' | 'hasGroups'>
+  parts: Pick<
+    ClassParts,
+    'self' | 'evaluate' | 'announce' | 'clients' | 'scanOrdered' | 'listRows' | 'hasGroups'
+  >
 ): NodeClasses {
   const cached = new Map<string, string>()
   const wall = (): number => simulation.clock(parts.self)
@@ -35,7 +38,8 @@ export function testClasses(
           : {
               key,
               codeHashes: live.map(({ code }) => code?.hash ?? ''),
-              timers: live.flatMap(({ timers = [] }) => timers)
+              timers: live.flatMap(({ timers = [] }) => timers),
+              versions: live
             }
       })
       return { objects, silent: [] }
@@ -59,6 +63,7 @@ export function awaited(classes: Classes, time: Time): Classes {
   const { deploy, rollback, remove, list, status, instances, call } = classes
   return {
     deploy: during(deploy),
+    tryUpgrade: during(classes.tryUpgrade),
     rollback: during(rollback),
     remove: during(remove),
     list: during(list),

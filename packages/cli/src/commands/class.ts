@@ -8,6 +8,7 @@ import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { classArgument } from '../arguments.ts'
 import { ask, type Target } from '../ask.ts'
 import {
+  checkComplete,
   classPath,
   latestVersion,
   showClass,
@@ -22,7 +23,6 @@ import { example, integerOption, type NodeOptions, withNode } from '../options.t
 import { columns, grouped, plural, printableLine } from '../print.ts'
 import { Retries } from '../retries.ts'
 import { outputDrained, type Terminal } from '../terminal.ts'
-import { shortId } from './groups.ts'
 
 /** How often --wait asks whether the sweep has finished, in milliseconds. */
 const POLL_MS = 500
@@ -175,16 +175,6 @@ async function listClasses(retries: Retries): Promise<ClassView[]> {
 async function statusOf(target: Target, name: string): Promise<ClassStatus> {
   const { body } = await ask(target, { method: 'GET', path: classPath(name), silenceMs: COUNTING_MS })
   return body as unknown as ClassStatus
-}
-
-/** @throws CliError INSTANCES_INCOMPLETE */
-function checkComplete(silent: readonly string[]): void {
-  if (silent.length === 0) return
-  const why = silent[0]?.startsWith('group ')
-    ? `this node is no member of ${silent.join(', ')}`
-    : `${plural(silent.length, 'node')} did not answer: ${silent.map(shortId).join(', ')}`
-  const message = `instances may be missing, because ${why}. Without a secret, only a node that --allow-export names can list all`
-  throw new CliError('INSTANCES_INCOMPLETE', message, { silent })
 }
 
 function showStatus(status: ClassStatus): string {

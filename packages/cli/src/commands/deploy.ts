@@ -1,20 +1,22 @@
-// halley deploy FILE…: deploys classes. halley deploy KEY FILE: gives a single object new code. Both keep the state.
-import { existsSync } from 'node:fs'
+// halley deploy: deploys the classes and workflows of a project (../project), or those in the named files. halley deploy KEY FILE: gives a
+// single object new code. Both keep the state.
+import { existsSync, statSync } from 'node:fs'
 import { extname } from 'node:path'
-import { classNameOf, trimPasted, warningsIn } from '@halley/model'
+import { classNameOf, trimPasted } from '@halley/model'
 import type { Command } from 'commander'
-import type { ClassView } from 'halley'
 import { classArgument, keyArgument, pinArgument, refuseFileAsKey } from '../arguments.ts'
-import { ask } from '../ask.ts'
-import { classPath, nameOfFile, showClass, showWarnings, warnOfStall, withStall } from '../classes.ts'
+import { showClass, showWarnings, warnOfStall, withStall } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { readCode } from '../files.ts'
 import { askObject } from '../objects.ts'
 import { example, integerOption, type ObjectOptions, refuseFlags, withNode, withOrdered } from '../options.ts'
 import { printable, quoted } from '../print.ts'
+import { apply, compileAll, type Deployed, plan } from '../project/deploy.ts'
+import { dryRun, SAMPLE } from '../project/dry-run.ts'
+import { codeFilesOf } from '../project/files.ts'
+import { messagesIn, remoteClasses } from '../project/remote.ts'
 import type { Terminal } from '../terminal.ts'
-import { errorIn, failure } from '../trial/show.ts'
-import { check, load, showWarning } from '../trial/warnings.ts'
+import { check, showWarning } from '../trial/warnings.ts'
 import { showWritten } from './put.ts'
 
 interface DeployCommand extends ObjectOptions {
@@ -24,6 +26,7 @@ interface DeployCommand extends ObjectOptions {
   readonly update?: boolean
   readonly name?: string
   readonly percent?: number
+  readonly sample?: number
 }
 
 const SCRIPT = /\.[cm]?[jt]s$/i
@@ -31,14 +34,17 @@ const SCRIPT = /\.[cm]?[jt]s$/i
 export function addDeploy(program: Command, terminal: Terminal): void {
   const command = program
     .command('deploy')
-    .usage('[options] [key] <file> [more...]')
+    .usage('[options] [key] [file] [more...]')
     .description(
-      'Deploy classes, or new versions of them. With a key, give that single object new code, or create it. The state is kept.'
+      'Deploy the classes and workflows of the project in this folder that have changed, or those in the named files. If one is faulty, none is deployed. With a key, give that single object new code, or create it. The state is kept.'
     )
     // Commander fills arguments from the left, so a lone file arrives as the key.
-    .argument('<key>', 'name of a single object; left out for a class', keyArgument)
-    .argument('[file]', 'JavaScript or TypeScript module whose default export is the class or the object')
-    .argument('[more...]', 'modules of further classes')
+    .argument('[key]', 'name of a single object, or folder of a project; left out for a class', keyArgument)
+    .argument(
+      '[file]',
+      'JavaScript or TypeScript module whose default export is the class, the workflow or the object'
+    )
+    .argument('[more...]', 'modules of further classes and workflows')
     .option(
       '--name <name>',
       'name of the class (default: that of the file, without its extension)',
@@ -47,7 +53,18 @@ export function addDeploy(program: Command, terminal: Terminal): void {
     .addOption(
       integerOption('--percent <share>', 'share of the instances that get this version', [1, 100], 100)
     )
-    .option('--dry-run', 'with a key: change nothing, and show the state that the object would have')
+    .option(
+      '--dry-run',
+      'change nothing, and show what the upgrade would do to the instances, or the state that a single object would have'
+    )
+    .addOption(
+      integerOption(
+        '--sample <count>',
+        'with --dry-run: the most instances to try of each class',
+        [1, 1e9],
+        SAMPLE
+      )
+    )
     .option('--pin <hash>', 'with a key: deploy only over this code, as inspect shows it', pinArgument)
     .option('--update', 'with a key: deploy only over an existing object')
     .option(
@@ -55,19 +72,23 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       'with a key: signature of the code by an operator, as sign prints it',
       trimPasted
     )
-    .action(async (first: string, file: string | undefined, more: string[], options: DeployCommand) => {
-      if (file === undefined) return deployClasses(command, [first], options, terminal)
-      if (more.length > 0) return deployClasses(command, [first, file, ...more], options, terminal)
+    .action(async (first = '.', file: string | undefined, more: string[], options: DeployCommand) => {
+      if (file === undefined && statSync(first, { throwIfNoEntry: false })?.isDirectory())
+        return deployProject(command, first, options, terminal)
+      if (file === undefined) return deployFiles(command, [first], options, terminal)
+      if (more.length > 0) return deployFiles(command, [first, file, ...more], options, terminal)
       const code = await readCode(file)
       if (SCRIPT.test(first) && first !== file && classNameOf(code) !== undefined)
-        return deployClasses(command, [first, file], options, terminal)
+        return deployFiles(command, [first, file], options, terminal)
       refuseFileAsKey(command, first, file)
-      refuseFlags(command, ['name', 'percent'], 'is for a class: leave out the key')
+      refuseFlags(command, ['name', 'percent', 'sample'], 'is for a class: leave out the key')
       return deployObject(first, file, code, options, terminal)
     })
   withNode(withOrdered(command))
   example(
     command,
+    'halley deploy',
+    'halley deploy --dry-run',
     'halley deploy seats.ts',
     'halley deploy seats.ts wallet.ts',
     'halley deploy seats.ts --percent 10',
@@ -76,93 +97,86 @@ export function addDeploy(program: Command, terminal: Terminal): void {
   )
 }
 
-interface CompiledClass {
-  readonly file: string
-  readonly name: string
-  readonly code: string
+/** Deploys the classes and workflows of the project in a folder. */
+async function deployProject(
+  command: Command,
+  folder: string,
+  options: DeployCommand,
+  terminal: Terminal
+): Promise<void> {
+  refuseFlags(command, ['name'], 'is for one file, not for a project')
+  refuseObjectFlags(command)
+  const files = await codeFilesOf({ folder, files: [] })
+  if (files.length === 0)
+    command.error(
+      `error: no file in ${folder === '.' ? 'this folder' : folder} has "export default class" or "export default async function"; name the files, or list them in package.json as {"halley": {"deploy": ["src/server"]}}`
+    )
+  const classes = remoteClasses(options)
+  const plans = await plan(await compileAll(files), classes, options.percent)
+  if (options.dryRun) return dryRun(plans, classes, options, terminal)
+  // Nothing calls a new class yet, while the new version of another one may need it at once.
+  const ordered = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
+  const changed = ordered.filter(({ change }) => change !== 'unchanged')
+  const deployed = await apply(changed, classes, options.percent)
+  const unchanged = plans.filter(({ change }) => change === 'unchanged').map(({ name }) => name)
+  if (options.json) {
+    const views = await Promise.all(deployed.map(({ view }) => withStall(options, view)))
+    return terminal.out(JSON.stringify({ deployed: views, unchanged }))
+  }
+  await report(deployed, options, terminal)
+  if (unchanged.length > 0)
+    terminal.out(`${deployed.length > 0 ? 'unchanged' : 'nothing has changed'}: ${unchanged.join(', ')}`)
 }
 
-/** Compiles and loads all classes first, so that a mistake in one file deploys none. */
-async function deployClasses(
+async function deployFiles(
   command: Command,
   files: readonly string[],
   options: DeployCommand,
   terminal: Terminal
 ): Promise<void> {
   if (files.length > 1) refuseFlags(command, ['name'], 'is for one class, and there are several files')
-  const classes: CompiledClass[] = []
-  for (const file of new Set(files)) {
-    const compiled = await compile(command, file, options)
-    const namesake = classes.find(({ name }) => name === compiled.name)
-    if (namesake !== undefined)
-      command.error(`error: ${namesake.file} and ${file} would both be the class ${namesake.name}`)
-    classes.push(compiled)
-  }
-  refuseFlags(command, ['ordered'], 'is for a single object; a class says "static ordered = true"')
-  refuseFlags(command, ['dryRun', 'pin', 'update', 'signature'], 'is for a single object, not for a class')
-  // The node loads a class before it deploys it, which is enough for a single one.
-  for (const { file, code } of classes.length > 1 ? classes : []) {
-    const outcome = await load(code)
-    if (!outcome.ok) throw failure(file, outcome)
-  }
-  for (const [at, compiled] of classes.entries())
-    await deployClass(compiled, options, terminal).catch((error: unknown) => {
-      throw refusalOf(error, classes, at)
-    })
-}
-
-/** Names the file at which the command stopped, and what became of the others. */
-function refusalOf(error: unknown, classes: readonly CompiledClass[], at: number): unknown {
-  if (!(error instanceof CliError)) return error
-  const files = classes.map(({ file }) => file)
-  const file = files[at] as string
-  const placed = errorIn(file, error) as CliError
-  if (files.length === 1) return placed
-  const [deployed, untried] = [files.slice(0, at), files.slice(at + 1)]
-  const parts = [
-    placed.details.file === file ? placed.message : `${file}: ${placed.message}`,
-    ...(deployed.length > 0 ? [`already deployed: ${deployed.join(', ')}`] : []),
-    ...(untried.length > 0 ? [`not tried: ${untried.join(', ')}`] : [])
-  ]
-  return new CliError(error.code, parts.join('; '), { file, ...placed.details }, error)
-}
-
-async function compile(command: Command, file: string, options: DeployCommand): Promise<CompiledClass> {
-  if (command.args.length === 1 && extname(file) === '' && !existsSync(file))
+  const [first = ''] = files
+  if (command.args.length === 1 && extname(first) === '' && !existsSync(first))
     command.error("error: missing required argument 'file'")
-  const code = await readCode(file)
-  if (classNameOf(code) === undefined)
-    command.error(
-      `error: ${file} has no "export default class"; for a single object write: halley deploy KEY ${quoted(file)}`
-    )
-  const { name = nameOfFile(file) } = options
-  if (name === undefined) command.error(`error: a class cannot be named after ${file}; give --name`)
-  return { file, name, code }
+  const compiled = await compileAll(files, options.name).catch((error: unknown) => {
+    if (error instanceof CliError && error.code === 'FILE_INVALID' && error.details.isMisnamed)
+      command.error(`error: ${error.message}`)
+    throw error
+  })
+  refuseObjectFlags(command)
+  const classes = remoteClasses(options)
+  if (options.dryRun)
+    return dryRun(await plan(compiled, classes, options.percent), classes, options, terminal)
+  // The node checks a class before it deploys it, which is enough for a single one.
+  if (compiled.length > 1) await plan(compiled, classes, options.percent)
+  await report(await apply(compiled, classes, options.percent), options, terminal)
 }
 
-async function deployClass(
-  { file, name, code }: CompiledClass,
+function refuseObjectFlags(command: Command): void {
+  refuseFlags(command, ['ordered'], 'is for a single object; a class says "static ordered = true"')
+  refuseFlags(command, ['pin', 'update', 'signature'], 'is for a single object, not for a class')
+  if (!command.opts().dryRun) refuseFlags(command, ['sample'], 'needs --dry-run')
+}
+
+async function report(
+  deployed: readonly Deployed[],
   options: DeployCommand,
   terminal: Terminal
 ): Promise<void> {
-  const { percent = 100 } = options
-  const { body } = await ask(options, {
-    method: 'PUT',
-    path: `${classPath(name)}?percent=${percent}`,
-    body: { code }
-  })
-  // Nodes of earlier versions report no warnings.
-  const view = { warnings: messagesIn(code), ...body } as unknown as ClassView
-  if (options.json) return terminal.out(JSON.stringify(await withStall(options, view)))
-  terminal.out(`the class ${name} runs ${file}\n${showClass(view)}`)
-  for (const line of showWarnings(view.warnings)) terminal.err(line)
-  if (view.percent > percent)
-    terminal.err(
-      `note: the share is ${view.percent} %, because a first version goes to all instances, and a share never shrinks`
-    )
-  if (view.state === 'upgrading')
-    terminal.out(`"halley class status ${name}" follows the upgrade of its instances.`)
-  warnOfStall(terminal, await withStall(options, view))
+  const { percent = 100, json } = options
+  for (const { file, name, view } of json ? [] : deployed) {
+    terminal.out(`the class ${name} runs ${file}\n${showClass(view)}`)
+    for (const line of showWarnings(view.warnings)) terminal.err(line)
+    if (view.percent > percent)
+      terminal.err(
+        `note: the share is ${view.percent} %, because a first version goes to all instances, and a share never shrinks`
+      )
+    if (view.state === 'upgrading')
+      terminal.out(`"halley class status ${name}" follows the upgrade of its instances.`)
+  }
+  for (const view of await Promise.all(deployed.map(({ view }) => withStall(options, view))))
+    if (json) terminal.out(JSON.stringify(view))
+    else warnOfStall(terminal, view)
 }
 
 async function deployObject(
@@ -172,7 +186,7 @@ async function deployObject(
   options: DeployCommand,
   terminal: Terminal
 ): Promise<void> {
-  const { dryRun = false, signature, pin, update } = options
+  const { dryRun: isDryRun = false, signature, pin, update } = options
   if (!options.json && classNameOf(code) !== undefined)
     terminal.err(`note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`)
   const warnings = await check(code)
@@ -180,7 +194,7 @@ async function deployObject(
   if (!options.json) for (const warning of warnings) terminal.err(`note: ${showWarning(file, warning)}`)
   const reply = await askObject(options, key, {
     method: 'POST',
-    path: `/code${dryRun ? '?dryRun=true' : ''}`,
+    path: `/code${isDryRun ? '?dryRun=true' : ''}`,
     body: { code, signature },
     ...(pin === undefined ? {} : { pin }),
     ...(update === undefined ? {} : { update })
@@ -188,16 +202,12 @@ async function deployObject(
   const { body, context } = reply
   if (options.json)
     terminal.out(JSON.stringify({ ...body, context, ...(warnings.length === 0 ? {} : { warnings }) }))
-  else if (dryRun) terminal.out(`${printable(JSON.stringify(body.value, null, 2))}\n${UNCHANGED}`)
+  else if (isDryRun) terminal.out(`${printable(JSON.stringify(body.value, null, 2))}\n${UNCHANGED}`)
   else {
     const isNew = (body.versions as string[]).length > 0
     const title = isNew ? `${key} runs ${file}` : `${key} runs this code already; nothing was changed`
     terminal.out(showWritten(key, reply, { title, file }))
   }
-}
-
-function messagesIn(code: string): string[] {
-  return warningsIn(code).map(({ message }) => message)
 }
 
 const UNCHANGED = '  This would be the state. Nothing was changed.'

@@ -9,7 +9,6 @@ import { clearLine, createInterface, cursorTo, type Interface } from 'node:readl
 import { Readable } from 'node:stream'
 import { LIMIT_OPTIONS } from '@halley/model'
 import type { Command } from 'commander'
-import { classFilesIn, exportsClass, type Project } from '../app/classes.ts'
 import type { AppOptions } from '../app/serve.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
@@ -18,6 +17,7 @@ import { readLimits, withFlags } from '../flags.ts'
 import { isNotText, linesOf } from '../lines.ts'
 import { example, integerOption, refuseFlags, withOrdered, withUser } from '../options.ts'
 import { plural } from '../print.ts'
+import { codeFilesOf, isDeployable, type Project } from '../project/files.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
@@ -42,9 +42,9 @@ export function addDev(program: Command, terminal: Terminal): void {
     )
     .argument(
       '[file]',
-      'folder of an application, whose files with "export default class" are deployed; or the module of a class or a single object (default: this folder)'
+      'folder of an application, whose classes and workflows are deployed; or the module of a class, a workflow or a single object (default: this folder)'
     )
-    .argument('[more...]', 'modules of further classes')
+    .argument('[more...]', 'modules of further classes and workflows')
     .addOption(
       integerOption(
         '--port <port>',
@@ -89,14 +89,14 @@ async function projectOf(
 ): Promise<Project | undefined> {
   if (existsSync(first) && statSync(first).isDirectory()) {
     if (more.length > 0) command.error('error: name either a folder or the files of classes')
-    if ((await classFilesIn(first)).length > 0) return { folder: first, files: [] }
+    if ((await codeFilesOf({ folder: first, files: [] })).length > 0) return { folder: first, files: [] }
     command.error(
       `error: no file in ${first === '.' ? 'this folder' : first} has "export default class"; name the files, or create an application with "halley init"`
     )
   }
   const files = [first, ...more]
   const texts = await Promise.all(files.map(readText))
-  if (more.length === 0 && !texts.every(exportsClass)) return undefined
+  if (more.length === 0 && !texts.every(isDeployable)) return undefined
   const hasPage = ['index.html', 'public'].some((name) => existsSync(join(dirname(first), name)))
   return { folder: hasPage ? dirname(first) : '.', files }
 }

@@ -1,7 +1,7 @@
 // The routes that deploy and manage classes: code that is deployed once, and run by many objects, its instances (docs/build/classes.md).
 // methods.ts has the routes that call their methods.
 import { DEPLOYED_CLASS_BYTES } from '@halley/model'
-import type { Classes } from 'halley'
+import type { Classes, ClassOptions } from 'halley'
 import type { Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { invalid, readFlag, readProperties, readQuery } from '../parsing/read-request.ts'
@@ -26,11 +26,13 @@ const DEPLOYED = {
   warnings: '[what might surprise](../build/deploying.md#warnings) in this step, each as a sentence'
 }
 
+const PERCENT = { percent: 'the share of the instances that get this version, 1 to 100. Default: 100' }
+
 const DEPLOY: RouteDescription = {
   does: 'Creates a class, or gives it a new version. The body is the compiled class as `text/javascript`, or JSON with the property below. `halley deploy` compiles and sends it.',
   right: 'operate',
   path: PATH,
-  query: { percent: 'the share of the instances that get this version, 1 to 100. Default: 100' },
+  query: { ...PERCENT, dryRun: '`true`: store nothing, but fail or answer as the deploy would' },
   body: {
     code: `what \`readObject\` gives for the file of the class, at most ${DEPLOYED_CLASS_BYTES} bytes`
   },
@@ -39,6 +41,29 @@ const DEPLOY: RouteDescription = {
   answer: DEPLOYED,
   errors: ['a body', 'a class', 'CODE_INVALID', 'CODE_TOO_LARGE'],
   example: '-X PUT http://127.0.0.1:7070/v1/classes/seats --data-binary @seats.compiled.js'
+}
+
+const TRY_UPGRADE: RouteDescription = {
+  ...DEPLOY,
+  does: 'Runs the upgrade to new code on copies of the instances, a page at a time, and stores nothing. The body is that of a deploy.',
+  query: {
+    ...PERCENT,
+    limit: 'the most instances on the page. Default: as many as take five seconds',
+    next: 'the `next` of the previous page. Default: from the start'
+  },
+  statuses: { 200: 'the code could be deployed' },
+  answer: {
+    tried: 'number of the instances on this page',
+    changed: 'number of those that the upgrade changes',
+    failed: 'number of those for which it fails',
+    differences:
+      'of each kind: `what`, `change` and the number of `instances`; and of one example its `id`, the `path` that differs, `before` and `after`',
+    failures: 'of each kind: `code`, `message`, the number of `instances`, and the `id` of one',
+    skipped: 'ids of the instances whose rows are too large to try',
+    silent: SILENT,
+    next: 'present if there is another page'
+  },
+  example: 'http://127.0.0.1:7070/v1/classes/seats/try-upgrade --data-binary @seats.compiled.js'
 }
 
 const ROLLBACK: RouteDescription = {
@@ -114,10 +139,17 @@ const REMOVE: RouteDescription = {
 export function classRoutes(classes: Classes): Route[] {
   const path = '/v1/classes/:class'
   return [
-    route('PUT', path, DEPLOY, (name, { percent }, call) =>
+    route('PUT', path, DEPLOY, (name, query, call) =>
       classes.deploy(name, {
-        code: readCode(call),
-        ...(percent !== undefined && { percent: readPercent(percent) })
+        ...readVersionToDeploy(call, query),
+        dryRun: readFlag(query, 'dryRun') ?? false
+      })
+    ),
+    route('POST', `${path}/try-upgrade`, TRY_UPGRADE, (name, { next, limit, ...query }, call) =>
+      classes.tryUpgrade(name, {
+        ...readVersionToDeploy(call, query),
+        ...(next !== undefined && { next }),
+        ...(limit !== undefined && { limit: Number(limit) })
       })
     ),
     route('POST', `${path}/rollback`, ROLLBACK, (name, _, call) => classes.rollback(name, readVersion(call))),
@@ -143,7 +175,11 @@ function route(
     status: 200,
     body: await bodyOf(call.params[0] ?? '', readQuery(call), call)
   })
-  return { method, path, about, answer, ...(about === DEPLOY && { bodyLimit: BODY_LIMITS.code }) }
+  return { method, path, about, answer, ...(about.body === DEPLOY.body && { bodyLimit: BODY_LIMITS.code }) }
+}
+
+function readVersionToDeploy(call: Call, { percent }: Record<string, string>): ClassOptions {
+  return { code: readCode(call), ...(percent !== undefined && { percent: readPercent(percent) }) }
 }
 
 function readCode(call: Call): string {

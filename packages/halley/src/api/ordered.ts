@@ -79,7 +79,10 @@ export function orderedObjects({
   recovered = async () => {},
   raising,
   groups: knownGroupCount
-}: OrderedParts): { readonly api: OrderedObjects } & Pick<ClassParts, 'scanOrdered' | 'hasGroups'> {
+}: OrderedParts): { readonly api: OrderedObjects } & Pick<
+  ClassParts,
+  'scanOrdered' | 'listRows' | 'hasGroups'
+> {
   const client = clientWith(unreserved)
   const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
   // Listing must not create the groups, so that a cluster without ordered objects stays without them.
@@ -289,11 +292,12 @@ export function orderedObjects({
       key,
       codeHashes: [codeHash],
       ...(record && { codes: record.siblings.flatMap(({ code }) => code?.source ?? []) }),
+      versions: record?.siblings ?? [],
       timers: record?.siblings[0]?.timers ?? []
     }))
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
   }
-  return { api, scanOrdered, hasGroups: async () => (await groupCount()) > 0 }
+  return { api, scanOrdered, listRows: api.rows, hasGroups: async () => (await groupCount()) > 0 }
 }
 
 function checkedOrderedKey(key: string): Key {

@@ -12,6 +12,11 @@ export interface Classes {
    */
   deploy(name: string, options: ClassOptions): Promise<ClassView>
   /**
+   * Runs the upgrade to this code on copies of the instances, a page at a time, and reports differences and failures. Nothing is stored.
+   * @throws HalleyError as `deploy`
+   */
+  tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade>
+  /**
    * Deploys earlier code again, as a new version for all instances. The state of an instance stays as it is, unless that code's onUpgrade
    * changes it.
    * @param version default: the one before the rollout, unless that was rolled back itself
@@ -55,6 +60,49 @@ export interface ClassOptions {
   readonly code: string
   /** The share of the instances that get this version, from 1 to 100. A larger share includes the smaller ones. Default: 100. */
   readonly percent?: number
+  /** Stores nothing, but fails as the deploy would, and returns what it would. Default: false. */
+  readonly dryRun?: boolean
+}
+
+export interface TryUpgradeOptions extends Omit<ClassOptions, 'dryRun'> {
+  /** The most instances on the page. Default: as many as take five seconds. */
+  readonly limit?: number
+  /** The `next` of the page before. */
+  readonly next?: string
+}
+
+export interface TriedUpgrade {
+  /** The instances on this page, and those of them that the upgrade changes, and fails for. */
+  readonly tried: number
+  readonly changed: number
+  readonly failed: number
+  /** Up to 100 kinds of each. */
+  readonly differences: readonly Difference[]
+  readonly failures: readonly UpgradeFailure[]
+  /** The ids of instances that were not tried, because the upgrade uses their rows, and these take over 64 MiB. */
+  readonly skipped: readonly string[]
+  /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
+  readonly silent: readonly string[]
+  /** Present if there is another page. */
+  readonly next?: string
+}
+
+/** What an upgrade does to some instances, with one of them as an example. */
+export interface Difference {
+  /** Such as `the field total`, `rows`, `the timer close` or `a message`. */
+  readonly what: string
+  readonly change: 'added' | 'changed' | 'removed' | 'set' | 'sent'
+  readonly instances: number
+  readonly id: string
+  /** The first place that differs, such as `accounts.ann`, and the beginning of its JSON before and after. */
+  readonly path?: string
+  readonly before?: string
+  readonly after?: string
+}
+
+/** A failure that some instances have in common, with one of them as an example. */
+export interface UpgradeFailure extends FailedUpgrade {
+  readonly instances: number
 }
 
 export interface CallOptions extends Omit<GetOptions, 'payload' | 'pin'> {

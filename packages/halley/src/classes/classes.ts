@@ -18,15 +18,19 @@ import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import type {
   Classes,
+  ClassOptions,
   ClassStatus,
   ClassView,
   FailedUpgrade,
   InstancesOptions,
-  InstancesPage
+  InstancesPage,
+  TriedUpgrade,
+  TryUpgradeOptions
 } from './api.ts'
 import { Arrivals } from './arrivals.ts'
 import { Catalog, type Records } from './catalog.ts'
 import { changesOf, type Version } from './changes.ts'
+import { NOTHING_TRIED, tryUpgrade } from './dry-run.ts'
 import { FailingTimers } from './failing-timers.ts'
 import type { ClassParts } from './parts.ts'
 import {
@@ -70,7 +74,8 @@ export class NodeClasses {
     this.stragglers = new Stragglers(parts, this.catalog)
     const { call, watch } = new Calls(parts, this.catalog)
     this.api = {
-      deploy: (name, { code, percent }) => this.#deploy(name, code, percent),
+      deploy: (name, options) => this.#deploy(name, options),
+      tryUpgrade: (name, options) => this.#tryUpgrade(name, options),
       rollback: (name, version) => this.#rollback(name, version),
       remove: (name) => this.#remove(name),
       list: () => this.#list(),
@@ -129,7 +134,22 @@ export class NodeClasses {
     }
   }
 
-  async #deploy(name: string, code: string, percent = 100, isRollback = false): Promise<ClassView> {
+  async #deploy(name: string, options: ClassOptions, isRollback = false): Promise<ClassView> {
+    const { code, dryRun } = options
+    const { description, before, after, change } = await this.#plan(name, options, isRollback)
+    const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
+    const changes = await changesOf(this.#parts, name, former, { ...description, code })
+    const record = dryRun ? after : await this.sources.store(code, () => this.catalog.update(name, change))
+    return { ...viewOf(name, record), ...changes }
+  }
+
+  async #tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade> {
+    const { before, after } = await this.#plan(name, { ...options, dryRun: true })
+    return takesCalls(before) ? tryUpgrade(this.#parts, this.sources, name, after, options) : NOTHING_TRIED
+  }
+
+  /** Checks a deploy before anything is stored, so that one that is refused leaves no source behind. */
+  async #plan(name: string, { code, percent = 100, dryRun }: ClassOptions, isRollback = false) {
     checked(() => parseClassName(name))
     if (!Number.isInteger(percent) || percent < 1 || percent > 100)
       throw new HalleyError(
@@ -147,13 +167,10 @@ export class NodeClasses {
         version,
         percent
       )
-    // A deploy that is refused must leave no source behind.
-    const before = (await this.catalog.read()).records.get(name)
-    change(before)
-    const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
-    const changes = await changesOf(this.#parts, name, former, { ...description, code })
-    const record = await this.sources.store(code, () => this.catalog.update(name, change))
-    return { ...viewOf(name, record), ...changes }
+    // Reading the catalog would create the Raft groups in a cluster that has none.
+    const isEmpty = dryRun && !(await this.#parts.hasGroups())
+    const before = isEmpty ? undefined : (await this.catalog.read()).records.get(name)
+    return { description, before, after: change(before), change }
   }
 
   /** Missing code must not block the deploy that replaces it. */
@@ -212,7 +229,7 @@ export class NodeClasses {
     const { versions } = record
     const number = version ?? rollbackTarget(record)
     const earlier = versions.find((one) => one.version === number)
-    if (earlier !== undefined) return this.#deploy(name, await this.sources.get(earlier.hash), 100, true)
+    if (earlier !== undefined) return this.#deploy(name, { code: await this.sources.get(earlier.hash) }, true)
     const wanted = version === undefined ? 'earlier code' : `version ${version}`
     throw new HalleyError(
       'CLASS_UNKNOWN',

@@ -1,7 +1,8 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
 // real node and a simulated one (halley-dht/testing) each provide them.
-import type { Timer } from '@halley/model'
+import type { Sibling, Timer } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
+import type { OrderedObjects } from '../api/api.ts'
 import type { Client } from '../api/client.ts'
 
 export interface ClassParts {
@@ -10,6 +11,8 @@ export interface ClassParts {
   readonly clients: { readonly plain: Client; readonly ordered: Client }
   readonly scanOrdered: Scan
   readonly scanPlain: Scan
+  /** Lists the rows of an ordered object, for a dry run. */
+  readonly listRows?: OrderedObjects['rows']
   /** Lists only the always-writable copies on this node's disk. */
   readonly scanOwn?: Scan
   /** @deprecated Ignored: every node sweeps what it may list. */
@@ -42,13 +45,16 @@ export interface ClassParts {
 /** One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be empty. */
 export type Scan = (prefix: string, cursor?: string, withTimers?: boolean) => Promise<ScannedPage>
 
+export type StoredVersion = Pick<Sibling, 'code' | 'state'>
+
 export interface ScannedPage {
-  /** With the hash of the code of each concurrent version, and at least on request with their timers and that code. */
+  /** With the hash of the code of each concurrent version, and at least on request with their timers, that code and the versions. */
   readonly objects: readonly {
     readonly key: string
     readonly codeHashes: readonly string[]
     readonly codes?: readonly string[]
     readonly timers?: readonly Timer[]
+    readonly versions?: readonly StoredVersion[]
   }[]
   /** Nodes that did not answer or refused, and groups that refused, as `group 3`. */
   readonly silent: readonly string[]

@@ -41,23 +41,31 @@ export function classUpgrade(
   code: Omit<Code, 'handlers'>,
   from: number
 ): { readonly next: Step } | Upgraded {
+  const step = nextUpgradeRun(ctx.outcomes.slice(from), version, code)
+  return 'outcome' in step ? step : { next: invoke(ctx, step.code, 'upgrade', step.parts) }
+}
+
+/** The run that follows those with these outcomes, or the result. A dry run of a deploy takes the same steps, outside of any event. */
+export function nextUpgradeRun(
+  outcomes: readonly Outcome[],
+  version: Pick<Sibling, 'code' | 'state'>,
+  code: Omit<Code, 'handlers'>
+): { readonly code: Omit<Code, 'handlers'>; readonly parts: Partial<Invocation> } | Upgraded {
   const { code: formerCode, state: incoming } = version
   const hasFormer = formerCode !== undefined && isClass(formerCode)
-  const outcomes = ctx.outcomes.slice(from)
   const [former, trial, upgrade] = hasFormer ? outcomes : [undefined, ...outcomes]
   const ended = (outcome: Outcome, runs: number): Upgraded => ({ outcome, runs: runs + Number(hasFormer) })
 
-  if (hasFormer && former === undefined) return { next: invoke(ctx, formerCode, 'upgrade', TRIAL) }
+  if (hasFormer && former === undefined) return { code: formerCode, parts: TRIAL }
   // Faulty or missing former code must not block the deploy that replaces it.
   if (former?.ok === false && isTransient(former.failure) && former.failure.details?.source !== 'gone')
     return ended(former, 0)
-  if (trial === undefined) return { next: invoke(ctx, code, 'upgrade', TRIAL) }
+  if (trial === undefined) return { code, parts: TRIAL }
   if (!trial.ok) return ended(trial, 1)
 
   const fields = classFieldsOf(trial.reply)
   // An earlier release has compiled this code, and it plans the upgrade itself.
-  if (fields === undefined)
-    return upgrade === undefined ? { next: invoke(ctx, code, 'upgrade', { incoming }) } : ended(upgrade, 2)
+  if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
   const previous = propertiesOf(version) ?? {}
   const { plan, retired } = planUpgrade(
     Object.keys(previous),
@@ -71,7 +79,7 @@ export function classUpgrade(
   }
   if (upgrade === undefined) {
     const state = upgradeInput(previous, trial.state, plan, fields)
-    return { next: invoke(ctx, code, 'upgrade', { incoming, state, payload: encodeValue(plan) }) }
+    return { code, parts: { incoming, state, payload: encodeValue(plan) } }
   }
   return ended(upgrade.ok ? { ...upgrade, handlers: withRetired(upgrade.handlers, retired) } : upgrade, 2)
 }

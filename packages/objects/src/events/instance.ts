@@ -202,7 +202,7 @@ const METHOD_WRITES: Failure = {
   message: 'the method changes its instance, so it cannot be watched; nothing was changed'
 }
 
-const NOT_UPGRADED: Failure = {
+export const NOT_UPGRADED: Failure = {
   code: 'REFUSED',
   message: 'the new version refused the state of the instance: its onUpgrade returned null',
   details: { handler: 'onUpgrade' }

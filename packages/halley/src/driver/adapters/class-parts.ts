@@ -2,11 +2,11 @@
 // always-writable objects. ../classes/parts.ts has the interface, which the test network implements too.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'
-import { sha256 } from '@halley/model'
+import { encodeValue, PLAIN_VALUE_BYTES, sha256 } from '@halley/model'
 import { type Storage, StorageError } from '@halley/storage'
 import { listKeys } from '../../api/keys.ts'
-import type { ExportPage } from '../../backup/format.ts'
-import type { ClassParts } from '../../classes/parts.ts'
+import type { ExportedVersion, ExportPage } from '../../backup/format.ts'
+import type { ClassParts, StoredVersion } from '../../classes/parts.ts'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 
 interface RealNode {
@@ -44,7 +44,7 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
       }
     },
     // Nodes place objects by the hashes of their keys, so there is no way to ask for a prefix.
-    async scanPlain(prefix, cursor) {
+    async scanPlain(prefix, cursor, withStates) {
       const { objects, silent, next } = await exportPage(cursor)
       const found = objects
         .filter(({ key }) => key.startsWith(prefix))
@@ -52,7 +52,8 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
           key,
           codeHashes: versions.map(({ code = '' }) => sha256(code)),
           codes: versions.flatMap(({ code }) => code ?? []),
-          timers: versions.flatMap(({ timers = [] }) => timers)
+          timers: versions.flatMap(({ timers = [] }) => timers),
+          versions: withStates ? versions.map(storedVersion) : []
         }))
       return { objects: found, silent, next }
     },
@@ -75,4 +76,9 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
         .then(() => {}),
     stopping
   } satisfies Partial<ClassParts>
+}
+
+function storedVersion({ value, code: source, handlers = [] }: ExportedVersion): StoredVersion {
+  const state = encodeValue(value, 'the state', PLAIN_VALUE_BYTES)
+  return source === undefined ? { state } : { state, code: { source, hash: sha256(source), handlers } }
 }

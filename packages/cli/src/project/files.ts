@@ -1,0 +1,83 @@
+// Finds the classes and workflows of a project, for `halley deploy`, `halley dev` and whatever else deploys one.
+//
+// They are the files directly in the project's folder whose default export is a class or an async function. A package.json can name other
+// folders and files instead: {"halley": {"deploy": ["src/server"]}}.
+import { existsSync, statSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isPlainObject } from '@halley/model'
+import { CliError } from '../errors.ts'
+import { readText } from '../files.ts'
+
+export interface Project {
+  /** The project's folder, which holds the web page. */
+  readonly folder: string
+  /** The files of the classes and workflows. If empty, they are looked for, also those that are created later. */
+  readonly files: readonly string[]
+}
+
+/** Tests, types and the settings of tools are no classes or workflows, whatever they export. */
+const SCRIPT = /^[^.].*(?<!\.test|\.spec|\.config|\.d)\.m?[jt]s$/i
+
+/** Decides from the text alone, because a file with a syntax error cannot be compiled. */
+export function isDeployable(text: string): boolean {
+  const [, name] = /^\s*export\s+default\s+(\w+)/m.exec(text) ?? []
+  if (name === undefined) return false
+  const declared = `^\\s*(?:export\\s+)?(?:(?:class|async\\s+function)\\s+${name}\\b|const\\s+${name}\\s*=\\s*async\\b)`
+  return name === 'class' || name === 'async' || new RegExp(declared, 'm').test(text)
+}
+
+/** @throws CliError FILE_INVALID, FILE_UNREADABLE, for the package.json */
+export async function codeFilesOf(project: Project): Promise<string[]> {
+  const found = new Set<string>()
+  for (const { path, isFolder } of await placesOf(project)) {
+    if (!isFolder) found.add(path)
+    const scripts = isFolder ? (await readdir(path)).filter((name) => SCRIPT.test(name)) : []
+    for (const file of scripts.sort().map((name) => join(path, name)))
+      if (await mayBeDeployable(file)) found.add(file)
+  }
+  return [...found]
+}
+
+/** The files to deploy, and the folders in which to look for more. */
+export async function placesOf({ folder, files }: Project): Promise<{ path: string; isFolder: boolean }[]> {
+  if (files.length > 0) return files.map((path) => ({ path, isFolder: false }))
+  const manifest = join(folder, 'package.json')
+  const invalid = (why: string) => new CliError('FILE_INVALID', `${manifest} ${why}`, { file: manifest })
+  const { deploy = ['.'], ...others } = existsSync(manifest)
+    ? settingsIn(await readText(manifest), invalid)
+    : {}
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined)
+    throw invalid(`has an unknown setting "halley.${unknown}"; there is only "deploy"`)
+  return [deploy].flat().map((entry) => {
+    if (typeof entry !== 'string')
+      throw invalid('has to list folders and files in "halley.deploy", such as ["src/server"]')
+    const path = join(folder, entry.replaceAll('\\', '/'))
+    if (!existsSync(path))
+      throw invalid(`lists ${entry} in "halley.deploy", but there is no such folder or file`)
+    return { path, isFolder: statSync(path).isDirectory() }
+  })
+}
+
+function settingsIn(text: string, invalid: (why: string) => CliError): Record<string, unknown> {
+  let halley: unknown
+  try {
+    halley = JSON.parse(text)?.halley ?? {}
+  } catch (error) {
+    throw invalid(`is not JSON: ${(error as Error).message}`)
+  }
+  if (isPlainObject(halley)) return halley
+  throw invalid('has to have an object as "halley", such as {"deploy": ["src/server"]}')
+}
+
+/** A file in another encoding, or one that cannot be read, counts too: its deploy then tells the author what is wrong. */
+async function mayBeDeployable(file: string): Promise<boolean> {
+  try {
+    return isDeployable(await readText(file).catch(() => readFile(file, 'latin1')))
+  } catch (error) {
+    // An editor may be replacing the file. The next scan then finds it.
+    const { code } = error as NodeJS.ErrnoException
+    return code !== 'ENOENT' && code !== 'EISDIR'
+  }
+}
