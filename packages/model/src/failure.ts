@@ -74,8 +74,13 @@ export const FAILURES = {
     retry: false
   },
   METHOD_WRITES: {
-    means: 'the watched method changes its instance',
-    advice: 'Watch a method that only reads.',
+    means: 'the watched method changes its instance, or a query function sends, sets a timer or writes',
+    advice: 'Watch a method that only reads. Make changes in a method of an instance.',
+    retry: false
+  },
+  QUERY_MISPLACED: {
+    means: 'a method or a handler has called `query` or `count`',
+    advice: 'Query in a query function, and pass the result to the method.',
     retry: false
   },
   TOO_MANY_INSTANCES: {
