@@ -15,7 +15,7 @@ const REAL =
 const SLOW: readonly string[] = [
   'examples/{readmes,shopping-cart/cart,strangers,topics/simulated,tracker/simulated,trackerless/trackerless}.test.ts',
   'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
-  'packages/cli/test/{arguments,dev}.test.ts',
+  'packages/cli/test/{arguments,dev,settings}.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/simulator/test/{groups,kept,mutations}.test.ts',

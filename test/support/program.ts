@@ -1,6 +1,7 @@
 // Child processes for tests and benchmarks: start one, wait for its output, and stop it. Those still running are killed when this process
 // exits.
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
+import { randomInt } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { fileURLToPath } from 'node:url'
@@ -161,4 +162,15 @@ export async function freePort(host = '127.0.0.1'): Promise<number> {
   server.close()
   await once(server, 'close')
   return port
+}
+
+/** The first of so many consecutive TCP ports that are free now. They lie below those that the system hands out by itself. */
+export async function freePorts(count: number): Promise<number> {
+  for (;;) {
+    const first = randomInt(20_000, 30_000)
+    const servers = Array.from({ length: count }, (_, at) => createServer().listen(first + at, '127.0.0.1'))
+    const opened = await Promise.allSettled(servers.map((server) => once(server, 'listening')))
+    await Promise.all(servers.map((server) => new Promise((closed) => server.close(closed))))
+    if (opened.every(({ status }) => status === 'fulfilled')) return first
+  }
 }

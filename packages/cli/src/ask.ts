@@ -3,9 +3,10 @@
 // This does not use `fetch`, which normalizes paths: an object named `..` would become a step to the parent path.
 import { randomUUID } from 'node:crypto'
 import { type IncomingMessage, type RequestOptions, request } from 'node:http'
+import type { SecureContext } from 'node:tls'
 import { toJson, type Value } from '@halley/model'
 import { CliError } from './errors.ts'
-import { readToken } from './files.ts'
+import { readText, readToken } from './files.ts'
 
 /** A node, and the token for it. */
 export interface Target {
@@ -13,6 +14,8 @@ export interface Target {
   readonly node: string
   /** The token, or `@` and a file with it. */
   readonly token?: string
+  /** A file with certificates to trust. */
+  readonly ca?: string
   /** The user of requests that run handlers: a JWT or `@` and a file with it, or else a name and claims to act as. */
   readonly jwt?: string
   readonly user?: string
@@ -173,7 +176,8 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
     },
     // This also replaces the 5 s of Node's global agent.
     timeout: silenceMs,
-    ...(isOneOfMany ? {} : { agent: false })
+    ...(isOneOfMany ? {} : { agent: false }),
+    ...(isSecure && target.ca !== undefined && { secureContext: await trusting(target.ca) })
   }
   return new Promise((resolve, reject) => {
     let response: IncomingMessage | undefined
@@ -189,6 +193,20 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
     }
     asking.on('timeout', giveUp).end(text)
   })
+}
+
+/** Cache of TLS contexts by their file, because making one parses the certificates of all authorities. */
+const contexts = new Map<string, SecureContext>()
+
+async function trusting(file: string): Promise<SecureContext> {
+  const { createSecureContext, getCACertificates } = await import('node:tls')
+  if (!contexts.has(file)) {
+    const own = await readText(file)
+    if (!own.includes('BEGIN CERTIFICATE'))
+      throw new CliError('FILE_INVALID', `${file} has no certificate in PEM`, { file })
+    contexts.set(file, createSecureContext({ ca: [own, ...getCACertificates()] }))
+  }
+  return contexts.get(file) as SecureContext
 }
 
 const RUNS_HANDLERS =
@@ -342,7 +360,7 @@ function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliE
     why = `${message}; a node with TLS has an https address`
   if (code === 'EPROTO') why = 'it does not speak TLS; write http instead of https'
   if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))
-    why = 'its certificate is unknown here; NODE_EXTRA_CA_CERTS=FILE makes it known'
+    why = 'its certificate is unknown here; --ca FILE or NODE_EXTRA_CA_CERTS=FILE makes it known'
   // The HTTP parser's errors mean that something has answered.
   const hasLeft = BROKEN_OFF.has(code) || code?.startsWith('HPE_')
   if (hasLeft) why += doubtOf(apiRequest)

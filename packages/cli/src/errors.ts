@@ -33,7 +33,7 @@ export const CLI_ERRORS = {
   },
   NAME_TAKEN: {
     means:
-      'the folder that `halley init` or `halley backup` would make already exists, and nothing was changed; details: path',
+      'the folder that `halley init`, `halley cluster init` or `halley backup` would make already exists, and nothing was changed; details: path',
     advice: 'Choose another name.',
     retry: false
   },

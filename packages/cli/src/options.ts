@@ -4,6 +4,7 @@ import { isPlainObject } from '@halley/model'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { integerArgument, jsonArgument, nodeArgument, tokenArgument } from './arguments.ts'
 import type { Target } from './ask.ts'
+import { withSettings } from './settings/settings.ts'
 
 export const DEFAULT_NODE = 'http://127.0.0.1:7070'
 
@@ -46,13 +47,17 @@ export function nodesOf(node: Nodes): readonly string[] {
   return node.length === 0 ? [DEFAULT_NODE] : [node].flat()
 }
 
-/** Adds `--token`. An empty one, as from a variable that is not set, counts as absent. */
+/** Adds `--token`, `--ca` and `--config`. An empty token, as from a variable that is not set, counts as absent. */
 function withToken(command: Command): Command {
   const token = new Option(
     '--token <token>',
     'token for the node, if it wants one; @FILE reads it from a file'
   )
-  return command.addOption(token.argParser((text) => text.trim() || undefined).env('HALLEY_TOKEN'))
+  command
+    .addOption(token.argParser((text) => text.trim() || undefined).env('HALLEY_TOKEN'))
+    .option('--ca <file>', 'certificates in PEM to trust besides the public authorities (default: none)')
+  const file = new Option('--config <file>', 'JSON file with the settings node, token and ca (default: none)')
+  return withSettings(command, file.env('HALLEY_CLIENT_CONFIG'), ['node', 'token', 'ca'])
 }
 
 /** Adds `--user` and `--claims`, for commands that run handlers. */

@@ -12,6 +12,7 @@ import { addBackup } from './commands/backup.ts'
 import { addCall } from './commands/call.ts'
 import { addCancel } from './commands/cancel.ts'
 import { addClass } from './commands/class.ts'
+import { addCluster } from './commands/cluster.ts'
 import { addCompact } from './commands/compact.ts'
 import { addDelete } from './commands/delete.ts'
 import { addDemo } from './commands/demo.ts'
@@ -101,6 +102,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addInit(program, terminal)
   addTry(program, terminal)
   addDev(program, terminal)
+  addCluster(program, terminal)
   addStart(program, terminal)
   addServe(program, terminal)
   addSet(program, terminal)

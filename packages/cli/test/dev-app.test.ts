@@ -1,10 +1,12 @@
 // `halley dev` for an application, without a browser. test/pages/guide.test.ts opens its page.
 import assert from 'node:assert/strict'
+import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { get } from 'node:http'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { SignJWT } from 'jose'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { captured, running } from './captured.ts'
 
@@ -97,4 +99,31 @@ test('with --data, the state outlasts a run', async (t) => {
       const [, node] = await dev.matches(/node +(http\S+)\n/)
       assert.equal((await captured('call', 'counter', 'a', 'add', '--node', node!)).out, count)
     })
+})
+
+test('dev takes the origin of another server, and a real identity provider', async (t) => {
+  const folder = temporaryFolder(t)
+  const { publicKey, privateKey } = generateKeyPairSync('ed25519')
+  await writeFile(join(folder, 'counter.ts'), COUNTER)
+  await writeFile(join(folder, 'keys.json'), JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }))
+  const origin = 'http://localhost:5173'
+  const provider = ['--jwt-keys', join(folder, 'keys.json'), '--jwt-issuer', 'id', '--jwt-audience', 'app']
+  const dev = running(t, [
+    'dev',
+    folder,
+    '--port',
+    '0',
+    '--node-port',
+    '0',
+    '--allow-origin',
+    origin,
+    ...provider
+  ])
+  const [, node] = await dev.matches(/node +(http\S+)\n/)
+  const claims = { iss: 'id', aud: 'app', sub: 'ann', role: 'admin', exp: 2 ** 32 }
+  const jwt = await new SignJWT(claims).setProtectedHeader({ alg: 'EdDSA' }).sign(privateKey)
+  const from = (origin: string) =>
+    fetch(`${node}/v1/classes/counter/a/who`, { method: 'POST', headers: { origin, 'halley-jwt': jwt } })
+  assert.match(await (await from(origin)).text(), /"id#ann","admin"/)
+  assert.match(await (await from('http://localhost:5174')).text(), /ORIGIN_FOREIGN/)
 })

@@ -1,6 +1,9 @@
 // Generates all reference pages in docs, from the same survey as the report.
 
 import { join } from 'node:path'
+import { Command } from 'commander'
+import { withStartFlags } from '../../../packages/cli/src/commands/start.ts'
+import { settingsSchema } from '../../../packages/cli/src/settings/settings.ts'
 import type { Survey } from '../report.ts'
 import { DECLARATIONS } from './declarations.ts'
 import { errorsPage } from './errors.ts'
@@ -22,6 +25,10 @@ export function makePages(report: string, { declared, gateway }: Survey): Refere
   const errorCodes = [...report.matchAll(/^error (\w+):/gm)].map(([, code = '']) => code)
   return [
     DECLARATIONS,
+    {
+      path: join(DOCS, '../deploy/settings.schema.json'),
+      text: settingsSchema(withStartFlags(new Command()))
+    },
     { path: join(DOCS, 'reference/errors.md'), text: errorsPage(errorCodes) },
     { path: join(DOCS, 'reference/http-api.md'), text: httpApiPage(routes, lines) },
     { path: join(DOCS, 'more/lab.md'), text: labPage(join(DOCS, 'more/lab.md')) },

@@ -4,7 +4,7 @@
 //           └─► node ◄── a deploy at each save of a class
 import { type Gateway, startGateway } from '@halley/gateway'
 import type { ObjectLimits } from '@halley/model'
-import type { HalleyNode } from 'halley'
+import type { CreateNodeOptions, HalleyNode } from 'halley'
 import { showLogged } from '../commands/logs.ts'
 import { explain } from '../explain.ts'
 import { aligned, printableLine } from '../print.ts'
@@ -25,6 +25,10 @@ export interface AppOptions {
   readonly webhooks?: string
   readonly user?: string
   readonly claims?: object
+  /** Further web pages that may use the nodes, such as those of the author's own server. */
+  readonly allowOrigin?: string[]
+  /** An identity provider in place of the built-in one. */
+  readonly provider?: Pick<CreateNodeOptions, 'jwtKeys' | 'jwtIssuer' | 'jwtAudience'>
   readonly limits: Partial<ObjectLimits>
 }
 
@@ -40,7 +44,7 @@ export async function serveApp(
   stopped: Promise<void>,
   terminal: Terminal
 ): Promise<void> {
-  const { data, limits } = options
+  const { data, limits, provider = {} } = options
   const onError = (error: unknown): void => terminal.err(explain(error, false))
   const signIn = new SignIn(options)
   const pages = new PageServer(project.folder, signIn, onError)
@@ -53,11 +57,11 @@ export async function serveApp(
       limits,
       ...(data === undefined ? {} : { data }),
       ...(await readWebhooks(options.webhooks)),
-      ...signIn.nodeOptions(`http://${HOST}:${port}`),
+      ...(Object.keys(provider).length > 0 ? provider : signIn.nodeOptions(`http://${HOST}:${port}`)),
       onObjectLog: (key, line) => terminal.out(showLogged(line, printableLine(key)))
     })
     closers.unshift(() => node.stop())
-    const gateway = await openGateway(node, options.nodePort, port)
+    const gateway = await openGateway(node, options, port)
     closers.unshift(() => gateway.stop())
     const classes = await keepDeployed(project, node.classes, { onDeployed: terminal.out, onError })
     closers.unshift(classes.stop)
@@ -76,9 +80,10 @@ export async function serveApp(
   }
 }
 
-function openGateway(node: HalleyNode, wanted: number | undefined, pagePort: number): Promise<Gateway> {
-  const origins = ['localhost', HOST].map((host) => new URL(`http://${host}:${pagePort}`).origin)
-  return onPort(wanted, NODE_PORT, (port) => startGateway(node, { host: HOST, port, origins }))
+function openGateway(node: HalleyNode, options: AppOptions, pagePort: number): Promise<Gateway> {
+  const own = ['localhost', HOST].map((host) => new URL(`http://${host}:${pagePort}`).origin)
+  const origins = [...own, ...(options.allowOrigin ?? [])]
+  return onPort(options.nodePort, NODE_PORT, (port) => startGateway(node, { host: HOST, port, origins }))
 }
 
 /** Listens on the port that the user has chosen. Without one, a free port replaces the usual one if that is taken. */

@@ -13,7 +13,7 @@ import type { AppOptions } from '../app/serve.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readText } from '../files.ts'
-import { readLimits, withFlags } from '../flags.ts'
+import { readFlags, readLimits, withFlags } from '../flags.ts'
 import { isNotText, linesOf } from '../lines.ts'
 import { example, integerOption, refuseFlags, withOrdered, withUser } from '../options.ts'
 import { plural } from '../print.ts'
@@ -23,13 +23,14 @@ import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
 import { check, showWarning } from '../trial/warnings.ts'
 import { webhooksOption } from '../webhooks.ts'
+import { originFault, SIGN_IN_OPTIONS, withPageFlags } from './start.ts'
 
 /** The step in which virtual time advances, in milliseconds. */
 const TICK_MS = 100
 
 const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
 
-interface DevCommand extends Omit<AppOptions, 'limits'> {
+interface DevCommand extends Omit<AppOptions, 'limits' | 'provider'> {
   readonly signed?: boolean
   readonly ordered?: boolean
 }
@@ -63,19 +64,24 @@ export function addDev(program: Command, terminal: Terminal): void {
       const project = await projectOf(command, file, more)
       if (project !== undefined) {
         refuseFlags(command, ['signed', 'ordered'], 'is for a single object, not for classes')
+        if (originFault(options) !== undefined)
+          command.error("error: with --allow-origin '*', every web page could use the nodes; name the origin")
+        if (Object.keys(readFlags(SIGN_IN_OPTIONS, options)).length > 0)
+          refuseFlags(command, ['user'], 'needs the built-in identity provider, which --jwt-keys replaces')
         return serve(project, options, terminal)
       }
       refuseFlags(
         command,
-        ['port', 'nodePort', 'data', 'webhooks'],
+        ['port', 'nodePort', 'data', 'webhooks', 'allowOrigin', ...Object.keys(SIGN_IN_OPTIONS)],
         `is for an application, and ${file} exports no class`
       )
       return develop(file, options, terminal)
     })
   example(
-    withFlags(withOrdered(withUser(command), 'run it as an ordered object'), LIMIT_OPTIONS),
+    withFlags(withOrdered(withUser(withPageFlags(command)), 'run it as an ordered object'), LIMIT_OPTIONS),
     'halley dev',
     'halley dev src/seats.ts src/chat.ts --user ann',
+    'halley dev --allow-origin http://localhost:5173',
     'halley dev counter.aso.ts',
     "echo 'get' | halley dev counter.aso.ts"
   )
@@ -106,7 +112,8 @@ async function serve(project: Project, options: DevCommand, terminal: Terminal):
   try {
     // The node and the bundler are loaded only here, so that the other commands start faster.
     const { serveApp } = await import('../app/serve.ts')
-    await serveApp(project, { ...options, limits: readLimits(options) }, stop.requested, terminal)
+    const provider = readFlags(SIGN_IN_OPTIONS, options)
+    await serveApp(project, { ...options, limits: readLimits(options), provider }, stop.requested, terminal)
   } finally {
     stop.dispose()
   }

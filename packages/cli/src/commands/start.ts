@@ -22,6 +22,7 @@ import { millisArgument, readFlags, readLimits, withFlags } from '../flags.ts'
 import { LOG_FORMATS, type LogFormat } from '../log-line.ts'
 import type { HostedApplication } from '../node-process.ts'
 import { example, withJson } from '../options.ts'
+import { nodeSettingsOption, withSettings } from '../settings/settings.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 import { readWebhooks, webhooksOption } from '../webhooks.ts'
@@ -57,6 +58,7 @@ export function addStart(program: Command, terminal: Terminal): void {
   example(
     command,
     'halley start',
+    'halley start --config cluster/node-1/node.json',
     'halley start --data /tmp/second --http 127.0.0.1:0 --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
     'halley start --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/node7.example.org/tcp/4001',
     'halley start --http 0.0.0.0:7070 --tokens tokens --secret-file secret --tls-cert cert.pem --tls-key key.pem',
@@ -110,11 +112,7 @@ export function withStartFlags(command: Command): Command {
       'proxy in front of the HTTP interface or the application of halley serve, or a range such as 10.0.0.0/8, whose X-Forwarded-For is trusted; repeatable (default: none)',
       proxiesArgument
     )
-    .option(
-      '--allow-origin <origin>',
-      'web pages that may send requests, such as https://app.example, or * for all if there are --tokens; repeatable (default: none)',
-      originsArgument
-    )
+    .addOption(originOption(', or * for all if there are --tokens'))
     .addOption(
       new Option(
         '--log <form>',
@@ -127,9 +125,23 @@ export function withStartFlags(command: Command): Command {
       (text) => (/^\s*0+\s*[a-z]*\s*$/i.test(text) ? 0 : millisArgument(text))
     )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
-  return withJson(
-    withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS }))
-  )
+  withJson(withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
+  return withSettings(command, nodeSettingsOption())
+}
+
+const { jwtKeys, jwtIssuer, jwtAudience } = NODE_OPTIONS
+export const SIGN_IN_OPTIONS = { jwtKeys, jwtIssuer, jwtAudience }
+
+/** Adds the node's flags that concern a web page: its origin, and the identity provider of its users. */
+export function withPageFlags(command: Command): Command {
+  return withFlags(command.addOption(originOption()), SIGN_IN_OPTIONS)
+}
+
+function originOption(note = ''): Option {
+  return new Option(
+    '--allow-origin <origin>',
+    `web pages that may send requests, such as https://app.example${note}; repeatable (default: none)`
+  ).argParser(originsArgument)
 }
 
 function secretFault({ secretOptional, secretFile }: StartCommand): string | undefined {
@@ -189,7 +201,10 @@ function tlsFault({ tlsCert, tlsKey }: StartCommand): string | undefined {
   return tlsKey !== undefined && tlsCert === undefined ? '--tls-key needs --tls-cert' : undefined
 }
 
-function originFault({ allowOrigin = [], tokens }: StartCommand): string | undefined {
+export function originFault({
+  allowOrigin = [],
+  tokens
+}: Pick<StartCommand, 'allowOrigin' | 'tokens'>): string | undefined {
   return allowOrigin.includes('*') && tokens === undefined
     ? "--allow-origin '*' needs --tokens, or every web page could use the node"
     : undefined

@@ -1,0 +1,98 @@
+// The files of a new cluster, as `halley cluster init` writes them (docs/start/production.md). Each node's folder has all that the node
+// needs, so that it can be copied to its machine.
+import { randomBytes } from 'node:crypto'
+import { isIP } from 'node:net'
+import { selfSigned } from './certificate.ts'
+
+export interface ClusterPlan {
+  readonly name: string
+  /** One for each node. The nodes of one host get consecutive ports. */
+  readonly hosts: readonly string[]
+  readonly port: number
+  readonly peerPort: number
+  readonly tls: boolean
+  /** The classes that the token of the page may call. */
+  readonly classes: readonly string[]
+  /** Further settings of all nodes. */
+  readonly settings: Readonly<Record<string, unknown>>
+  readonly schema: string
+  readonly now: number
+}
+
+/** The text of each file, by its path in the cluster's folder. */
+export function clusterFiles(plan: ClusterPlan): Map<string, string> {
+  const { name, hosts, tls, classes } = plan
+  const nodes = hosts.map((host, at) => {
+    const offset = hosts.slice(0, at).filter((other) => other === host).length
+    const [port, peerPort] = [plan.port + offset, plan.peerPort + offset]
+    const folder = `node-${at + 1}`
+    const { dialled, listen, http, url } = addressesOf(host, tls)
+    return {
+      folder,
+      listen: `${listen}/tcp/${peerPort}`,
+      dialled: `${dialled}/tcp/${peerPort}`,
+      http: `${http}:${port}`,
+      url: `${url}:${port}`,
+      certificate: tls ? selfSigned(`${name} ${folder}`, host, plan.now) : undefined
+    }
+  })
+  const [secret, operate, monitor, call] = [32, 24, 24, 24].map((bytes) => randomBytes(bytes).toString('hex'))
+  const tokens = [
+    `operate ${operate}`,
+    `monitor ${monitor}    # for Prometheus`,
+    `${classes.length === 0 ? '# call:CLASS,CLASS' : `call:${classes}`} ${call}    # for the page`
+  ]
+  const urls = nodes.map(({ url }) => url)
+  const files = new Map([
+    ['.gitignore', '*\n'],
+    ['settings.schema.json', plan.schema],
+    ['client.json', json({ node: urls, token: operate, ...(tls && { ca: 'certificates.pem' }) })],
+    ['halley.json', json({ nodes: urls, token: call })]
+  ])
+  if (tls) files.set('certificates.pem', nodes.map(({ certificate }) => certificate?.cert).join(''))
+  for (const { folder, listen, dialled, http, certificate } of nodes) {
+    const settings = {
+      $schema: '../settings.schema.json',
+      cluster: name,
+      data: 'data',
+      listen: [listen],
+      ...(dialled !== listen && { announce: [dialled] }),
+      // Each node names all others, so that they may start in any order, and any of them may lose its disk.
+      bootstrap: nodes.map((other) => other.dialled).filter((other) => other !== dialled),
+      ...(nodes.length < 3 && { n: nodes.length, r: 1, w: nodes.length }),
+      'secret-file': 'secret',
+      http,
+      tokens: 'tokens',
+      ...(tls && { 'tls-cert': 'cert.pem', 'tls-key': 'key.pem' }),
+      ...plan.settings
+    }
+    files.set(`${folder}/node.json`, json(settings))
+    files.set(`${folder}/secret`, `${secret}\n`)
+    files.set(`${folder}/tokens`, `${tokens.join('\n')}\n`)
+    if (certificate)
+      files.set(`${folder}/cert.pem`, certificate.cert).set(`${folder}/key.pem`, certificate.key)
+  }
+  return files
+}
+
+/**
+ * A node listens on all addresses of its machine, because in a cloud the public one belongs to none of its interfaces. Without TLS, only a
+ * proxy on that machine may reach its HTTP interface.
+ */
+function addressesOf(host: string, tls: boolean) {
+  const family = isIP(host)
+  const isLoopback = family !== 0 && /^(?:127\.|::1$)/.test(host)
+  const bracketed = (address: string): string => (address.includes(':') ? `[${address}]` : address)
+  const bound = isLoopback ? host : family === 6 ? '::' : '0.0.0.0'
+  const http = bracketed(tls || isLoopback ? bound : '127.0.0.1')
+  return {
+    dialled: `/${family === 0 ? 'dns4' : `ip${family}`}/${host}`,
+    listen: `/ip${family || 4}/${bound}`,
+    http,
+    url: tls ? `https://${bracketed(host)}` : `http://${http}`
+  }
+}
+
+function json(value: object): string {
+  return `${JSON.stringify(value, null, 2)}\n`
+}

@@ -1,0 +1,151 @@
+// halley cluster init HOST…: writes the files with which a guarded cluster starts. ../cluster/files.ts has their contents.
+import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { isIP } from 'node:net'
+import { dirname, join, resolve } from 'node:path'
+import { domainToASCII } from 'node:url'
+import { wallMs } from '@halley/clock'
+import { NODE_OPTIONS } from '@halley/model'
+import { Command, InvalidArgumentError } from 'commander'
+import { collectValues } from '../arguments.ts'
+import { nameOfFile } from '../classes.ts'
+import { clusterFiles } from '../cluster/files.ts'
+import { CliError } from '../errors.ts'
+import { readText } from '../files.ts'
+import { withFlags } from '../flags.ts'
+import { example, integerOption } from '../options.ts'
+import { columns, plural, quoted } from '../print.ts'
+import { codeFilesOf } from '../project/files.ts'
+import { settingsSchema } from '../settings/settings.ts'
+import { unwritable } from '../streams.ts'
+import type { Terminal } from '../terminal.ts'
+import { withPageFlags, withStartFlags } from './start.ts'
+
+interface InitCommand {
+  readonly out: string
+  readonly port?: number
+  readonly peerPort?: number
+  readonly tls: boolean
+  readonly allowOrigin?: readonly string[]
+  readonly jwtKeys?: string
+  readonly jwtIssuer?: string
+  readonly jwtAudience?: readonly string[]
+  readonly placement: string
+}
+
+const LOOPBACK = '127.0.0.1'
+
+export function addCluster(program: Command, terminal: Terminal): void {
+  const parent = program.command('cluster').description('Set up a cluster.')
+  const command = parent
+    .command('init')
+    .description(
+      'Write the files of a guarded cluster: for each node a folder with its settings, the secret, tokens and a certificate, and the settings of your commands.'
+    )
+    .argument(
+      '[hosts...]',
+      'name or IP address of the machine of each node (default: three nodes on this machine)',
+      hostsArgument
+    )
+    .option('--out <folder>', 'new folder for the files', 'cluster')
+    .addOption(
+      integerOption(
+        '--port <port>',
+        'HTTP port of a node; further nodes of one machine take the next ones',
+        [1, 65_000],
+        7070
+      )
+    )
+    .addOption(
+      integerOption(
+        '--peer-port <port>',
+        'the same for the port at which nodes reach each other',
+        [1, 65_000],
+        4001
+      )
+    )
+    .option('--no-tls', 'serve HTTP on loopback, for a proxy that has TLS')
+    .action((hosts: readonly string[], options: InitCommand) => {
+      const provider = [options.jwtKeys, options.jwtIssuer, options.jwtAudience]
+      if (provider.some(Boolean) && !provider.every(Boolean))
+        command.error('error: an identity provider needs all of --jwt-keys, --jwt-issuer and --jwt-audience')
+      return init(hosts.length === 0 ? [LOOPBACK, LOOPBACK, LOOPBACK] : hosts, options, terminal)
+    })
+  withFlags(withPageFlags(command), { placement: NODE_OPTIONS.placement })
+  const examples = [
+    'halley cluster init',
+    'halley cluster init a.example.org b.example.org c.example.org --allow-origin https://app.example'
+  ]
+  example(command, ...examples)
+  example(parent, ...examples)
+}
+
+function hostsArgument(text: string, before: readonly string[] = []): string[] {
+  const hosts = collectValues(text, undefined).map((typed) => {
+    const bare = typed.replace(/^\[(.*)\]$/, '$1')
+    const host = isIP(bare) === 0 ? domainToASCII(typed) : bare
+    if (host === 'localhost') return LOOPBACK
+    const isValid = isIP(host) === 0 ? /^[\w.-]{1,253}$/.test(host) : !/%|^[0.:]+$/.test(host)
+    if (isValid && !typed.includes('/')) return host
+    throw new InvalidArgumentError(
+      'Write the name or the address at which others reach the machine, such as a.example.org or 10.0.0.1, without a port.'
+    )
+  })
+  return [...before, ...hosts]
+}
+
+async function init(hosts: readonly string[], options: InitCommand, terminal: Terminal): Promise<void> {
+  const { out, port = 7070, peerPort = 4001, tls, jwtKeys } = options
+  const classes = (await codeFilesOf({ folder: '.', files: [] })).flatMap((file) => nameOfFile(file) ?? [])
+  const hasKeysFile = jwtKeys !== undefined && !/^\w+:\/\//.test(jwtKeys)
+  const settings = {
+    placement: options.placement,
+    ...(!tls && { 'http-proxy': [LOOPBACK] }),
+    'allow-origin': options.allowOrigin ?? [],
+    'jwt-keys': hasKeysFile ? 'jwks.json' : jwtKeys,
+    'jwt-issuer': options.jwtIssuer,
+    'jwt-audience': options.jwtAudience
+  }
+  const name = `halley-${randomBytes(4).toString('hex')}`
+  const schema = settingsSchema(withStartFlags(new Command()))
+  const files = clusterFiles({ name, hosts, port, peerPort, tls, classes, settings, schema, now: wallMs() })
+  const folders = hosts.map((_, at) => `node-${at + 1}`)
+  if (hasKeysFile) for (const folder of folders) files.set(`${folder}/jwks.json`, await readText(jwtKeys))
+  await writeAll(out, files)
+
+  const path = (...parts: string[]): string => quoted(join(out, ...parts))
+  const starts = hosts.map((host, at) => [
+    `  on ${host}`,
+    `npx halley start --config ${path(folders[at] as string, 'node.json')}`
+  ])
+  const page =
+    classes.length === 0 ? 'once you name its classes in the files "tokens"' : `for ${classes.join(', ')}`
+  terminal.out(
+    [
+      `wrote the files of ${plural(hosts.length, 'node')} to ${out}. They hold secrets, so keep them private.`,
+      "Copy each node's folder to its machine, start the nodes in any order, and deploy:",
+      columns([...starts, ['  here', `npx halley deploy --config ${path('client.json')}`]]),
+      `${path('halley.json')} has the addresses and the token of your page, ${page}.`
+    ].join('\n')
+  )
+}
+
+/** Writes all files or none, and never replaces the secrets of a cluster. @throws CliError NAME_TAKEN, FILE_UNWRITABLE */
+async function writeAll(folder: string, files: ReadonlyMap<string, string>): Promise<void> {
+  const draft = `${resolve(folder)}.${randomBytes(4).toString('hex')}`
+  try {
+    if (existsSync(folder) && (await readdir(folder)).length > 0)
+      throw new CliError('NAME_TAKEN', `${folder} exists already; name another folder with --out`, {
+        path: folder
+      })
+    for (const [name, text] of files) {
+      await mkdir(dirname(join(draft, name)), { recursive: true, mode: 0o700 })
+      await writeFile(join(draft, name), text, { mode: 0o600 })
+    }
+    await rename(draft, folder)
+  } catch (error) {
+    if (existsSync(draft)) await rm(draft, { recursive: true })
+    throw error instanceof CliError ? error : unwritable(folder, error)
+  }
+}
