@@ -44,6 +44,8 @@ export interface BittorrentOptions {
   readonly folder?: string
   /** Called with an internal error, at most once in ten seconds. It has ended only the request in which it occurred. */
   readonly onFault?: (error: unknown) => void
+  /** Called with a warning for the operator. */
+  readonly onNotice?: (warning: string) => void
 }
 
 export interface Bittorrent {
@@ -97,11 +99,21 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     onKeysChange: () => keyEnforcement.begin()
   })
   let publishing: Promise<void> | undefined
+  /** Why the last attempt failed. An outage is reported once, and again if its cause changes. */
+  let feedFailure: string | undefined
+  const feedFailed = ({ message, code = message }: Error & { code?: string }) => {
+    counts.add('feedFailures')
+    if (code !== feedFailure)
+      options.onNotice?.(`new entries wait to be added to the trackers’ feed: ${message}`)
+    feedFailure = code
+  }
   const publish = () => {
     if (feed.hasUnpublished)
       publishing ??= feed
         .publish()
-        .catch(() => counts.add('feedFailures'))
+        .then(() => {
+          feedFailure = undefined
+        }, feedFailed)
         .finally(() => {
           publishing = undefined
         })
@@ -123,6 +135,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     // The entries are durable anyway, but an earlier version that takes over this gateway's log would drop them.
     const published = Promise.resolve(publishing).then(publish)
     await Promise.race([published, setTimeout(LAST_PUBLISH_MS, undefined, { ref: false })])
+    if (feed.hasUnpublished) options.onNotice?.(UNPUBLISHED)
     await Promise.all([ledger.stop(), ...keepers.map((keeper) => keeper.settle())])
   }
   try {
@@ -202,6 +215,9 @@ function networkClock(node: HalleyNode): { now(): number; stop(): void } {
   })
   return { now: () => Math.round(wallMs() - aheadMs), stop }
 }
+
+const UNPUBLISHED =
+  'some entries are not in the trackers’ feed yet. They are kept, but a version before 0.3.0 would drop them: read the feed once before you downgrade this gateway'
 
 const CLOCK_MS = 5_000
 /** The interval at which new entries are added to the feed if nobody reads it, and how long a stop waits for that. */

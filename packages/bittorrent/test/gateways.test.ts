@@ -339,3 +339,33 @@ test('gateways: swarms, keys and connection ids outlast their gateway and its no
   assert.deepEqual(portsOf([rest.subarray(12)]), [7001])
   assert.equal((await eventually(() => second.admin.showKey('KEY'))).uploaded, 5)
 })
+
+test('a gateway that cannot publish to the feed says why, and loses no entry', async (t) => {
+  const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
+  t.after(() => node.stop())
+  const refuse = () => Promise.reject(new Error('the group has no leader'))
+  const ordered = { deploy: refuse, put: refuse, rows: refuse }
+  const cutOff = new Proxy(alias(node, node.id), {
+    get: (target, name) => (name === 'ordered' ? ordered : Reflect.get(target, name))
+  })
+  const notices: string[] = []
+  const first = await startBittorrent(cutOff, {
+    tracker: '127.0.0.1:0',
+    onNotice: (line) => notices.push(line)
+  })
+  try {
+    await first.admin.addKey({ key: 'ida' })
+    for (const more of ['&uploaded=0&downloaded=0&event=started', '&uploaded=77&downloaded=0'])
+      await httpGet(first.tracker!, `/ida${announcePath(hashOf(10), 7001, more)}`)
+  } finally {
+    await first.stop()
+  }
+  assert.match(notices[0] as string, /wait to be added to the trackers’ feed: the group has no leader$/)
+  assert.match(notices[1] as string, /read the feed once before you downgrade/)
+  const second = await start(node)
+  const { entries } = await second.admin.readFeed({ limit: 10 }).finally(second.stop)
+  assert.equal(
+    entries.reduce((sum, { uploaded }) => sum + uploaded, 0),
+    77
+  )
+})

@@ -68,7 +68,12 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
       const torrents =
         bittorrent === undefined
           ? undefined
-          : await beginBittorrent(running, { ...bittorrent, folder: options.data, onFault })
+          : await beginBittorrent(running, {
+              ...bittorrent,
+              folder: options.data,
+              onFault,
+              onNotice: (line) => warn('tracker', line)
+            })
       gateway.show(torrents?.metrics ?? [])
       if (torrents !== undefined) gateway.serveTracker(torrents.admin)
       let served: Awaited<ReturnType<HostedApplication['begin']>> | undefined
