@@ -95,6 +95,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
     contenders.push(
       await startNetwork('Halley, 1 node without a disk', '/dev/shm', 1, ['--n', '1', '--r', '1', '--w', '1'])
     )
+  contenders.push(await startEcho(stack))
   if (isInstalled(OPENTRACKER))
     contenders.push(await startOpentracker(stack, await folderIn(tmpdir()), [few, small]))
   await setTimeout(SETTLE_MS)
@@ -143,6 +144,24 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
   await client.flood(kind, 100, 1)
   cases.push(...(await measure('`get_peers`, joined', [{ ...durable, kind, inFlight: 1_000 }])))
   return { rounds, seconds, cases, memory }
+}
+
+/** What Node.js takes to receive a packet and send an answer of the same size as a tracker's, without any work in between. */
+async function startEcho(stack: AsyncDisposableStack): Promise<Contender> {
+  const source = `
+    const socket = require('node:dgram').createSocket({ type: 'udp4', lookup: (at, _, done) => done(null, at, 4) })
+    socket.on('message', (request, { address, port }) => {
+      const answer = Buffer.allocUnsafe(${20 + 6 * WANTED_PEERS})
+      request.copy(answer, 0, 8, 16)
+      socket.send(answer, port, address)
+    })
+    socket.bind(0, '127.0.0.1', () => console.log('port', socket.address().port))`
+  const program = stack.adopt(
+    new Program(process.execPath, ['--input-type=commonjs', '--eval', source], { stderr: 'inherit' }),
+    async (one) => void (await one.stop('SIGKILL'))
+  )
+  const port = Number(/\d+$/.exec(await program.says('port'))?.[0])
+  return { system: 'Node.js, only an echo', port, pids: [program.child.pid as number], inFlight: 128 }
 }
 
 /** Debian's build serves only the torrents of its list. */
@@ -220,7 +239,7 @@ export function show({ rounds, seconds, cases, memory }: BittorrentResult): stri
     return rival === undefined ? '' : figure(rival.cpuUs.gateway / cpuUs.gateway)
   }
   return [
-    `The gateway answers announcements by UDP that ask for ${WANTED_PEERS} peers, and \`get_peers\` of the Mainline DHT. Each figure is the median of ${rounds} rounds of ${seconds} s. The client shares the cores and limits the rates, so the ratio compares answers per second of the tracker's CPU. opentracker keeps its peers only in memory.`,
+    `The gateway answers announcements by UDP that ask for ${WANTED_PEERS} peers, and \`get_peers\` of the Mainline DHT. Each figure is the median of ${rounds} rounds of ${seconds} s. The client shares the cores and limits the rates, so the ratio compares answers per second of the tracker's CPU. opentracker keeps its peers only in memory. The echo is a program that answers each packet without reading it, which is the least that any tracker can cost in Node.js.`,
     table(
       [
         '',
