@@ -1,9 +1,10 @@
 // What objects import from 'halley-dht/object' at run time: once for Node.js, and once as the source that a bundle gets instead.
 import type { Comet } from './comet.ts'
 import type { Caller } from './object.ts'
+import type { WorkflowComet } from './workflows/comet.ts'
 
-interface CometInClass extends Comet {
-  /** The caller of this event, as handlers get it. `onTimer`, `onAnswer`, `onMerge` and `selectReplicas` have none. */
+interface CometInClass extends Comet, WorkflowComet {
+  /** The caller of this event, as handlers get it. `onTimer`, `onAnswer`, `onMerge` and `selectReplicas` have none. In a workflow: who has started the run. */
   readonly caller: Caller
 }
 

@@ -21,3 +21,4 @@ export { count, type IndexDeclaration, indexes, type Query, type QueryPage, quer
 export type { Row, RowPage, RowRange, Rows } from './rows.ts'
 export { type ReadOptions, readObject, scriptOf } from './source.ts'
 export type { Storable, Unstorable } from './storable.ts'
+export type { RunAccess } from './workflows/comet.ts'

@@ -1,4 +1,4 @@
-// Reads the file of an object, and returns its code as JavaScript, which is what nodes run. A file with imports, a class, Intl or
+// Reads the file of an object, and returns its code as JavaScript, which is what nodes run. A file with imports, a class, a workflow, Intl or
 // crypto.subtle is bundled. Any other keeps its text, with spaces in place of types, because pins and signatures are hashes of that text.
 import { stripTypeScriptTypes } from 'node:module'
 import { basename } from 'node:path'
@@ -28,7 +28,7 @@ export async function readObject(file: string | URL, options: ReadOptions = {}):
 }
 
 const MAY_NEED_BUNDLING =
-  /\b(?:import(?!\s+type\s*\{)|class)\b|\bexport\s*[{*]|Intl|subtle|toLocale|localeCompare/
+  /\b(?:import(?!\s+type\s*\{)|class|async)\b|\bexport\s*[{*]|Intl|subtle|toLocale|localeCompare/
 
 /**
  * The JavaScript of a file's text.

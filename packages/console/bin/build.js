@@ -45,7 +45,8 @@ const OF_LIBRARY = {
   NodeClasses: 'classes/classes.ts',
   objectOf: 'classes/classes.ts',
   Operators: 'auth/operators.ts',
-  orderedObjects: 'api/ordered.ts'
+  orderedObjects: 'api/ordered.ts',
+  workflowOf: 'classes/classes.ts'
 }
 
 const COMMON = {

@@ -153,6 +153,8 @@ export class FakeNode implements HalleyNode {
     watch: noClass,
     list: async () => []
   }
+  readonly workflow: HalleyNode['workflow'] = (name, id) => this.object(name, id) as never
+
   readonly object: HalleyNode['object'] = () => {
     throw new Error('a fake node has no classes')
   }

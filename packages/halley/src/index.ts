@@ -1,6 +1,7 @@
 // halley: the library. It assembles a node from the cores, and connects them to disk, network and sandbox. Start reading at api/api.ts.
 export type { Storable } from '@halley/aso'
 export type { Remote, Watched } from '@halley/aso/remote'
+export type { JournalEntry, Run, RunError, RunState, RunStatus } from '@halley/aso/run'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
 export type { GroupMember, GroupView } from '@halley/node'
@@ -95,3 +96,4 @@ export { objectOf } from './classes/object.ts'
 export type { ClassParts } from './classes/parts.ts'
 export { evaluate, evaluateJob } from './driver/adapters/evaluate.ts'
 export { GetCache as Recollections } from './driver/caches/get-cache.ts'
+export { workflowOf } from './workflows/handle.ts'

@@ -80,3 +80,4 @@ export {
 export { readResponse, toLegacyResponse, writeResponse } from './wire/response.ts'
 export { asStored, isCrowded, packedRetryAfter } from './wire/timer-retries.ts'
 export { Writer } from './wire/writer.ts'
+export * from './workflow.ts'

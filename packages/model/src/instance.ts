@@ -14,10 +14,11 @@ export interface ClassVersion {
 /**
  * - `call`: the payload names a method. The instance is created or upgraded first, in the same event
  * - `call-existing`: the same, but a call that would create the instance fails
+ * - `visit`: as `call`, for a visitor who starts the run of a workflow. A run tells visitors by this mode and `call-existing`
  * - `upgrade`: only upgrades the instance
  * - `remove`: deletes the instance without asking its onDelete
  */
-export const INSTANCE_MODES = ['call', 'call-existing', 'upgrade', 'remove'] as const
+export const INSTANCE_MODES = ['call', 'call-existing', 'upgrade', 'remove', 'visit'] as const
 
 /** Makes a request an event of an instance. The client's node adds it, so it is neither signed nor the same for all attempts. */
 export interface InstanceTerms extends ClassVersion {

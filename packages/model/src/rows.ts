@@ -88,7 +88,11 @@ export class RowTransaction {
   /** A value that the sandbox allows, but that cannot be stored. */
   #invalid: Failure | undefined
 
-  constructor(base: Attachments) {
+  readonly #maxBytes: number
+
+  /** @param maxBytes what the handler may read */
+  constructor(base: Attachments, maxBytes = READ_LIMITS.bytes) {
+    this.#maxBytes = maxBytes
     this.#base = base
     this.#changed = new ChangedAttachments(base)
   }
@@ -170,7 +174,7 @@ export class RowTransaction {
   }
 
   get #isOverLimit(): boolean {
-    return this.#read.rows > READ_LIMITS.rows || this.#read.bytes > READ_LIMITS.bytes
+    return this.#read.rows > READ_LIMITS.rows || this.#read.bytes > this.#maxBytes
   }
 }
 

@@ -45,6 +45,8 @@ export interface Invocation {
     | Mail['event']
   /** The `get` runs a method for a call. */
   readonly isCall?: true
+  /** The client has a page's token. Only a workflow can rely on this (model/src/instance.ts). */
+  readonly isVisitor?: true
   readonly caller: Caller
   /** The argument of a get or a delete, or what a class is to do in an upgrade. */
   readonly payload?: EncodedValue | undefined

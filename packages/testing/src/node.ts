@@ -20,7 +20,8 @@ import {
   type Logs,
   type NodeClasses,
   objectOf,
-  orderedObjects
+  orderedObjects,
+  workflowOf
 } from 'halley'
 import { awaited, testClasses } from './classes.ts'
 import type { Time } from './time.ts'
@@ -34,7 +35,7 @@ export type TestObjects = Pick<
 /** An application can use this in place of a HalleyNode. */
 export interface TestNode
   extends TestObjects,
-    Pick<HalleyNode, 'id' | 'coordinates' | 'ordered' | 'classes' | 'object'> {
+    Pick<HalleyNode, 'id' | 'coordinates' | 'ordered' | 'classes' | 'object' | 'workflow'> {
   /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
   readonly isReachable: boolean
   /**
@@ -45,7 +46,7 @@ export interface TestNode
   as(
     user: string | { readonly id: string },
     claims?: object
-  ): TestObjects & Pick<HalleyNode, 'object'> & { readonly ordered: TestObjects }
+  ): TestObjects & Pick<HalleyNode, 'object' | 'workflow'> & { readonly ordered: TestObjects }
   /**
    * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail with STOPPING. With `forGood` the disk is
    * lost, too, and the node never comes back.
@@ -150,12 +151,15 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   })
   const api = awaited(classes.api, time)
 
+  const sleep = (ms: number): Promise<void> => time.wait(() => false, simulation.now + ms)
+
   const node: TestNode = {
     id,
     ...methodsOf(clientOf(unmarked)),
     ordered: orderedWith('wait').api,
     classes: api,
     object: (name, instance, options) => objectOf(api, name, instance, options),
+    workflow: (name, run, options) => workflowOf(api, name, run, options, sleep),
     as: (user, claims) => {
       const name = typeof user === 'string' ? user : user.id
       const methodsIn = (inSpace: (key: Key) => Key) =>
@@ -166,6 +170,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       return {
         ...methodsIn(unmarked),
         ordered: methodsIn(orderedKey),
+        workflow: (of, run, options) => workflowOf(api, of, run, { ...options, ...acting }, sleep),
         object: (of, instance, options) => objectOf(api, of, instance, { ...options, ...acting })
       }
     },

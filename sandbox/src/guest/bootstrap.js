@@ -433,6 +433,16 @@
               }
         return new NativeProxy({ __proto__: null }, { __proto__: null, get })
       },
+      workflow(name, id) {
+        if (typeof name !== 'string' || typeof id !== 'string')
+          throw new Failure('comet.workflow() needs the name of a workflow, and an id, which is text')
+        const run = world.comet.send(name + '/' + id)
+        const waits = () => {
+          throw new Failure('a method cannot wait for a run; let the run call a method when it is done')
+        }
+        const start = (...args) => run.startAs(caller === undefined ? undefined : caller.user, ...args)
+        return { start, signal: run.signal, cancel: run.cancel, result: waits, run: waits, status: waits }
+      },
       webhook(to, options) {
         if (pure) impure('comet.webhook()')
         if (typeof to !== 'string')

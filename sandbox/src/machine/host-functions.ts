@@ -15,6 +15,7 @@ import { type Services, settled } from '../web/services.ts'
 import { HOST } from './bootstrap.ts'
 import { InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
+import { seedStream } from './preparation.ts'
 
 /** The cost of copying the operands out and the result in: about 5 µs, or twice that until V8 has optimised the code. */
 const CALL_STEPS = 2_500
@@ -52,7 +53,32 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
 
 function servicesOf(interpreter: Interpreter): Services {
   const charge = (steps: number) => spend(interpreter, Math.ceil(steps))
-  return { spend: charge, seed: () => seedOf(interpreter), formatters: new Formatters(charge) }
+  let turn: { readonly seed: string; draws: number } | undefined
+  return {
+    spend: charge,
+    seed: () => turn?.seed ?? seedOf(interpreter),
+    formatters: new Formatters(charge),
+    nextDraw: () => turn && ++turn.draws,
+    takeTurn: (seed, time) => {
+      // Turns do not nest, and give no clock to an event that has none.
+      if (turn !== undefined || interpreter.instance.host.clock === undefined) return null
+      turn = { seed, draws: 0 }
+      runJobsAt(interpreter, seed, time)
+      turn = undefined
+      return interpreter.instance.meters.steps.value
+    }
+  }
+}
+
+function runJobsAt(interpreter: Interpreter, seed: string, time: number): void {
+  const { instance, runtime, argumentsAt } = interpreter
+  const { host, native } = instance
+  const { clock } = host
+  seedStream(interpreter, { seed: hash('sha256', seed, 'buffer').readBigUInt64LE() })
+  // The jobs may have used either, so the event is not repeatable.
+  Object.assign(host, { clock: time, clockRead: true })
+  while (native.isJobPending(runtime) !== 0) native.runJobs(runtime, -1, argumentsAt)
+  host.clock = clock
 }
 
 /**

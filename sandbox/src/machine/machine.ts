@@ -5,6 +5,7 @@
 //   restore image → read object → read event → handler (and its promises) → collect → serialise → compare → reply
 //        └── with the state in it, if there is such an image ──┘
 import { steadyMs } from '@halley/clock'
+import { RUN_ROW_BYTES } from '@halley/model'
 
 import { Keeper } from '../cache/keeper.ts'
 import type { CacheReply, CacheRequest } from '../cache/kept-heap.ts'
@@ -392,6 +393,7 @@ export class Machine {
     const interpreter = this.#interpreter
     const strictness = { isStrict: program.isStrict, self }
     this.#journal = journal
+    if (program.isRun && limits.isDeployed) rows.maxBytes = RUN_ROW_BYTES.written
     host.rows = (operands) => rows.call(interpreter, meter, operands, strictness)
     host.journal = {
       log: (line) => journal.lines.push(interpreter.heap.textAt(line)!),

@@ -95,7 +95,10 @@ export class Preparation {
 }
 
 /** Seeds Math.random. */
-function seedStream({ instance, randomAt }: Interpreter, { seed }: Pick<MachineRequest, 'seed'>): void {
+export function seedStream(
+  { instance, randomAt }: Interpreter,
+  { seed }: Pick<MachineRequest, 'seed'>
+): void {
   instance.view.setBigUint64(randomAt, streamState(seed), true)
   markWritten(instance.memory, randomAt, 8)
 }

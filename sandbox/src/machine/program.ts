@@ -3,6 +3,7 @@
 //
 // Loading has budgets of its own, so it does not count for the handler. What it used is stored with the image and checked against the
 // limits of each invocation. So it does not matter which invocation loaded the code.
+import { isWorkflow } from '@halley/model'
 import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
@@ -40,6 +41,8 @@ export interface Program {
   readonly isStrict: boolean
   /** Only the events of a class fail on an unhandled rejection. Stored objects without one may rely on ignoring it. */
   readonly isClass: boolean
+  /** Whether it is a workflow. */
+  readonly isRun: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
   readonly used: {
@@ -80,7 +83,8 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   const used = { ...spent(floor, instance, budget), stack: images.resting - (meters.stackLow.value >>> 0) }
   disarm(instance)
   const described = describeProgram(interpreter, images, adopted, head, code)
-  return { number: next++, ...described, used, sourceBytes: Buffer.byteLength(code) }
+  const isRun = isWorkflow(code)
+  return { number: next++, ...described, isRun, used, sourceBytes: Buffer.byteLength(code) }
 }
 
 let next = 1

@@ -37,6 +37,8 @@ class RowError extends Error {
 /** The use of rows by one run of a handler. */
 export class RowAccess {
   isUsed = false
+  /** What the handler may write. */
+  maxBytes: number = ROW_LIMITS.writtenBytes
   readonly #channel: RowChannel | undefined
   #unsent: RowWrite[] = []
   #isFirst = true
@@ -130,9 +132,9 @@ export class RowAccess {
     if (size > ROW_LIMITS.rowBytes) throw tooLarge('the row', formatNumber(size))
     const written = this.#written
     const bytes = written.bytes + Buffer.byteLength(key) + size
-    if (written.rows === ROW_LIMITS.writtenRows || bytes > ROW_LIMITS.writtenBytes)
+    if (written.rows === ROW_LIMITS.writtenRows || bytes > this.maxBytes)
       throw new RowError(
-        `a handler may put or delete ${formatNumber(ROW_LIMITS.writtenRows)} rows, with ${formatNumber(ROW_LIMITS.writtenBytes)} bytes in all; leave the rest to another event`,
+        `a handler may put or delete ${formatNumber(ROW_LIMITS.writtenRows)} rows, with ${formatNumber(this.maxBytes)} bytes in all; leave the rest to another event`,
         'ROWS_EXCEEDED'
       )
     written.rows++

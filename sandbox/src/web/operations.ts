@@ -5,6 +5,7 @@
 import { hash } from 'node:crypto'
 import type { Value } from '../values/value.ts'
 import { intl } from './intl.ts'
+import { operateForRun } from './runs.ts'
 import { FAILURE_STEPS, type Services, settled } from './services.ts'
 import { subtle } from './subtle.ts'
 
@@ -90,9 +91,9 @@ export function operate([name, ...operands]: readonly Value[], services: Service
     case 'subtle':
       return settled(() => subtle(operands, services), services)
     case 'random':
-      return randomBytes(countOf(first), countOf(second), services)
+      return randomBytes(countOf(first), services.nextDraw() ?? countOf(second), services)
     default:
-      return null
+      return operateForRun(name, operands, services)
   }
 }
 

@@ -8,6 +8,10 @@ export interface Services {
   /** The event's seed. */
   seed(): string
   readonly formatters: Formatters
+  /** For a workflow: runs all pending promise jobs, with this seed and this time in place of the event's. Returns the steps that are left. */
+  takeTurn(seed: string, time: number): number | null
+  /** In a turn: counts its draws of random bytes. */
+  nextDraw(): number | undefined
 }
 
 /** For the exception of an invalid input, whose stack the host records. */

@@ -21,6 +21,7 @@ import { QUERY_ADAPTER } from '../classes/query-adapter.ts'
 import { mistakeAt, SourceError } from '../errors.ts'
 import { isTypeScript, packageOf } from '../files.ts'
 import { IN_BUNDLE } from '../global.ts'
+import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
 import { groupsIn } from './globals.ts'
 import { parseOutput } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
@@ -78,8 +79,14 @@ function textOf({ className, code, map }: Built, warnings: readonly BundleWarnin
 async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> {
   let className: string | undefined
   let limits = ''
+  let isWorkflow = false
   const setup = (bundler: PluginBuild) => {
-    generate(bundler, async () => {
+    const api = () => (isWorkflow ? IN_BUNDLE.replace('globalThis.comet', WORKFLOW_COMET) : IN_BUNDLE)
+    generate(bundler, api, async () => {
+      const workflow = await compileWorkflow(sources, bundler)
+      className = workflow?.name
+      isWorkflow = workflow !== undefined
+      if (workflow !== undefined) return workflow.entry
       const compiled = await compileClass(sources, bundler)
       className = compiled?.name
       limits = limitsLine(compiled?.limits ?? {})
@@ -113,12 +120,15 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   const text = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
   const { code, map } = await transform(text, {
     ...OUTPUT,
-    banner: limits + PRELUDES.flatMap(([sign, prelude]) => (text.includes(sign) ? prelude : [])).join(''),
+    banner:
+      (isWorkflow ? WORKFLOW_BANNER : limits) +
+      PRELUDES.flatMap(([sign, prelude]) => (text.includes(sign) ? prelude : [])).join(''),
     minifyWhitespace: true,
     treeShaking: true,
     sourcemap: 'external'
   })
-  return { className, code: code + globalsLine(groupsIn(program)), map }
+  const groups = groupsIn(program)
+  return { className, code: code + globalsLine(isWorkflow ? workflowGroups(groups) : groups), map }
 }
 
 /** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */
@@ -157,7 +167,7 @@ function fileName(source: string): string {
   return ownName(source) ?? source.replace(/^.*node_modules\//, '')
 }
 
-function generate(bundler: PluginBuild, entry: () => Promise<string>): void {
+function generate(bundler: PluginBuild, api: () => string, entry: () => Promise<string>): void {
   bundler.onResolve({ filter: /^halley:(entry|queries|adapter)$/ }, ({ path }) => ({
     path: path.slice('halley:'.length),
     namespace: GENERATED
@@ -170,7 +180,7 @@ function generate(bundler: PluginBuild, entry: () => Promise<string>): void {
   bundler.onLoad({ filter: /^adapter$/, namespace: GENERATED }, () => ({ contents: ADAPTER }))
   bundler.onLoad({ filter: /^queries$/, namespace: GENERATED }, () => ({ contents: QUERY_ADAPTER }))
   bundler.onLoad({ filter: /^halley-dht/, namespace: GENERATED }, () => ({
-    contents: IN_BUNDLE
+    contents: api()
   }))
 }
 

@@ -1,9 +1,10 @@
 // Decides whether a file becomes a bundle or keeps its text. It needs only the parser, so esbuild is not loaded for a file that stays.
 import type { Node, Statement } from '@babel/types'
+import { workflowIn } from '../workflows/compile.ts'
 import { LOCALE_METHODS } from './globals.ts'
 import { Module, walk } from './module.ts'
 
-/** Whether the file imports more than types, has a class as its default export, or uses globals that only bundles get. */
+/** Whether the file imports more than types, has a class or a workflow as its default export, or uses globals that only bundles get. */
 export function needsBundling(text: string, path: string): boolean {
   let module: Module
   try {
@@ -14,7 +15,7 @@ export function needsBundling(text: string, path: string): boolean {
   }
   return (
     module.statements.some((node) => importsValues(node) || needsGlobals(node)) ||
-    module.exported('default') !== undefined
+    (module.exported('default') ?? workflowIn(module)) !== undefined
   )
 }
 

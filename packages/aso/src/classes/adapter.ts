@@ -13,7 +13,8 @@
 // nodes of earlier releases.
 //
 // The methods in `static senders` take messages from the classes that it lists for them. Clients cannot call these. A class adds to the lists
-// of its base classes, and replaces their entry only for a method that it names.
+// of its base classes, and replaces their entry only for a method that it names. A run of a workflow calls a method through onGet, like a client,
+// and may also call those whose senders include its workflow.
 
 import { CONSTRUCTION } from './construction.ts'
 
@@ -70,6 +71,8 @@ export function adapt(Class, name, methods, fields) {
     return result instanceof Promise ? result.then((value) => shown(value, state)) : shown(result, state)
   }
 
+  const forRun = (method, { object }) => object && senders[method]?.some((one) => one === '*' || object.startsWith(one + '/')) && received[method]
+
   const object = {
     [Symbol.for('halley.prototype')]: own,
     [Symbol.for('halley.strict')]: true,
@@ -81,7 +84,7 @@ export function adapt(Class, name, methods, fields) {
       if (call.length === 0)
         return { name, ordered, methods: Object.keys(methods).map((name) => ({ name, parameters: methods[name][0] })) }
       const method = call[0]
-      const entry = typeof method === 'string' && methods[method]
+      const entry = typeof method === 'string' && (methods[method] ?? forRun(method, caller))
       if (!entry)
         refuse('METHOD_UNKNOWN', name + ' has no public method ' + String(method).slice(0, 64) + '; it has ' + (Object.keys(methods).join(', ') || 'none'))
       return run(this, method, entry, call.slice(1))

@@ -4,10 +4,15 @@
 // generic or conditional type, accepts every value: a check must never refuse what the compiler accepts.
 //
 // In the generated code, `a` is the array of arguments, and `v` a value under test. The functions that it calls are defined by adapter.ts.
-import type { ClassMethod, Node, TSEnumDeclaration, TSTypeElement, TSTypeReference } from '@babel/types'
+import type {
+  Function as FunctionNode,
+  Node,
+  TSEnumDeclaration,
+  TSTypeElement,
+  TSTypeReference
+} from '@babel/types'
 import { keyOf, type Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
-import type { Declared } from './fields.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
 /** The test that every value passes. */
@@ -42,7 +47,7 @@ export class ArgumentChecks {
    *
    *   [["seat: number"], 1, 1, (a) => { if (!(typeof a[0] === 'number')) return 0; }]
    */
-  entryOf(method: ClassMethod, { module, node }: Declared): string {
+  entryOf(method: FunctionNode, { module, node }: { readonly module: Module; readonly node: Node }): string {
     const scope = { module, generics: [...genericsOf(node), ...genericsOf(method)] }
     const parameters = method.params
       .filter((one) => one.type !== 'Identifier' || one.name !== 'this')

@@ -141,7 +141,8 @@ async function* resultsOf(
   const [name = '', id = '', method = ''] = call.params
   const query = readQuery(call)
   const args = argumentsOf(parseStrictJson(query.args ?? '[]', 'the parameter "args"'), query)
-  const results = classes.watch(name, id, method, args, { ...callerOptions(call, query), signal })
+  const options = { ...callerOptions(call, query), signal, ...(call.isVisitor() && { isVisitor: true }) }
+  const results = classes.watch(name, id, method, args, options)
   try {
     for await (const { value = null, revision, error } of results) {
       const body = { value: jsonWriterFor(call)(value), revision }

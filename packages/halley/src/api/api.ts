@@ -2,6 +2,7 @@
 
 import type { Storable } from '@halley/aso'
 import type { AnyClass, Remote } from '@halley/aso/remote'
+import type { AnyWorkflow, Run, Workflow } from '@halley/aso/run'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/node'
@@ -47,6 +48,11 @@ export interface HalleyNode {
    * @param options for each call. An `idempotencyKey` names one call, so use such an object only once
    */
   object<T = AnyClass>(name: string, id: string, options?: CallOptions): Remote<T>
+  /**
+   * A run of a [workflow](../build/workflows.md), as in `await node.workflow<typeof fulfil>('fulfil', 'order-7').start(7)`. This sends nothing yet.
+   * @param options for each call. Its `signal` also ends `result` and `watch`
+   */
+  workflow<W extends Workflow = AnyWorkflow>(name: string, id: string, options?: CallOptions): Run<W>
   /**
    * Stores an object. With `code` it is active: `code` is an ES module whose default export holds its state and
    * handlers, and `value`, if given, sets properties of the state. Without `code`, `value` is stored as it is.

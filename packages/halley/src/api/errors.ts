@@ -69,6 +69,57 @@ export const LIBRARY_ERRORS = {
     advice: 'The message is that of the error. `halley logs CLASS/ID` shows where it was thrown.',
     retry: false
   },
+  RUN_UNKNOWN: {
+    means: 'the workflow has no run with this id: it was never started, or has expired',
+    advice: 'Check the id, and start the run before you signal it.',
+    retry: false
+  },
+  RUN_FORBIDDEN: {
+    means: 'the workflow does not let this caller start, signal, follow or cancel the run',
+    advice: 'Export a function [`allow`](../build/workflows.md#who-may-do-what) from the workflow.',
+    retry: false
+  },
+  RUN_ENDED: {
+    means: 'the run has completed or was cancelled, and takes no signals',
+    advice: 'Its status has the result.',
+    retry: false
+  },
+  RUN_CANCELLED: {
+    means: 'the run was cancelled. Its current `await` throws this, and its result rejects with it',
+    advice: 'The message has the reason.',
+    retry: false
+  },
+  RUN_NOT_FAILED: {
+    means: 'only a run that has failed can be resumed',
+    advice: 'Its status says what it is waiting for.',
+    retry: false
+  },
+  WORKFLOW_THREW: {
+    means:
+      'a workflow threw an error without a `code`, so its run has failed; an error that has one keeps it',
+    advice: 'Deploy fixed code and [resume](../build/workflows.md#when-a-run-fails) the run, or cancel it.',
+    retry: false
+  },
+  REPLAY_DIFFERS: {
+    means: 'the code does not begin the steps that the journal of the run has; nothing was sent',
+    advice: 'Deploy code that repeats those steps and resume the run, or cancel it.',
+    retry: false
+  },
+  JOURNAL_FULL: {
+    means: 'the journal of a run has reached its limit, so the run has failed',
+    advice: 'Let a long loop call [`comet.restart`](../build/workflows.md#runs-without-end).',
+    retry: false
+  },
+  SIGNALS_FULL: {
+    means: 'too many signals wait for the run to receive them',
+    advice: 'Send it again when the run has caught up.',
+    retry: false
+  },
+  STEPS_PENDING: {
+    means: 'a run waits for too many steps at once, or too many runs wait for one',
+    advice: 'Begin the steps in portions, and await each portion.',
+    retry: false
+  },
   CODE_TOO_LARGE: {
     means: 'the code of the object is larger than the limit; details: used, allowed (bytes)',
     advice:

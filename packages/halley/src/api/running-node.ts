@@ -1,6 +1,7 @@
 // The object that `createNode` returns. It implements the library's public interface (HalleyNode, api.ts) by delegating to the parts that
 // assemble-node.ts has built: the client for requests, and the driver, network and storage for status and operators' commands.
 import type { Remote } from '@halley/aso/remote'
+import type { Run, Workflow } from '@halley/aso/run'
 import { steadyMs, wallMs } from '@halley/clock'
 import {
   type Coordinate,
@@ -31,6 +32,7 @@ import type { Counters } from '../driver/counters.ts'
 import type { Health } from '../health/health.ts'
 import type { Timing } from '../health/timings.ts'
 import { programsView, versionOf } from '../health/versions.ts'
+import { workflowOf } from '../workflows/handle.ts'
 import type {
   Compacted,
   HalleyNode,
@@ -105,6 +107,10 @@ export class RunningNode implements HalleyNode {
 
   object<T>(name: string, id: string, options?: CallOptions): Remote<T> {
     return objectOf(this.classes, name, id, options)
+  }
+
+  workflow<W extends Workflow>(name: string, id: string, options?: CallOptions): Run<W> {
+    return workflowOf(this.classes, name, id, options)
   }
 
   addresses(): string[] {

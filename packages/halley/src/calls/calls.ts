@@ -52,7 +52,7 @@ export class Calls {
     // The caller may change the arguments while the call waits for the catalog.
     const payload = this.#payloadOf(method, args, options)
     const key = checked(() => instanceKey(name, id))
-    const { client, terms } = this.#route(name, key, await this.#catalog.find(name))
+    const { client, terms, isWorkflow } = this.#route(name, key, await this.#catalog.find(name))
     const call = (mode: InstanceTerms['mode']): Promise<CallResult> =>
       client.call(key, { payload, instance: { version: terms.version, hash: terms.hash, mode } }, options)
     try {
@@ -66,7 +66,7 @@ export class Calls {
           error,
           jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`
         )
-        return call('call')
+        return call(isWorkflow ? 'visit' : 'call')
       })
     } catch (error) {
       throw error instanceof HalleyError ? methodError(error, method) : error
@@ -113,7 +113,7 @@ export class Calls {
   async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Change> {
     for (;;) {
       const key = checked(() => instanceKey(name, id))
-      const { client, terms } = this.#route(name, key, await this.#catalog.find(name))
+      const { client, terms, isWorkflow } = this.#route(name, key, await this.#catalog.find(name))
       const outdated = new AbortController()
       const check = (): void => {
         const record = this.#catalog.records.get(name)
@@ -123,7 +123,8 @@ export class Calls {
       const signal = AbortSignal.any([outdated.signal, ...(options?.signal ? [options.signal] : [])])
       try {
         check()
-        yield* client.watch(key, { ...options, payload, signal }, { ...terms, mode: 'call' })
+        const mode = isWorkflow && options.isVisitor ? 'visit' : 'call'
+        yield* client.watch(key, { ...options, payload, signal }, { ...terms, mode })
       } finally {
         unfollow()
       }
@@ -152,7 +153,11 @@ export class Calls {
   /** The client for the class's kind of object, and the version that the instance should have. */
   #route(name: string, key: string, found: ClassRecord | undefined) {
     const record = usable(name, found, this.#catalog.records)
-    return { client: clientOf(this.#parts, record), terms: targetOf(record, key) }
+    return {
+      client: clientOf(this.#parts, record),
+      terms: targetOf(record, key),
+      isWorkflow: record.isWorkflow
+    }
   }
 
   #chargeCreation({ code, message }: HalleyError, source: Source | string): void {

@@ -51,7 +51,7 @@ export interface Classes {
     id: string,
     method: string,
     args?: readonly (Value | undefined)[],
-    options?: Omit<WatchOptions, 'payload' | 'pin'>
+    options?: Omit<WatchOptions, 'payload' | 'pin'> & Pick<CallOptions, 'isVisitor'>
   ): AsyncGenerator<Watched<Value> & Pick<CallResult, 'revision'>, void, void>
 }
 
@@ -144,6 +144,8 @@ export interface ClassView {
   readonly name: string
   /** Whether its instances are ordered objects. */
   readonly ordered: boolean
+  /** It is a [workflow](../build/workflows.md), and its instances are runs. */
+  readonly isWorkflow?: true
   /** The last ten, and earlier ones that may have instances. The latest comes last. */
   readonly versions: readonly VersionView[]
   /** The share of the instances that get the latest version. */

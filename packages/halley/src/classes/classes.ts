@@ -10,6 +10,7 @@ import {
   decodeValue,
   encodeValue,
   FORMS,
+  isWorkflow,
   parseClassName,
   parseIndexDefinitions,
   sha256
@@ -145,7 +146,9 @@ export class NodeClasses {
 
   async #tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade> {
     const { before, after } = await this.#plan(name, { ...options, dryRun: true })
-    return takesCalls(before) ? tryUpgrade(this.#parts, this.sources, name, after, options) : NOTHING_TRIED
+    return takesCalls(before) && !before.isWorkflow
+      ? tryUpgrade(this.#parts, this.sources, name, after, options)
+      : NOTHING_TRIED
   }
 
   /** Checks a deploy before anything is stored, so that one that is refused leaves no source behind. */
@@ -188,6 +191,7 @@ export class NodeClasses {
     if (typeof source !== 'string' || !source.isWellFormed())
       throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
     this.#checkSize(Buffer.byteLength(source))
+    if (isWorkflow(source)) this.#checkWorkflows()
     const { self, wall, evaluate, isPrivate } = this.#parts
     const outcome = await evaluate({
       ...(isPrivate && { isDeployed: true }),
@@ -204,11 +208,20 @@ export class NodeClasses {
         'only an ordered class can have indexes, and this one is always-writable'
       )
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
-    if (typeof ordered === 'boolean' && Array.isArray(methods)) return { ordered, methods, ...indexed }
+    if (typeof ordered === 'boolean' && Array.isArray(methods))
+      return { ordered, methods, ...indexed, ...(isWorkflow(source) && { isWorkflow: true }) }
     throw new HalleyError(
       'CODE_INVALID',
       'this is not the code of a class. Write "export default class", and read the file with readObject or deploy it with "halley deploy"'
     )
+  }
+
+  #checkWorkflows(): void {
+    const { isPrivate, readByAll } = this.#parts
+    if (!isPrivate)
+      throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
+    if ((readByAll?.() ?? Infinity) < FORMS.workflows)
+      throw new HalleyError('CODE_INVALID', 'workflows cannot be deployed until all nodes run this version')
   }
 
   #checkSize(used: number): void {
@@ -315,7 +328,7 @@ export class NodeClasses {
         return {
           id: key.slice(name.length + 1),
           version,
-          isOutdated: version < targetOf(record, key).version
+          isOutdated: !record.isWorkflow && version < targetOf(record, key).version
         }
       })
       yield { instances, objects, silent, next }

@@ -41,7 +41,8 @@ interface Progress {
 export const MAX_REPORTED_FAILURES = 20
 
 /** What the code of a class says about itself. */
-export type Description = Pick<ClassView, 'ordered' | 'methods' | 'queries'> & Pick<VersionView, 'indexes'>
+export type Description = Pick<ClassView, 'ordered' | 'isWorkflow' | 'methods' | 'queries'> &
+  Pick<VersionView, 'indexes'>
 
 /** Versions that stay available for a rollback, although no instance has them. */
 const KEPT_VERSIONS = 10
@@ -119,13 +120,13 @@ export function versionReader({
 /** The record after a deploy. @throws HalleyError CODE_INVALID, REQUEST_INVALID */
 export function deployed(
   before: ClassRecord | undefined,
-  { ordered, methods, queries, indexes }: Description,
+  { ordered, isWorkflow, methods, queries, indexes }: Description,
   { hash, deployedAt }: Omit<VersionView, 'version'>,
   percent: number
 ): ClassRecord {
   const version = before === undefined ? 1 : latestOf(before).version + 1
   const added = { version, hash, deployedAt, ...(indexes && { indexes }) }
-  const described = { ordered, methods, ...(queries && { queries }) }
+  const described = { ordered, methods, ...(isWorkflow && { isWorkflow }), ...(queries && { queries }) }
   if (before === undefined || before.state === 'removed')
     return {
       ...described,
@@ -137,6 +138,11 @@ export function deployed(
     }
   if (before.state === 'removing')
     throw new HalleyError('REQUEST_INVALID', 'the class is being removed; deploy it when it is gone')
+  if (before.isWorkflow !== isWorkflow)
+    throw new HalleyError(
+      'CODE_INVALID',
+      `this is the name of a ${isWorkflow ? 'class' : 'workflow'}; deploy the ${isWorkflow ? 'workflow' : 'class'} under another name`
+    )
   if (before.ordered !== ordered) {
     const message = `the instances of this class are ${before.ordered ? 'ordered' : 'always-writable'}, and cannot change their kind. Add "static ordered = ${before.ordered}" to the class, or deploy it under another name`
     throw new HalleyError('CODE_INVALID', message)
@@ -179,7 +185,10 @@ export function imported(
   if (other.state === 'removed' || other.state === 'removing') return own
   if (own === undefined) return other
   const wasRemoved = own.state === 'removed'
-  if (own.state === 'removing' || (!wasRemoved && own.ordered !== other.ordered)) {
+  if (
+    own.state === 'removing' ||
+    (!wasRemoved && (own.ordered !== other.ordered || own.isWorkflow !== other.isWorkflow))
+  ) {
     const why = own.state === 'removing' ? 'is being removed' : 'is of the other kind here'
     throw new HalleyError('CONFLICT', `the class ${name} ${why}; import it when it is gone`)
   }
@@ -266,6 +275,7 @@ export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassVie
   const stalled = stallOf(record) ?? stallOf(record, own)
   return {
     ...{ name, ordered, methods, versions, percent, stable },
+    ...(record.isWorkflow && { isWorkflow: true }),
     ...(queries && { queries }),
     state: state === 'removed' ? 'removing' : state,
     ...(stalled !== undefined && { stalled })

@@ -200,7 +200,9 @@ export class Sweeps {
       codes = []
     }: ScannedPage['objects'][number]): Promise<void> => {
       const version = versionOf(codeHashes) ?? 0
-      if (takesCalls(record) && version >= targetOf(record, key).version) return void inUse.add(version)
+      // A run keeps its code, so the sweep only notes which versions are still needed.
+      const isKept = record.isWorkflow ? version > 0 : version >= targetOf(record, key).version
+      if (takesCalls(record) && isKept) return void inUse.add(version)
       try {
         await this.#overtake(name, record, codes)
         const failure = await visit(this.#parts, name, record, key)

@@ -230,7 +230,7 @@ function asCall({
 }: GetRequest): CallRequest | undefined {
   if (payload === undefined || instance === undefined || (pin ?? source ?? watching) !== undefined)
     return undefined
-  if (instance.mode !== 'call' && instance.mode !== 'call-existing') return undefined
+  if (instance.mode === 'upgrade' || instance.mode === 'remove') return undefined
   return alone ? { op: 'call', key, payload, instance, alone } : { op: 'call', key, payload, instance }
 }
 

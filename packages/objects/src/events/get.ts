@@ -43,7 +43,9 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
   const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
   const next = withOnGet[outcomes.length]
   if (next?.code !== undefined) {
-    const [{ state }, { payload }] = [next, request]
+    const [{ state }, { payload, instance }] = [next, request]
+    if (instance?.mode === 'visit' || instance?.mode === 'call-existing')
+      return invoke(ctx, next.code, 'get', { state, payload, isVisitor: true })
     return invoke(ctx, next.code, 'get', payload === undefined ? { state } : { state, payload })
   }
 

@@ -28,6 +28,7 @@ import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
 import { getStep } from './get.ts'
 import { mergeStep, storeMergedStep } from './merge.ts'
+import { keepsCode, stateWith } from './runs.ts'
 import { firstTimers, upgradedTimers } from './timers.ts'
 
 type Context = EventContext<GetOrCall>
@@ -86,14 +87,14 @@ function createStep(ctx: Context, terms: InstanceTerms): Step {
   if (created === undefined) return invoke(ctx, code, 'put', {})
   if (!created.ok) return { do: 'fail', failure: created.failure }
   if (created.decision === 'refuse') return refused('onPut')
-  const { handlers, state, timers = [] } = created
+  const { handlers, timers = [] } = created
   const instance: Sibling = {
     dot: UNSTORED,
     kind: 'value',
     code: { ...code, handlers },
     // Unlike a single object, an instance does not get the default timer `tick`.
     ...firstTimers({ handlers, timers }, [], timerContext),
-    state,
+    state: stateWith(created, terms),
     born: newIncarnation(ctx),
     owner: caller.id,
     writtenAt: now
@@ -112,7 +113,7 @@ function upgradeStep<C extends EventContext>(
   isRequired = false
 ): Step {
   const { live } = ctx
-  const older = live.filter((version) => isOlder(version, terms))
+  const older = live.filter((version) => isOlder(version, terms) && !keepsCode(version, ctx.request))
   if (older.length === 0) return event(ctx)
   const made = new Map<Sibling, readonly Dot[]>()
   const after = [...live]
@@ -138,7 +139,7 @@ function upgradedVersion(
   outcome: Succeeded,
   terms: ClassVersion
 ): Sibling {
-  const { handlers, state } = outcome
+  const [{ handlers }, state] = [outcome, stateWith(outcome, terms)]
   // Pretend that the former code had an onTimer, so that the upgrade does not add the default timer `tick`.
   const former = {
     timers,

@@ -10,11 +10,13 @@ import {
   EVENT_SENDS,
   type Failure,
   type GetOrCall,
+  hasRunHandlers,
   isOrdered,
   type Mail,
   ModelError,
   mayUse,
   parseStub,
+  RUN_CALL,
   SEND_ALLOWANCE,
   SEND_BYTES,
   type Send,
@@ -24,12 +26,14 @@ import { ownEdit } from '../edits.ts'
 import type { Invocation, Outcome } from '../invocation.ts'
 import { type EventContext, handles, invoke, type Step } from '../step.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
+import { callOf } from './runs.ts'
 
 export function mailOf(request: TurnRequest): Mail | undefined {
   return request.op === 'get' ? request.mail : undefined
 }
 
-export function mailStep(ctx: EventContext<GetOrCall>, { event, argument, born }: Mail): Step {
+export function mailStep(ctx: EventContext<GetOrCall>, mail: Mail): Step {
+  const { event, argument, born } = mail
   const { live, outcomes, quorum, request } = ctx
   const [version] = live
   const [outcome] = outcomes
@@ -37,8 +41,9 @@ export function mailStep(ctx: EventContext<GetOrCall>, { event, argument, born }
   // The instances of a removed class are about to be deleted.
   if (event === 'message' && request.instance === undefined && parseStub(version?.code?.source) !== undefined)
     return { do: 'fail', failure: noReceiver(bareKey(request.key), false) }
-  const hasHandler =
-    version?.code !== undefined && handles(version, event === 'message' ? 'onMessage' : 'onAnswer')
+  const call = request.instance === undefined ? undefined : callOf(mail)
+  const handler = call !== undefined ? 'onGet' : event === 'message' ? 'onMessage' : 'onAnswer'
+  const hasHandler = version?.code !== undefined && handles(version, handler)
   // The version that sent it had an onAnswer, so the answer waits for a deploy like one on which onAnswer throws.
   if (
     event === 'answer' &&
@@ -51,6 +56,8 @@ export function mailStep(ctx: EventContext<GetOrCall>, { event, argument, born }
   if (event === 'answer' && (!hasHandler || version.born !== born))
     return { do: 'commit', edits: [], quorum, answer: ({ context }) => ({ context }) }
   if (!hasHandler) return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
+  if (outcome === undefined && call !== undefined)
+    return invoke(ctx, version.code, 'get', { state: version.state, payload: call, isCall: true })
   if (outcome === undefined)
     return invoke(ctx, version.code, event, { state: version.state, incoming: argument })
   const value = event === 'message' ? outcome.reply : undefined
@@ -99,12 +106,20 @@ export function checkSends(
   const forbidden = outcome.sends.find(
     ({ kind, to }) => kind === 'webhook' && !mayUse(destinations, to, sender)
   )
+  const isRun = sender !== undefined && hasRunHandlers(outcome.handlers)
+  if (!isRun && outcome.sends.some(({ method }) => method.startsWith(RUN_CALL)))
+    return { ok: false, failure: ONLY_RUNS, usage: outcome.usage }
   const failure = !isOrdered(key)
     ? ONLY_ORDERED
     : forbidden === undefined
-      ? allowanceFailure(sendsOf([...outcomes, outcome]).length, allowanceOf(request))
+      ? allowanceFailure(sendsOf([...outcomes, outcome]).length, allowanceOf(request, isRun))
       : noDestination(forbidden.to, sender)
   return failure === undefined ? outcome : { ok: false, failure, usage: outcome.usage }
+}
+
+const ONLY_RUNS: Failure = {
+  code: 'SEND_INVALID',
+  message: `the method of a message cannot begin with "${RUN_CALL}"`
 }
 
 export const ONLY_ORDERED: Failure = {
@@ -138,17 +153,19 @@ export function sendingOf(
   const sends = sendsOf(edits.length === 0 && live.length === 0 ? [] : outcomes)
   if (sends.length === 0) return undefined
   const code = edits.at(-1)?.content?.code ?? live.at(-1)?.code
+  const isInstance = parseStub(last?.source) !== undefined
   return {
     sends,
-    isInstance: parseStub(last?.source) !== undefined,
+    isInstance,
     wantsAnswers: code?.handlers.includes('onAnswer') === true,
-    allowance: Math.floor(allowanceOf(request) / sends.length) - 1
+    allowance:
+      Math.floor(allowanceOf(request, isInstance && hasRunHandlers(code?.handlers)) / sends.length) - 1
   }
 }
 
-/** How many sends the event may still cause, directly or through further events. This ends loops of messages. */
-function allowanceOf(request: TurnRequest): number {
-  return mailOf(request)?.allowance ?? SEND_ALLOWANCE
+/** How many sends the event may still cause, directly or through further events. This ends loops of messages. A run is bounded by its journal instead. */
+function allowanceOf(request: TurnRequest, isRun: boolean): number {
+  return (isRun ? undefined : mailOf(request)?.allowance) ?? SEND_ALLOWANCE
 }
 
 function sendsOf(outcomes: readonly Outcome[]): Send[] {

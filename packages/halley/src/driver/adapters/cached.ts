@@ -1,6 +1,6 @@
 // Decides which invocations run on a heap that their object keeps for `comet.cached` (sandbox/src/cache). In all others, `comet.cached`
 // loads its value anew for each event.
-import { createPrng, isOrdered, LruMap } from '@halley/model'
+import { createPrng, isOrdered, isWorkflow, LruMap } from '@halley/model'
 import type { Invocation } from '@halley/objects'
 import type { Batch } from '@halley/sandbox'
 
@@ -32,7 +32,7 @@ export function cacheOf(
   { id, dropsCache }: { readonly id: string; readonly dropsCache?: (() => boolean) | undefined }
 ): Batch['cache'] {
   if (!isDeployed || !isOrdered(key) || !EVENTS.has(event)) return undefined
-  if (usesCache.peek(hash) === undefined) usesCache.set(hash, mentionsCache(source))
+  if (usesCache.peek(hash) === undefined) usesCache.set(hash, isWorkflow(source) || mentionsCache(source))
   if (!usesCache.peek(hash)) return undefined
   const isDropped = cacheStamp !== undefined && dropsCache?.() === true
   // The nodes of a test network share one sandbox.

@@ -12,6 +12,7 @@ import {
   decodeValue,
   FORMS,
   isPlainObject,
+  isWorkflow,
   loweredSandboxLimits,
   type Mutable,
   markUndefined,
@@ -19,6 +20,7 @@ import {
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
   RowTransaction,
+  RUN_ROW_BYTES,
   unmarkUndefined,
   type Value
 } from '@halley/model'
@@ -55,6 +57,7 @@ import type { Operators } from '../../auth/operators.ts'
 import { HeldLog } from '../../calls/held-log.ts'
 import { namedFailure } from '../../calls/method-names.ts'
 import { readByAll } from '../../health/versions.ts'
+import { evaluateRun } from '../../workflows/events.ts'
 import type { GetCache } from '../caches/get-cache.ts'
 import { type Counters, countInvocation } from '../counters.ts'
 import { cacheOf } from './cached.ts'
@@ -190,9 +193,10 @@ export function evaluateJob(
   node: NodeFacts
 ): JobOutcomes | Promise<JobOutcomes> {
   if ('chain' in asked) return resume(sandbox, asked, node).then((outcome) => [outcome])
-  return evaluateBatch(sandbox, batchOf(asked, behind ?? []), node) as unknown as
-    | JobOutcomes
-    | Promise<JobOutcomes>
+  const outcomes = isWorkflow(asked.source)
+    ? evaluateRun(asked, (one) => evaluateBatch(sandbox, [one], { ...node, recollections: undefined }))
+    : evaluateBatch(sandbox, batchOf(asked, behind ?? []), node)
+  return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
 }
 
 /**
@@ -221,7 +225,10 @@ export function evaluateBatch(
   let { state, local, attachments } = first
   let changed: ChangedAttachments | undefined
   const openRows = (index: number) => (): RowTransaction => {
-    transactions[index] = new RowTransaction(changed ?? (attachments as Attachments))
+    transactions[index] = new RowTransaction(
+      changed ?? (attachments as Attachments),
+      first.isDeployed && isWorkflow(first.source) ? RUN_ROW_BYTES.read : undefined
+    )
     return transactions[index]
   }
   const take = (found: StoredOutcome, index: number): boolean => {

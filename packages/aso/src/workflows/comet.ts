@@ -1,0 +1,52 @@
+// The part of `comet` that concerns workflows (docs/build/workflows.md), and the type of a workflow's export `allow`.
+import type { Duration } from '../comet.ts'
+import type { Caller } from '../object.ts'
+import type { AnyClass, Remote } from '../remote.ts'
+import type { AnyWorkflow, RunCommands, Workflow } from './run.ts'
+
+/** All but `workflow` exist only in a workflow. */
+export interface WorkflowComet {
+  /**
+   * A run of a workflow. A method can `start`, `signal` and `cancel` it: these are messages, which commit with the call, and return nothing.
+   * A workflow can await all of its commands.
+   */
+  workflow<W extends Workflow = AnyWorkflow>(name: string, id: string): RunCommands<W>
+  /** An instance of an ordered class. Each call of a method is a step, and takes effect exactly once. */
+  object<T = AnyClass>(name: string, id: string): Called<Remote<T>>
+  /** Waits for a time such as `3d`, or until a date. */
+  sleep(time: Duration | Date): Promise<void>
+  /** The value of the oldest signal of this name. If none has come, it waits for one. */
+  receive<T = unknown>(name: string): Promise<T>
+  /** The same, but undefined if no signal comes in time. */
+  receive<T = unknown>(name: string, options: { readonly timeout?: Duration }): Promise<T | undefined>
+  /** Sets the `progress` in the run's status. */
+  progress(value: unknown): void
+  /** Begins the function again with these arguments, an empty journal and the latest code: `return comet.restart(n + 1)`. */
+  restart(...args: unknown[]): Promise<never>
+  /** The id under which the run was started. */
+  readonly runId: string
+}
+
+/** A run cannot watch. */
+type Called<T> = {
+  readonly [Name in keyof T]: T[Name] extends (...args: infer Args) => infer Result
+    ? (...args: Args) => Result
+    : never
+}
+
+type Client = Pick<Caller, 'user' | 'claims' | 'address' | 'object'>
+
+/** What a workflow's `allow` is asked. */
+export interface RunAccess {
+  readonly action: 'start' | 'signal' | 'follow' | 'cancel'
+  readonly caller: Client
+  /** Of the run. */
+  readonly id: string
+  /** Who has started the run. Absent if nobody has. */
+  readonly starter?: Client
+  /** Of a start. */
+  readonly args?: readonly unknown[]
+  /** Of a signal: its name and its value. */
+  readonly signal?: string
+  readonly value?: unknown
+}

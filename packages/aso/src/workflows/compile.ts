@@ -1,0 +1,84 @@
+// Compiles a workflow, a file whose default export is an async function. The sandbox makes an object of the function
+// (sandbox/src/guest/run.js), so the bundle only adds the checks of its arguments.
+import { basename } from 'node:path'
+import type { Function as FunctionNode, Node } from '@babel/types'
+import { WORKFLOW_LINE } from '@halley/model'
+import type { PluginBuild } from 'esbuild'
+import { type Module, nameOf } from '../bundle/module.ts'
+import type { Sources } from '../bundle/sources.ts'
+import { ArgumentChecks } from '../classes/arguments.ts'
+import { TypeNames } from '../classes/types.ts'
+
+const RUN = 'globalThis[Symbol.for("halley.run")]'
+
+/** A workflow has a `comet` of its own, whether it imports that or takes it as a global. */
+export const WORKFLOW_COMET = `${RUN}.comet`
+export const WORKFLOW_BANNER = `${WORKFLOW_LINE}var comet=${WORKFLOW_COMET};`
+
+/** Intl is missing, because its data differs between versions of Node.js, and a replay may run on any node. */
+export function workflowGroups(groups: readonly string[]): string[] {
+  return [
+    ...new Set([...groups.filter((group) => group !== 'intl'), 'events', 'execution', 'journal', 'run'])
+  ]
+}
+
+/** Undefined if the main file is not a workflow. @throws SourceError */
+export async function compileWorkflow(
+  sources: Sources,
+  bundler: PluginBuild
+): Promise<{ readonly name: string; readonly entry: string } | undefined> {
+  const module = await sources.module(sources.main)
+  const node = workflowIn(module)
+  if (node === undefined) return undefined
+  const names = new TypeNames()
+  await names.read(module, sources, bundler)
+  const checks = new ArgumentChecks(names)
+  const checked = checks.entryOf(node, { module, node })
+  const name = basename(module.path)
+    .replace(/(?<=.)\..*/, '')
+    .replace(/\s/g, '-')
+  const entry = `import * as exported from 'halley:main'
+    import { isRecord, isTable, toDate, uncounted } from 'halley:adapter'
+    ${checks.functions.join('\n')}
+    export default ${RUN}.define(exported.default, ${JSON.stringify(name)}, ${checked}, exported)`
+  return { name, entry }
+}
+
+/** The default export, if it is an async function of this file. */
+export function workflowIn(module: Module): FunctionNode | undefined {
+  for (const node of module.statements) {
+    if (node.type === 'ExportDefaultDeclaration' && node.declaration.type !== 'TSDeclareFunction')
+      return asyncFunctionOf(module, node.declaration)
+    if (node.type !== 'ExportNamedDeclaration' || node.source) continue
+    const specifier = node.specifiers.find(({ exported }) => nameOf(exported) === 'default')
+    if (specifier?.type === 'ExportSpecifier') return asyncFunctionOf(module, specifier.local)
+  }
+  return undefined
+}
+
+function asyncFunctionOf(module: Module, node: Node | null | undefined): FunctionNode | undefined {
+  switch (node?.type) {
+    case 'FunctionDeclaration':
+    case 'FunctionExpression':
+    case 'ArrowFunctionExpression':
+      return node.async && !node.generator ? node : undefined
+    case 'TSAsExpression':
+    case 'TSSatisfiesExpression':
+      return asyncFunctionOf(module, node.expression)
+    case 'Identifier': {
+      const declared = module.declarations
+        .flatMap((one): Node[] => (one.type === 'VariableDeclaration' ? one.declarations : [one]))
+        .find(
+          (one) =>
+            one.type !== 'TSDeclareFunction' &&
+            'id' in one &&
+            one.id?.type === 'Identifier' &&
+            one.id.name === node.name
+        )
+      const value = declared?.type === 'VariableDeclarator' ? declared.init : declared
+      return value?.type === 'Identifier' ? undefined : asyncFunctionOf(module, value)
+    }
+    default:
+      return undefined
+  }
+}

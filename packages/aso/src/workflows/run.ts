@@ -1,0 +1,235 @@
+// A run of a workflow as its clients see it. It is a thin layer over the methods of the run's instance (sandbox/src/guest/run.js). The
+// library, the test network and the client share this file, so it runs in browsers, too.
+import type { Remote, Watched } from '../remote.ts'
+
+// biome-ignore lint/suspicious/noExplicitAny: stands for any async function
+export type Workflow = (...args: any[]) => Promise<unknown>
+
+/** A workflow whose type is not given. */
+export type AnyWorkflow = (...args: unknown[]) => Promise<unknown>
+
+export const RUN_STATES = ['running', 'waiting', 'completed', 'failed', 'cancelled'] as const
+
+/** `running`: a call or a request is in flight. `waiting`: only for time, a signal or another run. */
+export type RunState = (typeof RUN_STATES)[number]
+
+export interface RunError {
+  /** That of what the function threw, if it is written in capitals, or else WORKFLOW_THREW. */
+  readonly code: string
+  readonly message: string
+  /** The place in the author's files. Visitors do not get it. */
+  readonly file?: string
+  readonly line?: number
+  readonly column?: number
+}
+
+/** The user, and the instance or run, that has caused something. */
+export interface RunCaller {
+  readonly user?: string
+  readonly object?: string
+}
+
+export interface RunStatus<Result = unknown, Progress = unknown> {
+  readonly state: RunState
+  /** What the run has last given to `comet.progress`. */
+  readonly progress?: Progress
+  /** Of a completed run. */
+  readonly result?: Result
+  /** Of a failed or cancelled run. */
+  readonly error?: RunError
+  /** Of a waiting run: up to eight of its steps. Visitors do not get them. */
+  readonly waitsFor?: readonly Pick<Step, 'kind' | 'name' | 'until'>[]
+  /** Who has started it. Visitors do not get that. */
+  readonly caller?: RunCaller
+  /** The version of the workflow whose code the run has. */
+  readonly version: number
+  /** How many steps it has begun. */
+  readonly steps: number
+  /** Milliseconds since 1970. */
+  readonly startedAt: number
+  readonly updatedAt: number
+  readonly endedAt?: number
+}
+
+/** Something that a run awaits. */
+export interface Step {
+  /** Counts the steps of the run, from 1. */
+  readonly step: number
+  readonly kind: 'call' | 'fetch' | 'sleep' | 'receive' | 'workflow' | (string & {})
+  /** Such as `order/7 total`, `POST https://pay.example/v1/charges`, or the name of a signal. */
+  readonly name: string
+  /** When a sleep ends, or a `receive` times out. */
+  readonly until?: number
+  /** Of its content, which a replay has to repeat. */
+  readonly digest: string
+}
+
+/** An input of a run, and what the function did when it saw that. */
+export interface JournalEntry {
+  readonly index: number
+  /** What the run's clock showed, in milliseconds since 1970. */
+  readonly at: number
+  readonly type: 'start' | 'outcome' | 'signal' | 'timer' | 'cancel'
+  /** Of an outcome: its step. */
+  readonly step?: number
+  /** Of a signal. */
+  readonly name?: string
+  /** The arguments of the start, the result of a call, the status and headers of a response, a signal's value, or why it was cancelled. */
+  readonly value?: unknown
+  /** Of a response. */
+  readonly body?: Uint8Array
+  /** Of an outcome: why the step has failed. */
+  readonly error?: Pick<RunError, 'code' | 'message'>
+  /** Further outcomes of this step follow, as of a streamed response. */
+  readonly more?: true
+  /** Of a start, a signal or a cancellation. */
+  readonly caller?: RunCaller
+  /** The size of the entry. */
+  readonly bytes: number
+  readonly began: readonly Step[]
+  /** The steps that ended without an outcome of their own: sleeps, waits for signals, and what was aborted or cancelled. */
+  readonly ended: readonly number[]
+  /** The function returned or threw. */
+  readonly isEnd?: true
+  /** The function has not seen the entry yet, or has failed on it. */
+  readonly isNew?: true
+}
+
+/** Give `next` and `offset` to get the next page. With an `offset`, that begins with more of the last entry's body. */
+export interface JournalPage {
+  readonly entries: readonly JournalEntry[]
+  readonly next?: number
+  readonly offset?: number
+}
+
+/** What methods and other runs can do with a run, as well as clients. */
+export interface RunCommands<W extends Workflow = AnyWorkflow> {
+  /** Starts the run, unless this id has one already. Its arguments are then ignored, and `isNew` is false. */
+  start(...args: Parameters<W>): Promise<{ readonly isNew: boolean }>
+  /** Waits until the run has ended. Rejects with its error if it has failed, or with RUN_CANCELLED. */
+  result(): Promise<Awaited<ReturnType<W>>>
+  /** `start`, and then `result`. */
+  run(...args: Parameters<W>): Promise<Awaited<ReturnType<W>>>
+  /** Gives a value to the run's `comet.receive(name)`. The signal waits until it is received. */
+  signal(name: string, value?: unknown): Promise<void>
+  status<Progress = unknown>(): Promise<RunStatus<Awaited<ReturnType<W>>, Progress>>
+  /** Makes the run's current `await` throw RUN_CANCELLED. A second call ends the run without waiting for its `finally` blocks. */
+  cancel(reason?: string): Promise<void>
+}
+
+export interface Run<W extends Workflow = AnyWorkflow> extends RunCommands<W> {
+  /** Yields the status at once, and then each different one, until the run has ended. It waits for a run that has not started yet. */
+  watch<Progress = unknown>(): AsyncGenerator<
+    Watched<RunStatus<Awaited<ReturnType<W>>, Progress>>,
+    void,
+    void
+  >
+  /** For operators: the whole journal. */
+  journal(): Promise<JournalEntry[]>
+  /** For operators: continues a failed run with the latest code. Rejects with REPLAY_DIFFERS if that does not repeat the run's steps. */
+  resume(): Promise<RunStatus<Awaited<ReturnType<W>>>>
+}
+
+/** The methods of a run's instance. */
+export interface RunMethods {
+  start(...args: unknown[]): { readonly isNew: boolean }
+  signal(name: string, value?: unknown): void
+  status(): RunStatus
+  cancel(reason?: string): void
+  journal(page?: Omit<JournalPage, 'entries'>): JournalPage
+  resume(): RunStatus
+}
+
+export interface RunParts {
+  /** Makes the error with which `result` rejects. */
+  error(error: RunError): Error
+  /** Default: by `setTimeout`. */
+  sleep?(ms: number): Promise<void>
+}
+
+/**
+ * How long an unknown run is waited for, in milliseconds. A method starts a run by a message, which arrives a moment after the method's
+ * caller has its answer.
+ */
+const PATIENCE = { command: 1_000, result: 10_000 }
+
+/** Errors of a watch that waiting does not cure. */
+const FINAL = /^(?:RUN_FORBIDDEN|RUN_UNKNOWN)$/
+
+export function runOf<W extends Workflow = AnyWorkflow>(
+  instance: Remote<RunMethods>,
+  parts: RunParts
+): Run<W> {
+  const { sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms)) } = parts
+
+  async function known<T>(call: () => Promise<T>, patienceMs = PATIENCE.command): Promise<T> {
+    for (let waited = 0, pause = 10; ; waited += pause, pause = Math.min(2 * pause, 500)) {
+      try {
+        return await call()
+      } catch (error) {
+        if ((error as { code?: unknown }).code !== 'RUN_UNKNOWN' || waited >= patienceMs) throw error
+      }
+      await sleep(pause)
+    }
+  }
+
+  async function* watch(): AsyncGenerator<Watched<RunStatus>, void, void> {
+    for await (const seen of instance.status.watch()) {
+      if (seen.error?.code === 'RUN_FORBIDDEN') throw seen.error
+      if (seen.error?.code === 'RUN_UNKNOWN' && seen.value === undefined) continue
+      yield seen
+      if (seen.error === undefined ? seen.value.endedAt !== undefined : FINAL.test(seen.error.code)) return
+    }
+  }
+
+  async function lastStatus(): Promise<RunStatus> {
+    for await (const { value, error } of instance.status.watch()) {
+      if (error !== undefined && FINAL.test(error.code)) throw error
+      if (value?.endedAt !== undefined) return value
+    }
+    throw parts.error({ code: 'ABORTED', message: 'the wait for the result of the run was ended' })
+  }
+
+  async function result(): Promise<unknown> {
+    const status = await known(lastStatus, PATIENCE.result)
+    if (status.error !== undefined) throw parts.error(status.error)
+    return status.result
+  }
+
+  async function journal(): Promise<JournalEntry[]> {
+    const entries: JournalEntry[] = []
+    for (let from: Omit<JournalPage, 'entries'> = {}; ; ) {
+      const { entries: found, ...next } = await instance.journal(from)
+      const [first, ...others] = found
+      const cut = from.offset !== undefined && first?.index === from.next ? entries.pop() : undefined
+      if (first !== undefined)
+        entries.push(cut === undefined ? first : { ...cut, body: joined(cut, first) }, ...others)
+      if (next.next === undefined) return entries
+      from = next
+    }
+  }
+
+  const run = {
+    start: (...args: unknown[]) => instance.start(...args),
+    result,
+    run: (...args: unknown[]) => instance.start(...args).then(result),
+    signal: async (name: string, value?: unknown) =>
+      void (await known(() => instance.signal(name, value ?? null))),
+    status: () => known(() => instance.status()),
+    cancel: async (reason?: string) => void (await known(() => instance.cancel(reason ?? ''))),
+    watch,
+    journal,
+    resume: () => instance.resume()
+  }
+  return run as Run<W>
+}
+
+function joined(
+  { body: first = new Uint8Array() }: JournalEntry,
+  { body: second = new Uint8Array() }: JournalEntry
+) {
+  const body = new Uint8Array(first.length + second.length)
+  body.set(first)
+  body.set(second, first.length)
+  return body
+}

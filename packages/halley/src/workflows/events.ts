@@ -1,0 +1,40 @@
+// Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same
+// event for ever. An event that fails through the author's code therefore runs once more, with the failure in its state, and records that the
+// run has failed (sandbox/src/guest/run.js).
+import { decodeValue, encodeValue, type Failure, PLAIN_VALUE_BYTES } from '@halley/model'
+import type { Invocation, Outcome, Waiting } from '@halley/objects'
+
+type Outcomes = (Outcome | Waiting)[]
+
+const OF_THE_CODE =
+  /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
+
+export function evaluateRun(
+  asked: Invocation,
+  evaluate: (invocation: Invocation) => Outcomes | Promise<Outcomes>
+): Outcomes | Promise<Outcomes> {
+  const caller = { ...asked.caller, isVisitor: asked.isVisitor }
+  const invocation = asked.isVisitor ? { ...asked, caller } : asked
+  const recorded = (outcomes: Outcomes): Outcomes | Promise<Outcomes> => {
+    const [outcome] = outcomes
+    const stopped = outcome?.ok === false ? stoppedBy(outcome.failure) : undefined
+    if (stopped === undefined || invocation.state === undefined) return outcomes
+    const fields = decodeValue(invocation.state, 'the state', PLAIN_VALUE_BYTES) as object
+    // A large progress must not leave the failure without room.
+    const room = invocation.state.length > PLAIN_VALUE_BYTES / 2 && { progress: undefined }
+    return evaluate({
+      ...invocation,
+      state: encodeValue({ ...fields, ...room, stopped }, 'the state', PLAIN_VALUE_BYTES)
+    })
+  }
+  const outcomes = evaluate(invocation)
+  return outcomes instanceof Promise ? outcomes.then(recorded) : recorded(outcomes)
+}
+
+function stoppedBy({ code, message, details = {} }: Failure): object | undefined {
+  const { thrown, file, line, column } = details
+  const isThrown = code === 'HANDLER_THREW' && thrown === 'RUN_FAILED'
+  if (!isThrown && !OF_THE_CODE.test(code)) return undefined
+  const own = message.replace(/^(?:on[A-Z]\w+|start(?:As)?|signal|cancel|resume|ended)\b/, 'the workflow')
+  return { code, message: own, isThrown, ...(file !== undefined && { file, line, column }) }
+}

@@ -1,0 +1,54 @@
+// The host's side of a workflow's execution (../guest/execution.js): digests of steps, and turns of the function, in which time and chance
+// come from the journal and not from the event.
+import { hash } from 'node:crypto'
+import { instanceKey, ModelError, parseDuration } from '@halley/model'
+import { encodedSize } from '../values/size.ts'
+import { isPlainObject, type Value } from '../values/value.ts'
+import type { Services } from './services.ts'
+
+/** Per byte of a value whose digest is taken. */
+const DIGEST_STEPS = 4
+
+export function operateForRun(
+  name: Value | undefined,
+  [first, second]: readonly Value[],
+  services: Services
+): Value {
+  const text = typeof first === 'string' ? first : ''
+  switch (name) {
+    case 'measure': {
+      const value = isPlainObject(first) ? (first.value ?? null) : null
+      const bytes = encodedSize(value)
+      services.spend(DIGEST_STEPS * bytes)
+      return { bytes, ...(second === true ? { copy: value } : { digest: digestOf(value) }) }
+    }
+    case 'continue':
+      return Number.isSafeInteger(second) ? services.takeTurn(text, second as number) : null
+    case 'duration':
+      return unlessInvalid(() => parseDuration(text))
+    case 'isInstance':
+      return typeof unlessInvalid(() => instanceKey(text, String(second))) === 'string'
+    default:
+      return null
+  }
+}
+
+function unlessInvalid(parse: () => Value): Value {
+  try {
+    return parse()
+  } catch (error) {
+    if (error instanceof ModelError) return { message: error.message }
+    throw error
+  }
+}
+
+/** Journals store it, so it must not depend on the interpreter's format, or change with a release. */
+function digestOf(value: Value): string {
+  const text = JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
+    const own = this[key]
+    if (own instanceof Uint8Array) return { $bytes: hash('sha256', own, 'base64') }
+    if (own instanceof Map || own instanceof Set) return { $items: [...own] }
+    return typeof own === 'bigint' ? { $bigint: own.toString(16) } : part
+  })
+  return hash('sha256', text, 'base64url').slice(0, 16)
+}
