@@ -43,10 +43,10 @@ const OF_LIBRARY = {
   HalleyError: 'api/errors.ts',
   Logs: 'api/logs.ts',
   NodeClasses: 'classes/classes.ts',
-  objectOf: 'classes/classes.ts',
+  objectOf: 'classes/object.ts',
   Operators: 'auth/operators.ts',
   orderedObjects: 'api/ordered.ts',
-  workflowOf: 'classes/classes.ts'
+  workflowOf: 'workflows/handle.ts'
 }
 
 const COMMON = {

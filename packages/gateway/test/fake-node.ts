@@ -153,7 +153,9 @@ export class FakeNode implements HalleyNode {
     watch: noClass,
     list: async () => []
   }
-  readonly workflow: HalleyNode['workflow'] = (name, id) => this.object(name, id) as never
+  readonly workflow: HalleyNode['workflow'] = () => {
+    throw new Error('a fake node has no workflows')
+  }
 
   readonly object: HalleyNode['object'] = () => {
     throw new Error('a fake node has no classes')

@@ -80,7 +80,15 @@ test('a run awaits calls, sleeps and signals, and three days pass in a moment', 
   const journal = await run.journal()
   assert.deepEqual(
     journal.flatMap(({ began }) => began.map(({ kind, name }) => `${kind} ${name}`.trim())),
-    ['call ledger/a add', 'call ledger/a add', 'call ledger/a refuse', 'sleep', 'receive go', 'receive never', 'call ledger/a echo']
+    [
+      'call ledger/a add',
+      'call ledger/a add',
+      'call ledger/a refuse',
+      'sleep',
+      'receive go',
+      'receive never',
+      'call ledger/a echo'
+    ]
   )
   await assert.rejects(run.signal('go'), { code: 'RUN_ENDED' })
 })
@@ -105,7 +113,10 @@ test('time and chance repeat in every replay, and log lines do not', async (t) =
 })
 
 test('a method starts and signals a run in its transaction', async (t) => {
-  const { node, network, run, ledger } = await start(t, "return [input, comet.caller, await comet.receive('go')]")
+  const { node, network, run, ledger } = await start(
+    t,
+    "return [input, comet.caller, await comet.receive('go')]"
+  )
   await assert.rejects(ledger.launch('none', true), { code: 'NO' })
   await node.as('ann').object<Ledger>('ledger', 'a').launch('one', false)
   await ledger.launch('one', false)
@@ -117,7 +128,10 @@ test('a method starts and signals a run in its transaction', async (t) => {
 })
 
 test('a run calls the methods whose senders name its workflow, and a class cannot pose as a run', async (t) => {
-  const { run, ledger } = await start(t, 'return [await ledger.secret(), await ledger.other().catch(({ code }) => code)]')
+  const { run, ledger } = await start(
+    t,
+    'return [await ledger.secret(), await ledger.other().catch(({ code }) => code)]'
+  )
   assert.deepEqual(await run.run(null), ['flow/one', 'METHOD_UNKNOWN'])
   await assert.rejects(ledger.forge(), { code: 'SEND_INVALID' })
 })
@@ -257,7 +271,12 @@ test('cancelling throws at the current await, and lets the run clean up', async 
     await assert.rejects(run.result(), { code: 'RUN_CANCELLED', message: /enough/ })
     assert.equal((await run.status()).state, 'cancelled')
   }
-  assert.deepEqual(await ledger.all(), ['cleaned signal', 'cleaned timer', 'cleaned failed', 'cleaned stubborn'])
+  assert.deepEqual(await ledger.all(), [
+    'cleaned signal',
+    'cleaned timer',
+    'cleaned failed',
+    'cleaned stubborn'
+  ])
 })
 
 test('bad code fails its own run with a clear error, and other runs continue', async (t) => {
@@ -275,7 +294,8 @@ test('bad code fails its own run with a clear error, and other runs continue', a
     '',
     { limits: { instructions: 5_000_000 } }
   )
-  const codes = 'INSTRUCTIONS_EXCEEDED PROMISE_PENDING STEPS_PENDING VALUE_INVALID VALUE_TOO_LARGE DURATION_INVALID IMPURE'
+  const codes =
+    'INSTRUCTIONS_EXCEEDED PROMISE_PENDING STEPS_PENDING VALUE_INVALID VALUE_TOO_LARGE DURATION_INVALID IMPURE'
   for (const code of codes.split(' ')) {
     await assert.rejects(node.workflow('flow', code).run(code), { code })
     assert.equal((await node.workflow('flow', code).status()).state, 'failed')
@@ -285,7 +305,11 @@ test('bad code fails its own run with a clear error, and other runs continue', a
 })
 
 test('a journal past its limit fails the run', async (t) => {
-  const { run } = await start(t, "const text = 'x'.repeat(64_000)\nfor (;;) await ledger.echo(text)", '', { cacheLoss: 0, nodes: 1, n: 1 })
+  const { run } = await start(t, "const text = 'x'.repeat(64_000)\nfor (;;) await ledger.echo(text)", '', {
+    cacheLoss: 0,
+    nodes: 1,
+    n: 1
+  })
   await assert.rejects(run.run(null), { code: 'JOURNAL_FULL', message: /comet\.restart/ })
 })
 
@@ -330,5 +354,8 @@ test('a watcher sees the progress until the end, and the run expires later', asy
 
 test('a class and a workflow cannot take each other’s name', async (t) => {
   const { node } = await start(t, '')
-  await assert.rejects(node.classes.deploy('flow', { code: LEDGER }), { code: 'CODE_INVALID', message: /name of a workflow/ })
+  await assert.rejects(node.classes.deploy('flow', { code: LEDGER }), {
+    code: 'CODE_INVALID',
+    message: /name of a workflow/
+  })
 })

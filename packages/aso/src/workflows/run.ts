@@ -143,6 +143,8 @@ export interface RunMethods {
 export interface RunParts {
   /** Makes the error with which `result` rejects. */
   error(error: RunError): Error
+  /** The one that ends the instance's watches. */
+  readonly signal?: AbortSignal | undefined
   /** Default: by `setTimeout`. */
   sleep?(ms: number): Promise<void>
 }
@@ -187,7 +189,8 @@ export function runOf<W extends Workflow = AnyWorkflow>(
       if (error !== undefined && FINAL.test(error.code)) throw error
       if (value?.endedAt !== undefined) return value
     }
-    throw parts.error({ code: 'ABORTED', message: 'the wait for the result of the run was ended' })
+    parts.signal?.throwIfAborted()
+    throw parts.error({ code: 'STOPPING', message: 'the node or the client was closed before the run ended' })
   }
 
   async function result(): Promise<unknown> {

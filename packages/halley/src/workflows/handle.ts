@@ -20,6 +20,7 @@ export function workflowOf<W extends Workflow = AnyWorkflow>(
 ): Run<W> {
   return runOf(objectOf<RunMethods>(classes, name, id, options), {
     error: ({ code, message, ...place }) => new HalleyError(code, message, place),
+    signal: options?.signal,
     ...(sleep && { sleep })
   })
 }

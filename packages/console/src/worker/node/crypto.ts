@@ -47,6 +47,10 @@ export function randomBytes(count: number): Buffer {
   return Buffer.from(globalThis.crypto.getRandomValues(new Uint8Array(count)))
 }
 
+export function randomUUID(): string {
+  return globalThis.crypto.randomUUID()
+}
+
 /** Operators sign code with the command line, because a page must not have their keys. */
 function refuse(): never {
   throw new Error('the console has no private keys')
