@@ -10,7 +10,7 @@ import type { ExportedRows, ExportedVersion, ExportPage } from '../backup/format
 import type { ExportedSend } from '../backup/outbox.ts'
 import type { ListedRows, RowsOptions } from '../backup/rows.ts'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
-import type { CallOptions, Classes } from '../classes/api.ts'
+import type { CallOptions, Classes, RunOptions } from '../classes/api.ts'
 import type { RepairReport } from '../driver/adapters/operator-requests.ts'
 import type { Timing } from '../health/timings.ts'
 import type { FailedSends } from './failed-sends.ts'
@@ -50,9 +50,9 @@ export interface HalleyNode {
   object<T = AnyClass>(name: string, id: string, options?: CallOptions): Remote<T>
   /**
    * A run of a [workflow](../build/workflows.md), as in `await node.workflow<typeof fulfil>('fulfil', 'order-7').start(7)`. This sends nothing yet.
-   * @param options for each call. Its `signal` also ends `result` and `watch`
+   * @param options for each call.
    */
-  workflow<W extends Workflow = AnyWorkflow>(name: string, id: string, options?: CallOptions): Run<W>
+  workflow<W extends Workflow = AnyWorkflow>(name: string, id: string, options?: RunOptions): Run<W>
   /**
    * Stores an object. With `code` it is active: `code` is an ES module whose default export holds its state and
    * handlers, and `value`, if given, sets properties of the state. Without `code`, `value` is stored as it is.

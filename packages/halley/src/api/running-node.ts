@@ -22,7 +22,7 @@ import {
   exportPage,
   pageQuery
 } from '../backup/format.ts'
-import type { CallOptions, Classes } from '../classes/api.ts'
+import type { CallOptions, Classes, RunOptions } from '../classes/api.ts'
 import type { Arrivals } from '../classes/arrivals.ts'
 import { objectOf } from '../classes/object.ts'
 import { steadyNow } from '../driver/adapters/clock.ts'
@@ -109,7 +109,7 @@ export class RunningNode implements HalleyNode {
     return objectOf(this.classes, name, id, options)
   }
 
-  workflow<W extends Workflow>(name: string, id: string, options?: CallOptions): Run<W> {
+  workflow<W extends Workflow>(name: string, id: string, options?: RunOptions): Run<W> {
     return workflowOf(this.classes, name, id, options)
   }
 

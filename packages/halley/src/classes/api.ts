@@ -117,6 +117,11 @@ export interface CallOptions extends Omit<GetOptions, 'payload' | 'pin'> {
   readonly onWaiting?: () => void
 }
 
+export interface RunOptions extends CallOptions {
+  /** Ends `result` and `watch`, but not the run. Default: none. */
+  readonly signal?: AbortSignal
+}
+
 export interface CallResult extends Pick<GetResult, 'revision' | 'usage' | 'coordinator'> {
   /** Null if the method returned nothing. */
   readonly value: Value

@@ -8,14 +8,14 @@ import {
   type Workflow
 } from '@halley/aso/run'
 import { HalleyError } from '../api/errors.ts'
-import type { CallOptions } from '../classes/api.ts'
+import type { RunOptions } from '../classes/api.ts'
 import { objectOf } from '../classes/object.ts'
 
 export function workflowOf<W extends Workflow = AnyWorkflow>(
   classes: Parameters<typeof objectOf>[0],
   name: string,
   id: string,
-  options?: CallOptions,
+  options?: RunOptions,
   sleep?: RunParts['sleep']
 ): Run<W> {
   return runOf(objectOf<RunMethods>(classes, name, id, options), {
