@@ -151,6 +151,10 @@ export class FakeNode implements HalleyNode {
     instances: noClass,
     call: noClass,
     watch: noClass,
+    query: noClass,
+    count: noClass,
+    indexes: noClass,
+    watchIndex: noClass,
     list: async () => []
   }
   readonly workflow: HalleyNode['workflow'] = () => {

@@ -128,6 +128,28 @@ export const FAILURES = {
     advice: 'Delete rows, or spread them over several objects.',
     retry: false
   },
+  // indexes
+  INDEX_UNKNOWN: {
+    means: 'the class has no index of this name',
+    advice: 'The message names the indexes that it has.',
+    retry: false
+  },
+  INDEX_KEY_INVALID: {
+    means:
+      'the call would give the instance a state that an index cannot hold, such as a key that is too long or of another type, or too long a list; nothing was changed; details: index',
+    advice: 'The message names the field. Check the arguments in the method.',
+    retry: false
+  },
+  INDEX_BUILDING: {
+    means: 'some groups have not built the index yet; details: ready, groups',
+    advice: '`halley class status` shows how far the build is.',
+    retry: true
+  },
+  INDEX_UNSUPPORTED: {
+    means: 'a member of a group runs a version of Halley that has no indexes',
+    advice: 'Update all nodes.',
+    retry: false
+  },
   // messages and webhooks
   SEND_INVALID: {
     means: 'a handler gave `comet.send` or `comet.webhook` something that cannot be sent',

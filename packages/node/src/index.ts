@@ -15,6 +15,9 @@ export {
   groupOf,
   groupsOnDisk,
   heardId,
+  type IndexAnswer,
+  type IndexCatalog,
+  type IndexQuestion,
   isHeard,
   type Listed,
   type Listing,
@@ -40,6 +43,7 @@ export {
   type SendsPage,
   sendError,
   stagingToken,
+  type WantedIndex,
   type Webhook,
   type WebhookResult,
   withoutMembers

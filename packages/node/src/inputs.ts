@@ -14,7 +14,7 @@ import type {
   TimerEntry
 } from '@halley/model'
 import type { Debt, LaterOutcome, Outcome, Waiting } from '@halley/objects'
-import type { CreationFacts, Listing, OutboxInput, OutboxQuery, RowQuery } from '@halley/order'
+import type { CreationFacts, IndexQuestion, Listing, OutboxInput, OutboxQuery, RowQuery } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList, Verdict } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -109,6 +109,8 @@ export type Input =
   | { readonly type: 'order.recover'; readonly id: number }
   /** Answered by `operator.rows`. */
   | { readonly type: 'order.rows'; readonly id: number; readonly query: RowQuery }
+  /** Answered by `operator.indexed`. */
+  | { readonly type: 'order.index'; readonly id: number; readonly question: IndexQuestion }
   /** Answered by `operator.outbox`. */
   | {
       readonly type: 'order.outbox'

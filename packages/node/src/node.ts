@@ -30,7 +30,7 @@ import {
   type NodeId
 } from '@halley/model'
 import { Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
-import type { Electorate, OrderDisk } from '@halley/order'
+import type { Electorate, IndexCatalog, OrderDisk } from '@halley/order'
 import { groupOf } from '@halley/order'
 import {
   type ComparisonState,
@@ -87,6 +87,8 @@ export interface NodeInit {
   readonly electorate?: () => Electorate
   /** The version of the class that a key belongs to, from this node's copy of the catalog. */
   readonly classOf?: (key: Key) => ClassVersion | undefined
+  /** The indexes of all classes, from the same copy. */
+  readonly indexes?: () => IndexCatalog | undefined
 }
 
 /**
@@ -145,7 +147,8 @@ export class Node {
     disk = NO_DISK,
     sources = NO_SOURCES,
     electorate = () => ({ nodes: [], mayHaveForgotten: false }),
-    classOf
+    classOf,
+    indexes
   }: NodeInit) {
     const wall = (): Millis => this.#wall
     const agreedWall = (): Millis => wall() + this.clockAhead(this.#now, wall())
@@ -219,6 +222,7 @@ export class Node {
       disk,
       lacks,
       electorate,
+      indexes,
       isMisfit: () => this.#clusterMismatch !== undefined,
       wall: agreedWall,
       clocks: {
@@ -482,6 +486,7 @@ export class Node {
       case 'order.recover':
       case 'order.list':
       case 'order.rows':
+      case 'order.index':
       case 'order.outbox':
       case 'order.posted':
       case 'order.class':

@@ -21,6 +21,7 @@ import {
   type Electorate,
   FEW_GROUPS,
   failuresSurvived,
+  type IndexCatalog,
   Order,
   type OrderDisk,
   type OrderedEvent
@@ -47,6 +48,7 @@ export interface OrderedInit {
   /** In a ring, its members replace the nodes of this. */
   readonly electorate: () => Electorate
   readonly isMisfit: () => boolean
+  readonly indexes: (() => IndexCatalog | undefined) | undefined
   readonly now: () => Millis
   /** The wall clock that most nodes agree on. */
   readonly wall: () => Millis
@@ -109,6 +111,7 @@ export class Ordered {
         sites: () => new Map(membership()?.members.map(({ id, weight, zone }) => [id, { weight, zone }])),
         lacksCuts: (node) => node !== self && lacks(node, FORMS.cuts),
         lacksDeadLetters: (node) => node !== self && lacks(node, FORMS.deadLetters),
+        lacksIndexes: (node) => node !== self && lacks(node, FORMS.indexes),
         readsPledges: (node) => node === self || reads(node, FORMS.pledges),
         lacksPledges: (node) => node !== self && lacks(node, FORMS.pledges),
         hasSessions: () => this.hasSessions,
@@ -221,6 +224,10 @@ export class Ordered {
       case 'order.outbox':
         return order.outbox(input.group, input.query, (result) =>
           emit({ type: 'operator.outbox', id: input.id, result })
+        )
+      case 'order.index':
+        return order.index(input.question, (answer) =>
+          emit({ type: 'operator.indexed', id: input.id, answer })
         )
       case 'order.list':
         return order.list(input.group, input.listing, (page) =>

@@ -14,6 +14,7 @@ import type {
 } from '@halley/model'
 import type { Pledge } from './disk/layout.ts'
 import type { Electorate } from './groups/electorate.ts'
+import type { Confirmation, IndexRequest, IndexResult } from './indexes/format.ts'
 import type {
   Backlog,
   DeadLetter,
@@ -38,6 +39,7 @@ export type Query =
   | ({ readonly kind: 'deliver' } & Delivery)
   | RowQuery
   | OutboxQuery
+  | IndexRequest
 
 export const CUT_STEPS = ['importing', 'paused', 'marked', 'kept'] as const
 
@@ -186,6 +188,7 @@ export type Result =
   | ({ readonly kind: 'rows' } & RowsPage)
   | ({ readonly kind: 'delivered' } & Delivered)
   | OutboxResult
+  | IndexResult
 
 /** `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer has the member. */
 export const MEMBER_STATES = ['current', 'behind', 'silent', 'lost'] as const
@@ -239,6 +242,7 @@ export type GroupMessageBody =
   | { readonly type: 'answer'; readonly origin: NodeId; readonly id: number; readonly result: Result }
   /** An operator has the node begin the message's epoch from the data that it has, as the only member. */
   | { readonly type: 'recover' }
+  | Confirmation
   /** These three decide who creates the groups (groups/creation.ts). */
   | { readonly type: 'claim'; readonly round: number }
   | ({ readonly type: 'pledge' } & Pledge & Electorate)

@@ -5,7 +5,7 @@
 //                          origin/watchers           │                     │
 //                          origin/status-poll   groups/reconfiguration ──► raft/ ──► disk/journal
 //
-// A service also delivers the messages and webhooks of its objects (outbox/).
+// A service also delivers the messages and webhooks of its objects (outbox/), and keeps the indexes of their classes (indexes/).
 //
 // The groups are created once, at the first ordered request, by a node that most others agree on (groups/creation.ts). Until then this core
 // sends nothing, stores nothing and has no deadline.
@@ -54,6 +54,10 @@ import type { Electorate } from './groups/electorate.ts'
 import { groupOf } from './groups/group-of.ts'
 import { LocalGroups, membersOn } from './groups/local-groups.ts'
 import type { Placement } from './groups/reconfiguration.ts'
+import { Background } from './indexes/background.ts'
+import { askAllGroups } from './indexes/fan-out.ts'
+import type { IndexAnswer, IndexCatalog, IndexQuestion } from './indexes/format.ts'
+import { IndexServer, NO_INDEXES } from './indexes/server.ts'
 import { NO_CUTS } from './objects/consistent-snapshots.ts'
 import type { OrderedEvent } from './objects/service.ts'
 import { ORDER_COUNTS, type OrderOptions } from './options.ts'
@@ -95,6 +99,8 @@ export interface OrderInit {
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
   /** Whether a node may list the objects and rows of groups in which it has no member. Default: all may. */
   readonly mayExport?: (node: NodeId) => boolean
+  /** The indexes that classes have, by this node's copy of the catalog. Default: it knows of none. */
+  readonly indexes?: (() => IndexCatalog | undefined) | undefined
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** A watched key may have changed. */
@@ -117,6 +123,8 @@ export class Order {
   readonly #ownIds: OwnIds
   readonly #statusPoll: StatusPoll
   readonly #creation: Creation
+  readonly #indexServer: IndexServer
+  readonly #background: Background
   /** Undefined after a refused write. */
   #members: LocalGroups | undefined
   #reopenAt: Millis = Number.POSITIVE_INFINITY
@@ -153,6 +161,8 @@ export class Order {
       send: (to, message) => this.#send(to, { ...message, group: 0, epoch: 0 }),
       create: () => this.#members?.create()
     })
+    this.#indexServer = new IndexServer({ ...init, groups: () => this.#members, send: this.#send })
+    this.#background = new Background(init.now)
     this.transport = new NodeTransport(this.#router, init.emit)
     this.#statusPoll = new StatusPoll({ router: this.#router, groupSet, now: init.now })
     this.watches = new Watches({
@@ -254,6 +264,14 @@ export class Order {
     this.#router.ask(query, groupOf, (outcome) => done(isResult(outcome) ? outcome : failureOf(outcome)))
   }
 
+  /** Asks all groups about an index. */
+  index(question: IndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
+    if (this.groups === undefined) return done(NO_GROUPS)
+    askAllGroups(this.#router, this.groups, question, (answer) =>
+      done('ready' in answer ? answer : failureOf(answer))
+    )
+  }
+
   /** Reports the state of the groups. There are none if they were never created. */
   statusPoll(done: (groups: readonly GroupView[]) => void): void {
     this.#statusPoll.begin(done)
@@ -330,7 +348,9 @@ export class Order {
     const at = Math.min(
       this.#members?.deadline ?? this.#reopenAt,
       this.#router.deadline,
-      this.#statusPoll.deadline
+      this.#statusPoll.deadline,
+      this.#indexServer.deadline,
+      this.#background.deadline
     )
     if (at === Number.POSITIVE_INFINITY) return undefined
     // Work that a tick has left, or has caused, waits for the next millisecond, so that other inputs get their turn.
@@ -343,6 +363,8 @@ export class Order {
     if (this.#members?.tick()) for (const node of this.#outbox.keys()) this.#urgent.add(node)
     this.#router.tick()
     this.#statusPoll.tick()
+    this.#indexServer.tick()
+    this.#background.tick()
     // The cores that get the tick after this one see what it has led to.
     this.flush()
   }
@@ -357,6 +379,7 @@ export class Order {
         message = this.#ownMessages.shift()
       )
         this.#take(self, message)
+      this.#indexServer.flush()
       this.#members?.flush()
     } while (this.#ownMessages.length > 0)
     for (const to of this.#urgent) {
@@ -386,10 +409,11 @@ export class Order {
   /** Answers a query in place of a node that could not read it. */
   #refuses(to: NodeId, { group, epoch, origin, id, query }: GroupMessageOf<'ask'>): boolean {
     const { placement } = this.#init
-    const isDead = isDeadLetterQuery(query)
-    if (!(isDead ? placement.lacksDeadLetters?.(to) : needsCuts(query) && placement.lacksCuts?.(to)))
-      return false
-    const failure = isDead ? NO_DEAD_LETTERS : NO_CUTS
+    let failure: Failure | false | undefined
+    if (query.kind === 'index') failure = placement.lacksIndexes?.(to) && NO_INDEXES
+    else if (isDeadLetterQuery(query)) failure = placement.lacksDeadLetters?.(to) && NO_DEAD_LETTERS
+    else failure = needsCuts(query) && placement.lacksCuts?.(to) && NO_CUTS
+    if (!failure) return false
     const result = { kind: 'response', response: { ok: false, failure }, isRecorded: false } as const
     this.#send(origin, { type: 'answer', group, epoch, origin, id, result })
     return true
@@ -402,6 +426,8 @@ export class Order {
     }
     if (message.type === 'ask') return this.#asked(from, message)
     if (message.type === 'answer') return this.#answered(from, message)
+    if (message.type === 'confirm' || message.type === 'confirmed')
+      return this.#indexServer.receive(from, message)
     const isFounded = this.#groupSet !== undefined
     if (isAboutCreation(message)) return isFounded ? this.met(from) : this.#creation.receive(from, message)
     this.#members?.receive(from, message)
@@ -413,7 +439,7 @@ export class Order {
   }
 
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
-    const { self, prove, mayExport = () => true } = this.#init
+    const { self, prove } = this.#init
     const { group: index, epoch, origin, id, query } = message
     const reply = (result: Result): void =>
       this.#send(from, { type: 'answer', group: index, epoch, origin, id, result })
@@ -425,12 +451,10 @@ export class Order {
       else this.#send(nodeOf(leader), message)
       return
     }
-    if (EXPORTING.has(query.kind) && from !== self) {
-      const isMember = (node: NodeId): boolean => group.reconfiguration?.isMember(node) === true
-      const mayList = isMember(from) ? isMember(origin) || mayExport(origin) : mayExport(from)
-      if (!mayList)
-        return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
-    }
+    if (EXPORTING.has(query.kind) && !this.#mayList(index, from, origin))
+      return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
+    if (query.kind === 'index')
+      return this.#indexServer.ask(query, (other) => this.#mayList(other, from, origin), reply)
     if (query.kind !== 'request' || from === self) return group.service.ask(query, reply)
     if (this.#queries.get(`${origin} ${id}`)) return
     this.#queries.set(`${origin} ${id}`, true)
@@ -441,6 +465,14 @@ export class Order {
     else if ('code' in caller)
       reply({ kind: 'response', response: { ok: false, failure: caller }, isRecorded: false })
     else group.service.ask({ ...query, caller }, reply)
+  }
+
+  #mayList(group: number, from: NodeId, origin: NodeId): boolean {
+    const { self, mayExport = () => true } = this.#init
+    if (from === self || (from === origin && mayExport(from))) return true
+    const isMember = (node: NodeId): boolean =>
+      this.#members?.groupOf(group)?.reconfiguration?.isMember(node) === true
+    return isMember(from) ? isMember(origin) || mayExport(origin) : mayExport(from)
   }
 
   #answered(from: NodeId, message: GroupMessageOf<'answer'>): void {
@@ -480,6 +512,11 @@ export class Order {
       ...this.#init,
       counts: this.counts,
       transport: this.transport,
+      indexing: {
+        catalog: () => this.#init.indexes?.() ?? NO_CATALOG,
+        background: this.#background,
+        changed: (id) => this.#indexServer.changed(id)
+      },
       prng: createPrng(`${secret} ${this.#drawn++}`),
       unique: () => this.#unique(),
       send: this.#send,
@@ -523,13 +560,20 @@ function failureOf(outcome: Outcome): Failure {
   return { code: 'TIMEOUT', message: `the leader gave the answer to another question (${outcome.kind})` }
 }
 
+const NO_CATALOG: IndexCatalog = { revision: 0, indexes: new Map() }
+
+const NO_GROUPS: Failure = {
+  code: 'NO_MAJORITY',
+  message: 'this node has not heard of the groups of ordered objects yet. Nothing was done'
+}
+
 const UNPROVEN: Failure = {
   code: 'CALLER_UNPROVEN',
   message: 'the request names another caller than the node that sent it'
 }
 
 /** The queries that show what a group stores, bypassing the handlers. */
-const EXPORTING: ReadonlySet<Query['kind']> = new Set(['list', 'rows', 'sends', 'received', 'dead'])
+const EXPORTING: ReadonlySet<Query['kind']> = new Set(['list', 'rows', 'sends', 'received', 'dead', 'index'])
 
 const NOT_A_MEMBER: Failure = {
   code: 'NOT_A_HOME',

@@ -11,7 +11,7 @@ export function testClasses(
   time: Time,
   parts: Pick<
     ClassParts,
-    'self' | 'evaluate' | 'announce' | 'clients' | 'scanOrdered' | 'listRows' | 'hasGroups'
+    'self' | 'evaluate' | 'announce' | 'clients' | 'scanOrdered' | 'listRows' | 'hasGroups' | 'askIndex'
   >
 ): NodeClasses {
   const cached = new Map<string, string>()
@@ -70,6 +70,10 @@ export function awaited(classes: Classes, time: Time): Classes {
     status: during(status),
     instances: during(instances),
     call: during(call),
+    query: during(classes.query),
+    count: during(classes.count),
+    indexes: during(classes.indexes),
+    watchIndex: classes.watchIndex,
     watch: (...args) => {
       const results = classes.watch(...args)
       const next = during(results.next.bind(results))

@@ -187,6 +187,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     handle,
     rejecting: (id, rejected) => logs.get(id)?.rejected(rejected),
     classOf: (id, key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
+    indexes: (id) => made.get(id)?.classes.indexes.wanted,
     outside: {
       post: (_, webhook, done) =>
         time.interrupt(() => receive(webhooks[webhook.destination]!, webhook).then(done)),

@@ -147,6 +147,9 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     ...init,
     ...orderedWith('waitInBackground'),
     self: id,
+    askIndex: async (question) =>
+      ((await report('waitInBackground', { type: 'order.index', question })) as Report<'operator.indexed'>)
+        .answer,
     clients: { plain: inBackground(unmarked), ordered: inBackground(orderedKey) }
   })
   const api = awaited(classes.api, time)

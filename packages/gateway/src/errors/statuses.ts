@@ -49,6 +49,7 @@ export const STATUSES = {
   MEMBER_UNKNOWN: 404,
   CLASS_UNKNOWN: 404,
   METHOD_UNKNOWN: 404,
+  INDEX_UNKNOWN: 404,
   METHOD_NOT_ALLOWED: 405,
   REQUEST_SLOW: 408,
   // The request conflicts with the current state of the object, the ring or the disk. The client has to check that state first.
@@ -81,6 +82,7 @@ export const STATUSES = {
   ORDERED_UNSUPPORTED: 422,
   ROWS_UNAVAILABLE: 422,
   ROWS_EXCEEDED: 422,
+  INDEX_KEY_INVALID: 422,
   METHOD_WRITES: 422,
   QUERY_MISPLACED: 422,
   SEND_INVALID: 422,
@@ -107,6 +109,7 @@ export const STATUSES = {
   // The node that coordinates the object runs an older version, or this one has no identity provider.
   CONDITIONS_UNSUPPORTED: 501,
   SIGN_IN_UNSUPPORTED: 501,
+  INDEX_UNSUPPORTED: 501,
   // The request cannot be served right now: retry it here or at another node. WALL_CLOCK_EXCEEDED belongs here, because the limits on
   // instructions and steps stop an endless loop much earlier. A handler runs out of time only on a machine that was stalled.
   WALL_CLOCK_EXCEEDED: 503,
@@ -116,6 +119,7 @@ export const STATUSES = {
   NO_MAJORITY: 503,
   FOUNDER_UNREACHABLE: 503,
   CLASS_UNAVAILABLE: 503,
+  INDEX_BUILDING: 503,
   CONTEXT_AHEAD: 503,
   STORAGE_FAILED: 503,
   CLOCK_OFF: 503,

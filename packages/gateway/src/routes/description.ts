@@ -159,6 +159,10 @@ export const ERRORS_OF = {
     'ROWS_UNAVAILABLE',
     'ROW_TOO_LARGE',
     'ROWS_EXCEEDED',
+    'INDEX_KEY_INVALID',
+    'INDEX_UNKNOWN',
+    'INDEX_BUILDING',
+    'INDEX_UNSUPPORTED',
     'ROWS_FULL'
   ]
 } as const satisfies Readonly<Record<string, readonly AnsweredCode[]>>

@@ -1,10 +1,10 @@
 // The public types of `node.classes`, which deploys and manages classes, and of `node.object`, which calls their instances
 // (docs/build/classes.md).
 import type { Watched } from '@halley/aso/remote'
-import type { IndexDefinitions, Value } from '@halley/model'
+import type { IndexDefinitions, IndexReader, Value } from '@halley/model'
 import type { GetOptions, GetResult, WatchOptions } from '../api/requests.ts'
 
-export interface Classes {
+export interface Classes extends IndexReader {
   /**
    * Creates a class, or gives it a new version. Each instance upgrades at its next call, and a sweep in the background upgrades the idle
    * ones. Deploying the latest code again only changes its share.
@@ -141,6 +141,8 @@ export interface VersionView {
   readonly deployedAt: number
   /** A rollback has taken this code back. */
   readonly isRolledBack?: true
+  /** It has changed an index, and all groups have built the new one. */
+  readonly isIndexed?: true
   /** The indexes that it declares, if any. */
   readonly indexes?: IndexDefinitions
 }

@@ -33,6 +33,7 @@ import { Catalog, type Records } from './catalog.ts'
 import { changesOf, type Version } from './changes.ts'
 import { NOTHING_TRIED, tryUpgrade } from './dry-run.ts'
 import { FailingTimers } from './failing-timers.ts'
+import { Indexes } from './indexes.ts'
 import type { ClassParts } from './parts.ts'
 import {
   type ClassRecord,
@@ -61,6 +62,7 @@ export class NodeClasses {
   readonly sources: Sources
   readonly arrivals: Arrivals
   readonly stragglers: Stragglers
+  readonly indexes: Indexes
   readonly api: Classes
   readonly #parts: ClassParts
   readonly #sweeps: Sweeps
@@ -73,8 +75,10 @@ export class NodeClasses {
     this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
     this.arrivals = new Arrivals(parts, this.catalog)
     this.stragglers = new Stragglers(parts, this.catalog)
+    this.indexes = new Indexes(parts, this.catalog)
     const { call, watch } = new Calls(parts, this.catalog)
     this.api = {
+      ...this.indexes.api,
       deploy: (name, options) => this.#deploy(name, options),
       tryUpgrade: (name, options) => this.#tryUpgrade(name, options),
       rollback: (name, version) => this.#rollback(name, version),
@@ -109,6 +113,7 @@ export class NodeClasses {
     this.#parts.announce(this.catalog.revision)
     void this.catalog.refresh()
     this.#sweeps.review()
+    this.indexes.review()
     this.stragglers.review(new Map(), this.#sweeps.turns)
   }
 
@@ -117,6 +122,7 @@ export class NodeClasses {
     const { records } = this.catalog
     const { sleep, stopping } = this.#parts
     this.#sweeps.review()
+    this.indexes.review()
     this.stragglers.review(before, this.#sweeps.turns)
     const hashesInUse = hashesIn(records.values())
     for (const hash of hashesIn(before.values())) if (!hashesInUse.has(hash)) await this.sources.forget(hash)

@@ -1,6 +1,7 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
 // real node and a simulated one (halley-dht/testing) each provide them.
-import type { Sibling, Timer } from '@halley/model'
+import type { Failure, Sibling, Timer } from '@halley/model'
+import type { IndexAnswer, IndexQuestion } from '@halley/node'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import type { OrderedObjects } from '../api/api.ts'
 import type { Client } from '../api/client.ts'
@@ -15,6 +16,8 @@ export interface ClassParts {
   readonly listRows?: OrderedObjects['rows']
   /** Lists only the always-writable copies on this node's disk. */
   readonly scanOwn?: Scan
+  /** Asks all groups about an index. */
+  readonly askIndex?: (question: IndexQuestion) => Promise<IndexAnswer | Failure>
   /** @deprecated Ignored: every node sweeps what it may list. */
   readonly leavesSweeps?: boolean
   /** Whether the cluster has ordered objects. Asking does not create their Raft groups. */

@@ -370,6 +370,7 @@ export class Driver {
       case 'operator.surveyed':
       case 'operator.listed':
       case 'operator.rows':
+      case 'operator.indexed':
       case 'operator.outbox':
         return this.#init.requests.note(effect)
       case 'invariant.broken':

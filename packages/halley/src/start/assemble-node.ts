@@ -127,6 +127,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     sources: diskSources(storage),
     electorate: () => electorate.current,
     classOf: (key) => classes.catalog.classOf(key),
+    indexes: () => classes.indexes.wanted,
     verifier: { isSigned, isOwnCluster: (name) => audience.includes(name) }
   })
   const requests = new OperatorRequests()
@@ -197,6 +198,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       stopping: stopping.signal
     }),
     ...scans,
+    askIndex: (question) => requests.index(question, feed),
     self: identity.id,
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),

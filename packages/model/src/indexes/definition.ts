@@ -39,13 +39,16 @@ export const INDEX_LIMITS = {
   /** Of a field's name with its dots, and of a text in `where`. */
   nameCharacters: 128,
   /** Of all fields of a key together. */
-  keyBytes: 1_024,
+  keyBytes: 768,
   /** Of the fields in `with` together. */
   withBytes: 4_096,
   /** Of one instance in one index. */
   entries: 1_000,
   /** Of all these entries together. */
   entriesBytes: 256 * 1_024,
+  /** Of one instance in all indexes together. */
+  allEntries: 2_500,
+  allEntriesBytes: 1_024 * 1_024,
   /** Items of a page. */
   page: 1_000,
   defaultPage: 100
@@ -103,6 +106,8 @@ export interface IndexStatus {
   readonly groups: { readonly ready: number; readonly all: number }
   /** The instances that the build has read so far. */
   readonly scanned: number
+  /** Why the build does not continue at present. */
+  readonly stalled?: string
   readonly entries: number
   readonly bytes: number
   /** The instances that it cannot hold, and the first few of them. */
@@ -118,7 +123,7 @@ export interface IndexReader {
   indexes(className: string): Promise<IndexStatus[]>
   /**
    * Calls `changed` whenever the index may have changed since this call, a few times a second at most. Returns a function that stops it.
-   * All watchers of a class at a node share one long poll for each leading node.
+   * All watchers of an index at a node share one long poll for each leading node.
    */
   watchIndex(className: string, index: string, changed: () => void): () => void
 }

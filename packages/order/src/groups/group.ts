@@ -4,6 +4,7 @@ import type { ClusterClocks, Millis, NodeId, Prng, StorageShares } from '@halley
 import type { Journal, Pair } from '../disk/journal.ts'
 import { type GroupSet, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupStatus, Send } from '../group-messages.ts'
+import type { IndexParts } from '../indexes/group-indexes.ts'
 import { measureWith } from '../objects/group-clock.ts'
 import { type OrderedEvent, Service } from '../objects/service.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
@@ -34,6 +35,7 @@ export interface SharedParts {
   readonly send: Send
   readonly run: (event: OrderedEvent) => void
   readonly transport: OutboxTransport
+  readonly indexing: IndexParts
   /** Called when this node learns who leads one of its groups. */
   readonly led: (group: number, epoch: number, term: number, leader: NodeId) => void
 }

@@ -121,6 +121,10 @@ export class LocalGroups {
     return place?.is === 'member' ? place.group : undefined
   }
 
+  epochOf(index: number): number | undefined {
+    return this.#places.get(index)?.epoch
+  }
+
   /** The node's member in a group, unless the other node knows of a later epoch. */
   groupAt(index: number, epoch: number): Group | undefined {
     if (epoch > (this.#places.get(index)?.epoch ?? epoch)) this.#resign(index)
@@ -233,7 +237,10 @@ export class LocalGroups {
 
   receive(
     from: NodeId,
-    message: Exclude<GroupMessage, { readonly type: 'ask' | 'answer' | 'claim' | 'pledge' | 'release' }>
+    message: Exclude<
+      GroupMessage,
+      { readonly type: 'ask' | 'answer' | 'claim' | 'pledge' | 'release' | 'confirm' | 'confirmed' }
+    >
   ): void {
     const { group: index, epoch } = message
     if (message.type === 'recover') return this.#recover(from, index, epoch)

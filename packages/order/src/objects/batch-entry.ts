@@ -16,6 +16,8 @@ const BYTES = 64 * 1024
 
 export class BatchEntry {
   readonly key: Key
+  /** The object before the first call. */
+  readonly before: Sibling | undefined
   /** The object after the calls so far, and how many of them have changed it. */
   version: Sibling
   writes = 0
@@ -24,8 +26,9 @@ export class BatchEntry {
   readonly held: (() => void)[] = []
   #bytes = 0
 
-  constructor(key: Key, version: Sibling) {
+  constructor(key: Key, before: Sibling | undefined, version: Sibling) {
     this.key = key
+    this.before = before
     this.version = version
   }
 

@@ -1,5 +1,5 @@
 // The keys and value formats of a group's replicated state. Raft knows only keys and values; the leader gives them this meaning.
-// The messages and webhooks of objects have further keys (outbox/format.ts).
+// The messages and webhooks of objects have further keys (outbox/format.ts), and so do indexes (indexes/format.ts).
 //
 //   c                     the group's clocks (store.ts)
 //   e                     how far an import has raised the revisions (revisions.ts)

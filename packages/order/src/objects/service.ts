@@ -42,6 +42,8 @@ import {
   type RowsPage
 } from '../group-messages.ts'
 import type { Placement } from '../groups/reconfiguration.ts'
+import type { IndexRequest } from '../indexes/format.ts'
+import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
 import type { OrderCounts } from '../options.ts'
 import { type DeadKind, NO_DEAD_LETTERS, pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import type { Backlog } from '../outbox/format.ts'
@@ -80,11 +82,12 @@ export interface OrderedEvent {
 }
 
 export interface ServiceInit
-  extends Omit<StoreInit, 'recorded' | 'changing' | 'changed' | 'preserve' | 'diskFailure'>,
+  extends Omit<StoreInit, 'recorded' | 'changing' | 'changed' | 'preserve' | 'diskFailure' | 'index'>,
     Pick<OutboxParts, 'group' | 'transport' | 'secret'> {
   readonly self: NodeId
   readonly journal: Journal
   readonly counts: OrderCounts
+  readonly indexing: IndexParts
   readonly placement: Pick<Placement, 'lacksCuts' | 'lacksDeadLetters'>
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
@@ -137,6 +140,7 @@ export const POLL_MS = 5_000
 const POLLS = 20_000
 
 export class Service {
+  readonly indexes: GroupIndexes
   readonly #init: ServiceInit
   readonly #store: Store
   readonly #receipts: Receipts
@@ -163,6 +167,7 @@ export class Service {
       recorded: () => this.#receipts.changes(),
       changing: (version, changes) => this.#rowPages.changing(version, changes),
       preserve: (changes) => this.#cuts.preserve(changes),
+      index: (changes, change) => this.indexes.update(changes, change),
       changed: (key, dueAt) => this.#changed(key, dueAt)
     })
     this.#cuts = new ConsistentSnapshots(this.#store, (task) =>
@@ -171,6 +176,7 @@ export class Service {
         init.touched()
       })
     )
+    this.indexes = new GroupIndexes({ ...init, store: this.#store, hasRoom: () => this.#hasRoom })
     this.#rowPages = new RowPages(this.#store)
     this.#receipts = new Receipts(this.#store, init)
     this.#timers = new Timers(this.#store, (key) => {
@@ -234,7 +240,7 @@ export class Service {
     return this.#store.view.read(key)
   }
 
-  ask(query: Query, reply: (result: Result) => void): void {
+  ask(query: Exclude<Query, IndexRequest>, reply: (result: Result) => void): void {
     if (!this.isServing) return reply({ kind: 'elsewhere', mayHaveRun: false })
     const requester = { reply, isLogged: false }
     this.#askers.add(requester)
@@ -266,6 +272,7 @@ export class Service {
     for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#cuts.size === 0 && this.#store.sweep(); )
       left--
     if (this.#hasRoom && this.#cuts.size === 0) this.#outbox.dead.sweep()
+    if (this.#hasRoom) this.indexes.follow()
     this.#rowPages.sweep()
   }
 
@@ -277,6 +284,7 @@ export class Service {
   /** The term is over. */
   close(): void {
     this.#isOver = true
+    this.indexes.close()
     for (const requester of this.#askers) this.#redirect(requester)
   }
 
@@ -369,7 +377,9 @@ export class Service {
     if (this.#isOver) return ELSEWHERE
     const found = this.#readOrRetire(() => ({ version: this.#store.load(request.key) }))
     // An import is the way to bring back an object of which no member has a copy.
-    return found === DAMAGED && 'restored' in request ? { version: undefined } : found
+    if (found !== DAMAGED || !('restored' in request)) return found
+    this.indexes.replacing(request.key)
+    return { version: undefined }
   }
 
   #read(run: Run, request: EventRequest): ReadObject | Failure {
@@ -456,11 +466,13 @@ export class Service {
     const restored = 'restored' in request ? request.restored?.siblings[0] : undefined
     const staged = restored && this.#readOrRetire(() => stagedFor(this.#store, key, restored))
     if (staged !== undefined && 'code' in staged) return staged
+    this.indexes.follow()
     const life = staged && { born: staged.version.born }
     const version = this.#store.next(life === undefined ? content : { ...content, ...life })
     const draft = { key, before, after: version.kind === 'value' ? version : undefined, attached, staged }
-    const failure =
-      this.#misread(run, key) ?? this.#readOrRetire(() => this.#store.roomFailure(draft, visitor))
+    const growth = this.#misread(run, key) ?? this.indexes.check(draft, restored !== undefined)
+    if (typeof growth !== 'number') return growth
+    const failure = this.#readOrRetire(() => this.#store.roomFailure(draft, visitor, undefined, growth))
     if (failure !== undefined) return failure
     run.draft = draft
     return { record: this.#store.recordOf(version), dots: [version.dot] }

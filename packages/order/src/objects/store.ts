@@ -60,6 +60,8 @@ export interface StoreInit extends GroupClockInit {
   readonly changing: (version: Sibling, changes: readonly AttachmentChange[]) => void
   /** What an entry with these changes has to save for cuts. */
   readonly preserve: (changes: readonly Change[]) => readonly Change[]
+  /** Adds the changes of indexes to those of an entry that changes the object. */
+  readonly index: (changes: Change[], change: Draft) => void
   /** An entry has changed the object. `dueAt`: when it has to be woken next. */
   readonly changed: (key: Key, dueAt: Millis | undefined) => void
 }
@@ -188,8 +190,11 @@ export class Store {
     this.#uncounted += bytes
   }
 
-  /** Appends an entry with these changes, and those of the draft. */
-  append(changes: readonly Change[], draft?: Draft): void {
+  /**
+   * Appends an entry with these changes, and those of the draft.
+   * @param indexed the change that indexes have to follow. Those of a batch follow only its last state
+   */
+  append(changes: readonly Change[], draft?: Draft, indexed = draft): void {
     this.seal()
     const clocks = CLOCKS.encode({ time: this.time, age: this.age })
     const all: Change[] = [
@@ -198,6 +203,7 @@ export class Store {
       ...changes,
       ...(draft === undefined ? [] : [this.#objectChange(draft.key, draft.after), ...this.#changes(draft)])
     ]
+    if (indexed !== undefined) this.#init.index(all, indexed)
     if (this.#uncounted !== 0) {
       const growth = this.#uncounted + ((draft && this.#growthOf(draft).get(KEYS.usage)) ?? 0)
       const bytes = countOf(this.view.read(KEYS.usage)) + growth
@@ -229,7 +235,7 @@ export class Store {
     if (draft?.after !== undefined) {
       const changes = this.#changes(draft)
       if (draft.attached) this.#init.changing(draft.after, draft.attached)
-      this.#batch ??= new BatchEntry(draft.key, draft.after)
+      this.#batch ??= new BatchEntry(draft.key, draft.before, draft.after)
       this.#batch.write(draft.after, changes)
       this.view.add(this.#lastIndex, changes)
     }
@@ -242,10 +248,14 @@ export class Store {
   seal(): void {
     if (this.#batch === undefined) return
     const { leader, recorded, changed } = this.#init
-    const { key, version, writes, changes, held } = this.#batch
+    const { key, before, version, writes, changes, held } = this.#batch
     this.#batch = undefined
     for (let write = 1; write < writes; write++) leader.append([])
-    this.append([...recorded(), ...changes, this.#objectChange(key, version)])
+    this.append([...recorded(), ...changes, this.#objectChange(key, version)], undefined, {
+      key,
+      before,
+      after: version
+    })
     for (const release of held) leader.afterCommit(release)
     this.#remember(key, version)
     changed(key, wakeTime(version))
@@ -254,18 +264,34 @@ export class Store {
   /**
    * Why there is no room for the draft, if so. Otherwise the visitor is charged for it.
    * @param replaced an object that the draft is going to replace, and whose room it may use already
+   * @param indexBytes by how much the draft grows indexes
    */
-  roomFailure(draft: Draft, visitor?: Visitor, replaced?: Sibling): Failure | undefined {
-    const { options, groups, elsewhere, diskFailure, visitors } = this.#init
-    const growths = this.#growthOf(draft)
+  roomFailure(draft: Draft, visitor?: Visitor, replaced?: Sibling, indexBytes = 0): Failure | undefined {
+    const own = this.#growthOf(draft)
+    const growths =
+      indexBytes === 0 ? own : new Map(own).set(KEYS.usage, (own.get(KEYS.usage) ?? 0) + indexBytes)
     const freed = replaced && this.#growthOf({ key: draft.key, before: replaced, after: undefined })
     if (draft.after !== undefined) {
-      const failure = diskFailure(
+      const failure = this.#init.diskFailure(
         [['', draft.after.state], ...this.#attachingOf(draft).changes],
         (growths.get(KEYS.usage) ?? 0) < 0
       )
       if (failure !== undefined) return failure
     }
+    return this.#limitFailure(growths, visitor, freed)
+  }
+
+  /** Why there is no room for changes that belong to no object, if so. */
+  growthFailure(changes: readonly Change[], bytes: number): Failure | undefined {
+    return this.#init.diskFailure(changes, false) ?? this.#limitFailure(new Map([[KEYS.usage, bytes]]))
+  }
+
+  #limitFailure(
+    growths: ReadonlyMap<string, number>,
+    visitor?: Visitor,
+    freed?: ReadonlyMap<string, number>
+  ): Failure | undefined {
+    const { options, groups, elsewhere, visitors } = this.#init
     for (const [key, growth] of growths) {
       const isAll = key === KEYS.usage
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes

@@ -136,9 +136,7 @@ export class Router {
     }
     route.pending.add(pending)
     this.#send(pending)
-    this.#checkBy(
-      route.via === undefined ? route.findAt : now() + (query.kind === 'watch' ? IDLE_MS : SILENCE_MS)
-    )
+    this.#checkBy(route.via === undefined ? route.findAt : now() + (isLongPoll(query) ? IDLE_MS : SILENCE_MS))
     return () => this.#remove(pending)
   }
 
@@ -178,6 +176,11 @@ export class Router {
       const rest = ask(list.filter((node) => !known.includes(node)))
       asked?.([...first, ...rest])
     })
+  }
+
+  /** The node that is thought to lead the group, if this one reaches it. */
+  leaderOf(group: number): NodeId | undefined {
+    return this.#routes.get(group)?.via
   }
 
   epochOf(group: number): number {
@@ -287,7 +290,7 @@ export class Router {
     let oldest = Number.POSITIVE_INFINITY
     for (const pending of [...route.pending]) {
       const { query, since, sentTo, sentAt, ids } = pending
-      const isWatch = query.kind === 'watch'
+      const isWatch = isLongPoll(query)
       if (now - since >= this.#timeoutMs(isWatch) && !this.#isExtended(pending))
         this.#end(pending, this.#failure(pending))
       else if (sentTo === undefined) this.#send(pending)
@@ -418,11 +421,13 @@ export class Router {
       ? 'is new, and is still waiting for a second node that runs this version'
       : `has no leader with a majority that this node can reach; ${members}`
     const outcome =
-      inDoubt > 0 ? 'The request may still take effect; a retry with the same id is safe' : 'Nothing was done'
+      inDoubt > 0 && query.kind !== 'index'
+        ? 'The request may still take effect; a retry with the same id is safe'
+        : 'Nothing was done'
     const details = {
       group: route.group,
       allowed: Math.round(now() - since),
-      ...(inDoubt > 0 ? { outcome: 'unknown' } : {})
+      ...(inDoubt > 0 && query.kind !== 'index' ? { outcome: 'unknown' } : {})
     }
     return {
       code: isForming && inDoubt === 0 ? 'BUSY' : 'NO_MAJORITY',
@@ -508,8 +513,12 @@ function withOutcome(failure: Failure, isInDoubt: boolean): Failure {
   return isInDoubt ? { ...failure, details: { ...failure.details, outcome: 'unknown' } } : failure
 }
 
+function isLongPoll(query: Query): boolean {
+  return query.kind === 'watch' || (query.kind === 'index' && query.question.op === 'watch')
+}
+
 function isRead(query: Query): boolean {
   return query.kind === 'request'
     ? !mayTakeEffect(query.request)
-    : ['watch', 'list', 'rows'].includes(query.kind)
+    : ['watch', 'list', 'rows', 'index'].includes(query.kind)
 }

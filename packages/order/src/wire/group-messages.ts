@@ -38,6 +38,14 @@ import {
 } from '../group-messages.ts'
 import { ELECTORATE_NODES } from '../groups/electorate.ts'
 import {
+  readConfirmation,
+  readIndexRequest,
+  readIndexResult,
+  writeConfirmation,
+  writeIndexRequest,
+  writeIndexResult
+} from '../indexes/format.ts'
+import {
   readBacklog,
   readDelivered,
   readDelivery,
@@ -128,7 +136,9 @@ const TYPES = [
   'recover',
   'claim',
   'pledge',
-  'release'
+  'release',
+  'confirm',
+  'confirmed'
 ] as const
 
 function writeGroupMessage(to: Writer, message: GroupMessage): void {
@@ -159,6 +169,9 @@ function writeGroupMessage(to: Writer, message: GroupMessage): void {
       return message.type === 'ask' ? writeQuery(to, message.query) : writeResult(to, message.result)
     case 'recover':
       return
+    case 'confirm':
+    case 'confirmed':
+      return writeConfirmation(to, message)
     case 'claim':
     case 'release':
       return to.varint(message.round)
@@ -196,6 +209,9 @@ function readBody(from: Reader, type: GroupMessage['type']): GroupMessageBody {
       return { type, origin: readNode(from), id: from.varint('the id'), result: readResult(from) }
     case 'recover':
       return { type }
+    case 'confirm':
+    case 'confirmed':
+      return readConfirmation(from, type)
     case 'claim':
     case 'release':
       return { type, round: from.varint('the round') }
@@ -264,7 +280,8 @@ const QUERIES = [
   'deliver',
   ...OUTBOX_QUERIES,
   'at',
-  ...DEAD_LETTER_QUERIES
+  ...DEAD_LETTER_QUERIES,
+  'index'
 ] as const
 
 /** Keys are written without the mark of ordered ones. A query that reads a consistent snapshot follows `at` and the snapshot's id. */
@@ -291,6 +308,8 @@ function writeQuery(to: Writer, query: Query): void {
       return writeRowQuery(to, query)
     case 'deliver':
       return writeDelivery(to, query)
+    case 'index':
+      return writeIndexRequest(to, query)
     default:
       return writeOutboxQuery(to, query)
   }
@@ -311,6 +330,8 @@ function readQuery(from: Reader, kind = from.oneOf('the query', QUERIES)): Query
     }
     case 'deliver':
       return { kind, ...readDelivery(from) }
+    case 'index':
+      return readIndexRequest(from)
     case 'watch':
       return { kind, key: orderedKey(readKey(from)), revision: readCounter(from, 'the revision') }
     case 'rows':
@@ -341,7 +362,8 @@ const RESULTS = [
   'count',
   'sends',
   'received',
-  'dead'
+  'dead',
+  'indexed'
 ] as const
 
 function writeResult(to: Writer, result: Result): void {
@@ -354,6 +376,8 @@ function writeResult(to: Writer, result: Result): void {
       return to.byte(Number(result.isRecorded))
     case 'delivered':
       return writeDelivered(to, result)
+    case 'indexed':
+      return writeIndexResult(to, result)
     case 'presence':
       to.varint(result.revision)
       return to.byte(Number(result.exists))
@@ -377,6 +401,8 @@ function readResult(from: Reader): Result {
       return { kind, response: readResponseWithOutbox(from), isRecorded: readBoolean(from, 'recorded') }
     case 'delivered':
       return { kind, ...readDelivered(from) }
+    case 'indexed':
+      return readIndexResult(from)
     case 'presence':
       return { kind, revision: readCounter(from, 'the revision'), exists: readBoolean(from, 'exists') }
     case 'rows':

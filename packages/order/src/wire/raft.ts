@@ -96,7 +96,7 @@ export function readCheckpoint(from: Reader): Checkpoint {
   return { ...readPosition(from), members: readMembers(from) }
 }
 
-function writeStateKey(to: Writer, key: string): void {
+export function writeStateKey(to: Writer, key: string): void {
   to.varint(key.length)
   for (let at = 0; at < key.length; at++) to.byte(key.charCodeAt(at))
 }

@@ -95,11 +95,12 @@ export type OperatorQuery =
   | { readonly type: 'order.survey' | 'order.recover' }
   | Omit<Input & { type: 'order.list' }, 'id'>
   | Omit<Input & { type: 'order.rows' }, 'id'>
+  | Omit<Input & { type: 'order.index' }, 'id'>
   | Omit<Input & { type: 'order.outbox' }, 'id'>
 
 export type Report = Extract<
   Effect,
-  { type: 'operator.surveyed' | 'operator.listed' | 'operator.rows' | 'operator.outbox' }
+  { type: 'operator.surveyed' | 'operator.listed' | 'operator.rows' | 'operator.outbox' | 'operator.indexed' }
 >
 
 /** An operator who waits for the answer to one question. */
@@ -342,6 +343,7 @@ export class World {
       case 'operator.surveyed':
       case 'operator.listed':
       case 'operator.rows':
+      case 'operator.indexed':
       case 'operator.outbox':
         return this.#operators.take(host.id, effect.id)?.told(effect)
       case 'storage.remember':

@@ -7,6 +7,8 @@ import type {
   CopyCount,
   Effect,
   GroupView,
+  IndexAnswer,
+  IndexQuestion,
   Input,
   Listing,
   OutboxQuery,
@@ -70,6 +72,7 @@ export class OperatorRequests {
   #backgroundSurvey: Promise<unknown> | undefined
   readonly #listings = new Pending<Page | Failure>()
   readonly #rows = new Pending<RowsPage | Failure>()
+  readonly #indexes = new Pending<IndexAnswer | Failure>()
   readonly #outboxes = new Pending<OutboxResult | Failure>()
 
   /** Resolves when this node has left the ring and holds no copies any more. */
@@ -121,6 +124,10 @@ export class OperatorRequests {
     return this.#rows.ask((id) => feed({ type: 'order.rows', id, query }))
   }
 
+  index(question: IndexQuestion, feed: (input: Input) => void): Promise<IndexAnswer | Failure> {
+    return this.#indexes.ask((id) => feed({ type: 'order.index', id, question }))
+  }
+
   outbox(group: number, query: OutboxQuery, feed: (input: Input) => void): Promise<OutboxResult | Failure> {
     return this.#outboxes.ask((id) => feed({ type: 'order.outbox', id, group, query }))
   }
@@ -143,6 +150,8 @@ export class OperatorRequests {
         return this.#surveys.take(answer.id)?.resolve(answer.groups)
       case 'operator.rows':
         return this.#rows.take(answer.id)?.resolve(answer.page)
+      case 'operator.indexed':
+        return this.#indexes.take(answer.id)?.resolve(answer.answer)
       case 'operator.outbox':
         return this.#outboxes.take(answer.id)?.resolve(answer.result)
       case 'operator.listed':
@@ -159,6 +168,7 @@ export class OperatorRequests {
       this.#surveys,
       this.#listings,
       this.#rows,
+      this.#indexes,
       this.#outboxes
     ])
       pending.stop()

@@ -1,0 +1,93 @@
+// Asks all groups a question about an index, with one request for each node that is known to lead some, and joins the answers. A group
+// that such a node has missed is asked by itself, so that the router looks for its leader. If any group does not answer, the question fails.
+import type { Failure, NodeId } from '@halley/model'
+import type { Outcome, Router } from '../origin/router.ts'
+import { EMPTY_ANSWER, type IndexAnswer, type IndexQuestion, type IndexResult } from './format.ts'
+import { merged, NAMED_FAILURES } from './reads.ts'
+
+export function askAllGroups(
+  router: Router,
+  count: number,
+  question: IndexQuestion,
+  done: (answer: IndexAnswer | Outcome) => void
+): void {
+  const results: IndexResult[] = []
+  const cancels = new Set<() => void>()
+  const stamps =
+    question.op === 'watch' ? Array.from({ length: count }, (_, at) => question.stamps[at] ?? 0) : []
+  let hasChanged = false
+  /** Requests that are not long polls, as far as this node can tell. */
+  let urgent = 0
+
+  const end = (answer: IndexAnswer | Outcome): void => {
+    for (const cancel of cancels) cancel()
+    done(answer)
+  }
+
+  const ask = (groups: readonly number[], resume?: string): void => {
+    const own =
+      question.op === 'watch' ? { ...question, stamps: groups.map((group) => stamps[group] ?? 0) } : question
+    const isUrgent = groups.some((group) => !stamps[group])
+    urgent += Number(isUrgent)
+    const cancel = router.ask(
+      { kind: 'index', groups, question: own, resume },
+      () => groups[0] as number,
+      (outcome) => {
+        cancels.delete(cancel)
+        urgent -= Number(isUrgent)
+        if (!('kind' in outcome) || outcome.kind !== 'indexed') return end(outcome)
+        const isAsked = (group: number): boolean => groups.includes(group)
+        // Each further request is for fewer groups or entries, whatever the node says.
+        const isProgress = outcome.rest.length < groups.length || (outcome.resume ?? '') > (resume ?? '')
+        if (
+          outcome.missed.includes(groups[0] as number) ||
+          ![...outcome.missed, ...outcome.rest].every(isAsked) ||
+          !isProgress
+        )
+          return end(MALFORMED)
+        results.push(outcome)
+        if (question.op === 'watch')
+          for (const [at, group] of groups.entries()) {
+            hasChanged ||= stamps[group] !== outcome.stamps[at]
+            stamps[group] = outcome.stamps[at] ?? 0
+          }
+        for (const group of outcome.missed) ask([group])
+        if (outcome.rest.length > 0) ask(outcome.rest, outcome.resume)
+        if (cancels.size === 0 || (hasChanged && urgent === 0))
+          end({ ...joined(question, results), all: count, stamps })
+      }
+    )
+    cancels.add(cancel)
+  }
+
+  const byNode = new Map<NodeId, number[]>()
+  for (let group = 0; group < count; group++) {
+    const leader = router.leaderOf(group)
+    if (leader === undefined) ask([group])
+    else if (!byNode.get(leader)?.push(group)) byNode.set(leader, [group])
+  }
+  for (const groups of byNode.values()) ask(groups)
+}
+
+function joined(question: IndexQuestion, results: readonly IndexResult[]): IndexAnswer {
+  const answer = { ...EMPTY_ANSWER, stalled: results.find(({ stalled }) => stalled)?.stalled }
+  for (const result of results)
+    for (const name of ['ready', 'count', 'unindexed', 'scanned', 'bytes'] as const)
+      answer[name] += result[name]
+  const lists = results.map(({ entries }) => entries)
+  if (question.op !== 'page') return { ...answer, entries: lists.flat().slice(0, NAMED_FAILURES) }
+  const { entries, hasMore } = merged(lists, question.span.reverse === true, question.limit)
+  // A node whose answer has ended early may have further entries right after its last one.
+  const ends = new Set(results.flatMap((result) => (result.hasMore ? result.entries.slice(-1) : [])))
+  const end = entries.findIndex((entry) => ends.has(entry))
+  return {
+    ...answer,
+    entries: end < 0 ? entries : entries.slice(0, end + 1),
+    hasMore: hasMore || ends.size > 0
+  }
+}
+
+const MALFORMED: Failure = {
+  code: 'MESSAGE_INVALID',
+  message: 'a leader has answered for other groups than it was asked about'
+}

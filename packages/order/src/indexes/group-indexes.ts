@@ -1,0 +1,449 @@
+// Keeps the indexes of one group's instances, for one term of its leader (docs/internals/raft.md). The entry that changes an instance also
+// changes its index entries, whatever the cause: a call, an import, a deletion or the end of a lifetime.
+//
+//   the catalog asks for it ──► building ──all instances are read──► ready
+//                                  └──────────► dropped ◄──────────────┘    then swept
+//
+// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after a leader of an earlier version, a recovery, or
+// damage. If the catalog still has it, it is then built again.
+import {
+  bareKey,
+  type Failure,
+  INDEX_LIMITS,
+  type Indexed,
+  Indexer,
+  type Key,
+  keyText,
+  type Millis,
+  NOT_INDEXED,
+  parseStub,
+  type Sibling,
+  type Span,
+  textKey,
+  under
+} from '@halley/model'
+import { type Change, changeBytes, numberKey, type Pair } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
+import { KEYS, readVersion } from '../objects/format.ts'
+import { Codes } from '../objects/sources.ts'
+import type { Draft, Store } from '../objects/store.ts'
+import type { Leader } from '../raft/leader.ts'
+import type { Log } from '../raft/log.ts'
+import type { Background } from './background.ts'
+import {
+  ENTRIES,
+  FAILURES,
+  HEAD,
+  type Head,
+  INDEX_KEYS,
+  INDEX_TOTALS,
+  type IndexCatalog,
+  type IndexTotals,
+  NO_INDEX_TOTALS,
+  REASON_CHARACTERS,
+  TOTALS
+} from './format.ts'
+
+/** What the indexes of a node's groups share. */
+export interface IndexParts {
+  readonly catalog: () => IndexCatalog
+  readonly background: Background
+  /** A group's part of this index has another stamp. */
+  readonly changed: (id: string) => void
+}
+
+export interface GroupIndexesInit {
+  readonly store: Store
+  readonly leader: Leader
+  readonly log: Log
+  readonly epoch: number
+  readonly indexing: IndexParts
+  /** Whether the group takes further entries. */
+  readonly hasRoom: () => boolean
+}
+
+/** One build of an index. */
+export interface Slot {
+  readonly name: string
+  head: Head
+  totals: IndexTotals
+  readonly indexer: Indexer
+  /** The index of the last log entry that may have changed it. */
+  stamp: number
+  stalled?: string | undefined
+  /** A call's new state is looked at twice, and is the former state of the next call. */
+  readonly recent: [Sibling, Indexed][]
+}
+
+/** What one step of a build or a sweep reads at most. It takes a few milliseconds. */
+const STEP = { instances: 200, keys: 1_000, bytes: 256 * 1024 }
+
+/** A log entry has to fit into a message. No call gets this far, but an import may. The index that has no room is then built again. */
+const LOG_ENTRY = { changes: 2 * INDEX_LIMITS.allEntries + 100, bytes: 3 * INDEX_LIMITS.allEntriesBytes }
+
+const NO_SLOTS: readonly Slot[] = []
+
+const DAMAGED: Indexed = { ...NOT_INDEXED, failure: 'the instance is damaged on the disk' }
+
+export class GroupIndexes {
+  readonly #init: GroupIndexesInit
+  readonly #byId = new Map<string, Slot>()
+  readonly #byClass = new Map<string, readonly Slot[]>()
+  /** The names of the slots that wait to be swept. */
+  readonly #dropped = new Set<string>()
+  #catalog: IndexCatalog | undefined
+  #isWorking = false
+  #isOver = false
+
+  constructor(init: GroupIndexesInit) {
+    const { store, leader, log, epoch } = init
+    this.#init = init
+    const changes: Change[] = []
+    for (const [key, bytes] of store.view.scan(under(INDEX_KEYS.head))) {
+      const name = key.slice(INDEX_KEYS.head.length)
+      const head = unlessDamaged(() => HEAD.decode(bytes))
+      const totals = this.#totalsOf(name)
+      if (head === undefined || head.state === 'dropped') this.#dropped.add(name)
+      else {
+        const isSound = totals !== undefined && head.epoch === epoch && isUnchangedSince(log, head.term)
+        const slot = this.#add(name, { ...head, term: leader.term }, totals ?? NO_INDEX_TOTALS)
+        changes.push(isSound ? headChange(slot) : this.#drop(slot))
+      }
+    }
+    if (changes.length > 0) store.append(changes)
+  }
+
+  /** The group's time. */
+  get time(): Millis {
+    return this.#init.store.time
+  }
+
+  slotOf(id: string): Slot | undefined {
+    return this.#byId.get(id)
+  }
+
+  /** The entries or the failures of an index, by their positions. */
+  *scan({ name }: Slot, table: string, { after, before, reverse }: Span): Iterable<Pair> {
+    if (after >= before) return
+    const start = INDEX_KEYS.content + name + table
+    const span = { after: start + after, before: start + before, reverse }
+    for (const [key, value] of this.#init.store.view.scan(span)) yield [key.slice(start.length), value]
+  }
+
+  /** Creates and drops indexes, if the node's catalog has changed. It may append entries. */
+  follow(): void {
+    const { indexing, store, leader, log, epoch } = this.#init
+    const catalog = indexing.catalog()
+    if (catalog === this.#catalog) return
+    this.#catalog = catalog
+    const { revision, indexes } = catalog
+    for (const slot of [...this.#byId.values()]) {
+      if (revision <= slot.head.revision) continue
+      if (indexes.has(slot.head.id)) slot.head = { ...slot.head, revision }
+      else this.rebuild(slot)
+    }
+    for (const [id, { className, definition }] of indexes) {
+      if (this.#byId.has(id)) continue
+      store.seal()
+      const [first] = store.view.scan(instancesAfter(className, ''))
+      const state = first === undefined ? 'ready' : 'building'
+      const { term } = leader
+      const head = {
+        id,
+        className,
+        definition,
+        revision,
+        epoch,
+        term,
+        state,
+        cursor: '',
+        scanned: 0
+      } as const
+      store.append([headChange(this.#add(numberKey(log.last.index + 1), head, NO_INDEX_TOTALS))])
+    }
+    this.#catalog = catalog
+    this.#work()
+  }
+
+  /** Drops the index. It is built again if the catalog has it. */
+  rebuild(slot: Slot): void {
+    this.#init.store.seal()
+    if (this.#byId.get(slot.head.id) === slot) this.#init.store.append([this.#drop(slot)])
+  }
+
+  /** An import replaces a damaged object, whose entries nobody can find. */
+  replacing(key: Key): void {
+    for (const slot of this.#slotsOf(key)) this.rebuild(slot)
+  }
+
+  /**
+   * By how many bytes a draft grows the indexes, or why they cannot take it. Only the instance's own code is refused, and only for a new
+   * fault. Otherwise an index could keep an instance from being imported, upgraded or repaired.
+   */
+  check({ key, before, after }: Draft, isImport: boolean): number | Failure {
+    const slots = this.#slotsOf(key)
+    let growth = 0
+    for (const slot of slots) {
+      if (isSame(slot, before, after)) continue
+      const id = bareKey(key).slice(slot.head.className.length + 1)
+      const [was, is] = [indexedIn(slot, id, before), indexedIn(slot, id, after)]
+      growth += is.bytes - was.bytes
+      if (isImport || was.failure !== undefined || (before && before.code?.hash !== after?.code?.hash))
+        continue
+      const version = parseStub(after?.code?.source)?.version ?? 0
+      const declared = this.#catalog?.indexes.get(slot.head.id)?.declared.get(version)
+      if (declared === undefined) continue
+      const reason =
+        is.failure ??
+        typeFailure(slot, was, is, declared.types) ??
+        (is.entries.size > 1 && is.bytes > was.bytes ? sumFailure(slots, id, after) : undefined)
+      if (reason === undefined) continue
+      const message = `the index ${declared.name} cannot hold the instance: ${reason}. Nothing was changed`
+      return { code: 'INDEX_KEY_INVALID', message, details: { index: declared.name } }
+    }
+    return growth
+  }
+
+  /** Adds what the next entry has to change in the indexes, because it changes this object. */
+  update(changes: Change[], { key, before, after }: Draft): void {
+    const first = changes.length
+    let bytes = 0
+    for (const slot of this.#slotsOf(key)) {
+      if (isSame(slot, before, after)) continue
+      const { className, state, cursor } = slot.head
+      const id = bareKey(key).slice(className.length + 1)
+      if (state === 'building' && textKey(id) > cursor) continue
+      const [was, is] = [indexedIn(slot, id, before), indexedIn(slot, id, after)]
+      const own = changes.length
+      const totals = difference(changes, slot, slot.totals, id, was, is)
+      for (let at = own; at < changes.length; at++) bytes += changeBytes(changes[at] as Change)
+      if (bytes <= LOG_ENTRY.bytes && changes.length - first <= LOG_ENTRY.changes)
+        this.#commit(changes, slot, totals)
+      else changes.splice(own, changes.length, this.#drop(slot))
+    }
+  }
+
+  close(): void {
+    this.#isOver = true
+    for (const id of this.#byId.keys()) this.#init.indexing.changed(id)
+  }
+
+  #slotsOf(key: Key): readonly Slot[] {
+    if (this.#byClass.size === 0) return NO_SLOTS
+    const bare = bareKey(key)
+    return this.#byClass.get(bare.slice(0, Math.max(0, bare.indexOf('/')))) ?? NO_SLOTS
+  }
+
+  #add(name: string, head: Head, totals: IndexTotals): Slot {
+    const slot = { name, head, totals, indexer: new Indexer(head.definition), stamp: 0, recent: [] }
+    this.#byId.set(head.id, slot)
+    this.#byClass.set(head.className, [...(this.#byClass.get(head.className) ?? []), slot])
+    this.#touch(slot)
+    return slot
+  }
+
+  /** Returns the change that the next entry has to make. */
+  #drop(slot: Slot): Change {
+    const { id, className } = slot.head
+    const others = this.#byClass.get(className)?.filter((other) => other !== slot) ?? []
+    if (others.length === 0) this.#byClass.delete(className)
+    else this.#byClass.set(className, others)
+    this.#byId.delete(id)
+    this.#dropped.add(slot.name)
+    this.#catalog = undefined
+    slot.head = { ...slot.head, state: 'dropped' }
+    this.#touch(slot)
+    return headChange(slot)
+  }
+
+  #touch(slot: Slot): void {
+    slot.stamp = this.#init.log.last.index + 1
+    this.#init.indexing.changed(slot.head.id)
+  }
+
+  /** @param totals undefined if the index stays as it is */
+  #commit(changes: Change[], slot: Slot, totals: IndexTotals | undefined): void {
+    if (totals === undefined) return
+    const former = slot.totals
+    this.#touch(slot)
+    const isKept =
+      totals.bytes === former.bytes &&
+      totals.entries === former.entries &&
+      totals.expiring === former.expiring &&
+      totals.unindexed === former.unindexed
+    if (isKept) return
+    this.#init.store.count(totals.bytes - former.bytes)
+    slot.totals = totals
+    changes.push([INDEX_KEYS.content + slot.name + TOTALS, INDEX_TOTALS.encode(totals)])
+  }
+
+  /** Undefined if they are damaged. */
+  #totalsOf(name: string): IndexTotals | undefined {
+    const bytes = this.#init.store.view.read(INDEX_KEYS.content + name + TOTALS)
+    return bytes === undefined ? NO_INDEX_TOTALS : unlessDamaged(() => INDEX_TOTALS.decode(bytes))
+  }
+
+  // ── in the background ──
+
+  get #building(): Slot | undefined {
+    return this.#byId.values().find(({ head }) => head.state === 'building')
+  }
+
+  #work(): void {
+    const { indexing, hasRoom, leader } = this.#init
+    if (this.#isWorking || (this.#dropped.size === 0 && this.#building === undefined)) return
+    this.#isWorking = true
+    indexing.background.add((committed) => {
+      const [[dropped], building] = [this.#dropped, this.#building]
+      this.#isWorking = !this.#isOver && (dropped ?? building) !== undefined
+      if (!this.#isWorking) return 'done'
+      if (!hasRoom()) return 'later'
+      if (dropped !== undefined) this.#sweep(dropped)
+      else if (!this.#build(building as Slot)) return 'later'
+      leader.afterCommit(committed)
+      return 'appended'
+    })
+  }
+
+  /** Indexes the next instances. Returns false if there is no room for their entries. */
+  #build(slot: Slot): boolean {
+    const { store } = this.#init
+    const { className } = slot.head
+    const codes = new Codes(store.view)
+    const changes: Change[] = []
+    let { totals } = slot
+    let { cursor, scanned } = slot.head
+    let [bytes, isLast] = [0, true]
+    for (const [key, value] of store.view.scan(instancesAfter(className, cursor))) {
+      isLast =
+        scanned - slot.head.scanned < STEP.instances && changes.length < STEP.keys && bytes < STEP.bytes
+      if (!isLast) break
+      cursor = key.slice(KEYS.object.length + className.length + 1)
+      const [id, version] = [keyText(cursor), unlessDamaged(() => readVersion(codes, value))]
+      const indexed = version === undefined ? DAMAGED : indexedIn(slot, id, version)
+      totals = difference(changes, slot, totals, id, NOT_INDEXED, indexed) ?? totals
+      // Most of a large state is not looked at.
+      bytes += indexed.bytes + value.length / 8
+      scanned++
+    }
+    slot.stalled = store.growthFailure(changes, totals.bytes - slot.totals.bytes)?.message
+    if (slot.stalled !== undefined) return false
+    slot.head = { ...slot.head, scanned, ...(isLast ? { state: 'ready', cursor: '' } : { cursor }) }
+    this.#commit(changes, slot, totals)
+    store.append([...changes, headChange(slot)])
+    return true
+  }
+
+  /** The totals sort last, so the storage is given back with the last keys. */
+  #sweep(name: string): void {
+    const { store } = this.#init
+    const start = INDEX_KEYS.content + name
+    const changes: Change[] = []
+    let bytes = 0
+    for (const pair of store.view.scan({ after: start, before: start + TOTALS })) {
+      bytes += changeBytes(pair)
+      if (changes.push([pair[0], null]) === STEP.keys || bytes >= STEP.bytes) return store.append(changes)
+    }
+    this.#dropped.delete(name)
+    store.count(-(this.#totalsOf(name)?.bytes ?? 0))
+    store.append([...changes, [start + TOTALS, null], [INDEX_KEYS.head + name, null]])
+  }
+}
+
+/**
+ * Whether no leader after this term has changed the state. A leader that knows indexes writes its term into their heads before any other
+ * change, so such a leader would be of an earlier version.
+ */
+function isUnchangedSince(log: Log, term: number): boolean {
+  for (let { index } = log.last; (log.termAt(index) as number) > term; index--)
+    if (index === log.base.index || unlessDamaged(() => log.entry(index))?.changes.length !== 0) return false
+  return true
+}
+
+function headChange({ name, head }: Slot): Change {
+  return [INDEX_KEYS.head + name, HEAD.encode(head)]
+}
+
+function instancesAfter(className: string, id: string): Span {
+  const start = `${KEYS.object + className}/`
+  return { after: start + id, before: under(start).before }
+}
+
+function isInstance(version: Sibling | undefined): version is Sibling {
+  return version !== undefined && parseStub(version.code?.source) !== undefined
+}
+
+/** A quick test, which may miss versions with the same entries. */
+function isSame({ indexer }: Slot, a: Sibling | undefined, b: Sibling | undefined): boolean {
+  if (a === undefined || b === undefined || a.expiresAt !== b.expiresAt) return false
+  return a.code?.hash === b.code?.hash && indexer.fields.isSame(a.state, b.state)
+}
+
+function indexedIn({ indexer, recent }: Slot, id: string, version: Sibling | undefined): Indexed {
+  if (!isInstance(version)) return NOT_INDEXED
+  for (const [known, indexed] of recent) if (known === version) return indexed
+  const indexed = indexer.of(id, version.state, version.expiresAt)
+  if (recent.push([version, indexed]) > 2) recent.shift()
+  return indexed
+}
+
+function sumFailure(slots: readonly Slot[], id: string, version: Sibling | undefined): string | undefined {
+  const { allEntries, allEntriesBytes } = INDEX_LIMITS
+  let [entries, bytes] = [0, 0]
+  for (const indexed of slots.map((slot) => indexedIn(slot, id, version))) {
+    entries += indexed.entries.size
+    bytes += indexed.bytes
+  }
+  if (entries <= allEntries && bytes <= allEntriesBytes) return undefined
+  return `it would have ${entries} entries with ${bytes} bytes in all indexes; at most ${allEntries} with ${allEntriesBytes} bytes are allowed`
+}
+
+/** A field without a declared type keeps the one that it has. */
+function typeFailure(
+  { head }: Slot,
+  was: Indexed,
+  is: Indexed,
+  declared: Head['definition']['types']
+): string | undefined {
+  for (const [at, field] of head.definition.key.entries()) {
+    const [former, type] = [was.types[at], is.types[at]]
+    const wanted = (declared && Object.hasOwn(declared, field) ? declared[field] : former) ?? type
+    if (type !== undefined && type !== former && type !== wanted)
+      return `${field} must be a ${wanted}, and is a ${type}; a key cannot have mixed types`
+  }
+  return undefined
+}
+
+/** Adds the changes from one set of entries to another. Returns the totals after them, or undefined if there are none. */
+function difference(
+  changes: Change[],
+  { name }: Slot,
+  totals: IndexTotals,
+  id: string,
+  was: Indexed,
+  is: Indexed
+): IndexTotals | undefined {
+  const [start, first] = [INDEX_KEYS.content + name, changes.length]
+  for (const position of was.entries.keys())
+    if (!is.entries.has(position)) changes.push([start + ENTRIES + position, null])
+  for (const [position, value] of is.entries) {
+    const former = was.entries.get(position)
+    if (former === undefined || Buffer.compare(former, value) !== 0)
+      changes.push([start + ENTRIES + position, value])
+  }
+  if (was.failure !== is.failure) {
+    const reason = is.failure === undefined ? null : Buffer.from(is.failure.slice(0, REASON_CHARACTERS))
+    changes.push([start + FAILURES + textKey(id), reason])
+  }
+  if (changes.length === first) return undefined
+  return {
+    entries: totals.entries + is.entries.size - was.entries.size,
+    expiring: totals.expiring + expiringIn(is) - expiringIn(was),
+    unindexed: totals.unindexed + Number(is.failure !== undefined) - Number(was.failure !== undefined),
+    bytes: totals.bytes + is.bytes - was.bytes
+  }
+}
+
+function expiringIn({ entries, isExpiring }: Indexed): number {
+  return isExpiring ? entries.size : 0
+}

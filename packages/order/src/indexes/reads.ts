@@ -1,0 +1,134 @@
+// Answers a question about an index from the groups that one node leads, and merges the pages of several groups or nodes.
+import { expiryOfEntry, type Span } from '@halley/model'
+import { changeBytes, type Pair } from '../disk/journal.ts'
+import {
+  EMPTY_ANSWER,
+  ENTRIES,
+  FAILURES,
+  type IndexAnswer,
+  type IndexRequest,
+  type IndexResult
+} from './format.ts'
+import type { GroupIndexes, Slot } from './group-indexes.ts'
+
+/** One group's part of an index. */
+export interface Source {
+  readonly group: number
+  readonly indexes: GroupIndexes
+  readonly slot: Slot | undefined
+}
+
+type Built = Source & { readonly slot: Slot }
+
+/** A page ends early at this size. */
+const PAGE_BYTES = 1024 * 1024
+
+/** A count lets other work run after this many entries, at the end of a group if that comes soon enough. */
+const COUNTED = { least: 4_000, most: 16_000 }
+
+/** Instances that a status names as not indexed. */
+export const NAMED_FAILURES = 20
+
+const EVERYTHING: Span = { after: '', before: '\xff' }
+
+export function answerFrom(
+  sources: readonly Source[],
+  { question, resume }: IndexRequest
+): IndexAnswer & Partial<Pick<IndexResult, 'rest' | 'resume'>> {
+  const built = sources.filter((source): source is Built => source.slot?.head.state === 'ready')
+  const sum = (of: (slot: Slot) => number): number =>
+    sources.reduce((all, { slot }) => all + (slot ? of(slot) : 0), 0)
+  const answer = { ...EMPTY_ANSWER, ready: built.length, unindexed: sum(({ totals }) => totals.unindexed) }
+  if (question.op === 'status')
+    return {
+      ...answer,
+      count: sum(({ totals }) => totals.entries),
+      bytes: sum(({ totals }) => totals.bytes),
+      scanned: sum(({ head }) => head.scanned),
+      stalled: sources.find(({ slot }) => slot?.stalled)?.slot?.stalled,
+      entries: sources.values().flatMap(failuresOf).take(NAMED_FAILURES).toArray()
+    }
+  if (question.op === 'watch' || built.length < sources.length) return answer
+  const damaged = new Set<Built>()
+  const scan = (source: Built, span: Span) => liveEntries(source, span, damaged)
+  const found =
+    question.op === 'page'
+      ? merged(
+          built.map((source) => scan(source, question.span)),
+          question.span.reverse === true,
+          question.limit
+        )
+      : counted(built, question.span, resume, scan)
+  for (const { indexes, slot } of damaged) indexes.rebuild(slot)
+  return damaged.size > 0 ? EMPTY_ANSWER : { ...answer, ...found }
+}
+
+function* failuresOf({ indexes, slot }: Source): Iterable<Pair> {
+  if (slot !== undefined && slot.totals.unindexed > 0) yield* indexes.scan(slot, FAILURES, EVERYTHING)
+}
+
+/** An instance whose lifetime is over has its entries until its timer removes it. */
+function* liveEntries(source: Built, span: Span, damaged: Set<Built>): Generator<Pair> {
+  const { indexes, slot } = source
+  if (slot.totals.entries === 0) return
+  const time = slot.totals.expiring > 0 ? indexes.time : 0
+  for (const pair of indexes.scan(slot, ENTRIES, span)) {
+    const expiresAt = expiryOfEntry(pair[1])
+    if (expiresAt === undefined) return void damaged.add(source)
+    if (expiresAt > time) yield pair
+  }
+}
+
+function counted(
+  sources: readonly Built[],
+  span: Span,
+  resume: string | undefined,
+  scan: (source: Built, span: Span) => Iterable<Pair>
+): Pick<IndexResult, 'count'> & Partial<IndexResult> {
+  const isWhole = span.after === EVERYTHING.after && span.before === EVERYTHING.before
+  let [count, read] = [0, 0]
+  for (const [at, source] of sources.entries()) {
+    const unfinished = () => ({ count, ready: at, rest: sources.slice(at).map(({ group }) => group) })
+    const after = at === 0 ? resume : undefined
+    if (isWhole && after === undefined && source.slot.totals.expiring === 0)
+      count += source.slot.totals.entries
+    else if (read >= COUNTED.least) return unfinished()
+    else
+      for (const [position] of scan(source, { after: after ?? span.after, before: span.before })) {
+        count++
+        if (++read === COUNTED.most) return { ...unfinished(), resume: position }
+      }
+  }
+  return { count }
+}
+
+/** The first entries of several sorted lists. It reads little more of each than it takes. */
+export function merged(
+  lists: readonly Iterable<Pair>[],
+  reverse: boolean,
+  limit: number
+): Pick<IndexAnswer, 'entries' | 'hasMore'> {
+  /** The next entry of each list. The one to take is the last. */
+  const heads: { readonly pair: Pair; readonly rest: Iterator<Pair> }[] = []
+  const advance = (rest: Iterator<Pair>): void => {
+    const { done, value: pair } = rest.next()
+    if (done) return
+    let [low, high] = [0, heads.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((heads[middle]?.pair[0] as string) > pair[0] !== reverse) low = middle + 1
+      else high = middle
+    }
+    heads.splice(low, 0, { pair, rest })
+  }
+  for (const list of lists) advance(list[Symbol.iterator]())
+  const entries: Pair[] = []
+  for (let bytes = 0; entries.length < limit && bytes < PAGE_BYTES; ) {
+    const head = heads.pop()
+    if (head === undefined) break
+    entries.push(head.pair)
+    bytes += changeBytes(head.pair)
+    advance(head.rest)
+  }
+  return { entries, hasMore: heads.length > 0 }
+}

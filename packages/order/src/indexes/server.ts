@@ -1,0 +1,297 @@
+// Answers the queries about indexes for all groups that this node leads. A query must see every change that was answered before it began.
+//
+//   request ──► one round trip confirms the leaderships ──► read and merge ──► until what was read is committed ──► answer
+//
+// Raft confirms a leader by a round of heartbeats (section 6.4 of Ongaro's dissertation). Here the leader's node asks each other node once,
+// for all groups, whether its members are still in the leaders' terms. If a majority is, no later leader had been elected when the request
+// arrived. That changes nothing in the groups, so those that are quiescent stay so. Requests that arrive together share the round.
+import type { Failure, Millis, NodeId } from '@halley/model'
+import type { GroupMessageOf, Result, Send } from '../group-messages.ts'
+import type { LocalGroups } from '../groups/local-groups.ts'
+import type { Placement } from '../groups/reconfiguration.ts'
+import { POLL_MS, type Service } from '../objects/service.ts'
+import type { OrderOptions } from '../options.ts'
+import type { Leader } from '../raft/leader.ts'
+import { allVoters, isMajority, type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
+import { EMPTY_ANSWER, type IndexRequest, type TermCheck } from './format.ts'
+import { answerFrom, type Source } from './reads.ts'
+
+export interface IndexServerInit {
+  readonly self: NodeId
+  /** Where the numbers of rounds begin. It differs from start to start. */
+  readonly boot: number
+  readonly options: OrderOptions
+  readonly placement: Pick<Placement, 'lacksIndexes'>
+  readonly groups: () => LocalGroups | undefined
+  readonly now: () => Millis
+  readonly send: Send
+}
+
+/** One term of this node in one group. */
+interface Led {
+  readonly group: number
+  readonly leader: Leader
+  readonly service: Service
+}
+
+interface Asker {
+  readonly request: IndexRequest
+  readonly reply: (result: Result) => void
+  /** Those of the request's groups that this node may answer for. */
+  led: readonly Led[]
+  until: Millis
+}
+
+interface Round {
+  readonly askers: readonly Asker[]
+  readonly until: Millis
+  /** The groups without a majority so far, and the members that have agreed. */
+  readonly open: Map<number, { readonly leader: Leader; readonly agreed: MemberId[] }>
+  /** The nodes that have yet to answer. */
+  readonly asked: Map<NodeId, TermCheck[]>
+}
+
+/** Requests that may wait for a round or a commit, and watches. */
+const ASKERS = 2_000
+const WATCHES = 20_000
+
+const ELSEWHERE: Result = { kind: 'elsewhere', mayHaveRun: false }
+
+export const NO_INDEXES: Failure = {
+  code: 'INDEX_UNSUPPORTED',
+  message:
+    'a member of a group runs a version of Halley below protocol level 34, which has no indexes. Update all nodes'
+}
+
+const BUSY: Failure = {
+  code: 'BUSY',
+  message: 'too many queries wait for the majorities of their groups; try again in a moment',
+  details: { allowed: ASKERS }
+}
+
+export class IndexServer {
+  readonly #init: IndexServerInit
+  #arrived: Asker[] = []
+  readonly #rounds = new Map<number, Round>()
+  readonly #uncommitted = new Set<Asker>()
+  /** In the order of their ends, and by the id of their index. */
+  readonly #watches = new Set<Asker>()
+  readonly #watchesById = new Map<string, Set<Asker>>()
+  /** The watched indexes that have changed in this step. */
+  readonly #changed = new Set<string>()
+  #confirming = 0
+  #nextRound: number
+
+  constructor(init: IndexServerInit) {
+    this.#init = init
+    this.#nextRound = init.boot
+  }
+
+  get deadline(): Millis {
+    if (this.#rounds.size + this.#uncommitted.size + this.#watches.size === 0) return Number.POSITIVE_INFINITY
+    const firsts = [this.#rounds, this.#uncommitted, this.#watches].map((all) => all.values().next().value)
+    return Math.min(...firsts.map((first) => first?.until ?? Number.POSITIVE_INFINITY))
+  }
+
+  /** @param mayRead whether the asking node may read what the group stores */
+  ask(request: IndexRequest, mayRead: (group: number) => boolean, reply: Asker['reply']): void {
+    if (this.#confirming + this.#uncommitted.size >= ASKERS || this.#watches.size >= WATCHES)
+      return reply(refusal(BUSY))
+    const groups = this.#init.groups()
+    const led: Led[] = []
+    for (const group of request.groups) {
+      const { raft, service } = groups?.groupOf(group) ?? {}
+      if (raft?.leader && service?.isServing && mayRead(group))
+        led.push({ group, leader: raft.leader, service })
+    }
+    if (led[0]?.group !== request.groups[0]) return reply(ELSEWHERE)
+    this.#arrived.push({ request, reply, led, until: 0 })
+    this.#confirming++
+  }
+
+  changed(id: string): void {
+    if (this.#watchesById.has(id)) this.#changed.add(id)
+  }
+
+  receive(from: NodeId, message: GroupMessageOf<'confirm' | 'confirmed'>): void {
+    const { round: number } = message
+    if (message.type === 'confirm') {
+      const denied = message.checks.filter((check) => !this.#holds(check)).map(({ group }) => group)
+      return this.#init.send(from, { type: 'confirmed', group: 0, epoch: 0, round: number, denied })
+    }
+    const round = this.#rounds.get(number)
+    const checks = round?.asked.get(from)
+    if (round === undefined || checks === undefined) return
+    round.asked.delete(from)
+    for (const { group, nonce } of checks)
+      if (!message.denied.includes(group)) agree(round, group, nonce + from)
+    if (round.open.size === 0 || round.asked.size === 0) this.#endRound(number, round)
+  }
+
+  tick(): void {
+    const now = this.#init.now()
+    if (now < this.deadline) return
+    for (const [number, round] of this.#rounds) if (round.until <= now) this.#endRound(number, round)
+    for (const asker of this.#uncommitted)
+      if (asker.until <= now && this.#uncommitted.delete(asker)) asker.reply(ELSEWHERE)
+    for (const asker of this.#watches) {
+      if (asker.until > now) break
+      this.#endWatch(asker)
+    }
+  }
+
+  /** To be called at the end of each step. */
+  flush(): void {
+    if (this.#arrived.length > 0) this.#beginRound(this.#arrived.splice(0))
+    if (this.#changed.size === 0) return
+    for (const id of this.#changed)
+      for (const asker of this.#watchesById.get(id) ?? []) if (this.#isOutdated(asker)) this.#endWatch(asker)
+    this.#changed.clear()
+  }
+
+  // ── confirming ──
+
+  #beginRound(askers: readonly Asker[]): void {
+    const { self, options, placement, now, send } = this.#init
+    const round: Round = { askers, until: now() + options.heartbeatMs, open: new Map(), asked: new Map() }
+    for (const { led } of askers)
+      for (const { group, leader } of led) round.open.set(group, { leader, agreed: [] })
+    for (const [group, { leader }] of round.open) {
+      const epoch = this.#init.groups()?.epochOf(group) ?? 0
+      for (const { member, node, nonce } of votersOf(leader.members)) {
+        if (node === self) {
+          if (this.#holds({ group, epoch, term: leader.term, nonce })) agree(round, group, member)
+          continue
+        }
+        if (!round.asked.has(node)) round.asked.set(node, [])
+        round.asked.get(node)?.push({ group, epoch, term: leader.term, nonce })
+      }
+    }
+    if (round.asked.keys().some((node) => placement.lacksIndexes?.(node))) {
+      this.#confirming -= askers.length
+      for (const { reply } of askers) reply(refusal(NO_INDEXES))
+      return
+    }
+    const number = this.#nextRound++
+    this.#rounds.set(number, round)
+    if (round.open.size === 0) return this.#endRound(number, round)
+    for (const [node, checks] of round.asked)
+      send(node, { type: 'confirm', group: 0, epoch: 0, round: number, checks })
+  }
+
+  #holds({ group, epoch, term, nonce }: TermCheck): boolean {
+    const groups = this.#init.groups()
+    const raft = groups?.groupOf(group)?.raft
+    return raft?.term === term && raft.id.startsWith(nonce) && groups?.epochOf(group) === epoch
+  }
+
+  #endRound(number: number, { askers, open }: Round): void {
+    const { options, now } = this.#init
+    this.#rounds.delete(number)
+    this.#confirming -= askers.length
+    for (const asker of askers) {
+      const { request, reply } = asker
+      // Heartbeats show whether another member leads.
+      for (const { group, leader } of asker.led) if (open.has(group)) leader.unquiesce()
+      asker.led = asker.led.filter(({ group, service }) => !open.has(group) && service.isServing)
+      for (const { service } of asker.led) service.indexes.follow()
+      asker.until = now() + (request.question.op === 'watch' ? POLL_MS : options.electionMs)
+      if (asker.led[0]?.group !== request.groups[0]) reply(ELSEWHERE)
+      else if (request.question.op === 'watch') this.#watch(asker)
+      else this.#read(asker)
+    }
+  }
+
+  // ── reading ──
+
+  #read(asker: Asker): void {
+    const { request, reply, led } = asker
+    const sources = led.map(({ group, service: { indexes } }): Source => {
+      return { group, indexes, slot: indexes.slotOf(request.question.id) }
+    })
+    const result: Result = {
+      kind: 'indexed',
+      missed: missedBy(asker),
+      rest: [],
+      ...answerFrom(sources, request)
+    }
+    // Later entries have not changed the index, so the answer need not wait for them.
+    const behind = led.filter(({ leader }, at) => (sources[at]?.slot?.stamp ?? 0) > leader.commit)
+    if (behind.length === 0) return reply(result)
+    this.#uncommitted.add(asker)
+    let left = behind.length
+    for (const { leader } of behind)
+      leader.afterCommit(() => {
+        if (--left === 0 && this.#uncommitted.delete(asker)) reply(result)
+      })
+  }
+
+  // ── watching ──
+
+  #watch(asker: Asker): void {
+    const { id } = asker.request.question
+    this.#watches.add(asker)
+    this.#watchesById.set(id, (this.#watchesById.get(id) ?? new Set()).add(asker))
+    if (this.#isOutdated(asker)) this.#endWatch(asker)
+  }
+
+  #isOutdated(asker: Asker): boolean {
+    const { question } = asker.request
+    return question.op === 'watch' && stampsOf(asker).some((stamp, at) => stamp !== question.stamps[at])
+  }
+
+  #endWatch(asker: Asker): void {
+    const { id } = asker.request.question
+    this.#watches.delete(asker)
+    this.#watchesById.get(id)?.delete(asker)
+    if (this.#watchesById.get(id)?.size === 0) this.#watchesById.delete(id)
+    asker.led = asker.led.filter(({ service }) => service.isServing)
+    if (asker.led[0]?.group !== asker.request.groups[0]) return asker.reply(ELSEWHERE)
+    asker.reply({
+      kind: 'indexed',
+      ...EMPTY_ANSWER,
+      missed: missedBy(asker),
+      rest: [],
+      stamps: stampsOf(asker)
+    })
+  }
+}
+
+function agree({ open }: Round, group: number, member: MemberId): void {
+  const { leader, agreed } = open.get(group) ?? {}
+  agreed?.push(member)
+  if (leader && isMajority(leader.members, (voter) => agreed?.includes(voter) === true)) open.delete(group)
+}
+
+const VOTERS = new WeakMap<Members, readonly { member: MemberId; node: NodeId; nonce: string }[]>()
+
+function votersOf(members: Members) {
+  const voters =
+    VOTERS.get(members) ??
+    allVoters(members).map((member) => ({
+      member,
+      node: nodeOf(member),
+      nonce: member.slice(0, NONCE_DIGITS)
+    }))
+  VOTERS.set(members, voters)
+  return voters
+}
+
+function missedBy({ request, led }: Asker): number[] {
+  if (led.length === request.groups.length) return []
+  const served = new Set(led.map(({ group }) => group))
+  return request.groups.filter((group) => !served.has(group))
+}
+
+/** In the order of the request. A group that this node no longer serves has 0, which no other has. */
+function stampsOf({ request, led }: Asker): number[] {
+  const services = new Map(led.map(({ group, service }) => [group, service]))
+  return request.groups.map((group) => {
+    const service = services.get(group)
+    return service?.isServing ? (service.indexes.slotOf(request.question.id)?.stamp ?? 1) : 0
+  })
+}
+
+function refusal(failure: Failure): Result {
+  return { kind: 'response', response: { ok: false, failure }, isRecorded: false }
+}
