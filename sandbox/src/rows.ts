@@ -32,9 +32,11 @@ export interface Rows {
   count(range: RowRange): RowResult<number>
   /** Without a value it deletes the row. */
   set(key: string, value: Value | undefined): void
+  /** A second collection, by which a compiled class reaches its room. It shares the limits of what a run may write. */
+  readonly room?: Rows
 }
 
-export type RowWrite = readonly [key: string, value: Value | undefined]
+export type RowWrite = readonly [key: string, value: Value | undefined, isOfRoom?: true]
 
 export type RowRead =
   | { readonly type: 'get'; readonly key: string }
@@ -45,7 +47,7 @@ export interface RowExchange {
   /** The first one of a run. An invocation may be run again from its start, in another thread. */
   readonly isFirst: boolean
   readonly writes: readonly RowWrite[]
-  readonly read?: RowRead
+  readonly read?: RowRead & { readonly isOfRoom?: true }
   /** In a job of several events: the index of the one that asks. */
   readonly event?: number
 }
@@ -55,15 +57,21 @@ export type RowAnswer = RowResult | { readonly fault: string }
 
 export type RowChannel = (exchange: RowExchange) => RowAnswer
 
+function roomOf({ room }: Rows): Rows {
+  if (room === undefined) throw new Error('there is no room')
+  return room
+}
+
 export function rowChannel(open: () => Rows): RowChannel {
   let rows: Rows | undefined
   return ({ isFirst, writes, read }) => {
     try {
       if (isFirst || rows === undefined) rows = open()
-      for (const [key, value] of writes) rows.set(key, value)
+      for (const [key, value, isOfRoom] of writes) (isOfRoom ? roomOf(rows) : rows).set(key, value)
       if (read === undefined) return { value: undefined }
-      if (read.type === 'get') return rows.get(read.key)
-      return read.type === 'list' ? rows.list(read.range, read.limit) : rows.count(read.range)
+      const from = read.isOfRoom ? roomOf(rows) : rows
+      if (read.type === 'get') return from.get(read.key)
+      return read.type === 'list' ? from.list(read.range, read.limit) : from.count(read.range)
     } catch (error) {
       return { fault: `the rows are unavailable: ${(error as Error).message}` }
     }

@@ -51,6 +51,7 @@ export const IN_BUNDLE = `
 export const comet = globalThis.comet
 export const limits = (lowered) => lowered
 export { count, indexes, query } from 'halley:queries'
+export { Room } from 'halley:room'
 export class Refusal extends Error {
   name = 'Refusal'
   constructor(code, message = code) {

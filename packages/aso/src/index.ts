@@ -18,6 +18,14 @@ export { SourceError, type SourceErrorCode } from './errors.ts'
 export { comet, limits, Refusal } from './global.ts'
 export type { ActiveObject, Caller, Local, Sibling } from './object.ts'
 export { count, type IndexDeclaration, indexes, type Query, type QueryPage, query } from './queries.ts'
+export {
+  type BroadcastOptions,
+  type Connection,
+  type LeaveReason,
+  Room,
+  type RoomContext,
+  type RoomSettings
+} from './rooms/room.ts'
 export type { Row, RowPage, RowRange, Rows } from './rows.ts'
 export { type ReadOptions, readObject, scriptOf } from './source.ts'
 export type { Storable, Unstorable } from './storable.ts'

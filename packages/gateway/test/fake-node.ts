@@ -155,12 +155,15 @@ export class FakeNode implements HalleyNode {
     count: noClass,
     indexes: noClass,
     watchIndex: noClass,
+    join: noClass,
+    connections: noClass,
     list: async () => []
   }
   readonly workflow: HalleyNode['workflow'] = () => {
     throw new Error('a fake node has no workflows')
   }
 
+  readonly room: HalleyNode['room'] = noClass
   readonly object: HalleyNode['object'] = () => {
     throw new Error('a fake node has no classes')
   }

@@ -1,6 +1,14 @@
 // halley: the library. It assembles a node from the cores, and connects them to disk, network and sandbox. Start reading at api/api.ts.
 export type { Storable } from '@halley/aso'
 export type { Remote, Watched } from '@halley/aso/remote'
+export type {
+  Peer as RoomPeer,
+  PeerChanges,
+  RoomHandle,
+  RoomOptions,
+  RoomStatus,
+  RoomUpdate
+} from '@halley/aso/room'
 export type { JournalEntry, Run, RunError, RunState, RunStatus } from '@halley/aso/run'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
@@ -80,6 +88,14 @@ export { COUNTERS, type CounterName, TROUBLE } from './driver/counters.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
 export type { LogEvent } from './health/event-monitor.ts'
 export { TIMING_BOUNDS, type Timing } from './health/timings.ts'
+export type {
+  ConnectionsPage,
+  ConnectionView,
+  JoinOptions,
+  NodeRoomOptions,
+  RoomConnection,
+  RoomListener
+} from './rooms/api.ts'
 export { createNode } from './start/create-node.ts'
 export type { CreateNodeOptions } from './start/options.ts'
 
@@ -96,4 +112,5 @@ export { objectOf } from './classes/object.ts'
 export type { ClassParts } from './classes/parts.ts'
 export { evaluate, evaluateJob } from './driver/adapters/evaluate.ts'
 export { GetCache as Recollections } from './driver/caches/get-cache.ts'
+export { roomOf } from './rooms/handle.ts'
 export { workflowOf } from './workflows/handle.ts'

@@ -88,6 +88,32 @@ export const FAILURES = {
     advice: 'Wait, or create the instances with a token that has the right `write`.',
     retry: true
   },
+  // rooms
+  NOT_A_ROOM: {
+    means: 'the class does not extend `Room`, so its instances cannot be joined',
+    advice: 'Extend `Room` from `halley-dht/object`, and deploy the class again.',
+    retry: false
+  },
+  ROOM_FULL: {
+    means: 'the room has as many connections as its class allows',
+    advice: 'Join another instance, or raise `maxConnections` in `static roomOptions`.',
+    retry: false
+  },
+  NOT_JOINED: {
+    means: 'the connection has left its room, or was lost; a call that fails with this has not run',
+    advice: 'Make the call again when the status of the room is `joined`.',
+    retry: false
+  },
+  DISCONNECTED: {
+    means: 'the class has ended the connection, or its instance was deleted',
+    advice: 'The message is the one that the class has given. The client does not join again by itself.',
+    retry: false
+  },
+  ROOMS_UNSUPPORTED: {
+    means: 'a node of the cluster runs a version of Halley without rooms',
+    advice: 'Update that node. `halley peers` shows the versions.',
+    retry: false
+  },
   // ordered objects
   NO_MAJORITY: {
     means:

@@ -7,6 +7,7 @@ import type { Quorum } from './quorum.ts'
 import type { Edit, ObjectRecord } from './record/record.ts'
 import type { Dot } from './record/version.ts'
 import type { NodeId } from './request.ts'
+import type { Broadcast } from './rooms.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
 
@@ -68,6 +69,8 @@ export interface Commit {
   readonly visitor?: string
   /** The messages and webhooks of an ordered object. */
   readonly sending?: Sending
+  /** Present, though perhaps empty, if the event has broadcast or has changed a connection of its room. */
+  readonly broadcasts?: readonly Broadcast[]
   /** The replica-local state. Null deletes it. */
   readonly local?: EncodedValue | null
   /** For an ordered object. Of two changes of a name the later one counts. They are dropped if the edits delete the object. */

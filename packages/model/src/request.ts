@@ -13,6 +13,7 @@ import type { Quorum } from './quorum.ts'
 import type { ObjectRecord } from './record/record.ts'
 import type { Timer } from './record/timer.ts'
 import type { Dot, VersionVector } from './record/version.ts'
+import type { ConnectionTerms } from './rooms.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
 
@@ -48,6 +49,8 @@ export interface Caller {
   readonly attempt?: Attempt
   /** The handler runs for a watcher, so its changes are discarded. In requests this is GetRequest.watching. */
   readonly watching?: true
+  /** The call comes from a connection of the instance's room, or makes one join or leave. */
+  readonly connection?: ConnectionTerms
 }
 
 /** One attempt at a request that has an id. */

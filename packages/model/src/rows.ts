@@ -12,6 +12,7 @@ import {
 } from './attachments.ts'
 import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
+import { RoomTransaction } from './rooms.ts'
 import { decodeValue, type EncodedValue, encodeValue, type Value } from './values/value.ts'
 
 export const ROWS_TABLE = 'r'
@@ -87,6 +88,7 @@ export class RowTransaction {
   readonly #written = { rows: 0, bytes: 0 }
   /** A value that the sandbox allows, but that cannot be stored. */
   #invalid: Failure | undefined
+  #room: RoomTransaction | undefined
 
   readonly #maxBytes: number
 
@@ -95,6 +97,17 @@ export class RowTransaction {
     this.#maxBytes = maxBytes
     this.#base = base
     this.#changed = new ChangedAttachments(base)
+  }
+
+  /** The connections of the object's room, whose changes are among `changes`. */
+  get room(): RoomTransaction {
+    this.#room ??= new RoomTransaction(this.#changed)
+    return this.#room
+  }
+
+  /** Undefined unless the run has broadcast, or has changed a connection. */
+  get broadcasts(): RoomTransaction['broadcasts'] {
+    return this.#room?.broadcasts
   }
 
   /** Undefined if there are none. Deleting a row that does not exist is no change. */
@@ -111,6 +124,7 @@ export class RowTransaction {
 
   /** Why the changes cannot be stored, if so. Changes that free space always can. */
   get failure(): Failure | undefined {
+    if (this.#room?.failure !== undefined) return this.#room.failure
     if (this.#invalid !== undefined || this.#written.rows === 0) return this.#invalid
     const before = this.#base.totals(ROWS_TABLE).bytes
     if (before + this.#written.bytes <= OBJECT_ROWS_BYTES) return undefined

@@ -4,7 +4,15 @@
 import type { MembershipEffect } from '@halley/membership'
 import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
-import type { GroupView, IndexAnswer, OrderEffect, OutboxResult, Page, RowsPage } from '@halley/order'
+import type {
+  GroupView,
+  IndexAnswer,
+  OrderEffect,
+  OutboxResult,
+  Page,
+  RoomResult,
+  RowsPage
+} from '@halley/order'
 import type { ReplicationEffect } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -26,6 +34,8 @@ export type Effect =
   | { readonly type: 'operator.rows'; readonly id: number; readonly page: RowsPage | Failure }
   /** Answers `order.index`. */
   | { readonly type: 'operator.indexed'; readonly id: number; readonly answer: IndexAnswer | Failure }
+  /** Answers `order.room`. */
+  | { readonly type: 'operator.room'; readonly id: number; readonly result: RoomResult | Failure }
   /** Answers `order.outbox`. */
   | { readonly type: 'operator.outbox'; readonly id: number; readonly result: OutboxResult | Failure }
   /** Answers `order.list`. */

@@ -14,7 +14,15 @@ import type {
   TimerEntry
 } from '@halley/model'
 import type { Debt, LaterOutcome, Outcome, Waiting } from '@halley/objects'
-import type { CreationFacts, IndexQuestion, Listing, OutboxInput, OutboxQuery, RowQuery } from '@halley/order'
+import type {
+  CreationFacts,
+  IndexQuestion,
+  Listing,
+  OutboxInput,
+  OutboxQuery,
+  RoomQuery,
+  RowQuery
+} from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList, Verdict } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -111,6 +119,8 @@ export type Input =
   | { readonly type: 'order.rows'; readonly id: number; readonly query: RowQuery }
   /** Answered by `operator.indexed`. */
   | { readonly type: 'order.index'; readonly id: number; readonly question: IndexQuestion }
+  /** A gateway asks about the rooms of a group. Answered by `operator.room`. */
+  | { readonly type: 'order.room'; readonly id: number; readonly group: number; readonly query: RoomQuery }
   /** Answered by `operator.outbox`. */
   | {
       readonly type: 'order.outbox'

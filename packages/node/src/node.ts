@@ -487,6 +487,7 @@ export class Node {
       case 'order.list':
       case 'order.rows':
       case 'order.index':
+      case 'order.room':
       case 'order.outbox':
       case 'order.posted':
       case 'order.class':

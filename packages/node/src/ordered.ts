@@ -112,6 +112,7 @@ export class Ordered {
         lacksCuts: (node) => node !== self && lacks(node, FORMS.cuts),
         lacksDeadLetters: (node) => node !== self && lacks(node, FORMS.deadLetters),
         lacksIndexes: (node) => node !== self && lacks(node, FORMS.indexes),
+        lacksRooms: (node) => node !== self && lacks(node, FORMS.rooms),
         readsPledges: (node) => node === self || reads(node, FORMS.pledges),
         lacksPledges: (node) => node !== self && lacks(node, FORMS.pledges),
         hasSessions: () => this.hasSessions,
@@ -221,6 +222,10 @@ export class Ordered {
         )
       case 'order.rows':
         return order.rows(input.query, (page) => emit({ type: 'operator.rows', id: input.id, page }))
+      case 'order.room':
+        return order.room(input.group, input.query, (result) =>
+          emit({ type: 'operator.room', id: input.id, result })
+        )
       case 'order.outbox':
         return order.outbox(input.group, input.query, (result) =>
           emit({ type: 'operator.outbox', id: input.id, result })

@@ -1,9 +1,9 @@
 // Which changes of an ordered object's attachments (model/attachments.ts) an event commits. A handler's changes share the fate of its
 // changes to `this`, and each handler of an event sees those of the earlier ones.
-import { type AttachmentChange, ChangedAttachments } from '@halley/model'
+import { type AttachmentChange, type Broadcast, ChangedAttachments } from '@halley/model'
 import type { Invocation, Outcome } from './invocation.ts'
 import type { EventContext, Step } from './step.ts'
-import { deploys, type TurnRequest } from './turn-request.ts'
+import { deploys, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 export function withAttachments({ attachments, outcomes }: EventContext, invocation: Invocation): Invocation {
   if (attachments === undefined) return invocation
@@ -18,9 +18,9 @@ export function withoutDroppedAttachments(
   { event }: Invocation,
   outcome: Outcome
 ): Outcome {
-  if (!outcome.ok || outcome.attached === undefined) return outcome
+  if (!outcome.ok || (outcome.attached ?? outcome.broadcasts) === undefined) return outcome
   const isDropped = outcome.decision === 'refuse' || (event === 'update' && deploys(request))
-  return isDropped ? { ...outcome, attached: undefined } : outcome
+  return isDropped ? { ...outcome, attached: undefined, broadcasts: undefined } : outcome
 }
 
 /** The changes that commit with a step. */
@@ -29,6 +29,19 @@ export function attachedBy(
   { edits, violation }: Step & { do: 'commit' }
 ): readonly AttachmentChange[] {
   return edits.length === 0 || violation !== undefined ? [] : changesOf(outcomes)
+}
+
+/** The broadcasts that leave when a step is committed. Undefined if its handlers have done nothing to their room. */
+export function broadcastsBy(
+  { outcomes, request }: EventContext,
+  { violation }: Step & { do: 'commit' }
+): readonly Broadcast[] | undefined {
+  let all: readonly Broadcast[] | undefined
+  for (const outcome of outcomes)
+    if (outcome.ok && outcome.broadcasts !== undefined) all = [...(all ?? []), ...outcome.broadcasts]
+  return all === undefined || violation !== undefined || isForWatcher(request) || isDryRun(request)
+    ? undefined
+    : all
 }
 
 function changesOf(outcomes: readonly Outcome[]): AttachmentChange[] {

@@ -5,6 +5,7 @@
 import {
   type AttachmentChange,
   type Attachments,
+  type Broadcast,
   type Caller,
   type EncodedValue,
   type Failure,
@@ -150,6 +151,8 @@ export interface Succeeded {
   readonly attached?: readonly AttachmentChange[] | undefined
   /** Messages and webhooks, in order. Absent if there are none. */
   readonly sends?: readonly Send[]
+  /** Present, though perhaps empty, if the handler has broadcast or has changed a connection of its room. */
+  readonly broadcasts?: readonly Broadcast[] | undefined
   /** The names of the handlers that the code defines. */
   readonly handlers: readonly string[]
   /** Names the heap that the run has left, if the object keeps one. */

@@ -34,7 +34,7 @@ import {
   sentBytes,
   TransitMap
 } from '@halley/model'
-import { attachedBy, withAttachments, withoutDroppedAttachments } from './attached.ts'
+import { attachedBy, broadcastsBy, withAttachments, withoutDroppedAttachments } from './attached.ts'
 import { Batch } from './batch.ts'
 import type { Debt } from './budgets/debts.ts'
 import { bytesOf, priceOf } from './budgets/price.ts'
@@ -564,7 +564,8 @@ export class Objects {
     turn.afterwards = step
     const attached = attachedBy(turn.ctx as EventContext, step)
     const sending = sendingOf(turn.ctx as EventContext, step, turn.invocation)
-    if (edits.length === 0 && (local ?? sending) === undefined) {
+    const broadcasts = broadcastsBy(turn.ctx as EventContext, step)
+    if (edits.length === 0 && (local ?? sending ?? broadcasts) === undefined) {
       this.#cacheStamps.read(turn)
       this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
       return
@@ -576,6 +577,7 @@ export class Objects {
     if (turn.visitor !== undefined) commit.visitor = turn.visitor
     if (attached.length > 0) commit.attached = attached
     if (sending !== undefined) commit.sending = sending
+    if (broadcasts !== undefined) commit.broadcasts = broadcasts
     if (local !== undefined) Object.assign(commit, packedLocal(turn.ctx as EventContext, edits, local, ticks))
     turn.commit = commit
     const { key } = turn.request

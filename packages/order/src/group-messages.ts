@@ -28,6 +28,7 @@ import type {
 } from './outbox/format.ts'
 import type { MemberId, Members } from './raft/members.ts'
 import type { Position, RaftMessage } from './raft/messages.ts'
+import type { RoomQuery, RoomResult } from './rooms/messages.ts'
 
 /** What the node of a client asks a group's leader. */
 export type Query =
@@ -38,6 +39,7 @@ export type Query =
   /** From the leader of another group, not from a client. */
   | ({ readonly kind: 'deliver' } & Delivery)
   | RowQuery
+  | RoomQuery
   | OutboxQuery
   | IndexRequest
 
@@ -187,6 +189,7 @@ export type Result =
   | ({ readonly kind: 'page' } & Page)
   | ({ readonly kind: 'rows' } & RowsPage)
   | ({ readonly kind: 'delivered' } & Delivered)
+  | RoomResult
   | OutboxResult
   | IndexResult
 

@@ -42,4 +42,15 @@ export type { ClassResult, Webhook, WebhookResult } from './outbox/parts.ts'
 export { answered } from './outbox/saved.ts'
 export type { OutboxInput } from './outbox/transport.ts'
 export { failuresSurvived, nodeOf } from './raft/members.ts'
+export {
+  ANNOUNCED,
+  type Announcement,
+  type Cursor,
+  NO_ROOMS,
+  type RoomEntry,
+  type RoomPage,
+  type RoomPeers,
+  type RoomQuery,
+  type RoomResult
+} from './rooms/messages.ts'
 export { decodePacket, encodePackets } from './wire/group-messages.ts'

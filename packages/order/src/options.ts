@@ -57,6 +57,11 @@ export const ORDER_COUNTS = {
   sendsFailed: 'messages and webhooks that have failed for good. `halley failed list` shows them',
   failedSendsDropped:
     'failed messages and webhooks that were dropped before their time to make room for others, and can no longer be resent',
+  roomJoins: 'joins of rooms that this node has committed as the leader of their group',
+  roomLeaves: 'connections that have left rooms in the groups which this node leads',
+  roomConnectionsLost:
+    'those of them that were lost with their gateway, which had stopped or was silent for 15 seconds. `halley peers` shows which nodes are down',
+  roomBroadcasts: 'events that rooms have broadcast in the groups which this node leads',
   leaderships:
     'times that this node became the leader of a group. If it keeps rising, nodes or links are unsteady',
   memberChanges: 'changes of a group’s members that this node began as its leader',

@@ -69,6 +69,7 @@ import { type DeadKind, NO_DEAD_LETTERS } from './outbox/dead-letters.ts'
 import type { Backlog } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
+import { isRoomResult, NO_ROOMS, needsRooms, type RoomQuery, type RoomResult } from './rooms/messages.ts'
 import { decodePacket, encodePackets } from './wire/group-messages.ts'
 
 export type OrderEffect =
@@ -216,6 +217,11 @@ export class Order {
   /** A request of this node's client. Returns a function that cancels it. */
   request(request: ClientRequest, caller: Caller, done: (response: ClientResponse) => void): () => void {
     const { self, wall } = this.#init
+    // An emitted call is never retried, so it needs no id.
+    if (caller.connection?.event === 'emit')
+      return this.#ask(request.key, { kind: 'request', request, caller }, (outcome) =>
+        done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
+      )
     const own = caller.attempt === undefined ? this.#ownId(request.key) : undefined
     const expiresAt = request.op === 'put' ? request.expiresAt : undefined
     const given = caller.attempt ?? { id: (own as OwnId).id, scope: self, elapsedMs: 0 }
@@ -270,6 +276,11 @@ export class Order {
     askAllGroups(this.#router, this.groups, question, (answer) =>
       done('ready' in answer ? answer : failureOf(answer))
     )
+  }
+
+  room(group: number, query: RoomQuery, done: (result: RoomResult | Failure) => void): void {
+    const groupOf = (groups: number): number => group % groups
+    this.#router.ask(query, groupOf, (outcome) => done(isRoomResult(outcome) ? outcome : failureOf(outcome)))
   }
 
   /** Reports the state of the groups. There are none if they were never created. */
@@ -411,6 +422,7 @@ export class Order {
     const { placement } = this.#init
     let failure: Failure | false | undefined
     if (query.kind === 'index') failure = placement.lacksIndexes?.(to) && NO_INDEXES
+    else if (needsRooms(query)) failure = placement.lacksRooms?.(to) && NO_ROOMS
     else if (isDeadLetterQuery(query)) failure = placement.lacksDeadLetters?.(to) && NO_DEAD_LETTERS
     else failure = needsCuts(query) && placement.lacksCuts?.(to) && NO_CUTS
     if (!failure) return false
@@ -455,6 +467,12 @@ export class Order {
       return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
     if (query.kind === 'index')
       return this.#indexServer.ask(query, (other) => this.#mayList(other, from, origin), reply)
+    // A gateway speaks only for its own connections.
+    if (
+      'gateway' in query &&
+      (query.gateway !== origin || (from !== origin && !group.reconfiguration?.isMember(from)))
+    )
+      return reply({ kind: 'elsewhere', mayHaveRun: false })
     if (query.kind !== 'request' || from === self) return group.service.ask(query, reply)
     if (this.#queries.get(`${origin} ${id}`)) return
     this.#queries.set(`${origin} ${id}`, true)
@@ -573,7 +591,15 @@ const UNPROVEN: Failure = {
 }
 
 /** The queries that show what a group stores, bypassing the handlers. */
-const EXPORTING: ReadonlySet<Query['kind']> = new Set(['list', 'rows', 'sends', 'received', 'dead', 'index'])
+const EXPORTING: ReadonlySet<Query['kind']> = new Set([
+  'list',
+  'rows',
+  'sends',
+  'received',
+  'dead',
+  'index',
+  'connections'
+])
 
 const NOT_A_MEMBER: Failure = {
   code: 'NOT_A_HOME',

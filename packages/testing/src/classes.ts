@@ -11,7 +11,15 @@ export function testClasses(
   time: Time,
   parts: Pick<
     ClassParts,
-    'self' | 'evaluate' | 'announce' | 'clients' | 'scanOrdered' | 'listRows' | 'hasGroups' | 'askIndex'
+    | 'self'
+    | 'evaluate'
+    | 'announce'
+    | 'clients'
+    | 'scanOrdered'
+    | 'listRows'
+    | 'hasGroups'
+    | 'askIndex'
+    | 'rooms'
   >
 ): NodeClasses {
   const cached = new Map<string, string>()
@@ -74,6 +82,8 @@ export function awaited(classes: Classes, time: Time): Classes {
     count: during(classes.count),
     indexes: during(classes.indexes),
     watchIndex: classes.watchIndex,
+    join: classes.join,
+    connections: during(classes.connections),
     watch: (...args) => {
       const results = classes.watch(...args)
       const next = during(results.next.bind(results))

@@ -28,9 +28,10 @@ import {
 } from '@halley/model'
 import { createSandbox, type Limits } from '@halley/sandbox'
 import { createSimulation, type Handle } from '@halley/simulator'
-import { evaluate, evaluateJob, type LogLine, Logs, Operators } from 'halley'
+import { evaluate, evaluateJob, type LogLine, Logs, Operators, type RoomHandle } from 'halley'
 import { type TestNode, testNode } from './node.ts'
 import { replicasOf, type TestReplica } from './replicas.ts'
+import { dropConnection } from './rooms.ts'
 import { Time } from './time.ts'
 import { receive, type TestDestination } from './webhooks.ts'
 
@@ -104,6 +105,12 @@ export interface TestNetwork extends AsyncDisposable {
    * @throws RangeError if the share is not from 0 to 1
    */
   drop(share: number, nodes?: readonly Named[]): void
+  /**
+   * Ends the connection of a room, as a broken socket does. `onLeave` runs with the reason `lost`. The room then joins again as a new
+   * connection, and is told that it has missed events.
+   * @param room what `node.room` has returned
+   */
+  dropConnection(room: Pick<RoomHandle, 'id'>): void
   /** Ends all partitions and cuts, and all losses that `drop` caused. */
   heal(): void
   /**
@@ -241,6 +248,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     partition: (group) => simulation.partition(idsOf(group)),
     cut: (one, other) => simulation.cut(one.id, other.id),
     drop: (share, group) => simulation.lose(group === undefined ? names : idsOf(group), probability(share)),
+    dropConnection,
     heal: () => {
       simulation.heal()
       simulation.lose(names, 0)

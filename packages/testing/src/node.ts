@@ -7,7 +7,8 @@ import {
   type Key,
   type ObjectLimits,
   orderedKey,
-  type Quorum
+  type Quorum,
+  sha256
 } from '@halley/model'
 import { type Simulation, sign } from '@halley/simulator'
 import {
@@ -24,6 +25,7 @@ import {
   workflowOf
 } from 'halley'
 import { awaited, testClasses } from './classes.ts'
+import { testRooms } from './rooms.ts'
 import type { Time } from './time.ts'
 
 /** The requests that both kinds of object take. */
@@ -35,7 +37,7 @@ export type TestObjects = Pick<
 /** An application can use this in place of a HalleyNode. */
 export interface TestNode
   extends TestObjects,
-    Pick<HalleyNode, 'id' | 'coordinates' | 'ordered' | 'classes' | 'object' | 'workflow'> {
+    Pick<HalleyNode, 'id' | 'coordinates' | 'ordered' | 'classes' | 'object' | 'workflow' | 'room'> {
   /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
   readonly isReachable: boolean
   /**
@@ -46,7 +48,7 @@ export interface TestNode
   as(
     user: string | { readonly id: string },
     claims?: object
-  ): TestObjects & Pick<HalleyNode, 'object' | 'workflow'> & { readonly ordered: TestObjects }
+  ): TestObjects & Pick<HalleyNode, 'object' | 'workflow' | 'room'> & { readonly ordered: TestObjects }
   /**
    * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail with STOPPING. With `forGood` the disk is
    * lost, too, and the node never comes back.
@@ -73,6 +75,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   const { id, simulation, time, quorum, limits, logs } = init
   let awakeAt = 0
   let signed = 0
+  let connections = 0
   const now = (): number => simulation.clock(id)
   const answered = (wait: Wait, isOver: () => boolean, waitMs = 0): Promise<void> =>
     time[wait](isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
@@ -150,6 +153,14 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     askIndex: async (question) =>
       ((await report('waitInBackground', { type: 'order.index', question })) as Report<'operator.indexed'>)
         .answer,
+    rooms: {
+      ask: async (group, query) =>
+        ((await report('waitInBackground', { type: 'order.room', group, query })) as Report<'operator.room'>)
+          .result,
+      groups: () => simulation.groups(id),
+      random: (length) => Buffer.from(sha256(`${id} ${connections++}`), 'hex').subarray(0, length),
+      count: () => {}
+    },
     clients: { plain: inBackground(unmarked), ordered: inBackground(orderedKey) }
   })
   const api = awaited(classes.api, time)
@@ -163,6 +174,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     classes: api,
     object: (name, instance, options) => objectOf(api, name, instance, options),
     workflow: (name, run, options) => workflowOf(api, name, run, options, sleep),
+    room: testRooms(api, simulation, time),
     as: (user, claims) => {
       const name = typeof user === 'string' ? user : user.id
       const methodsIn = (inSpace: (key: Key) => Key) =>
@@ -174,7 +186,8 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
         ...methodsIn(unmarked),
         ordered: methodsIn(orderedKey),
         workflow: (of, run, options) => workflowOf(api, of, run, { ...options, ...acting }, sleep),
-        object: (of, instance, options) => objectOf(api, of, instance, { ...options, ...acting })
+        object: (of, instance, options) => objectOf(api, of, instance, { ...options, ...acting }),
+        room: (of, instance, options) => node.room(of, instance, { ...options, ...acting })
       }
     },
     coordinates: () => simulation.coordinates(id),

@@ -340,6 +340,7 @@
       },
       remaining,
       [Symbol.for('halley.uncounted')]: uncounted,
+      [Symbol.for('halley.room')]: (method, key, value) => row(['room.' + method, '', key, value]),
       [Symbol.for('halley.replaceCaller')](other) {
         caller = other
       },

@@ -19,6 +19,9 @@ const CALL_STEPS = 250
 /** Further steps for a read. They bound how often a worker waits for the caller's thread. */
 const READ_STEPS = 1_000
 
+/** In front of the name of a method. */
+const ROOM = 'room.'
+
 const OPERANDS = ['the method', 'the prefix', 'the key', 'the row'].map((name) => ({
   name,
   isStored: name === 'the row'
@@ -42,6 +45,8 @@ export class RowAccess {
   readonly #channel: RowChannel | undefined
   #unsent: RowWrite[] = []
   #isFirst = true
+  /** Whether the current call is for `Rows.room`. */
+  #isOfRoom = false
   readonly #written = { rows: 0, bytes: 0 }
 
   constructor(channel: RowChannel | undefined) {
@@ -102,7 +107,9 @@ export class RowAccess {
         spend(interpreter, Math.max(0, reader.spent - length))
       }
     }
-    const [method, base, first] = [next('the method'), next('the prefix') as string, next('the key')]
+    const [name, base, first] = [next('the method') as string, next('the prefix') as string, next('the key')]
+    this.#isOfRoom = name.startsWith(ROOM)
+    const method = this.#isOfRoom ? name.slice(ROOM.length) : name
     if (this.#channel === undefined)
       throw new RowError(
         'comet.rows exists only in ordered objects; deploy this one with --ordered, or as a class that is ordered',
@@ -121,7 +128,10 @@ export class RowAccess {
   }
 
   #read(read: RowRead): Value | undefined {
-    const answer = (this.#channel as RowChannel)({ ...this.#exchange(), read })
+    const answer = (this.#channel as RowChannel)({
+      ...this.#exchange(),
+      read: this.#isOfRoom ? { ...read, isOfRoom: true } : read
+    })
     if ('fault' in answer) throw new InvocationFailure({ code: 'SANDBOX_FAULT', message: answer.fault })
     if ('code' in answer) throw new RowError(answer.message, answer.code)
     return answer.value
@@ -139,7 +149,7 @@ export class RowAccess {
       )
     written.rows++
     written.bytes = bytes
-    this.#unsent.push([key, value])
+    this.#unsent.push(this.#isOfRoom ? [key, value, true] : [key, value])
   }
 
   #exchange(): RowExchange {

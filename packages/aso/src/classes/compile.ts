@@ -6,6 +6,7 @@ import type { ClassLimits } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
 import type { Binding, Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
+import { IS_GENERATED } from '../bundle/typescript.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { checkFieldTypes } from './field-types.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
@@ -52,15 +53,25 @@ export async function compileClass(
   }
   const name = nameOf(exported)
   const indexes = declaredIndexes(chain, names)
-  let object = `adapt(Class, ${JSON.stringify(name)}, ${await tableOf(false)}, ${JSON.stringify(declaredFields(chain))})`
+  const adapted = (methods: string) =>
+    `adapt(Class, ${JSON.stringify(name)}, ${methods}, ${JSON.stringify(declaredFields(chain))})`
+  const isRoom = chain.some(extendsRoom)
+  const methods = await tableOf(false)
+  let object = isRoom ? `withRoom(Class, ${methods}, (methods) => ${adapted('methods')})` : adapted(methods)
   if (indexes !== undefined)
     object = `withQueries(adapt, ${object}, Class, ${JSON.stringify(name)}, ${JSON.stringify(indexes)}, ${await tableOf(true)})`
   const entry = `import Class from 'halley:main'
     import { adapt, isRecord, isTable, toDate, uncounted } from 'halley:adapter'
-    ${indexes === undefined ? '' : "import { withQueries } from 'halley:queries'"}
+    ${indexes === undefined ? '' : "import { withQueries } from 'halley:queries'"}${isRoom ? "\nimport { withRoom } from 'halley:room'" : ''}
     ${checks.functions.join('\n')}
     export default ${object}`
   return { name, entry, limits: declaredLimits(chain) }
+}
+
+/** Only the imported class has this meaning. */
+function extendsRoom({ node, module }: Declared): boolean {
+  const base = node.superClass && module.binding(node.superClass)
+  return !!base && 'from' in base && base.name === 'Room' && IS_GENERATED.test(base.from)
 }
 
 /** A class without a name is named after its file. */
@@ -104,7 +115,7 @@ class ClassFinder {
   async withBases(declared: Declared, derived: readonly Declared[] = []): Promise<Declared[]> {
     const { module, node } = declared
     const chain = [...derived, declared]
-    if (!node.superClass) return chain
+    if (!node.superClass || extendsRoom(declared)) return chain
     const base = await this.follow(module, module.binding(node.superClass))
     if (base !== undefined && !chain.some((one) => one.node === base.node)) return this.withBases(base, chain)
     throw module.mistake(

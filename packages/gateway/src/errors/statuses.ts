@@ -61,6 +61,11 @@ export const STATUSES = {
   LAST_MEMBER: 409,
   SIBLINGS_FULL: 409,
   NOT_AN_INSTANCE: 409,
+  NOT_A_ROOM: 409,
+  ROOM_FULL: 409,
+  NOT_JOINED: 409,
+  DISCONNECTED: 409,
+  ROOMS_UNSUPPORTED: 409,
   PIN_MISMATCH: 412,
   PRECONDITION_FAILED: 412,
   // The key, the value or the request is too large.

@@ -2,6 +2,7 @@
 
 import type { Storable } from '@halley/aso'
 import type { AnyClass, Remote } from '@halley/aso/remote'
+import type { RoomHandle } from '@halley/aso/room'
 import type { AnyWorkflow, Run, Workflow } from '@halley/aso/run'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
@@ -13,6 +14,7 @@ import type { Cut, CutOptions } from '../backup/snapshot.ts'
 import type { CallOptions, Classes, RunOptions } from '../classes/api.ts'
 import type { RepairReport } from '../driver/adapters/operator-requests.ts'
 import type { Timing } from '../health/timings.ts'
+import type { NodeRoomOptions } from '../rooms/api.ts'
 import type { FailedSends } from './failed-sends.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
 import type {
@@ -48,6 +50,8 @@ export interface HalleyNode {
    * @param options for each call. An `idempotencyKey` names one call, so use such an object only once
    */
   object<T = AnyClass>(name: string, id: string, options?: CallOptions): Remote<T>
+  /** Joins an instance of a class that extends `Room`. The [room](../build/rooms.md) is joined again if its connection is lost. */
+  room<T = AnyClass>(name: string, id: string, options?: NodeRoomOptions<T>): RoomHandle<T>
   /**
    * A run of a [workflow](../build/workflows.md), as in `await node.workflow<typeof fulfil>('fulfil', 'order-7').start(7)`. This sends nothing yet.
    * @param options for each call.

@@ -194,7 +194,11 @@ export class Client {
   }
 
   /** Calls a method of an instance. calls/calls.ts finds the class for it. */
-  async call(key: string, { payload, instance }: MethodCall, options: CallOptions = {}): Promise<CallResult> {
+  async call(
+    key: string,
+    { payload, instance, connection }: MethodCall,
+    options: CallOptions = {}
+  ): Promise<CallResult> {
     this.#counters.add('methodCalls')
     checkGuards(options)
     const request = { op: 'call' as const, key: checked(() => this.#key(key)), payload, instance }
@@ -202,7 +206,8 @@ export class Client {
     const response = await this.#send(
       request,
       options,
-      wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
+      wait === undefined ? undefined : checked(() => checkedWaitMs(wait)),
+      connection
     )
     if (response.op !== 'get') throw wrongResponse(response)
     return resultOf(response, isOrdered(request.key))
@@ -364,15 +369,22 @@ export class Client {
     return (await this.#signIn.verify(jwt)).login.user
   }
 
+  /** Rejects as soon as the JWT is no longer valid. Resolves when the signal aborts. */
+  followJwt(jwt: string, signal: AbortSignal): Promise<void> {
+    return this.#signIn.follow(jwt, signal)
+  }
+
   async #send(
     request: ClientRequest,
     options: SendOptions = {},
-    waitMs?: number
+    waitMs?: number,
+    connection?: MethodCall['connection']
   ): Promise<Exclude<ClientResponse, FailedResponse>> {
     const { jwt, requestId, traced = false, signal, idempotencyKey } = options
     if (options.after !== undefined && idempotencyKey === undefined)
       throw new HalleyError('REQUEST_INVALID', 'a call that follows another one needs an idempotency key')
     const caller = callerOf(this.#self, options)
+    if (connection !== undefined) caller.connection = connection
     if (jwt !== undefined) caller.login = (await this.#signIn.verify(jwt)).login
     if (idempotencyKey !== undefined) caller.attempt = attemptOf(idempotencyKey, options)
     if (waitMs !== undefined) caller.capability = this.#capability(waitMs)

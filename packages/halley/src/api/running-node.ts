@@ -69,6 +69,7 @@ export interface Parts {
   readonly ordered: OrderedObjects
   readonly owned: OwnedEntries
   readonly classes: Classes
+  readonly room: HalleyNode['room']
   readonly arrivals: Arrivals
   /** The names of this cluster that users put into signed requests (the claim `aud`). */
   readonly audience: Audience
@@ -93,6 +94,7 @@ export class RunningNode implements HalleyNode {
   readonly ordered: OrderedObjects
   readonly owned: OwnedEntries
   readonly classes: Classes
+  readonly room: HalleyNode['room']
   readonly #parts: Parts
   readonly #startedAt = steadyMs()
   #stopping: Promise<void> | undefined
@@ -103,6 +105,7 @@ export class RunningNode implements HalleyNode {
     this.ordered = parts.ordered
     this.owned = parts.owned
     this.classes = parts.classes
+    this.room = parts.room
   }
 
   object<T>(name: string, id: string, options?: CallOptions): Remote<T> {

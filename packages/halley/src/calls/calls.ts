@@ -3,6 +3,7 @@
 // instance if needed (objects/src/events/instance.ts). A watch of a method is a watch of the instance's key.
 import {
   CodedError,
+  type ConnectionTerms,
   decodeValue,
   type EncodedValue,
   encodeValue,
@@ -23,7 +24,7 @@ import { abortable } from '../api/abortable.ts'
 import type { Client } from '../api/client.ts'
 import { checked, HalleyError } from '../api/errors.ts'
 import type { Change } from '../api/requests.ts'
-import type { CallResult, Classes } from '../classes/api.ts'
+import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import type { Catalog, Records } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
@@ -48,13 +49,25 @@ export class Calls {
     this.#catalog = catalog
   }
 
-  readonly call: Classes['call'] = async (name, id, method, args = [], options = {}) => {
+  /** @param connection only ../rooms passes it */
+  readonly call = async (
+    name: string,
+    id: string,
+    method: string,
+    args: readonly (Value | undefined)[] = [],
+    options: CallOptions = {},
+    connection?: ConnectionTerms
+  ): Promise<CallResult> => {
     // The caller may change the arguments while the call waits for the catalog.
     const payload = this.#payloadOf(method, args, options)
     const key = checked(() => instanceKey(name, id))
     const { client, terms, isWorkflow } = this.#route(name, key, await this.#catalog.find(name))
     const call = (mode: InstanceTerms['mode']): Promise<CallResult> =>
-      client.call(key, { payload, instance: { version: terms.version, hash: terms.hash, mode } }, options)
+      client.call(
+        key,
+        { payload, instance: { version: terms.version, hash: terms.hash, mode }, connection },
+        options
+      )
     try {
       if (!options.isVisitor) return await call('call')
       // Only the instance knows whether the call would create it.

@@ -5,6 +5,8 @@ import {
   decodeValue,
   type Failure,
   isPlainObject,
+  JOIN_METHOD,
+  LEAVE_METHOD,
   ModelError,
   NOT_THE_HANDLERS_FAULT,
   PLAIN_VALUE_BYTES,
@@ -22,6 +24,7 @@ export function methodOf({ event, source, payload, incoming }: Invocation): stri
   try {
     const call = decodeValue(input, 'the call', PLAIN_VALUE_BYTES)
     const method = Array.isArray(call) ? call[0] : event === 'message' && isPlainObject(call) && call.method
+    if (method === JOIN_METHOD || method === LEAVE_METHOD) return method.slice(1)
     return typeof method === 'string' ? method.slice(0, NAME_CHARACTERS).toWellFormed() : undefined
   } catch (error) {
     // The invocation fails with the same error.

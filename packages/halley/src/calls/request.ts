@@ -1,6 +1,7 @@
 // A call of a method as the cores take it, and its result and errors as the caller gets them.
 import {
   type ClientResponse,
+  type ConnectionTerms,
   decodeValue,
   type EncodedValue,
   encodeValue,
@@ -18,6 +19,7 @@ export interface MethodCall {
   readonly payload: EncodedValue
   /** The version of the class that the instance should have, and whether the call may create it. */
   readonly instance: InstanceTerms
+  readonly connection?: ConnectionTerms | undefined
 }
 
 /** `[method, ...arguments]`, encoded. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */

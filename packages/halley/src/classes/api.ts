@@ -3,8 +3,9 @@
 import type { Watched } from '@halley/aso/remote'
 import type { IndexDefinitions, IndexReader, Value } from '@halley/model'
 import type { GetOptions, GetResult, WatchOptions } from '../api/requests.ts'
+import type { RoomCommands } from '../rooms/api.ts'
 
-export interface Classes extends IndexReader {
+export interface Classes extends IndexReader, RoomCommands {
   /**
    * Creates a class, or gives it a new version. Each instance upgrades at its next call, and a sweep in the background upgrades the idle
    * ones. Deploying the latest code again only changes its share.

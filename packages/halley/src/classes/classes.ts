@@ -15,8 +15,11 @@ import {
   parseIndexDefinitions,
   sha256
 } from '@halley/model'
+import { NO_ROOMS } from '@halley/node'
 import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
+import { roomPartsOf } from '../rooms/parts.ts'
+import { NodeRooms } from '../rooms/rooms.ts'
 import type {
   Classes,
   ClassOptions,
@@ -63,6 +66,7 @@ export class NodeClasses {
   readonly arrivals: Arrivals
   readonly stragglers: Stragglers
   readonly indexes: Indexes
+  readonly rooms: NodeRooms
   readonly api: Classes
   readonly #parts: ClassParts
   readonly #sweeps: Sweeps
@@ -77,8 +81,11 @@ export class NodeClasses {
     this.stragglers = new Stragglers(parts, this.catalog)
     this.indexes = new Indexes(parts, this.catalog)
     const { call, watch } = new Calls(parts, this.catalog)
+    this.rooms = new NodeRooms(roomPartsOf(parts, call), this.catalog)
     this.api = {
       ...this.indexes.api,
+      join: this.rooms.join,
+      connections: this.rooms.connections,
       deploy: (name, options) => this.#deploy(name, options),
       tryUpgrade: (name, options) => this.#tryUpgrade(name, options),
       rollback: (name, version) => this.#rollback(name, version),
@@ -213,6 +220,8 @@ export class NodeClasses {
         'CODE_INVALID',
         'only an ordered class can have indexes, and this one is always-writable'
       )
+    if ((reply as { isRoom?: true } | null)?.isRoom && (this.#parts.readByAll?.() ?? Infinity) < FORMS.rooms)
+      throw errorOf(NO_ROOMS)
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))
       return { ordered, methods, ...indexed, ...(isWorkflow(source) && { isWorkflow: true }) }

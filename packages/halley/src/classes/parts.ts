@@ -5,6 +5,7 @@ import type { IndexAnswer, IndexQuestion } from '@halley/node'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import type { OrderedObjects } from '../api/api.ts'
 import type { Client } from '../api/client.ts'
+import type { RoomServices } from '../rooms/parts.ts'
 
 export interface ClassParts {
   readonly self: string
@@ -35,6 +36,8 @@ export interface ClassParts {
   }
   /** Tells the other nodes that this one has a new revision of the catalog. */
   readonly announce: (revision: number) => void
+  /** If absent, no room can be joined. */
+  readonly rooms?: RoomServices
   /** Reports a failure of work in the background. */
   readonly warn: (message: string) => void
   /** The monotonic clock, in milliseconds. */

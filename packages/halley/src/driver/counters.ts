@@ -12,6 +12,11 @@ const DRIVER_COUNTS = {
   watches: 'times that a client of this node began to watch an object',
   deletes: 'deletes asked of this node by its own clients',
   inspections: 'inspections asked of this node by its own clients',
+  roomGaps:
+    'times that a connection of this node was told that it may have missed events of its room: after a change of leader, or because it read too slowly',
+  roomEmitsDropped: 'emitted calls that were dropped because their connection sent them too fast',
+  roomJoinsRefused:
+    'joins that were refused because this node, or the client’s address, has too many connections or joins too fast',
   messagesSent: 'messages sent to other nodes',
   failures: 'requests of its own clients that failed',
   invocations: 'handler invocations run by this node',

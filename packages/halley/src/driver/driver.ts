@@ -371,6 +371,7 @@ export class Driver {
       case 'operator.listed':
       case 'operator.rows':
       case 'operator.indexed':
+      case 'operator.room':
       case 'operator.outbox':
         return this.#init.requests.note(effect)
       case 'invariant.broken':

@@ -204,6 +204,12 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
     isPrivate: trust.isPrivate === true,
     readByAll: () => driver.readByAll(),
+    rooms: {
+      ask: (group, query) => requests.room(group, query, feed),
+      groups: () => node.groups,
+      random: randomBytes,
+      count: (name) => counters.add(name)
+    },
     announce: () => driver.announce()
   })
   const stopClasses = async (): Promise<void> => stopping.abort()
@@ -252,6 +258,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     ordered,
     owned: ownedEntries(driver, client, identity.id, counters),
     classes: classes.api,
+    room: classes.rooms.room,
     arrivals: classes.arrivals,
     audience,
     network,

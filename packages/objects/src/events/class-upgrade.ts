@@ -97,7 +97,14 @@ export function isTransient({ code }: Failure): boolean {
 export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcome: Outcome): Outcome {
   if (event !== 'upgrade' || !outcome.ok || (isTrial !== true && outcome.decision !== 'refuse'))
     return outcome
-  const { replies: _, timers: __, attached: ___, sends: ____, ...rest }: Succeeded = outcome
+  const {
+    replies: _,
+    timers: __,
+    attached: ___,
+    sends: ____,
+    broadcasts: _____,
+    ...rest
+  }: Succeeded = outcome
   return { ...rest, deleteSelf: false, local: local ?? NO_LOCAL_STATE, localChanged: false }
 }
 

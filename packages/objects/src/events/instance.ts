@@ -163,8 +163,10 @@ function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
   const merged = mergeStep(ctx)
   if ('next' in merged) return merged.next
   const { outcomes, request } = merged.ctx
-  if (isForWatcher(request) && outcomes.some((outcome) => outcome.ok && hasSideEffects(outcome)))
+  if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts)))
     return { do: 'fail', failure: METHOD_WRITES, violation: METHOD_WRITES }
+  if (ctx.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one)))
+    return { do: 'fail', failure: EMIT_WRITES, violation: EMIT_WRITES }
   return mode === 'upgrade' ? storeMergedStep(merged.ctx) : getStep(merged.ctx)
 }
 
@@ -201,6 +203,12 @@ const MAY_NOT_CREATE: Failure = {
 const METHOD_WRITES: Failure = {
   code: 'METHOD_WRITES',
   message: 'the method changes its instance, so it cannot be watched; nothing was changed'
+}
+
+const EMIT_WRITES: Failure = {
+  code: 'METHOD_WRITES',
+  message:
+    'the method changes its instance, so it must be called, not emitted; nothing was changed or broadcast'
 }
 
 export const NOT_UPGRADED: Failure = {

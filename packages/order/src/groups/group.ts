@@ -174,7 +174,8 @@ export class Group {
   /** Sends what the inputs so far have led to. */
   flush(): void {
     this.reconfiguration?.poke()
-    this.raft.leader?.flush()
+    do this.raft.leader?.flush()
+    while (this.service?.rooms.flush())
   }
 
   #leaderChanged(): void {

@@ -25,6 +25,8 @@ export interface Placement extends Topology {
   lacksDeadLetters?(node: NodeId): boolean
   /** Likewise for indexes (indexes/server.ts). */
   lacksIndexes?(node: NodeId): boolean
+  /** The same for rooms. */
+  lacksRooms?(node: NodeId): boolean
   /** Whether no node is known to run a version without sessions (objects/sessions.ts). */
   hasSessions?(): boolean
   /** Whether the node is known to read the messages of creation.ts, or known not to. Both are false for a node that has not been met. */

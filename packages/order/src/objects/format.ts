@@ -13,12 +13,15 @@
 //   u owner               bytes that the objects of an owner take;  `u` alone: those of all
 //   x life name           an attachment of an object, such as a row (attached.ts);  `x life \0 table`: the totals of a table
 //   g life                the attachments of this life are garbage
+//   R key                 the object may have connections (rooms/rooms.ts)
 //   p cut                 the step and the lease of the consistent snapshot with the id `cut` (consistent-snapshots.ts)
 //   v cut key             the value that the key had in that snapshot
 import {
+  bareKey,
   CAPABILITY_CHARACTERS,
   type ClientResponse,
   type Code,
+  type Key,
   LARGE_RECORD_BYTES,
   type Millis,
   readCode,
@@ -27,6 +30,7 @@ import {
   type Sibling,
   sha256,
   type Totals,
+  textKey,
   WireError,
   writeCode,
   writeRecord,
@@ -49,8 +53,13 @@ export const KEYS = {
   attached: 'x',
   garbage: 'g',
   cut: 'p',
+  room: 'R',
   saved: 'v'
 } as const
+
+export function roomKey(key: Key): string {
+  return KEYS.room + textKey(bareKey(key))
+}
 
 /** Begins the key of an object that no client can name or list (imports.ts). */
 export const HIDDEN = '\0'

@@ -52,6 +52,8 @@ import { Outbox } from '../outbox/outbox.ts'
 import type { OutboxEvent, OutboxParts } from '../outbox/parts.ts'
 import { pageOfSends } from '../outbox/saved.ts'
 import { allVoters, type MemberId, type Members, nodeOf } from '../raft/members.ts'
+import { isRoomQuery } from '../rooms/messages.ts'
+import { type RoomChanges, Rooms } from '../rooms/rooms.ts'
 import { ConsistentSnapshots, NO_CUTS, viewAt } from './consistent-snapshots.ts'
 import { EventAttachments, type Reading } from './event-attachments.ts'
 import { stage, stagedFor } from './imports.ts'
@@ -82,7 +84,10 @@ export interface OrderedEvent {
 }
 
 export interface ServiceInit
-  extends Omit<StoreInit, 'recorded' | 'changing' | 'changed' | 'preserve' | 'diskFailure' | 'index'>,
+  extends Omit<
+      StoreInit,
+      'recorded' | 'changing' | 'changed' | 'preserve' | 'diskFailure' | 'index' | 'replaced'
+    >,
     Pick<OutboxParts, 'group' | 'transport' | 'secret'> {
   readonly self: NodeId
   readonly journal: Journal
@@ -117,6 +122,9 @@ interface Run extends Reading {
   draft?: Draft
   /** The event's messages and webhooks. */
   sent?: { readonly key: Key; readonly born: string; readonly sending: Sending }
+  room?: RoomChanges
+  /** For the event of a connection that leaves. It gets no response if the event is discarded. */
+  readonly ended?: (response?: ClientResponse) => void
   /** It is in its object's mailbox, or beyond. */
   hasBegun?: true
   /** Why it must not run. That leaves no receipt. */
@@ -141,6 +149,7 @@ const POLLS = 20_000
 
 export class Service {
   readonly indexes: GroupIndexes
+  readonly rooms: Rooms
   readonly #init: ServiceInit
   readonly #store: Store
   readonly #receipts: Receipts
@@ -166,6 +175,7 @@ export class Service {
       diskFailure: (changes, shrinks) => this.#diskFailure(changes, shrinks),
       recorded: () => this.#receipts.changes(),
       changing: (version, changes) => this.#rowPages.changing(version, changes),
+      replaced: (key, before, after) => this.rooms.replaced(key, before, after),
       preserve: (changes) => this.#cuts.preserve(changes),
       index: (changes, change) => this.indexes.update(changes, change),
       changed: (key, dueAt) => this.#changed(key, dueAt)
@@ -201,6 +211,17 @@ export class Service {
     }
     this.#outbox = new Outbox(parts)
     this.#inbox = new Inbox(parts)
+    this.rooms = new Rooms({
+      ...init,
+      store: this.#store,
+      hasRoom: () => this.#hasRoom && !this.#cuts.isPaused,
+      run: (request, caller, ended) =>
+        this.#begin(
+          { requester: undefined, identified: undefined, actions: [], waiting: [], ended },
+          request,
+          caller
+        )
+    })
   }
 
   get isServing(): boolean {
@@ -231,6 +252,7 @@ export class Service {
       this.#askers.size + this.#outbox.pending.entries.size + this.#cuts.size === 0 &&
       this.#store.clock.isKnown &&
       !this.#receipts.areMany &&
+      this.rooms.isIdle &&
       this.#timers.dueIn > 2 * this.#init.options.restMs
     )
   }
@@ -245,6 +267,8 @@ export class Service {
     const requester = { reply, isLogged: false }
     this.#askers.add(requester)
     if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
+    else if (isRoomQuery(query))
+      this.rooms.ask(query, (result) => this.#answer(requester, 'code' in result ? failed(result) : result))
     else if (!this.#hasRoom) this.#answer(requester, failed(BUSY))
     else if (query.kind === 'request') this.#admit(requester, query.request, query.caller)
     else if (query.kind === 'deliver')
@@ -274,6 +298,7 @@ export class Service {
     if (this.#hasRoom && this.#cuts.size === 0) this.#outbox.dead.sweep()
     if (this.#hasRoom) this.indexes.follow()
     this.#rowPages.sweep()
+    this.rooms.beat()
   }
 
   /** A checkpoint is durable. */
@@ -351,7 +376,7 @@ export class Service {
       request,
       caller,
       read: () => this.#read(run, request),
-      commit: (commit) => this.#commitWithSends(run, request, commit),
+      commit: (commit) => this.#commitWithRoom(run, request, commit),
       afterwards: (action) => run.actions.push(action),
       batch: (finish) => this.#batch(run, request.key, finish),
       end: (response) => this.#end(run, request, this.#withOutbox(request, response))
@@ -429,6 +454,16 @@ export class Service {
     return readLife === undefined || this.#store.isAlive(key, readLife) ? undefined : ELSEWHERE
   }
 
+  #commitWithRoom(run: Run, request: EventRequest, commit: Commit): ReturnType<OrderedEvent['commit']> {
+    const written = this.#commitWithSends(run, request, commit)
+    const { key, base, attached = [], broadcasts } = commit
+    if (broadcasts === undefined || 'code' in written) return written
+    const born = (run.draft?.after ?? base.siblings[0])?.born
+    const isDeleted = run.draft !== undefined && run.draft.after === undefined
+    if (born !== undefined) run.room = { key, born, attached: isDeleted ? [] : attached, broadcasts }
+    return written
+  }
+
   #commitWithSends(run: Run, request: EventRequest, commit: Commit): ReturnType<OrderedEvent['commit']> {
     const { key, base, sending } = commit
     if (sending === undefined) return this.#commit(run, request, commit)
@@ -492,6 +527,7 @@ export class Service {
     if (failure !== undefined) this.#fail(requester, failure)
     else this.#conclude(run, request, response)
     if (request.op === 'tick') this.#timers.ended(request.key, draft !== undefined)
+    run.ended?.(failure === undefined ? response : undefined)
     this.#init.touched()
     for (const admit of waiting) admit()
   }
@@ -511,6 +547,8 @@ export class Service {
   #conclude(run: Run, request: EventRequest, response: ClientResponse | undefined): void {
     const { requester, identified, isRerun, draft, actions, outboxEvent, sent } = run
     const { leader, counts, log } = this.#init
+    const { room } = run
+    if (room !== undefined) actions.push(() => this.rooms.committed(room))
     const hasEffect = draft !== undefined || sent !== undefined || actions.length > 0
     if (isRerun && hasEffect) return this.#fail(requester, OUTCOME_UNKNOWN)
     const isRecorded =
@@ -534,7 +572,11 @@ export class Service {
     const concluded = (response && outboxEvent?.conclude(response, sent !== undefined)) ?? []
     const receipt = this.#receipts.changes()
     const changes = [...receipt, ...(added?.changes ?? []), ...concluded]
-    if (draft === undefined && changes.length === 0) return leader.afterConfirmation(release)
+    // An emitted call has no answer that could be stale, and its broadcasts must keep their place among those of writes.
+    if (draft === undefined && changes.length === 0) {
+      if (room === undefined) return leader.afterConfirmation(release)
+      return log.last.index <= leader.commit ? release() : leader.afterCommit(release)
+    }
     if (requester !== undefined) requester.isLogged = true
     this.#store.append(changes, draft)
     if (draft?.after && draft.after.code?.hash !== draft.before?.code?.hash)

@@ -5,6 +5,7 @@ import {
   type AttachmentChange,
   type Attachments,
   bareKey,
+  CONNECTIONS_TABLE,
   type Content,
   entryOfRevision,
   type Failure,
@@ -35,10 +36,10 @@ import type { Log } from '../raft/log.ts'
 import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
 import { BatchEntry } from './batch-entry.ts'
 import { viewAt } from './consistent-snapshots.ts'
-import { BYTES, CLOCKS, HIDDEN, HIGHEST_SUM, KEYS, MARK, OBJECT, readVersion } from './format.ts'
+import { BYTES, CLOCKS, HIDDEN, HIGHEST_SUM, KEYS, MARK, OBJECT, readVersion, roomKey } from './format.ts'
 import { GroupClock, type GroupClockInit } from './group-clock.ts'
 import { Positions } from './revisions.ts'
-import { Codes } from './sources.ts'
+import { Codes, versionIn } from './sources.ts'
 import { type Readable, View } from './view.ts'
 
 export interface StoreInit extends GroupClockInit {
@@ -62,6 +63,8 @@ export interface StoreInit extends GroupClockInit {
   readonly preserve: (changes: readonly Change[]) => readonly Change[]
   /** Adds the changes of indexes to those of an entry that changes the object. */
   readonly index: (changes: Change[], change: Draft) => void
+  /** An entry has deleted the object with this life, or has replaced it by another. */
+  readonly replaced: (key: Key, before: string, after: string | undefined) => void
   /** An entry has changed the object. `dueAt`: when it has to be woken next. */
   readonly changed: (key: Key, dueAt: Millis | undefined) => void
 }
@@ -127,6 +130,11 @@ export class Store {
     if (version?.expiresAt === undefined || version.expiresAt > this.time) return version
     this.append([], { key, before: version, after: undefined })
     return undefined
+  }
+
+  /** The same without removing anything. */
+  peek(key: Key): Sibling | undefined {
+    return this.#batch?.key === key ? this.#batch.version : versionIn(this.view, textKey(bareKey(key)))
   }
 
   /** Whether the object that has this life is still there. */
@@ -217,6 +225,8 @@ export class Store {
     if (draft === undefined) return
     this.#remember(draft.key, draft.after)
     this.#init.changed(draft.key, wakeTime(draft.after))
+    if (draft.before && draft.before.born !== draft.after?.born)
+      this.#init.replaced(draft.key, draft.before.born, draft.after?.born)
   }
 
   /** Whether calls have joined an entry that is not in the log yet. */
@@ -403,6 +413,8 @@ export class Store {
   #changes(draft: Draft): Change[] {
     const { key, before, after, staged } = draft
     const changes = [...this.#attachingOf(draft).changes]
+    if (draft.attached?.some(([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE))
+      changes.push([roomKey(key), MARK])
     // Its alarm stays, and is dropped when it finds no object.
     if (staged !== undefined) changes.push([KEYS.object + textKey(bareKey(staged.key)), null])
     if (before && before.born !== after?.born && attachedBytes(this.view, before.born) !== undefined) {

@@ -7,7 +7,14 @@
 //         └── `elsewhere`, a broken connection, silence ◄──┘
 //
 // A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
-import { elapsedOfRetry, type Failure, type Millis, mayTakeEffect, type NodeId } from '@halley/model'
+import {
+  elapsedOfRetry,
+  type Failure,
+  type Millis,
+  mayTakeEffect,
+  type NodeId,
+  OUTCOME_UNKNOWN
+} from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, Query, Result, Send } from '../group-messages.ts'
 import type { CreationFacts } from '../groups/creation.ts'
@@ -23,6 +30,7 @@ import {
   NO_MEMBERS,
   nodeOf
 } from '../raft/members.ts'
+import { LISTEN_MS } from '../rooms/messages.ts'
 
 export interface RouterInit {
   readonly self: NodeId
@@ -291,7 +299,7 @@ export class Router {
     for (const pending of [...route.pending]) {
       const { query, since, sentTo, sentAt, ids } = pending
       const isWatch = isLongPoll(query)
-      if (now - since >= this.#timeoutMs(isWatch) && !this.#isExtended(pending))
+      if (now - since >= this.#timeoutMs(query) && !this.#isExtended(pending))
         this.#end(pending, this.#failure(pending))
       else if (sentTo === undefined) this.#send(pending)
       else if (!isWatch && route.heardAt > sentAt && now - sentAt >= RESEND_MS * 2 ** (ids.length - 1))
@@ -323,11 +331,14 @@ export class Router {
     return pending.extendedAt !== undefined && now - pending.extendedAt < electionMs
   }
 
-  #timeoutMs(isWatch: boolean): Millis {
+  #timeoutMs(query: Query): Millis {
+    const { kind } = query
     const { options } = this.#init
     // There is only the chance that this node is about to meet another.
     if (this.#isTooLonely) return Math.min(options.requestTimeoutMs, 2_000)
-    return isWatch ? POLL_MS + 3_000 : options.requestTimeoutMs
+    // A room stands still until a lost poll or announcement is made again.
+    if (kind === 'listen' || kind === 'announce') return LISTEN_MS + 1_500
+    return isLongPoll(query) ? POLL_MS + 3_000 : options.requestTimeoutMs
   }
 
   /**
@@ -366,6 +377,7 @@ export class Router {
     const { self, now, send } = this.#init
     const { group, epoch, via } = pending.route
     if (via === undefined) return
+    if (pending.inDoubt > 0 && isEmit(pending.query)) return this.#end(pending, OUTCOME_UNKNOWN)
     const id = this.#nextId++
     send(via, { type: 'ask', group, epoch, origin: self, id, query: this.#withElapsedTime(pending) })
     pending.ids.push(id)
@@ -514,7 +526,16 @@ function withOutcome(failure: Failure, isInDoubt: boolean): Failure {
 }
 
 function isLongPoll(query: Query): boolean {
-  return query.kind === 'watch' || (query.kind === 'index' && query.question.op === 'watch')
+  return (
+    query.kind === 'watch' ||
+    query.kind === 'listen' ||
+    (query.kind === 'index' && query.question.op === 'watch')
+  )
+}
+
+/** It leaves no receipt, so it is never sent twice. */
+function isEmit(query: Query): boolean {
+  return query.kind === 'request' && query.caller.connection?.event === 'emit'
 }
 
 function isRead(query: Query): boolean {

@@ -55,6 +55,15 @@ import {
   writeDelivery,
   writeOutbox
 } from '../outbox/wire.ts'
+import { isRoomQuery, ROOM_QUERIES, ROOM_RESULTS } from '../rooms/messages.ts'
+import {
+  readConnectionTerms,
+  readRoomQuery,
+  readRoomResult,
+  writeConnectionTerms,
+  writeRoomQuery,
+  writeRoomResult
+} from '../rooms/wire.ts'
 import {
   readCut,
   readOutboxQuery,
@@ -281,14 +290,20 @@ const QUERIES = [
   ...OUTBOX_QUERIES,
   'at',
   ...DEAD_LETTER_QUERIES,
-  'index'
+  'index',
+  'as',
+  ...ROOM_QUERIES
 ] as const
 
-/** Keys are written without the mark of ordered ones. A query that reads a consistent snapshot follows `at` and the snapshot's id. */
+/** Keys are written without the mark of ordered ones. A query that reads a consistent snapshot follows `at` and the snapshot's id, and the call of a room's connection follows `as` and that connection. */
 function writeQuery(to: Writer, query: Query): void {
   if (query.kind !== 'step' && 'cut' in query && query.cut !== undefined) {
     to.byte(QUERIES.indexOf('at'))
     writeCut(to, query.cut)
+  }
+  if (query.kind === 'request' && query.caller.connection !== undefined) {
+    to.byte(QUERIES.indexOf('as'))
+    writeConnectionTerms(to, query.caller.connection)
   }
   to.byte(QUERIES.indexOf(query.kind))
   switch (query.kind) {
@@ -311,7 +326,7 @@ function writeQuery(to: Writer, query: Query): void {
     case 'index':
       return writeIndexRequest(to, query)
     default:
-      return writeOutboxQuery(to, query)
+      return isRoomQuery(query) ? writeRoomQuery(to, query) : writeOutboxQuery(to, query)
   }
 }
 
@@ -328,6 +343,17 @@ function readQuery(from: Reader, kind = from.oneOf('the query', QUERIES)): Query
       const { request } = readRequest(from)
       return { kind, request: { ...request, key: orderedKey(request.key) }, caller: readCaller(from).caller }
     }
+    case 'as': {
+      const connection = readConnectionTerms(from)
+      const query = from.oneOf('the query', QUERIES) === 'request' ? readQuery(from, 'request') : undefined
+      if (query?.kind !== 'request' || query.request.op !== 'call')
+        throw new WireError('a connection can only call')
+      return { ...query, caller: { ...query.caller, connection } }
+    }
+    case 'listen':
+    case 'announce':
+    case 'connections':
+      return readRoomQuery(from, kind)
     case 'deliver':
       return { kind, ...readDelivery(from) }
     case 'index':
@@ -363,7 +389,8 @@ const RESULTS = [
   'sends',
   'received',
   'dead',
-  'indexed'
+  'indexed',
+  ...ROOM_RESULTS
 ] as const
 
 function writeResult(to: Writer, result: Result): void {
@@ -387,6 +414,10 @@ function writeResult(to: Writer, result: Result): void {
       return writeOptional(to, result.next, writeText)
     case 'rows':
       return writeRowsPage(to, result)
+    case 'heard':
+    case 'announced':
+    case 'connections':
+      return writeRoomResult(to, result)
     default:
       return writeOutboxResult(to, result)
   }
@@ -407,6 +438,10 @@ function readResult(from: Reader): Result {
       return { kind, revision: readCounter(from, 'the revision'), exists: readBoolean(from, 'exists') }
     case 'rows':
       return { kind, ...readRowsPage(from) }
+    case 'heard':
+    case 'announced':
+    case 'connections':
+      return readRoomResult(from, kind)
     case 'page': {
       const objects = from.list('objects', PAGE_OBJECTS, readListed)
       return {

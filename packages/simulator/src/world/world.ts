@@ -96,11 +96,20 @@ export type OperatorQuery =
   | Omit<Input & { type: 'order.list' }, 'id'>
   | Omit<Input & { type: 'order.rows' }, 'id'>
   | Omit<Input & { type: 'order.index' }, 'id'>
+  | Omit<Input & { type: 'order.room' }, 'id'>
   | Omit<Input & { type: 'order.outbox' }, 'id'>
 
 export type Report = Extract<
   Effect,
-  { type: 'operator.surveyed' | 'operator.listed' | 'operator.rows' | 'operator.outbox' | 'operator.indexed' }
+  {
+    type:
+      | 'operator.surveyed'
+      | 'operator.listed'
+      | 'operator.rows'
+      | 'operator.outbox'
+      | 'operator.indexed'
+      | 'operator.room'
+  }
 >
 
 /** An operator who waits for the answer to one question. */
@@ -344,6 +353,7 @@ export class World {
       case 'operator.listed':
       case 'operator.rows':
       case 'operator.indexed':
+      case 'operator.room':
       case 'operator.outbox':
         return this.#operators.take(host.id, effect.id)?.told(effect)
       case 'storage.remember':

@@ -14,6 +14,8 @@ import type {
   OutboxQuery,
   OutboxResult,
   Page,
+  RoomQuery,
+  RoomResult,
   RowQuery,
   RowsPage
 } from '@halley/node'
@@ -73,6 +75,7 @@ export class OperatorRequests {
   readonly #listings = new Pending<Page | Failure>()
   readonly #rows = new Pending<RowsPage | Failure>()
   readonly #indexes = new Pending<IndexAnswer | Failure>()
+  readonly #rooms = new Pending<RoomResult | Failure>()
   readonly #outboxes = new Pending<OutboxResult | Failure>()
 
   /** Resolves when this node has left the ring and holds no copies any more. */
@@ -132,6 +135,10 @@ export class OperatorRequests {
     return this.#outboxes.ask((id) => feed({ type: 'order.outbox', id, group, query }))
   }
 
+  room(group: number, query: RoomQuery, feed: (input: Input) => void): Promise<RoomResult | Failure> {
+    return this.#rooms.ask((id) => feed({ type: 'order.room', id, group, query }))
+  }
+
   note(answer: Answer): void {
     switch (answer.type) {
       case 'membership.gone':
@@ -152,6 +159,8 @@ export class OperatorRequests {
         return this.#rows.take(answer.id)?.resolve(answer.page)
       case 'operator.indexed':
         return this.#indexes.take(answer.id)?.resolve(answer.answer)
+      case 'operator.room':
+        return this.#rooms.take(answer.id)?.resolve(answer.result)
       case 'operator.outbox':
         return this.#outboxes.take(answer.id)?.resolve(answer.result)
       case 'operator.listed':
@@ -169,6 +178,7 @@ export class OperatorRequests {
       this.#listings,
       this.#rows,
       this.#indexes,
+      this.#rooms,
       this.#outboxes
     ])
       pending.stop()

@@ -59,9 +59,9 @@ export function withRows(outcome: Outcome, transaction: RowTransaction | undefin
   if (transaction === undefined) return outcome
   const rows = transaction.usage
   if (!outcome.ok) return { ...outcome, rows }
-  const { failure, changes: attached } = transaction
+  const { failure, changes: attached, broadcasts } = transaction
   return failure === undefined
-    ? { ...outcome, rows, attached }
+    ? { ...outcome, rows, attached, ...(broadcasts && { broadcasts }) }
     : { ok: false, failure, usage: outcome.usage, rows }
 }
 

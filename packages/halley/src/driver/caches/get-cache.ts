@@ -149,6 +149,7 @@ function isSameCaller(a: Caller, b: Caller): boolean {
     isSameValue(a.login?.claims, b.login?.claims) &&
     a.object === b.object &&
     a.capability === b.capability &&
+    a.connection === b.connection &&
     a.watching === b.watching
   )
 }

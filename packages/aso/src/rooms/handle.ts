@@ -1,0 +1,321 @@
+// A room as its users see it: `node.room` in the library and the test network, and `client.room`. It keeps the list of peers, and joins
+// again when its connection is lost. It runs in browsers, too. Each of the three supplies a RoomTransport.
+import { type AnyClass, type Remote, remote } from '../remote.ts'
+import type { EventsOf, InfoOf, JoinArgumentsOf, LeaveReason, PresenceOf } from './room.ts'
+
+/** Another connection of the room. */
+export interface Peer<Presence = unknown, Info = unknown> {
+  readonly id: string
+  /** As `comet.caller.user` was when it joined. */
+  readonly user?: string
+  /** What `onJoin` has returned for it. */
+  readonly info?: Info
+  /** Its own value. Null if it has given none. */
+  readonly presence: Presence
+}
+
+/** The ids of the peers that are new, that have a new value, and that are gone. */
+export type PeerChanges = Readonly<Record<'joined' | 'updated' | 'left', readonly string[]>>
+
+/** `joining`: for the first time, or again after a lost connection. `left` is final. */
+export type RoomStatus = 'joining' | 'joined' | 'left'
+
+export type RoomError = Error & { readonly code: string }
+
+export interface RoomOptions<T = AnyClass> {
+  /** The first value of this client. Default: null. */
+  readonly presence?: PresenceOf<T>
+  /** For `onJoin`, after the connection. They are sent again with each join. Default: none. */
+  readonly args?: JoinArgumentsOf<T>
+}
+
+type Methods<T> = Omit<Remote<T>, 'onJoin' | 'onLeave'>
+
+/** Each function that takes a listener returns a function that removes it. */
+export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
+  /** Resolves at the first join. Rejects if the class refuses it. */
+  readonly ready: Promise<void>
+  readonly status: RoomStatus
+  /** Why the status is `left`, unless `leave` was called. */
+  readonly error: RoomError | undefined
+  /** The id of the connection while the status is `joined`. Each join has another. */
+  readonly id: string | undefined
+  /** The other connections. The array is replaced when anything in it changes. */
+  readonly peers: readonly Peer<PresenceOf<T>, InfoOf<T>>[]
+  readonly presence: PresenceOf<T>
+  /** Replaces this client's value. The others may skip values, but get the last. @throws VALUE_INVALID, VALUE_TOO_LARGE */
+  setPresence(presence: PresenceOf<T>): void
+  /** The methods of the instance, called as this connection. A call waits while the status is `joining`. */
+  readonly call: {
+    readonly [Name in keyof Methods<T>]: Methods<T>[Name] extends (...args: infer Args) => infer Result
+      ? (...args: Args) => Result
+      : never
+  }
+  /** The same without an answer or a retry. The method may broadcast, but not write. Nothing is sent unless the status is `joined`. */
+  readonly emit: {
+    readonly [Name in keyof Methods<T>]: Methods<T>[Name] extends (...args: infer Args) => unknown
+      ? (...args: Args) => void
+      : never
+  }
+  on<Name extends keyof EventsOf<T> & string>(
+    name: Name,
+    listener: (value: EventsOf<T>[Name]) => void
+  ): () => void
+  onPeers(listener: (peers: RoomHandle<T>['peers'], changes: PeerChanges) => void): () => void
+  /** Events may have been lost. Read the state again: all that happens from now on arrives. */
+  onMissed(listener: () => void): () => void
+  onStatus(listener: (status: RoomStatus) => void): () => void
+  /** Resolves when `onLeave` has run, or the connection is lost. */
+  leave(): Promise<void>
+}
+
+/**
+ * What a connection hears, in order. `joined` comes first, unless the join fails, and `left` comes last. Lists of peers may include the
+ * connection itself.
+ */
+export type RoomUpdate =
+  | { readonly type: 'joined'; readonly id: string; readonly peers: readonly Peer[] }
+  | { readonly type: 'event'; readonly name: string; readonly value: unknown }
+  | {
+      readonly type: 'peers'
+      /** A peer that is known already has only `id` and `presence`. */
+      readonly changed: readonly Peer[]
+      readonly gone: readonly string[]
+      /** `changed` has all peers, with all their fields. */
+      readonly isComplete?: true
+    }
+  | { readonly type: 'missed' }
+  /** After `lost` and `expired`, joining again may succeed. `refused`: the join has failed for good. `deleted`: so was the instance. */
+  | {
+      readonly type: 'left'
+      readonly reason: LeaveReason | 'refused' | 'deleted'
+      readonly error?: RoomError | undefined
+    }
+
+/** One connection. */
+export interface RoomLink {
+  /** @throws if the value is invalid */
+  setPresence(presence: unknown): void
+  call(method: string, args: readonly unknown[]): Promise<unknown>
+  emit(method: string, args: readonly unknown[]): void
+  /** `left` follows. */
+  leave(): void
+}
+
+export interface RoomTransport {
+  /** Begins a join. It must not call `hear` before it has returned. @throws if the presence is invalid */
+  join(presence: unknown, hear: (update: RoomUpdate) => void): RoomLink
+  /** @throws if the value is no valid presence */
+  check(presence: unknown): void
+  /** Waits before another join. Resolves with false if there is to be none. @param failures joins that have failed in a row */
+  backOff(failures: number, left: RoomUpdate & { type: 'left' }): Promise<boolean>
+  /** Is given each promise that the user may wait for. The test network lets time pass meanwhile. */
+  during?<Result>(promise: Promise<Result>): Promise<Result>
+}
+
+export function roomHandle<T>(transport: RoomTransport, presence: unknown = null): RoomHandle<T> {
+  return new Handle(transport, presence) as unknown as RoomHandle<T>
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: each topic has its own arguments
+type Listener = (...args: any[]) => void
+
+const [PEERS, MISSED, STATUS] = [Symbol('peers'), Symbol('missed'), Symbol('status')]
+
+class Handle {
+  status: RoomStatus = 'joining'
+  error: RoomError | undefined
+  id: string | undefined
+  presence: unknown
+  readonly call = methods((method, args) => this.#during(this.#call(method, args)))
+  readonly emit = methods((method, args) => {
+    if (this.status === 'joined') this.#link?.emit(method, args)
+  })
+  readonly #transport: RoomTransport
+  readonly #listeners = new Map<string | symbol, Set<Listener>>()
+  readonly #peers = new Map<string, Peer>()
+  #list: readonly Peer[] | undefined
+  readonly #ready = deferred()
+  readonly #ended = deferred()
+  /** Calls that wait for a join. */
+  readonly #waiting: (() => void)[] = []
+  readonly #calls = new Set<Promise<unknown>>()
+  #link: RoomLink | undefined
+  /** The latest connections. The room lists one for a moment after it was lost. */
+  #ownIds: readonly string[] = []
+  #failures = 0
+  #isLeaving = false
+
+  constructor(transport: RoomTransport, presence: unknown) {
+    this.#transport = transport
+    this.presence = presence
+    this.#ready.promise.catch(() => 'the user may follow the status instead')
+    this.#join()
+  }
+
+  get ready(): Promise<void> {
+    return this.#during(this.#ready.promise)
+  }
+
+  get peers(): readonly Peer[] {
+    this.#list ??= [...this.#peers.values()]
+    return this.#list
+  }
+
+  setPresence(presence: unknown): void {
+    if (this.#link === undefined) this.#transport.check(presence)
+    else this.#link.setPresence(presence)
+    this.presence = presence
+  }
+
+  on(topic: string | symbol, listener: Listener): () => void {
+    const listeners = this.#listeners.get(topic) ?? new Set()
+    this.#listeners.set(topic, listeners.add(listener))
+    return () => void listeners.delete(listener)
+  }
+
+  onPeers(listener: Listener): () => void {
+    return this.on(PEERS, listener)
+  }
+
+  onMissed(listener: Listener): () => void {
+    return this.on(MISSED, listener)
+  }
+
+  onStatus(listener: Listener): () => void {
+    return this.on(STATUS, listener)
+  }
+
+  leave(): Promise<void> {
+    const leave = (): void => (this.#link === undefined ? this.#end(undefined) : this.#link.leave())
+    this.#isLeaving = true
+    // A call that was made before must still find the connection.
+    if (this.#calls.size === 0) leave()
+    else void Promise.allSettled(this.#calls).then(leave)
+    return this.#during(this.#ended.promise)
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.leave()
+  }
+
+  #during<Result>(promise: Promise<Result>): Promise<Result> {
+    return this.#transport.during?.(promise) ?? promise
+  }
+
+  #call(method: string, args: readonly unknown[]): Promise<unknown> {
+    if (this.status === 'joining' && !this.#isLeaving)
+      return new Promise((resolve) => this.#waiting.push(() => resolve(this.#call(method, args))))
+    if (this.#link === undefined || this.#isLeaving) return Promise.reject(this.error ?? notJoined())
+    const call = this.#link.call(method, args).finally(() => this.#calls.delete(call))
+    this.#calls.add(call)
+    return call
+  }
+
+  #join(): void {
+    this.#link = this.#transport.join(this.presence, (update) => this.#hear(update))
+  }
+
+  #hear(update: RoomUpdate): void {
+    switch (update.type) {
+      case 'joined':
+        return this.#joined(update)
+      case 'event':
+        return this.#tell(update.name, update.value)
+      case 'peers':
+        return this.#changePeers(update)
+      case 'missed':
+        return this.#tell(MISSED)
+      case 'left':
+        return void this.#left(update)
+    }
+  }
+
+  #joined({ id, peers }: RoomUpdate & { type: 'joined' }): void {
+    const isAgain = this.#ownIds.length > 0
+    this.id = id
+    this.#ownIds = [...this.#ownIds.slice(-3), id]
+    this.#failures = 0
+    this.status = 'joined'
+    for (const call of this.#waiting.splice(0)) call()
+    this.#changePeers({ changed: peers, gone: [], isComplete: true })
+    this.#ready.resolve()
+    this.#tell(STATUS, this.status)
+    if (isAgain) this.#tell(MISSED)
+  }
+
+  async #left(update: RoomUpdate & { type: 'left' }): Promise<void> {
+    const { reason, error = notJoined() } = update
+    this.#link = this.id = undefined
+    if (this.#isLeaving) return this.#end(undefined)
+    if (reason !== 'lost' && reason !== 'expired') return this.#end(error)
+    if (this.status === 'joined') {
+      this.status = 'joining'
+      this.#tell(STATUS, this.status)
+    }
+    if (!(await this.#transport.backOff(this.#failures++, update))) this.#end(error)
+    else if (!this.#isLeaving) this.#join()
+  }
+
+  #end(error: RoomError | undefined): void {
+    if (this.status === 'left') return
+    this.status = 'left'
+    this.error = error
+    for (const call of this.#waiting.splice(0)) call()
+    this.#changePeers({ changed: [], gone: [], isComplete: true })
+    this.#ready.reject(error ?? notJoined())
+    this.#ended.resolve()
+    this.#tell(STATUS, this.status)
+  }
+
+  #changePeers({ changed, gone, isComplete }: Omit<RoomUpdate & { type: 'peers' }, 'type'>): void {
+    const [joined, updated]: [string[], string[]] = [[], []]
+    for (const peer of changed) {
+      if (this.#ownIds.includes(peer.id)) continue
+      const known = this.#peers.get(peer.id)
+      this.#peers.set(peer.id, known === undefined ? peer : { ...known, ...peer })
+      if (known === undefined) joined.push(peer.id)
+      else updated.push(peer.id)
+    }
+    const listed = isComplete && new Set(changed.map(({ id }) => id))
+    const absent = listed ? [...this.#peers.keys()].filter((id) => !listed.has(id)) : gone
+    const left = absent.filter((id) => this.#peers.delete(id))
+    if (joined.length + updated.length + left.length === 0) return
+    this.#list = undefined
+    if (this.#listeners.has(PEERS)) this.#tell(PEERS, this.peers, { joined, updated, left })
+  }
+
+  #tell(topic: string | symbol, ...args: unknown[]): void {
+    for (const listener of [...(this.#listeners.get(topic) ?? [])]) {
+      try {
+        listener(...args)
+      } catch (error) {
+        // As with an EventTarget, the error is reported as uncaught, and the other listeners still run.
+        queueMicrotask(() => {
+          throw error
+        })
+      }
+    }
+  }
+}
+
+function methods(call: (method: string, args: readonly unknown[]) => unknown): unknown {
+  const watch = (): never => {
+    throw new TypeError('a method is watched through object(), not through its room')
+  }
+  return remote({ call: call as RoomLink['call'], watch })
+}
+
+function notJoined(): RoomError {
+  return Object.assign(new Error('this client has left the room'), { code: 'NOT_JOINED' })
+}
+
+/** `Promise.withResolvers`, which older browsers lack. */
+function deferred() {
+  let resolve!: () => void
+  let reject!: (error: unknown) => void
+  const promise = new Promise<void>((...settle) => {
+    ;[resolve, reject] = settle
+  })
+  return { promise, resolve, reject }
+}

@@ -1,0 +1,89 @@
+// The author's side of a room (docs/build/rooms.md): the base class, and what its methods can do. A bundle gets in-bundle.ts instead.
+import type { Caller } from '../object.ts'
+
+/** One client that has joined the instance. A user with two tabs has two connections, and a client that joins again gets a new one. */
+export interface Connection<Info = unknown> extends Pick<Caller, 'user' | 'claims' | 'address'> {
+  readonly id: string
+  /** What `onJoin` has returned. All who have joined see it. */
+  readonly info?: Info
+}
+
+/**
+ * - `left`: the client has left, or its socket has closed
+ * - `lost`: its gateway has stopped, or was silent for too long
+ * - `expired`: its token has ended
+ * - `disconnected`: the class has ended it
+ */
+export type LeaveReason = 'left' | 'lost' | 'expired' | 'disconnected'
+
+/** Connections, or their ids. */
+type Audience = string | Connection | readonly (string | Connection)[]
+
+export interface BroadcastOptions {
+  /** Only these get the event. Default: all. */
+  readonly to?: Audience | undefined
+  /** These do not get it. Default: none. */
+  readonly except?: Audience | undefined
+}
+
+/** `this.room`. */
+export interface RoomContext<Events> {
+  /** The connection that has made this call, or that joins or leaves. Undefined in any other call. */
+  readonly connection: Connection | undefined
+  /** The number of connections. */
+  readonly size: number
+  /** All connections, in no particular order. */
+  connections(): Connection[]
+  get(id: string): Connection | undefined
+  /** Sends an event to those who have joined, once the call is committed. */
+  broadcast<Name extends keyof Events & string>(
+    name: Name,
+    value: Events[Name],
+    options?: BroadcastOptions
+  ): void
+  /** Ends a connection. `onLeave` runs after this call. Returns false if there is no such connection. @param message for the client */
+  disconnect(connection: string | Connection, message?: string): boolean
+}
+
+/** `static roomOptions`. */
+export interface RoomSettings {
+  /** Further joins fail with ROOM_FULL. Default and maximum: 20,000. */
+  readonly maxConnections?: number
+  /** False: clients do not see each other. Default: true. */
+  readonly presence?: boolean
+}
+
+declare const TYPES: unique symbol
+
+/**
+ * A class that extends this one can be joined. It may define `onJoin(connection, ...args)` and `onLeave(connection, reason)`.
+ *
+ * @typeParam Events the value of each event that it broadcasts, by name
+ * @typeParam Presence the value that each client shows to the others. Clients can send anything, so the type is only an expectation
+ */
+export class Room<Events extends object = Record<string, unknown>, Presence = unknown> {
+  declare readonly [TYPES]?: { readonly events: Events; readonly presence: Presence }
+
+  protected get room(): RoomContext<Events> {
+    throw new TypeError('this.room exists only in the sandbox; run the class with halley-dht/testing')
+  }
+}
+
+type TypesOf<T> = typeof TYPES extends keyof T
+  ? NonNullable<T[typeof TYPES]>
+  : { readonly events: Record<string, unknown>; readonly presence: unknown }
+
+export type EventsOf<T> = TypesOf<T> extends { readonly events: infer Events } ? Events : never
+
+export type PresenceOf<T> = TypesOf<T> extends { readonly presence: infer Presence } ? Presence : never
+
+/** What the class's `onJoin` takes after the connection. */
+export type JoinArgumentsOf<T> = T extends { onJoin(connection: never, ...args: infer Args): unknown }
+  ? Args
+  : unknown[]
+
+/** What the class's `onJoin` returns to admit a client. */
+export type InfoOf<T> = T extends { onJoin(...args: never): infer Result }
+  ? // biome-ignore lint/suspicious/noConfusingVoidType: it is what a method without a result declares
+    Exclude<Awaited<Result>, boolean | null | void>
+  : unknown

@@ -1,0 +1,201 @@
+// One connection at its gateway: what its listener hears, and its calls. subscription.ts tells it what the room's leader says.
+//
+//   joining ──► joined ──► leaving ──► ended
+//      └───────────┴──────────────────────┘
+import type { RoomError, RoomUpdate } from '@halley/aso/room'
+import {
+  type EncodedValue,
+  encodeValue,
+  type Key,
+  type Rate,
+  ROOM_LIMITS,
+  TokenBucket,
+  type Value
+} from '@halley/model'
+import { checked, HalleyError } from '../api/errors.ts'
+import { encodeCall } from '../calls/request.ts'
+import type { CallOptions, CallResult } from '../classes/api.ts'
+import type { JoinOptions, RoomConnection, RoomListener } from './api.ts'
+import type { RoomParts } from './parts.ts'
+
+/** Twice what a game sends at 60 frames a second, and the bytes that go with it. */
+const EMITS: Rate = { size: 240, gain: 120, everyMs: 1_000 }
+const EMIT_BYTES = 2_048
+
+/** Emits of one connection that have not run yet. */
+const EMITS_IN_FLIGHT = 32
+
+type Ending = RoomUpdate & { type: 'left' }
+
+export type OwnReason = 'left' | 'lost' | 'expired'
+
+/** What a connection needs of its subscription. */
+export interface Upstream {
+  /** The connection has a new value, or is leaving. */
+  announce(connection: Connection): void
+  peersOf(connection: Connection): RoomUpdate & { type: 'peers' }
+}
+
+export interface ConnectionInit {
+  readonly parts: RoomParts
+  readonly id: string
+  readonly name: string
+  readonly instance: string
+  readonly options: JoinOptions
+  readonly listener: RoomListener
+}
+
+/** @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
+export function encodePresence(presence: Value | undefined): EncodedValue {
+  return checked(() => encodeValue(presence ?? null, 'the presence', ROOM_LIMITS.presenceBytes))
+}
+
+export class Connection implements RoomConnection {
+  readonly id: string
+  key: Key = ''
+  upstream: Upstream | undefined
+  state: 'joining' | 'joined' | 'leaving' | 'ended' = 'joining'
+  presence: EncodedValue
+  /** When its next value may be announced. */
+  announceAt = 0
+  reason: OwnReason | undefined
+  /** When its join was answered. */
+  admittedAt: number | undefined
+  /** Run when it ends. */
+  readonly cleanups: (() => void)[] = []
+  readonly #init: ConnectionInit
+  #jwt: { readonly text: string; readonly following: AbortController } | undefined
+  /** The user of the first JWT, if that is valid. */
+  readonly #user: Promise<string | undefined> | undefined
+  #error: RoomError | undefined
+  #emits: TokenBucket | undefined
+  #emitsInFlight = 0
+  #isPaused = false
+  #hasMissed = false
+
+  constructor(init: ConnectionInit) {
+    this.#init = init
+    this.id = init.id
+    this.presence = encodePresence(init.options.presence)
+    const { jwt } = init.options
+    if (jwt === undefined) return
+    this.#user = init.parts.users.userOf(jwt).catch(() => undefined)
+    this.#follow(jwt)
+  }
+
+  setPresence(presence: Value): void {
+    this.presence = encodePresence(presence)
+    if (this.state === 'joined') this.upstream?.announce(this)
+  }
+
+  async call(
+    method: string,
+    args: readonly (Value | undefined)[] = [],
+    options: CallOptions = {}
+  ): Promise<CallResult> {
+    const { parts, name, instance, options: joined } = this.#init
+    if (this.state === 'joining') throw new HalleyError('NOT_JOINED', 'this connection has not joined yet')
+    const { address, isVisitor, actAs } = joined
+    const user = this.#jwt === undefined ? actAs && { actAs } : { jwt: this.#jwt.text }
+    const hasUser = (options.jwt ?? options.proof ?? options.actAs) !== undefined
+    const all = {
+      ...(address && { address }),
+      ...(isVisitor && { isVisitor }),
+      ...(!hasUser && user),
+      ...options
+    }
+    // A call after the end still goes to the instance, because it may be the retry of one that has run.
+    return parts.call(name, instance, method, args, all, { id: this.id, event: 'call' })
+  }
+
+  emit(method: string, args: readonly (Value | undefined)[] = []): boolean {
+    const { parts, name, instance, options } = this.#init
+    if (this.state !== 'joined') return false
+    const bytes = encodeCall(
+      method,
+      args.map((arg) => arg ?? null)
+    ).length
+    this.#emits ??= new TokenBucket(EMITS, parts.steady())
+    if (
+      this.#emitsInFlight >= EMITS_IN_FLIGHT ||
+      !this.#emits.take(parts.steady(), Math.ceil(bytes / EMIT_BYTES))
+    ) {
+      parts.count('roomEmitsDropped')
+      return false
+    }
+    const ended = (): void => void this.#emitsInFlight--
+    const { address } = options
+    this.#emitsInFlight++
+    // The instance's log has the failure of a method, and nobody waits for any other.
+    parts
+      .call(name, instance, method, args, address ? { address } : {}, { id: this.id, event: 'emit' })
+      .then(ended, ended)
+    return true
+  }
+
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return
+    const hasMissed = this.#hasMissed
+    this.#isPaused = this.#hasMissed = false
+    if (this.upstream !== undefined) this.hear(this.upstream.peersOf(this))
+    if (hasMissed) this.hear(MISSED)
+  }
+
+  async renew(jwt: string): Promise<void> {
+    const { users } = this.#init.parts
+    const user = await users.userOf(jwt)
+    if (user !== (await this.#user))
+      throw new HalleyError('JWT_INVALID', 'this JWT names another user than the one who has joined')
+    if (this.state !== 'ended') this.#follow(jwt)
+  }
+
+  leave(reason: OwnReason = 'left'): void {
+    if (this.state === 'leaving' || this.state === 'ended') return
+    const hasJoined = this.state === 'joined'
+    this.state = 'leaving'
+    this.reason = reason
+    // Otherwise the join is in flight, and the leave follows when it has been heard of.
+    if (hasJoined) this.upstream?.announce(this)
+  }
+
+  joined(peers: (RoomUpdate & { type: 'joined' })['peers']): void {
+    this.state = 'joined'
+    this.#init.listener({ type: 'joined', id: this.id, peers })
+  }
+
+  hear(update: RoomUpdate): void {
+    if (this.state !== 'joined') return
+    if (this.#isPaused) this.#hasMissed ||= update.type !== 'peers'
+    else {
+      if (update === MISSED) this.#init.parts.count('roomGaps')
+      this.#init.listener(update)
+    }
+  }
+
+  end(reason: Ending['reason'], error?: RoomError): void {
+    if (this.state === 'ended') return
+    this.state = 'ended'
+    this.#jwt?.following.abort()
+    for (const cleanup of this.cleanups.splice(0)) cleanup()
+    const isOwn = this.reason !== undefined
+    this.#init.listener({ type: 'left', reason: this.reason ?? reason, error: isOwn ? this.#error : error })
+  }
+
+  #follow(text: string): void {
+    const following = new AbortController()
+    this.#jwt?.following.abort()
+    this.#jwt = { text, following }
+    this.#init.parts.users.followJwt(text, following.signal).catch((error: RoomError) => {
+      // A join fails by itself with a JWT that is invalid from the start.
+      if (following.signal.aborted || (this.state === 'joining' && error.code !== 'JWT_EXPIRED')) return
+      this.#error = error
+      this.leave('expired')
+    })
+  }
+}
+
+export const MISSED: RoomUpdate = { type: 'missed' }

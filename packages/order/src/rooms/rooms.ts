@@ -1,0 +1,459 @@
+// The rooms of a Raft group, for one term of its leader (docs/internals/rooms.md). It knows the committed connections, passes presence and
+// broadcasts on to their gateways, and runs `onLeave` for each connection that has ended.
+//
+//   a committed event ──► joins, broadcasts, leaves ──┐
+//   announce ──► presence ────────────────────────────┴──► the stream of each gateway in the room ──► listen
+//       └──► leaves ──┐
+//   a lease ends ─────┴──► the event of onLeave, which also removes the connection
+//
+// Only the connections are stored. A new leader reads them, and each gateway announces its values again.
+import {
+  type AttachmentChange,
+  type Broadcast,
+  type Caller,
+  type CallRequest,
+  type ClientResponse,
+  CONNECTIONS_TABLE,
+  decodeConnection,
+  type EncodedValue,
+  encodeValue,
+  type Failure,
+  isConnectionName,
+  type Key,
+  keyText,
+  LEAVE_METHOD,
+  LEAVING_TABLE,
+  type LeaveReason,
+  type Millis,
+  ModelError,
+  type NodeId,
+  orderedKey,
+  parseStub,
+  type StoredConnection,
+  sha256,
+  storedConnection,
+  under
+} from '@halley/model'
+import { unlessDamaged } from '../disk/layout.ts'
+import { KEYS, roomKey } from '../objects/format.ts'
+import { isPassing, type OutboxParts } from '../outbox/parts.ts'
+import {
+  type Announcement,
+  type Cursor,
+  LEASE_MS,
+  LISTED_CONNECTIONS,
+  type RoomQuery,
+  type RoomResult
+} from './messages.ts'
+import { Stream } from './stream.ts'
+
+export interface RoomsInit
+  extends Pick<
+    OutboxParts,
+    'self' | 'secret' | 'store' | 'leader' | 'counts' | 'options' | 'now' | 'touched'
+  > {
+  readonly epoch: number
+  /** Whether the group can take another event. */
+  readonly hasRoom: () => boolean
+  /** Runs an event. `ended` gets no response if the event was discarded. */
+  readonly run: (request: CallRequest, caller: Caller, ended: (response?: ClientResponse) => void) => void
+}
+
+/** What an event has done to the room of its object. */
+export interface RoomChanges {
+  readonly key: Key
+  readonly born: string
+  readonly attached: readonly AttachmentChange[]
+  readonly broadcasts: readonly Broadcast[]
+}
+
+interface Room {
+  readonly key: Key
+  /** The life of the instance. */
+  readonly born: string
+  readonly connections: Map<string, Connection>
+  /** How many connections each gateway has here. */
+  readonly gateways: Map<Gateway, number>
+}
+
+interface Connection {
+  readonly id: string
+  readonly room: Room
+  readonly gateway: Gateway
+  stored: StoredConnection
+  /** Set while the others see it. */
+  presence?: EncodedValue | undefined
+  /** Set once it is to leave. */
+  reason?: LeaveReason
+}
+
+interface Gateway {
+  readonly id: NodeId
+  readonly connections: Set<Connection>
+  /** Undefined while it has missed something. Its next poll begins a stream. */
+  stream: Stream | undefined
+  /** Counted in heartbeats, so that a pause of this node ends no lease. */
+  silentMs: Millis
+}
+
+/** The peers of a gateway that is silent for this long are no longer shown. They stay connected until the lease ends. */
+const HIDDEN_MS = 4_000
+
+/** Runs of onLeave in flight. */
+const CONCURRENCY = 64
+
+/** Polls of further gateways are refused, unless they have a connection. */
+const GATEWAYS = 4_096
+
+export class Rooms {
+  readonly #init: RoomsInit
+  readonly #rooms = new Map<Key, Room>()
+  readonly #gateways = new Map<NodeId, Gateway>()
+  /** Rooms that may have lost their last connection, and still have their mark. */
+  readonly #emptied = new Set<Key>()
+  /** Connections whose onLeave is to run now, and those for which it is tried again at the next heartbeat. */
+  readonly #leaving = new Set<Connection>()
+  readonly #postponed: Connection[] = []
+  readonly #replaced: (() => unknown)[] = []
+  #running = 0
+  /** Whether a stream may have something to say. */
+  #isChanged = false
+  /** The state that was read at the election is not known to be committed before an entry of this term is. */
+  #isCommitted = false
+  #streams = 0
+
+  constructor(init: RoomsInit) {
+    this.#init = init
+    for (const [name] of init.store.view.scan(under(KEYS.room)))
+      this.#load(orderedKey(keyText(name.slice(KEYS.room.length))))
+    if (this.#rooms.size === 0) this.#isCommitted = true
+    else
+      init.leader.afterCommit(() => {
+        this.#isCommitted = true
+        this.#changed()
+      })
+  }
+
+  /** Leases need heartbeats. */
+  get isIdle(): boolean {
+    return this.#gateways.size + this.#emptied.size === 0
+  }
+
+  /** Connections of all rooms. */
+  get size(): number {
+    return this.#gateways.values().reduce((sum, { connections }) => sum + connections.size, 0)
+  }
+
+  ask(query: RoomQuery, reply: (result: RoomResult | Failure) => void): void {
+    if (query.kind === 'connections') return reply(this.#list(query.key))
+    if (query.kind === 'listen') return this.#listen(query.gateway, query, reply)
+    this.#announce(query.gateway, query)
+    reply({ kind: 'announced' })
+  }
+
+  /** An event is committed. A connection that it ends still hears its broadcasts. */
+  committed({ key, born, attached, broadcasts }: RoomChanges): void {
+    const changes = [...new Map(attached)].filter(([name]) => isConnectionName(name))
+    this.#endOtherLife(key, born)
+    for (const [name, bytes] of changes) if (bytes !== null) this.#store(key, born, name, bytes)
+    const room = this.#rooms.get(key)
+    if (room === undefined) return
+    for (const broadcast of broadcasts) this.#broadcast(room, broadcast)
+    const stored = new Set(changes.flatMap(([name, bytes]) => (bytes === null ? [] : name.slice(1))))
+    for (const [name] of changes) {
+      const connection = room.connections.get(name.slice(1))
+      if (connection !== undefined && !stored.has(connection.id))
+        this.#remove(connection, connection.reason ?? 'left')
+    }
+    this.#changed()
+  }
+
+  /** An entry has deleted or replaced the object. Its connections go with its other attachments. */
+  replaced(key: Key, before: string, after: string | undefined): void {
+    if (this.#init.store.view.read(roomKey(key)) === undefined) return
+    this.#init.leader.afterCommit(() => {
+      // They first hear what the event has broadcast.
+      this.#replaced.push(() => this.#rooms.get(key)?.born === before && this.#endOtherLife(key, after))
+      this.#changed()
+    })
+  }
+
+  /** Answers the polls for which the inputs so far have brought something, and begins the leaves that are due. Returns false if there was nothing to do. */
+  flush(): boolean {
+    if (!this.#isChanged || !this.#isCommitted) return false
+    for (const end of this.#replaced.splice(0)) end()
+    this.#isChanged = false
+    for (const connection of this.#leaving) {
+      if (this.#running >= CONCURRENCY || !this.#init.hasRoom()) break
+      this.#leaving.delete(connection)
+      this.#runLeave(connection)
+    }
+    const now = this.#init.now()
+    for (const { stream } of this.#gateways.values()) stream?.flush(now)
+    return true
+  }
+
+  beat(): void {
+    if (this.isIdle || !this.#isCommitted) return
+    for (const gateway of this.#gateways.values()) {
+      gateway.silentMs += this.#init.options.heartbeatMs
+      if (gateway.silentMs > HIDDEN_MS && gateway.stream !== undefined) {
+        this.#endStream(gateway)
+        for (const connection of gateway.connections) this.#show(connection, undefined)
+      }
+      if (gateway.silentMs <= LEASE_MS) continue
+      for (const connection of gateway.connections) this.#leave(connection, 'lost')
+      if (gateway.connections.size === 0) this.#gateways.delete(gateway.id)
+    }
+    for (const connection of this.#postponed.splice(0)) this.#leaving.add(connection)
+    if (this.#init.hasRoom()) this.#removeMarks()
+    this.#changed()
+  }
+
+  #changed(): void {
+    this.#isChanged = true
+    this.#init.touched()
+  }
+
+  // ── connections ──
+
+  /** A damaged room is left alone. Its next event reports the damage. */
+  #load(key: Key): void {
+    const { store } = this.#init
+    unlessDamaged(() => {
+      const version = store.peek(key)
+      for (const table of version === undefined ? [] : [CONNECTIONS_TABLE, LEAVING_TABLE])
+        for (const [name, bytes] of store.attachmentsOf(version).scan(under(table)))
+          this.#store(key, version?.born as string, name, bytes, true)
+    })
+    if (!this.#rooms.has(key)) this.#emptied.add(key)
+  }
+
+  #store(key: Key, born: string, name: string, bytes: Uint8Array, isOld = false): void {
+    const [id, stored] = [name.slice(1), connectionIn(bytes)]
+    const room = this.#rooms.get(key) ?? { key, born, connections: new Map(), gateways: new Map() }
+    this.#rooms.set(key, room)
+    let connection = room.connections.get(id)
+    if (connection === undefined) {
+      const gateway = this.#gateways.get(stored.gateway) ?? this.#addGateway(stored.gateway, !isOld)
+      connection = { id, room, gateway, stored }
+      room.connections.set(id, connection)
+      gateway.connections.add(connection)
+      room.gateways.set(gateway, (room.gateways.get(gateway) ?? 0) + 1)
+      gateway.stream?.add({ type: 'joined', key, id, isResumed: false })
+      if (room.gateways.get(gateway) === 1) this.#follow(gateway, room)
+      if (!isOld) this.#init.counts.add('roomJoins')
+    }
+    connection.stored = stored
+    if (name.startsWith(LEAVING_TABLE)) this.#leave(connection, 'disconnected')
+  }
+
+  #remove(connection: Connection, reason: LeaveReason): void {
+    const { id, room, gateway, stored } = connection
+    const others = (room.gateways.get(gateway) ?? 1) - 1
+    this.#show(connection, undefined)
+    this.#leaving.delete(connection)
+    room.connections.delete(id)
+    gateway.connections.delete(connection)
+    gateway.stream?.add({ type: 'left', key: room.key, id, reason, message: stored.message })
+    this.#init.counts.add('roomLeaves')
+    if (reason === 'lost') this.#init.counts.add('roomConnectionsLost')
+    if (others > 0) return void room.gateways.set(gateway, others)
+    room.gateways.delete(gateway)
+    gateway.stream?.unfollow(room.key)
+    if (room.connections.size > 0) return
+    this.#rooms.delete(room.key)
+    this.#emptied.add(room.key)
+  }
+
+  #endOtherLife(key: Key, born: string | undefined): void {
+    const room = this.#rooms.get(key)
+    if (room === undefined || room.born === born) return
+    // After an import there is an instance again, which the clients may join.
+    for (const connection of room.connections.values())
+      this.#remove(connection, born === undefined ? 'deleted' : 'lost')
+    this.#changed()
+  }
+
+  /** A join that is not committed yet counts, too. */
+  #removeMarks(): void {
+    const { store } = this.#init
+    const isEmpty = (key: Key): boolean => {
+      const attachments = store.attachmentsOf(store.peek(key))
+      return attachments.totals(CONNECTIONS_TABLE).count + attachments.totals(LEAVING_TABLE).count === 0
+    }
+    const keys = this.#emptied.values().take(1_000).toArray()
+    for (const key of keys) this.#emptied.delete(key)
+    const empty = keys.filter((key) => unlessDamaged(() => isEmpty(key)))
+    if (empty.length > 0) store.append(empty.map((key) => [roomKey(key), null]))
+  }
+
+  // ── leaving ──
+
+  #leave(connection: Connection, reason: LeaveReason): void {
+    if (connection.reason === undefined) this.#leaving.add(connection)
+    if (connection.reason === undefined || reason === 'disconnected') connection.reason = reason
+    this.#show(connection, undefined)
+  }
+
+  /** The event does nothing if the connection is no longer stored, so it may run again. */
+  #runLeave(connection: Connection): void {
+    const { self, store, run } = this.#init
+    const { id, room, reason = 'lost' } = connection
+    if (room.connections.get(id) !== connection) return
+    const version = unlessDamaged(() => store.load(room.key))
+    if (version?.born !== room.born) return void this.#postponed.push(connection)
+    const stub = parseStub(version.code?.source)
+    if (stub === undefined) return this.#removeWithoutHook(connection)
+    const payload = encodeValue([LEAVE_METHOD, reason])
+    const request = {
+      op: 'call',
+      key: room.key,
+      payload,
+      instance: { ...stub, mode: 'call-existing' }
+    } as const
+    this.#running++
+    run(request, { id: self, connection: { id, event: 'leave' } }, (response) => {
+      this.#running--
+      if (response === undefined || (!response.ok && mayPass(response.failure)))
+        this.#postponed.push(connection)
+      else if (!response.ok) this.#removeWithoutHook(connection)
+      this.#changed()
+    })
+  }
+
+  /** `onLeave` has failed, which the instance's log shows. It has had its one run. */
+  #removeWithoutHook(connection: Connection): void {
+    const { store, leader } = this.#init
+    const { key, born } = connection.room
+    const attached = [CONNECTIONS_TABLE, LEAVING_TABLE].map((table) => [table + connection.id, null] as const)
+    const isAppended = unlessDamaged(() => {
+      const before = store.load(key)
+      if (before?.born !== born) return false
+      store.append([], { key, before, after: store.next(before), attached })
+      return true
+    })
+    if (isAppended) leader.afterCommit(() => this.committed({ key, born, attached, broadcasts: [] }))
+    else this.#postponed.push(connection)
+  }
+
+  // ── gateways ──
+
+  /** @param hasMissedNothing it has had no connection before */
+  #addGateway(id: NodeId, hasMissedNothing: boolean): Gateway {
+    const gateway: Gateway = { id, connections: new Set(), stream: undefined, silentMs: 0 }
+    this.#gateways.set(id, gateway)
+    if (hasMissedNothing) this.#beginStream(gateway)
+    return gateway
+  }
+
+  #beginStream(gateway: Gateway): Stream {
+    const { secret, epoch, leader } = this.#init
+    const stream = new Stream(
+      gateway.id,
+      sha256(`${secret} ${epoch} ${leader.term} ${this.#streams++}`).slice(0, 16)
+    )
+    gateway.stream = stream
+    const rooms = new Set<Room>()
+    for (const { id, room } of gateway.connections) {
+      stream.add({ type: 'joined', key: room.key, id, isResumed: true })
+      rooms.add(room)
+    }
+    stream.add({ type: 'resumed' })
+    for (const room of rooms) this.#follow(gateway, room)
+    return stream
+  }
+
+  #endStream(gateway: Gateway): void {
+    gateway.stream?.release()
+    gateway.stream = undefined
+  }
+
+  #follow({ stream }: Gateway, { key, connections }: Room): void {
+    if (stream === undefined) return
+    stream.follow(key)
+    for (const { id, presence, stored } of connections.values())
+      if (presence !== undefined) stream.change(key, { id, presence, identity: stored })
+  }
+
+  #listen(id: NodeId, cursor: Cursor, reply: (result: RoomResult | Failure) => void): void {
+    if (!this.#gateways.has(id) && this.#gateways.size >= GATEWAYS) return reply(TOO_MANY_GATEWAYS)
+    const gateway = this.#gateways.get(id) ?? this.#addGateway(id, true)
+    gateway.silentMs = 0
+    if (gateway.stream?.continues(cursor) === false) this.#endStream(gateway)
+    const stream = gateway.stream ?? this.#beginStream(gateway)
+    stream.listen(cursor, (page) => reply({ kind: 'heard', ...page }), this.#init.now())
+    this.#changed()
+  }
+
+  #announce(from: NodeId, { stream: streamId, number, values, leaves }: Announcement): void {
+    const own = (key: Key, id: string): Connection | undefined => {
+      const connection = this.#rooms.get(key)?.connections.get(id)
+      return connection?.gateway.id === from ? connection : undefined
+    }
+    const stream = this.#gateways.get(from)?.stream
+    if (stream?.id === streamId && number > stream.announced) {
+      stream.announced = number
+      for (const { key, id, presence } of values) {
+        const connection = own(key, id)
+        if (connection?.stored.isListed && connection.reason === undefined) this.#show(connection, presence)
+      }
+    }
+    for (const { key, id, reason } of leaves) {
+      const connection = own(key, id)
+      if (connection !== undefined) this.#leave(connection, reason)
+    }
+    this.#changed()
+  }
+
+  /** Tells the room a connection's value, or that it is gone. */
+  #show(connection: Connection, presence: EncodedValue | undefined): void {
+    const { id, room, stored, presence: before } = connection
+    if ((presence ?? before) === undefined) return
+    connection.presence = presence
+    const change = { id, presence, identity: before === undefined ? stored : undefined }
+    for (const { stream } of room.gateways.keys()) stream?.change(room.key, change)
+  }
+
+  #broadcast({ key, connections, gateways }: Room, broadcast: Broadcast): void {
+    const { counts } = this.#init
+    const { to } = broadcast
+    const entry = { type: 'event', key, ...broadcast } as const
+    const reached =
+      to === undefined ? gateways.keys() : new Set(to.flatMap((id) => connections.get(id)?.gateway ?? []))
+    counts.add('roomBroadcasts')
+    for (const gateway of reached) {
+      gateway.stream?.add(entry)
+      if (gateway.stream?.isOverflowing) this.#endStream(gateway)
+    }
+  }
+
+  #list(key: Key): RoomResult {
+    const all = this.#rooms.get(key)?.connections ?? new Map<string, Connection>()
+    const connections = [...all.keys()]
+      .sort()
+      .slice(0, LISTED_CONNECTIONS)
+      .map((id) => ({ ...(all.get(id) as Connection).stored, id, presence: all.get(id)?.presence }))
+    return { kind: 'connections', size: all.size, connections }
+  }
+}
+
+/** A connection that cannot be read belongs to no gateway, so its lease ends. */
+function connectionIn(bytes: Uint8Array): StoredConnection {
+  try {
+    return storedConnection(decodeConnection(bytes))
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return storedConnection({ gateway: '-' })
+  }
+}
+
+function mayPass(failure: Failure): boolean {
+  return isPassing(failure) || failure.code === 'STORAGE_EXCEEDED'
+}
+
+const TOO_MANY_GATEWAYS: Failure = {
+  code: 'BUSY',
+  message: `${GATEWAYS} nodes listen to the rooms of this group already`,
+  details: { allowed: GATEWAYS }
+}

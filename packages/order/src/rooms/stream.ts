@@ -1,0 +1,139 @@
+// What one gateway is yet to hear about the rooms of a group. Events wait in a queue. Of the peers only the latest value waits, so a slow
+// gateway skips values and costs no memory.
+import type { Key, Millis, NodeId } from '@halley/model'
+import {
+  type Cursor,
+  LISTEN_MS,
+  PAGE_ITEMS,
+  type PeerChange,
+  type RoomEntry,
+  type RoomPage
+} from './messages.ts'
+
+const PAGE_BYTES = 256 * 1024
+
+/** A gateway that is further behind gets a new stream, and its clients are told that they have missed events. */
+const QUEUE_BYTES = 8 * 1024 * 1024
+
+/** About what an item takes besides its values, on the wire and in memory. */
+const ITEM_BYTES = 64
+
+export class Stream {
+  readonly gateway: NodeId
+  readonly id: string
+  /** The number of the last announcement. */
+  announced = 0
+  readonly #entries: RoomEntry[] = []
+  #bytes = 0
+  readonly #peers = new Map<Key, { isFirst: boolean; readonly changes: Map<string, PeerChange> }>()
+  /** It is sent again until a poll names it. */
+  #last: RoomPage | undefined
+  #poll: { readonly reply: (page: RoomPage) => void; readonly since: Millis } | undefined
+
+  constructor(gateway: NodeId, id: string) {
+    this.gateway = gateway
+    this.id = id
+  }
+
+  get isOverflowing(): boolean {
+    return this.#bytes > QUEUE_BYTES
+  }
+
+  /** Whether the gateway can be given the page that follows its cursor. */
+  continues({ stream, page }: Cursor): boolean {
+    return stream === this.id ? page <= (this.#last?.page ?? 0) : (this.#last?.page ?? 0) <= 1
+  }
+
+  add(entry: RoomEntry): void {
+    this.#entries.push(entry)
+    if (entry.type === 'event') this.#bytes += bytesOf(entry)
+  }
+
+  /** The gateway has its first connection in the room. */
+  follow(key: Key): void {
+    this.#peers.set(key, { isFirst: true, changes: new Map() })
+  }
+
+  unfollow(key: Key): void {
+    this.#peers.delete(key)
+  }
+
+  change(key: Key, change: PeerChange): void {
+    let room = this.#peers.get(key)
+    if (room === undefined) {
+      room = { isFirst: false, changes: new Map() }
+      this.#peers.set(key, room)
+    }
+    const identity = change.presence && room.changes.get(change.id)?.identity
+    room.changes.set(change.id, identity === undefined ? change : { ...change, identity })
+  }
+
+  listen({ stream, page }: Cursor, reply: (page: RoomPage) => void, now: Millis): void {
+    // The earlier poll is a duplicate, or has timed out.
+    this.release()
+    if (this.#last !== undefined && (stream !== this.id || page < this.#last.page)) reply(this.#last)
+    else this.#poll = { reply, since: now }
+  }
+
+  /** Answers the poll if there is something to say, or if it would otherwise wait too long. */
+  flush(now: Millis): void {
+    const poll = this.#poll
+    if (poll === undefined) return
+    if (this.#entries.length + this.#peers.size === 0 && now - poll.since < LISTEN_MS / 2) return
+    this.#poll = undefined
+    this.#last = this.#nextPage()
+    poll.reply(this.#last)
+  }
+
+  /** Answers the poll with a page that the gateway has had, and so ignores. */
+  release(): void {
+    this.#poll?.reply({ stream: this.id, page: 0, entries: [], peers: [] })
+    this.#poll = undefined
+  }
+
+  #nextPage(): RoomPage {
+    let [count, bytes] = [0, 0]
+    for (const entry of this.#entries) {
+      if (count === PAGE_ITEMS || bytes >= PAGE_BYTES) break
+      count++
+      bytes += bytesOf(entry)
+      if (entry.type === 'event') this.#bytes -= bytesOf(entry)
+    }
+    const entries = this.#entries.splice(0, count)
+    return { stream: this.id, page: (this.#last?.page ?? 0) + 1, entries, peers: this.#nextPeers() }
+  }
+
+  /** A gateway keeps the peers of a room only once it has heard of a join there, so they must not overtake that. */
+  #nextPeers(): RoomPage['peers'] {
+    const peers: RoomPage['peers'][number][] = []
+    let bytes = 0
+    const waiting = new Set(this.#entries.flatMap((entry) => (entry.type === 'joined' ? entry.key : [])))
+    for (const [key, room] of [...this.#peers]) {
+      if (bytes >= PAGE_BYTES) break
+      if (room.isFirst && waiting.has(key)) continue
+      const changes: PeerChange[] = []
+      bytes += ITEM_BYTES + key.length
+      for (const [id, change] of room.changes) {
+        if (bytes >= PAGE_BYTES) break
+        const { presence, identity } = change
+        bytes +=
+          ITEM_BYTES + (presence?.length ?? 0) + (identity?.info?.length ?? 0) + (identity?.user?.length ?? 0)
+        changes.push(change)
+        room.changes.delete(id)
+      }
+      peers.push({ key, isFirst: room.isFirst, changes })
+      // What is left goes to the end, so that a busy room does not starve the others.
+      this.#peers.delete(key)
+      if (room.changes.size > 0) this.#peers.set(key, { isFirst: false, changes: room.changes })
+    }
+    return peers
+  }
+}
+
+function bytesOf(entry: RoomEntry): number {
+  if (entry.type === 'resumed') return ITEM_BYTES
+  const bytes = ITEM_BYTES + entry.key.length
+  if (entry.type !== 'event') return bytes + (entry.type === 'left' ? (entry.message?.length ?? 0) : 0)
+  const { name, value, to, except } = entry
+  return bytes + name.length + value.length + 17 * ((to?.length ?? 0) + (except?.length ?? 0))
+}
