@@ -175,6 +175,12 @@ tests:
       - { series: 'halley_ordered_timers_late_seconds', values: '0+30x60' }
     promql_expr_test:
       - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyTimersLate"}', value: 1 }] }
+  - interval: 30s
+    input_series:
+      - { series: 'halley_backup_last_success_timestamp_seconds', values: '0x60' }
+      - { series: 'halley_backup_interval_seconds', values: '60x60' }
+    promql_expr_test:
+      - { <<: *firing, exp_samples: [{ labels: '{alertname="HalleyBackupOld"}', value: 1 }] }
 
   # A healthy node causes none.
   - interval: 30s
@@ -193,5 +199,7 @@ tests:
       - { series: 'halley_outbox_failed{instance="a", kind="message"}', values: '9x60' }
       - { series: 'halley_outbox_failed{instance="a", kind="webhook"}', values: '0x20 4x10 0x30' }
       - { series: 'halley_ticks_failed_total{instance="a"}', values: '0x10 1x50' }
+      - { series: 'halley_backup_last_success_timestamp_seconds{instance="a"}', values: '0x60' }
+      - { series: 'halley_backup_interval_seconds{instance="a"}', values: '0x60' }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 20m, exp_samples: [] }

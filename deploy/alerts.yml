@@ -132,3 +132,9 @@ groups:
         expr: (halley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 24 * 3600
         annotations:
           summary: 'The TLS certificate of {{ $labels.instance }} expires in less than 14 days, or has expired. Renew it.'
+
+      - alert: HalleyBackupOld
+        expr: time() - halley_backup_last_success_timestamp_seconds > 2 * (halley_backup_interval_seconds > 0)
+        for: 15m
+        annotations:
+          summary: 'The last scheduled backup of {{ $labels.instance }} is older than two intervals, or there is none. "halley health" there says why.'

@@ -76,7 +76,7 @@ const files = (asked.length > 0 ? asked : [...alone, ...TOGETHER]).filter(
 const folder = mkdtempSync(join(tmpdir(), 'halley-costs-'))
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 const log = join(folder, 'costs')
-Object.assign(process.env, { TEST_TIER: tier ?? '', TEST_COSTS: log })
+Object.assign(process.env, { TEST_TIER: tier ?? '', TEST_COSTS: log, HALLEY_SAVES: join(folder, 'saves') })
 
 const signal = AbortSignal.timeout(RUN_MS)
 

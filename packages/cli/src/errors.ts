@@ -104,6 +104,12 @@ export const CLI_ERRORS = {
     advice: 'Check how it is written, or look into an older backup.',
     retry: false
   },
+  SAVE_ABSENT: {
+    means: '`halley undo` has found no save of this cluster in its folder',
+    advice:
+      'Run it where the deploy ran, or name that folder with `--saves`. Otherwise [restore the class](../operate/undo.md#from-a-backup) from a backup.',
+    retry: false
+  },
   LEAVE_UNKNOWN: {
     means: 'a node stopped answering while it was leaving the ring; details: node',
     advice: 'Start it again: it will continue to leave.',

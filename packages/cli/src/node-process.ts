@@ -14,6 +14,7 @@ import { tuneHeap } from './heap.ts'
 import { type LogFormat, logLine } from './log-line.ts'
 import { aligned } from './print.ts'
 import { remoteFolder } from './remote-folder.ts'
+import { type BackupOptions, ScheduledBackups } from './scheduled-backups.ts'
 import type { StopRequest } from './stop-request.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -26,6 +27,7 @@ export interface NodeProcess extends CreateNodeOptions {
   /** How long the node keeps serving after a stop request, in milliseconds. */
   readonly drainMs?: number
   readonly bittorrent?: BittorrentOptions
+  readonly backups?: BackupOptions
   readonly application?: HostedApplication
 }
 
@@ -47,7 +49,7 @@ const STOP_MS = 20_000
 
 /** Runs until `stop` is requested. @throws HalleyError, GatewayError, CliError STOP_SLOW */
 export async function runNode(options: NodeProcess, stop: StopRequest, terminal: Terminal): Promise<void> {
-  const { gateway: http, json, logForm, drainMs, bittorrent, application, ...node } = options
+  const { gateway: http, json, logForm, drainMs, bittorrent, backups, application, ...node } = options
   const log = (event: LogEvent): void => terminal.err(logLine(event, logForm))
   const logNow = (entry: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...entry })
   const warn = (event: string, warning: string): void =>
@@ -76,6 +78,8 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
             })
       gateway.show(torrents?.metrics ?? [])
       if (torrents !== undefined) gateway.serveTracker(torrents.admin)
+      const schedule = backups && new ScheduledBackups(backups, running, gateway, logNow)
+      if (schedule !== undefined) gateway.showBackups(() => schedule.state)
       let served: Awaited<ReturnType<HostedApplication['begin']>> | undefined
       try {
         served = await application?.begin(running, (text) => warn('application', text))
@@ -92,7 +96,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
         })
         if (why !== 'left') await running.drain(drainMs)
       } finally {
-        await Promise.all([inTime(served?.stop()), inTime(torrents?.stop())])
+        await Promise.all([inTime(served?.stop()), inTime(torrents?.stop()), inTime(schedule?.stop())])
       }
     } finally {
       await inTime(gateway.stop())

@@ -48,6 +48,7 @@ import { addStart } from './commands/start.ts'
 import { addStatus } from './commands/status.ts'
 import { addTracker } from './commands/tracker.ts'
 import { addTry } from './commands/try.ts'
+import { addUndo } from './commands/undo.ts'
 import { addWatch } from './commands/watch.ts'
 import { explain } from './explain.ts'
 import { columns } from './print.ts'
@@ -138,6 +139,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addImport(program, terminal)
   addBackup(program, terminal)
   addRestore(program, terminal)
+  addUndo(program, terminal)
   addTracker(program, terminal)
   addLab(program, terminal)
   for (const { options, commands } of program.commands)

@@ -59,11 +59,14 @@ interface StoreCounts {
 /** Stores the objects, and prints how many. @throws CliError */
 export async function storeObjects(
   lines: AsyncIterable<ObjectToStore | SendToStore | Remark>,
-  options: StoreOptions & Selection,
+  options: StoreOptions & Selection & { readonly isPartial?: boolean },
   terminal: Terminal
 ): Promise<void> {
   const upload = new Upload(options, terminal)
-  const sends = new SendsImport(new Retries(options, terminal), options.keys.length === 0)
+  const sends = new SendsImport(
+    new Retries(options, terminal),
+    options.keys.length === 0 && !options.isPartial
+  )
   const objects = sends.objectsOf(lines)
   const stop = stopRequest()
   const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))

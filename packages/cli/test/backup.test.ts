@@ -129,7 +129,7 @@ test('revisions are raised only if they have to be, and older nodes fail an impo
         ? response.setHeader('content-type', 'application/json').end(status)
         : pass()
     const { revision: before = 0 } = await node.ordered.get('lock')
-    const { code, err } = await captured(...args, '--node', proxy.url)
+    const { code, err } = await captured(...args, '--no-save', '--node', proxy.url)
     const { revision: after = 0 } = await node.ordered.get('lock')
     return [code, /revisions (are|may be) lower/.exec(err)?.[1], after - before > 1_000]
   }

@@ -128,7 +128,10 @@ test('small objects are imported in batches, and alone where a batch fails', asy
   await writeFile(file, keys.map((key) => JSON.stringify({ key, value: 1 })).join('\n'))
   const importAll = async (): Promise<number> => {
     proxy.seen.length = node.asked.length = 0
-    assert.equal((await captured('import', file, '--node', proxy.url)).out, 'imported 300 objects')
+    assert.equal(
+      (await captured('import', file, '--no-save', '--node', proxy.url)).out,
+      'imported 300 objects'
+    )
     assert.deepEqual(
       imported()
         .map(({ key }) => key)

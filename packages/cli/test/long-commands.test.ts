@@ -162,7 +162,7 @@ test('a failed import says where to resume', async (t) => {
   const { proxy, run, file, stored } = await served(t, false)
   await writeFile(file, LINES.join('\n'))
   refuse(proxy, () => proxy.seen.length > 2)
-  const { after } = JSON.parse((await run('import', file, '--json')).err).error
+  const { after } = JSON.parse((await run('import', file, '--json', '--no-save')).err).error
   refuse(proxy, () => false)
   const resumed = JSON.parse((await run('import', file, `--after=${after}`, '--json')).out)
   assert.equal(resumed.imported, KEYS.length - KEYS.indexOf(after) - 1)
@@ -217,7 +217,7 @@ test("the timeout of Node's global agent does not end a request", async (t) => {
   })
   proxy.handle = (_path, _response, pass) => setTimeout(pass, 100)
   await writeFile(file, LINES[0] as string)
-  assert.equal((await run('import', file)).out, 'imported 1 object')
+  assert.equal((await run('import', file, '--no-save')).out, 'imported 1 object')
   assert.equal(proxy.seen.length, 1)
 })
 

@@ -2,5 +2,6 @@
 export { GatewayError, type GatewayErrorCode } from './errors/errors.ts'
 export { statusOf } from './errors/statuses.ts'
 export { GATEWAY_LIMITS } from './limits.ts'
+export type { BackupState } from './monitoring/warnings.ts'
 export { differences } from './routes/differences.ts'
 export { type Gateway, type GatewayOptions, startGateway } from './start.ts'

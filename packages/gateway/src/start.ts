@@ -21,6 +21,7 @@ import { readReloaded } from './admission/reloaded.ts'
 import { ParsedValues } from './admission/sizes.ts'
 import { parseTokens } from './admission/tokens.ts'
 import { Visits } from './admission/visits.ts'
+import { type Answer, splitUrl } from './call.ts'
 import { type ConnectionCounts, Connections } from './connections/connections.ts'
 import { Incidents } from './connections/incidents.ts'
 import { serveInOrder } from './connections/pipelining.ts'
@@ -30,10 +31,10 @@ import { errorAnswer, kindOf } from './errors/error-answers.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import { LastHour } from './monitoring/last-hour.ts'
 import { createMetrics, type ExternalMetric } from './monitoring/metrics.ts'
-import { expiryMetric, Warnings } from './monitoring/warnings.ts'
+import { type BackupState, backupMetrics, expiryMetric, Warnings } from './monitoring/warnings.ts'
 import { requestIds } from './parsing/request-ids.ts'
 import { allRoutes } from './routes/all.ts'
-import { RouteTable } from './routes/table.ts'
+import { decodeParams, RouteTable } from './routes/table.ts'
 import type { TrackerControl } from './routes/tracker.ts'
 
 export interface GatewayOptions extends Address {
@@ -68,6 +69,10 @@ export interface Gateway {
   reload(): Promise<void>
   /** Adds metrics from other parts of the process to `/metrics`. */
   show(external: readonly ExternalMetric[]): void
+  /** Shows the state of scheduled backups in the warnings and the metrics. */
+  showBackups(state: () => BackupState): void
+  /** Answers a GET for another part of this process, which has all rights. */
+  get(url: string): Promise<Answer>
   /** Serves the routes of the node's BitTorrent gateway. */
   serveTracker(control: TrackerControl): void
   /** Refuses new requests, lets those in flight finish, and closes all connections. Idempotent. */
@@ -93,6 +98,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   metrics.show([
     ...visits.metrics,
     ...connectionMetrics({ counts: http, ...incidents }),
+    ...backupMetrics(() => warnings.backups()),
     expiryMetric(() => certificate?.current)
   ])
   const warnings = new Warnings(node, tokens, certificate)
@@ -199,6 +205,10 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     ...(openApp === undefined ? {} : { openUrl: toUrl(protocol, boundAddress(openApp)) }),
     reload,
     show: metrics.show,
+    showBackups: (state) => {
+      warnings.backups = state
+    },
+    get: (url) => answerOwn(routes, url, watches.signal).catch((error) => errorAnswer(error, onFault)),
     serveTracker: (control) => {
       tracker = control
     },
@@ -207,6 +217,18 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
       return stopped
     }
   }
+}
+
+async function answerOwn(routes: RouteTable, url: string, signal: AbortSignal): Promise<Answer> {
+  const { path, query } = splitUrl(url)
+  const match = routes.find('GET', path)
+  if (match === undefined) throw routes.missing('GET', path)
+  const { about, answer } = match.route
+  return answer({
+    ...{ id: 'own', method: 'GET', about, params: decodeParams(match), query, body: undefined },
+    ...{ headers: { 'halley-types': 'true' }, address: undefined, connection: routes },
+    ...{ isVisitor: () => false, signal: () => signal }
+  })
 }
 
 async function readFiles({ tokens, tls }: GatewayOptions, notice: (line: string) => void) {

@@ -264,8 +264,9 @@ export class FakeNode implements HalleyNode {
     return this.exporting(next)
   }
 
-  exportOne() {
-    return this.exporting()
+  async exportOne() {
+    const { next: _, ...page } = await this.exporting()
+    return page
   }
 
   *copy() {

@@ -64,6 +64,8 @@ export function clusterFiles(plan: ClusterPlan): Map<string, string> {
       http,
       tokens: 'tokens',
       ...(tls && { 'tls-cert': 'cert.pem', 'tls-key': 'key.pem' }),
+      'backup-every': '6h',
+      'backup-folder': 'backups',
       ...plan.settings
     }
     files.set(`${folder}/node.json`, json(settings))

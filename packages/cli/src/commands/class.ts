@@ -23,6 +23,8 @@ import { example, integerOption, type NodeOptions, withNode } from '../options.t
 import { columns, grouped, plural, printableLine } from '../print.ts'
 import { Retries } from '../retries.ts'
 import { outputDrained, type Terminal } from '../terminal.ts'
+import { confirm } from '../undo/bring-back.ts'
+import { type SaveOptions, saveFirst, withSaveOptions } from '../undo/saves.ts'
 
 /** How often --wait asks whether the sweep has finished, in milliseconds. */
 const POLL_MS = 500
@@ -146,26 +148,25 @@ function addRollback(parent: Command, terminal: Terminal): Command {
 function addRemove(parent: Command, terminal: Terminal): Command {
   const command = parent
     .command('remove')
-    .description('Delete a class with all its instances and their state. This cannot be undone.')
+    .description(
+      'Delete a class with all its instances and their state. They are saved first, for halley undo.'
+    )
     .argument('<class>', 'name of the class', classArgument)
     .option('--dry-run', 'change nothing, and show what would be deleted')
     .option('--yes', 'do not ask for confirmation')
-    .action(async (name: string, options: NodeOptions & { dryRun?: boolean; yes?: boolean }) => {
-      const { json, dryRun, yes } = options
+    .action(async (name: string, options: SaveOptions & { dryRun?: boolean; yes?: boolean }) => {
+      const { json, dryRun } = options
       const status = await statusOf(options, name)
       const { instances, silent } = status
       const summary = (changed: boolean) => JSON.stringify({ name, instances, silent, changed })
       if (!json) terminal.out(showRemoval(status))
       if (dryRun) return json ? terminal.out(summary(false)) : undefined
-      if (!yes) {
-        if (terminal.confirm === undefined || json)
-          command.error('error: nothing was changed; add --yes to proceed')
-        if (!(await terminal.confirm?.('Continue?'))) throw new CliError('INTERRUPTED', 'nothing was changed')
-      }
+      await confirm(command, options, terminal)
+      if (status.state !== 'removing') await saveFirst('removal', { classes: [status] }, options, terminal)
       await ask(options, { method: 'DELETE', path: classPath(name) })
       terminal.out(json ? summary(true) : `${name} takes no more calls; its instances are being deleted`)
     })
-  return example(command, 'halley class remove seats --dry-run', 'halley class remove seats')
+  return example(withSaveOptions(command), 'halley class remove seats --dry-run', 'halley class remove seats')
 }
 
 async function listClasses(retries: Retries): Promise<ClassView[]> {
@@ -219,5 +220,5 @@ function showFailingTimers({ name, ordered, timersFailing, failingTimers = [] }:
 
 function showRemoval({ name, instances, versions, silent }: ClassStatus): string {
   const count = `${silent.length === 0 ? '' : 'at least '}${plural(instances, 'instance')}`
-  return `This deletes the class ${name}: ${plural(versions.length, 'version')} of its code, and ${count} with all state and timers. It cannot be undone.`
+  return `This deletes the class ${name}: ${plural(versions.length, 'version')} of its code, and ${count} with all state and timers.`
 }

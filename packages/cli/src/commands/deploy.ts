@@ -17,9 +17,11 @@ import { codeFilesOf } from '../project/files.ts'
 import { messagesIn, remoteClasses } from '../project/remote.ts'
 import type { Terminal } from '../terminal.ts'
 import { check, showWarning } from '../trial/warnings.ts'
+import { type SaveOptions, withSaveOptions } from '../undo/saves.ts'
+import { undoably } from '../undo/upgrades.ts'
 import { showWritten } from './put.ts'
 
-interface DeployCommand extends ObjectOptions {
+interface DeployCommand extends ObjectOptions, SaveOptions {
   readonly dryRun?: boolean
   readonly signature?: string
   readonly pin?: string
@@ -84,7 +86,7 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       refuseFlags(command, ['name', 'percent', 'sample'], 'is for a class: leave out the key')
       return deployObject(first, file, code, options, terminal)
     })
-  withNode(withOrdered(command))
+  withNode(withSaveOptions(withOrdered(command)))
   example(
     command,
     'halley deploy',
@@ -117,7 +119,7 @@ async function deployProject(
   // Nothing calls a new class yet, while the new version of another one may need it at once.
   const ordered = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
   const changed = ordered.filter(({ change }) => change !== 'unchanged')
-  const deployed = await apply(changed, classes, options.percent)
+  const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
   const unchanged = plans.filter(({ change }) => change === 'unchanged').map(({ name }) => name)
   if (options.json) {
     const views = await Promise.all(deployed.map(({ view }) => withStall(options, view)))
@@ -149,7 +151,10 @@ async function deployFiles(
     return dryRun(await plan(compiled, classes, options.percent), classes, options, terminal)
   // The node checks a class before it deploys it, which is enough for a single one.
   if (compiled.length > 1) await plan(compiled, classes, options.percent)
-  await report(await apply(compiled, classes, options.percent), options, terminal)
+  const deployed = await undoably(compiled, options, terminal, () =>
+    apply(compiled, classes, options.percent)
+  )
+  await report(deployed, options, terminal)
 }
 
 function refuseObjectFlags(command: Command): void {

@@ -5,9 +5,13 @@ import { keysArgument } from '../arguments.ts'
 import { readExport } from '../exports/read.ts'
 import { example } from '../options.ts'
 import { printable } from '../print.ts'
-import { type Selection, type StoreOptions, storeObjects, withStoreOptions } from '../store-objects.ts'
+import { Retries } from '../retries.ts'
+import { type StoreOptions, storeObjects, withStoreOptions } from '../store-objects.ts'
 import { isStream } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
+import { Contents, deployedClasses, isReserved, type Line, markedKeyOf } from '../undo/classes.ts'
+import { type Save, type SaveOptions, saveFirst, withSaveOptions } from '../undo/saves.ts'
+import { upgradingAgain } from '../undo/upgrades.ts'
 
 export function addImport(program: Command, terminal: Terminal): void {
   const command = program
@@ -15,22 +19,37 @@ export function addImport(program: Command, terminal: Terminal): void {
     .description('Restore all or some objects of an export, replacing existing ones.')
     .argument('<file>', 'file that halley export has written; - is the standard input')
     .argument('[keys...]', 'only these objects', keysArgument)
-    .action(async (file: string, keys: readonly string[] = [], options: StoreOptions) => {
+    .action(async (file: string, keys: readonly string[] = [], options: StoreOptions & SaveOptions) => {
       const selection = { keys, ordered: options.ordered }
-      if (!(await isStream(file))) await checkFile(file, selection)
+      const contents = (await isStream(file))
+        ? undefined
+        : await Contents.of(readExport(file, selection, () => {}))
       const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
-      await storeObjects(readExport(file, selection, warn), { ...options, keys }, terminal)
+      const retries = new Retries(options, terminal)
+      if (contents?.hashes.size && !options.json)
+        for (const { name } of await upgradingAgain(contents, await deployedClasses(retries), retries))
+          warn(
+            `the present onUpgrade of ${name} runs on the imported instances; "halley restore" brings back their code, too`
+          )
+      // A resumed import has its save already, and --if-absent replaces nothing.
+      const isSaved = options.after === undefined && !options.ifAbsent
+      const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
+      const save = isSaved ? await saveFirst('import', scope, options, terminal) : undefined
+      const lines = readExport(file, selection, warn)
+      await storeObjects(save && !contents ? noting(lines, save) : lines, { ...options, keys }, terminal)
     })
   example(
-    withStoreOptions(command),
+    withSaveOptions(withStoreOptions(command)),
     'halley import monday.jsonl',
     'halley import monday.jsonl greeting colour --if-absent',
     'gunzip < monday.jsonl.gz | halley import -'
   )
 }
 
-async function checkFile(file: string, selection: Selection): Promise<void> {
-  for await (const _ of readExport(file, selection, () => {})) {
-    // This first pass only validates the file.
+/** The keys of a pipe are known only as they arrive. */
+async function* noting(lines: AsyncIterable<Line>, save: Save): AsyncGenerator<Line> {
+  for await (const line of lines) {
+    if ('object' in line && !isReserved(markedKeyOf(line.object))) save.noteKeys([markedKeyOf(line.object)])
+    yield line
   }
 }

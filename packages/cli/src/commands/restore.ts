@@ -1,35 +1,122 @@
 // halley restore FOLDER [KEYS]: restores the objects of a backup, or those with the given keys, to a running network. To restore a whole
 // node, start it on its copy instead.
+import { statSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { keysArgument } from '../arguments.ts'
+import { classArgument, collectValues, keysArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
-import type { Remark, SendToStore } from '../exports/sends.ts'
-import { example } from '../options.ts'
-import {
-  type ObjectToStore,
-  type Selection,
-  type StoreOptions,
-  storeObjects,
-  withStoreOptions
-} from '../store-objects.ts'
+import { readExport } from '../exports/read.ts'
+import { example, refuseFlags } from '../options.ts'
+import { Retries } from '../retries.ts'
+import { type Selection, type StoreOptions, storeObjects, withStoreOptions } from '../store-objects.ts'
 import type { Terminal } from '../terminal.ts'
+import { type BringBackOptions, bringBack, withQuestion } from '../undo/bring-back.ts'
+import {
+  bringBackCode,
+  Contents,
+  deployedClasses,
+  type Line,
+  renumbered,
+  showCode,
+  targetsOf
+} from '../undo/classes.ts'
+import { saveFirst, withSaveOptions } from '../undo/saves.ts'
+import { upgradingAgain } from '../undo/upgrades.ts'
 import { hasDatabase, isUnfinished, markerOf, readCut, readNeeded, TOO_FEW } from './backup.ts'
+
+interface RestoreCommand extends StoreOptions, BringBackOptions {
+  readonly class?: readonly string[]
+  readonly keepCode?: boolean
+}
 
 export function addRestore(program: Command, terminal: Terminal): void {
   const command = program
     .command('restore')
-    .description('Restore all or some objects of a backup, replacing existing ones.')
-    .argument('<folder>', 'folder that halley backup has written, or a data folder that no node uses')
+    .description(
+      'Restore all or some objects of a backup, replacing existing ones. A class that has got an onUpgrade since gets its earlier code back.'
+    )
+    .argument(
+      '<folder>',
+      'folder that halley backup has written, a data folder that no node uses, or the file of a scheduled backup or an export'
+    )
     .argument('[keys...]', 'only these objects', keysArgument)
-    .action(async (folder: string, keys: readonly string[] = [], options: StoreOptions) => {
-      const folders = await copiesIn(folder)
-      const selection = { keys, ordered: options.ordered }
-      const objects = readObjects(folders, await readCut(folder), await readNeeded(folder), selection)
-      await storeObjects(objects, { ...options, keys }, terminal)
+    .option(
+      '--class <name>',
+      'only this class, with its code, and delete its newer instances; repeatable',
+      (text, before?: string[]) => [...(before ?? []), ...collectValues(text, undefined).map(classArgument)]
+    )
+    .option(
+      '--keep-code',
+      'keep the present code of classes, whose onUpgrade then runs on the restored instances'
+    )
+    .action(async (backup: string, keys: readonly string[] = [], options: RestoreCommand) => {
+      const lines = await readerOf(backup, { keys, ordered: options.ordered })
+      if (options.class === undefined) {
+        refuseFlags(command, ['dryRun'], 'needs --class')
+        return restore(command, lines, { ...options, keys }, terminal)
+      }
+      if (keys.length > 0) command.error('error: name either keys or --class')
+      refuseFlags(command, ['keepCode', 'ifAbsent', 'after', 'ordered'], 'cannot be used with --class')
+      const wanted = {
+        action: 'restore',
+        title: `This restores from ${backup}`,
+        lines,
+        classes: options.class
+      } as const
+      await bringBack(command, wanted, options, terminal)
     })
-  example(withStoreOptions(command), 'halley restore monday', 'halley restore monday greeting colour')
+  withSaveOptions(withQuestion(withStoreOptions(command), 'with --class: '))
+  example(
+    command,
+    'halley restore monday',
+    'halley restore monday --class wallet',
+    'halley restore monday greeting colour'
+  )
+}
+
+async function restore(
+  command: Command,
+  lines: () => AsyncIterable<Line>,
+  options: RestoreCommand & Selection,
+  terminal: Terminal
+): Promise<void> {
+  const retries = new Retries(options, terminal)
+  const contents = await Contents.of(untilDamage(lines()))
+  const classes = async () => (contents.hashes.size === 0 ? [] : deployedClasses(retries))
+  const changed = options.keepCode ? [] : await upgradingAgain(contents, await classes(), retries)
+  const earlier = changed.flatMap(({ name }) => contents.classNamed(name) ?? [])
+  if (earlier.length < changed.length || (changed.length > 0 && options.ifAbsent)) {
+    const names = changed.map(({ name }) => name).join()
+    command.error(
+      `error: nothing was changed, because the present onUpgrade of ${names} would run on the restored instances. Restore the whole class with --class ${names}, or roll it back first, or accept that with --keep-code`
+    )
+  }
+  for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
+  // A resumed restore has its save already, and --if-absent replaces nothing.
+  if (options.after === undefined && !options.ifAbsent)
+    await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal)
+  await bringBackCode(earlier, contents, options, retries)
+  for (const [at, view] of options.json ? [] : earlier.entries())
+    terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, changed[at])}`)
+  await storeObjects(renumbered(lines(), await classes()), options, terminal)
+}
+
+/** Damaged objects are reported after all others. The pass that stores the objects does that. */
+async function* untilDamage(lines: AsyncIterable<Line>): AsyncGenerator<Line> {
+  try {
+    yield* lines
+  } catch (error) {
+    if ((error as CliError).code !== 'CORRUPT_VALUE') throw error
+  }
+}
+
+/** Returns a function that reads the backup from its start. */
+async function readerOf(backup: string, selection: Selection): Promise<() => AsyncIterable<Line>> {
+  if (statSync(backup, { throwIfNoEntry: false })?.isFile())
+    return () => readExport(backup, selection, () => {})
+  const [folders, cut, needed] = [await copiesIn(backup), await readCut(backup), await readNeeded(backup)]
+  return () => readObjects(folders, cut, needed, selection)
 }
 
 /** The data folders in a backup. */
@@ -51,7 +138,12 @@ async function copiesIn(folder: string): Promise<readonly string[]> {
   }
   const copies = paths.filter(hasDatabase)
   if (copies.length > 0) return copies
-  throw new CliError('FILE_UNREADABLE', `there is no backup in ${folder}`, { file: folder })
+  const latest = paths
+    .filter((path) => path.endsWith('.jsonl'))
+    .sort()
+    .at(-1)
+  const advice = latest === undefined ? '' : `; name one of its files, such as ${latest}`
+  throw new CliError('FILE_UNREADABLE', `there is no backup in ${folder}${advice}`, { file: folder })
 }
 
 async function* readObjects(
@@ -59,7 +151,7 @@ async function* readObjects(
   cut: string | undefined,
   needed: number,
   { keys, ordered }: Selection
-): AsyncGenerator<ObjectToStore | SendToStore | Remark> {
+): AsyncGenerator<Line> {
   // Loaded only here, because other commands need no database.
   const { exportLine, readCopies, readSends, surveyCopies } = await import('halley')
   const missing = new Set(keys)

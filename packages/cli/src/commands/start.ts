@@ -1,5 +1,6 @@
 // halley start: runs a node in the foreground. This module defines and checks its flags; node-process.ts runs it.
-import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
+import { join } from 'node:path'
+import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, parseDuration, TUNING_OPTIONS } from '@halley/model'
 import { type Command, Option } from 'commander'
 import type { CreateNodeOptions } from 'halley'
 import {
@@ -43,6 +44,9 @@ export interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly webhooks?: string
   readonly log?: LogFormat
   readonly drain?: number
+  readonly backupEvery?: number
+  readonly backupFolder?: string
+  readonly backupKeep?: number
   readonly json?: boolean
   readonly lifeline?: boolean
 }
@@ -124,6 +128,20 @@ export function withStartFlags(command: Command): Command {
       'when asked to stop, keep serving this long while /readyz fails, so that load balancers stop sending requests (0s to 3650d; default: 10s if /readyz was asked in the last minute, otherwise 0s)',
       (text) => (/^\s*0+\s*[a-z]*\s*$/i.test(text) ? 0 : millisArgument(text))
     )
+    .option(
+      '--backup-every <duration>',
+      'export the whole cluster to a file at this interval (1s to 3650d; default: never, or 1d with one of the next two)',
+      (text) => Math.max(1_000, millisArgument(text))
+    )
+    .option(
+      '--backup-folder <folder>',
+      'folder for these files, best on another disk (default: backups in the data folder)'
+    )
+    .option(
+      '--backup-keep <duration>',
+      'age at which they are deleted; they thin out before that (1ms to 3650d; default: 30d)',
+      millisArgument
+    )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
   withJson(withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
   return withSettings(command, nodeSettingsOption())
@@ -188,12 +206,24 @@ export async function start(
     const bittorrent = await bittorrentOptions(options)
     const secrets = secretFile && (await Promise.all(secretFile.map(readSecret)))
     await runNode(
-      { ...chosen, ...definedOnly({ secrets, bittorrent, drainMs: options.drain }) },
+      {
+        ...chosen,
+        ...definedOnly({ secrets, bittorrent, backups: backupsOf(options), drainMs: options.drain })
+      },
       stop,
       terminal
     )
   } finally {
     stop.dispose()
+  }
+}
+
+function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand) {
+  if ((backupEvery ?? backupFolder ?? backupKeep) === undefined) return undefined
+  return {
+    folder: backupFolder ?? join(data, 'backups'),
+    everyMs: backupEvery ?? parseDuration('1d'),
+    keepMs: backupKeep ?? parseDuration('30d')
   }
 }
 

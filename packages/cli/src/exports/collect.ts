@@ -6,9 +6,10 @@
 //
 // Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file marks the ordered keys.
 import { wallMs } from '@halley/clock'
-import { bareKey, FORMS, hashBits, isOrdered, orderedKey } from '@halley/model'
+import { bareKey, FORMS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
 import type { Status } from 'halley'
 import { keyPages } from '../commands/keys.ts'
+import { CliError } from '../errors.ts'
 import type { Retries } from '../retries.ts'
 import { isRowsPart } from '../store-objects.ts'
 import { readRevisions } from './revisions.ts'
@@ -33,6 +34,15 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   readonly revision?: number | undefined
   /** The only kind of object that is exported. Default: both. */
   readonly ordered?: boolean | undefined
+}
+
+/** Some objects, for a save (../undo/saves.ts). Keys are marked if they are ordered. */
+export interface Part {
+  has(key: string): boolean
+  /** All its keys, if they are few. */
+  readonly keys?: ReadonlySet<string>
+  /** It has nothing but instances of these ordered classes, and Halley's own objects. */
+  readonly classes?: readonly string[]
 }
 
 interface Line {
@@ -63,14 +73,20 @@ const BLIND =
 export class Collector {
   readonly #retries: Retries
   readonly #ordered: boolean | undefined
+  readonly #part: Part | undefined
+  /** Undefined if the node has to list all objects. */
+  #classes: string | undefined
   readonly #keys = new KeySet()
+  #ownObjects = 0
   #objects = 0
   #sends = 0
   /** The smallest write quorum (W) that any object has chosen for itself. */
   #minW = Number.POSITIVE_INFINITY
 
   /** @param ordered exports only ordered objects, or none of them */
-  constructor(retries: Retries, ordered?: boolean) {
+  constructor(retries: Retries, ordered?: boolean, part?: Part) {
+    this.#part = part
+    this.#classes = part?.classes?.join()
     this.#ordered = ordered
     this.#retries = retries
   }
@@ -82,6 +98,7 @@ export class Collector {
     const { key, ordered, w, versions = [{ w }] } = object as Line
     this.#keys.add(ordered ? orderedKey(key) : key)
     this.#objects++
+    if (ordered && key.startsWith(RESERVED_PREFIX)) this.#ownObjects++
     for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
   }
 
@@ -97,18 +114,20 @@ export class Collector {
     let checkpoint: Checkpoint = from ?? {
       ordered: this.#ordered,
       at: status.sentAt ?? wallMs(),
-      next: '',
+      next: this.#part?.keys === undefined ? '' : undefined,
       silent: [],
       unread: []
     }
-    const write = (objects: readonly object[]): Promise<void> => {
+    const part = this.#part
+    const write = (lines: readonly object[]): Promise<void> => {
+      const objects = lines.filter((line) => part?.has(keyOf(line)) ?? true)
       for (const object of objects) this.note(object)
       return output.write(objects, checkpoint)
     }
     while (checkpoint.next !== undefined) {
       // An older node has only always-writable objects, and refuses the parameter.
       const ordered = isOlder && !checkpoint.ordered ? undefined : checkpoint.ordered
-      const page = await this.#page({ next: checkpoint.next || undefined, ordered })
+      const page = await this.#listed({ next: checkpoint.next || undefined, ordered })
       const { objects, sends = [], silent, flaw, revision, next } = page
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
       if (checkpoint.next === '') await output.write([await this.#firstLine(!isOlder && ordered !== false)])
@@ -118,7 +137,7 @@ export class Collector {
 
     const { at, silent } = checkpoint
     const fetch = async (key: string): Promise<boolean> => {
-      if (this.#keys.has(key)) return false
+      if (this.#keys.has(key) || part?.has(key) === false) return false
       let next: string | undefined
       do {
         const page = await this.#page({ key: bareKey(key), ordered: isOrdered(key) || undefined, next })
@@ -128,7 +147,11 @@ export class Collector {
       return this.#keys.has(key)
     }
     let skipped = 0
-    for await (const { keys } of checkpoint.ordered ? [] : keyPages(this.#retries))
+    if (part?.keys !== undefined) {
+      await output.write([await this.#firstLine(!isOlder && part.keys.values().some(isOrdered))])
+      for (const key of part.keys) await fetch(key)
+    }
+    for await (const { keys } of checkpoint.ordered || part?.keys ? [] : keyPages(this.#retries))
       for (const { key, writtenAt } of keys) {
         // Without the limit, the check would chase busy clients forever.
         const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await fetch(key))
@@ -141,10 +164,11 @@ export class Collector {
     const w = Math.min(this.#minW, (status.body as unknown as Status).quorum.w)
     const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
     const doubts = [
-      ...(isOlder && hasNewer && checkpoint.ordered !== false ? [BLIND] : []),
-      ...(checkpoint.flaw === undefined ? [] : [checkpoint.flaw]),
+      ...(isOlder && hasNewer && checkpoint.ordered !== false && !part?.keys ? [BLIND] : []),
+      // A part has no consistent sends anyway, and an object that cannot be read cannot be lost.
+      ...(checkpoint.flaw === undefined || part ? [] : [checkpoint.flaw]),
       ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')} (down, or without --allow-export)`]),
-      ...(unread.length === 0 ? [] : [`no readable copy of ${unread.join(', ')}`]),
+      ...(unread.length === 0 || part ? [] : [`no readable copy of ${unread.join(', ')}`]),
       ...(skipped === 0
         ? []
         : [
@@ -161,7 +185,7 @@ export class Collector {
         ...(doubts.length > 0 && { incomplete: true })
       }
     ])
-    return { objects, silent, unread, doubts }
+    return { objects: part ? objects - this.#ownObjects : objects, silent, unread, doubts }
   }
 
   /** An import needs the source's revisions before it stores the first ordered object. */
@@ -171,6 +195,18 @@ export class Collector {
     return { halley: 'export', at, ...(found && { cluster: found.cluster, revision: found.highest }) }
   }
 
+  /** An older node refuses the parameter `classes`. */
+  async #listed(parameters: { next: string | undefined; ordered: boolean | undefined }): Promise<Page> {
+    try {
+      return await this.#page({ ...parameters, classes: this.#classes })
+    } catch (error) {
+      if (this.#classes === undefined || !(error instanceof CliError && error.code === 'REQUEST_INVALID'))
+        throw error
+      this.#classes = undefined
+      return this.#page(parameters)
+    }
+  }
+
   async #page(parameters: Readonly<Record<string, string | boolean | undefined>>): Promise<Page> {
     const given = Object.entries(parameters).flatMap(([name, value]) =>
       value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
@@ -178,6 +214,12 @@ export class Collector {
     const query = given.length === 0 ? '' : `?${given.join('&')}`
     return (await this.#retries.ask({ method: 'GET', path: `/v1/export${query}` })).body as unknown as Page
   }
+}
+
+/** The marked key of an object, or of the sender of a send. */
+function keyOf(line: object): string {
+  const { key, ordered, from } = line as Line & { readonly from: string }
+  return 'send' in line ? orderedKey(from) : ordered ? orderedKey(key) : key
 }
 
 /** Holds a 64-bit hash of each key. It is sharded, because one Set holds at most 16 million entries. */

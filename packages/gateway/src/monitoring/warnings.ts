@@ -1,4 +1,4 @@
-// Warnings about the gateway's tokens and certificate. They appear beside the node's own warnings in the log, `status`, `health` and the
+// Warnings about the gateway's tokens and certificate, and about backups. They appear beside the node's own warnings in the log, `status`, `health` and the
 // console.
 import { wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
@@ -9,7 +9,17 @@ import type { ExternalMetric } from './metrics.ts'
 
 type Current = () => Certificate | undefined
 
+/** How the scheduled backups of a node are doing. */
+export interface BackupState {
+  /** When the last one began, in milliseconds since 1970; 0 if there is none. */
+  readonly lastAt: number
+  /** 0 without a schedule. */
+  readonly everyMs: number
+  readonly warning?: string | undefined
+}
+
 export class Warnings {
+  backups = (): BackupState => ({ lastAt: 0, everyMs: 0 })
   /** Computed once, because a node's secret does not change while it runs. */
   readonly #secretWarning: string | undefined
   readonly #tokens: Reloaded<unknown> | undefined
@@ -42,7 +52,9 @@ export class Warnings {
 
   /** Appends the current warnings to those in a view of the node. */
   addTo<View extends { readonly warnings: readonly string[] }>(view: View): View {
-    const problems = [this.#tokens?.problem, this.#certificate?.problem].filter((one) => one !== undefined)
+    const problems = [this.#tokens?.problem, this.#certificate?.problem, this.backups().warning].filter(
+      (one) => one !== undefined
+    )
     return { ...view, warnings: [...view.warnings, ...this.#own, ...problems] }
   }
 }
@@ -63,6 +75,23 @@ function expiryWarning(certificate: Certificate | undefined): string | undefined
   if (leftMs > GATEWAY_LIMITS.expiryWarningMs) return undefined
   const at = `${new Date(certificate.expiresAt).toISOString().slice(0, 16).replace('T', ' ')} UTC`
   return `the TLS certificate ${leftMs > 0 ? 'expires' : 'expired'} on ${at}; replace the file of --tls-cert, which needs no restart`
+}
+
+export function backupMetrics(state: () => BackupState): ExternalMetric[] {
+  return [
+    {
+      name: 'backup_last_success_timestamp_seconds',
+      help: 'when the last scheduled backup of this node began, in seconds since 1970; 0 without one',
+      kind: 'gauge',
+      read: () => state().lastAt / 1_000
+    },
+    {
+      name: 'backup_interval_seconds',
+      help: 'the interval of `--backup-every`; 0 without a schedule',
+      kind: 'gauge',
+      read: () => state().everyMs / 1_000
+    }
+  ]
 }
 
 export function expiryMetric(certificate: Current): ExternalMetric {

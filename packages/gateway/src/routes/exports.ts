@@ -35,6 +35,8 @@ const EXPORT: RouteDescription = {
   query: {
     next: 'the `next` of the previous page',
     key: 'only this object',
+    classes:
+      'names with commas between them: of the ordered objects, only their instances and Halley’s own objects',
     rows: '`false`, with `key`: without its rows',
     ordered: '`true`: only ordered objects. `false`: none of them. Default: both kinds, or `false` with `key`'
   },
@@ -182,7 +184,10 @@ async function exportPage(
     return (await node.ordered.groups()).length === 0 ? page : { ...page, next: orderedCursor(page.silent) }
   }
   const silent = names === '' ? [] : names.split('~')
-  const page = await node.ordered.export(cursor || undefined)
+  const page = await node.ordered.export(
+    cursor || undefined,
+    ...(query.classes === undefined ? [] : [{ classes: query.classes.match(/[^,]+/g) ?? [] }])
+  )
   return {
     ...page,
     silent,

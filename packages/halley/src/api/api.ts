@@ -218,6 +218,8 @@ export type ObjectStore = Pick<
  * names the members of the key's group, its leader first. Any method may throw NO_MAJORITY.
  */
 export interface OrderedObjects extends ObjectStore {
+  /** The ordered objects as of one moment, a page at a time. With `classes`, only their instances and Halley's own objects. */
+  export(next?: string, options?: { readonly classes?: readonly string[] }): Promise<ExportPage>
   /**
    * A page of an object's rows. No handler runs.
    * @throws HalleyError NOT_FOUND

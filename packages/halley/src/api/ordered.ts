@@ -8,6 +8,7 @@ import {
   keyBytes,
   ModelError,
   orderedKey,
+  parseClassName,
   parseKey,
   RESERVED_PREFIX,
   TRACKER_PREFIX,
@@ -150,13 +151,17 @@ export function orderedObjects({
   }
 
   /** An object with rows may take several pages. The cursor then names it, and says how far its rows have got. */
-  async function exportPage(cursor: string | undefined, cut: string | undefined): Promise<ExportPage> {
+  async function exportPage(
+    cursor: string | undefined,
+    cut: string | undefined,
+    prefix: string
+  ): Promise<ExportPage> {
     const { group, after, rows: from } = checked(() => readCursor(cursor))
     if (from !== undefined) {
       const { next, page } = await rowsOf(after, from, cut)
       return { ...page, next: cursorOf({ group, after, rows: next }) }
     }
-    const listed = await scanGroups(cursor, { prefix: '', withRecords: true, cut })
+    const listed = await scanGroups(cursor, { prefix, withRecords: true, cut })
     const [objects, unread]: [ExportedObject[], string[]] = [[], []]
     let bytes = 0
     for (const object of listed.objects) {
@@ -265,7 +270,15 @@ export function orderedObjects({
       return [...new Set([coordinator, ...replicas.map(({ node }) => node)])]
     },
     keys,
-    export: (cursor) => exportOrdered({ outbox, groupCount, objects: exportPage }, cursor),
+    export: async (cursor, { classes } = {}) => {
+      const prefixes =
+        classes && checked(() => [...new Set(classes)].map((name) => `${parseClassName(name)}/`))
+      return exportOrdered(
+        { outbox, groupCount, objects: exportPage },
+        cursor,
+        prefixes && [RESERVED_PREFIX, ...prefixes]
+      )
+    },
     importSends: (sends) => importing(() => importSends(outbox, groupCount, sends)),
     cut: (options) => takeCut(outbox, groupCount, options),
     cancel,

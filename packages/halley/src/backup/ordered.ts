@@ -13,7 +13,11 @@ export interface ExportParts {
   readonly outbox: AskOutbox
   readonly groupCount: () => Promise<number>
   /** A page of objects. `cursor` is the `next` of the page before. */
-  readonly objects: (cursor: string | undefined, cut: string | undefined) => Promise<ExportPage>
+  readonly objects: (
+    cursor: string | undefined,
+    cut: string | undefined,
+    prefix: string
+  ) => Promise<ExportPage>
 }
 
 interface Cursor {
@@ -21,6 +25,8 @@ interface Cursor {
   readonly cut?: string | undefined
   readonly renewedAt: number
   readonly objects?: string | undefined
+  /** The index of the prefix that is being read. */
+  readonly prefix?: number
   /** Present once all objects are read. */
   readonly sends?: SendsCursor | undefined
 }
@@ -30,7 +36,12 @@ const LEASE = { ms: 600_000, renewMs: 60_000, lastMs: 40_000 }
 
 export const BAD_CURSOR = 'the next page is asked for with the "next" of the page before'
 
-export async function exportOrdered(parts: ExportParts, text?: string): Promise<ExportPage> {
+/** @param prefixes only the objects whose keys begin with one of these */
+export async function exportOrdered(
+  parts: ExportParts,
+  text?: string,
+  prefixes: readonly string[] = ['']
+): Promise<ExportPage> {
   const { outbox, groupCount, objects } = parts
   const given = text === undefined ? undefined : checked(() => readCursor(text))
   const groups = await groupCount()
@@ -47,7 +58,10 @@ export async function exportOrdered(parts: ExportParts, text?: string): Promise<
     Buffer.from(JSON.stringify({ ...cursor, ...progress })).toString('base64url')
 
   if (cursor.sends === undefined) {
-    const page = await objects(cursor.objects, cut)
+    const { prefix = 0 } = cursor
+    const page = await objects(cursor.objects, cut, prefixes[prefix] ?? '')
+    if (page.next === undefined && prefix + 1 < prefixes.length)
+      return { ...page, next: next({ objects: undefined, prefix: prefix + 1 }) }
     return { ...page, next: next({ objects: page.next, sends: page.next ? undefined : FIRST_SENDS }) }
   }
   const outboxes: Outboxes = {
@@ -88,13 +102,13 @@ async function unlessTooOld<T>(work: Promise<T>): Promise<T | undefined> {
 function readCursor(text: string): Cursor {
   try {
     const cursor: Cursor = JSON.parse(Buffer.from(text, 'base64url').toString())
-    const { cut, renewedAt, objects = '', sends = FIRST_SENDS } = cursor
+    const { cut, renewedAt, objects = '', prefix = 0, sends = FIRST_SENDS } = cursor
     const isCursor =
       (cut === undefined || isCutId(cut)) &&
       typeof renewedAt === 'number' &&
       typeof objects === 'string' &&
       isPlainObject(sends as unknown) &&
-      [sends.group, sends.damaged].every((number) => Number.isSafeInteger(number) && number >= 0) &&
+      [prefix, sends.group, sends.damaged].every((number) => Number.isSafeInteger(number) && number >= 0) &&
       (sends.after === undefined || /^[0-9a-f]{14}$/.exec(sends.after)?.[0] === sends.after)
     if (isCursor) return cursor
   } catch {

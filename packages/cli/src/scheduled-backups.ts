@@ -1,0 +1,203 @@
+// --backup-every: a running node exports the whole cluster to a folder at intervals, and deletes older files so that they thin out.
+//
+// The names of the files are the only state. So the schedule survives a restart, and nodes that share a folder take turns.
+import { randomInt } from 'node:crypto'
+import { mkdir, readdir, rm, stat, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { wallMs } from '@halley/clock'
+import type { BackupState, Gateway } from '@halley/gateway'
+import type { HalleyNode, LogEvent } from 'halley'
+import type { ApiRequest, Reply } from './ask.ts'
+import { CliError } from './errors.ts'
+import { Collector } from './exports/collect.ts'
+import { openOutput } from './exports/write.ts'
+import { grouped, plural } from './print.ts'
+import { Retries } from './retries.ts'
+
+export interface BackupOptions {
+  readonly folder: string
+  readonly everyMs: number
+  /** The age at which a backup is deleted. */
+  readonly keepMs: number
+}
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+
+/** The latest backups that are all kept. */
+const LATEST = 6
+
+/** Of the others, the first of each period is kept, up to an age. */
+const TIERS = [
+  { periodMs: HOUR_MS, ageMs: DAY_MS },
+  { periodMs: DAY_MS, ageMs: 7 * DAY_MS },
+  { periodMs: 7 * DAY_MS, ageMs: 91 * DAY_MS },
+  { periodMs: 28 * DAY_MS, ageMs: Number.POSITIVE_INFINITY }
+]
+
+/** The longest pause: before the first backup, between looks at the folder, and after a failure. */
+const PAUSE_MS = { first: 5_000, look: 60_000, failure: 300_000 }
+
+/** A backup leaves this much of its disk free, because the database may be on the same one. */
+const RESERVE_BYTES = 100_000_000
+
+const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z\.jsonl(\.part)?$/
+
+/** The times of the backups to delete. The latest one always stays. */
+export function thinnedOut(times: readonly number[], keepMs: number): number[] {
+  const sorted = times.toSorted((a, b) => a - b)
+  // Ages count from the latest backup, so a long outage deletes nothing.
+  const latest = sorted.at(-1) ?? 0
+  return sorted.filter((at, index) => {
+    const isFirstOf = (periodMs: number): boolean =>
+      index === 0 || Math.floor((sorted[index - 1] as number) / periodMs) < Math.floor(at / periodMs)
+    const isInTier = TIERS.some(({ periodMs, ageMs }) => latest - at <= ageMs && isFirstOf(periodMs))
+    return latest - at > keepMs || !(isInTier || index >= sorted.length - LATEST)
+  })
+}
+
+export class ScheduledBackups {
+  readonly #options: BackupOptions
+  readonly #node: HalleyNode
+  readonly #retries: Retries
+  readonly #log: (entry: Omit<LogEvent, 'at'>) => void
+  readonly #end = new AbortController()
+  readonly #running: Promise<void>
+  #lastAt = 0
+  /** Why the last attempt has failed. */
+  #failure: string | undefined
+
+  constructor(
+    options: BackupOptions,
+    node: HalleyNode,
+    gateway: Gateway,
+    log: (entry: Omit<LogEvent, 'at'>) => void
+  ) {
+    this.#options = options
+    this.#node = node
+    this.#retries = new OwnNode(gateway, this.#end.signal)
+    this.#log = log
+    this.#running = this.#run()
+  }
+
+  get state(): BackupState {
+    const { everyMs, folder } = this.#options
+    const lastAt = this.#lastAt
+    const isOld = lastAt === 0 ? this.#failure !== undefined : wallMs() - lastAt > 2 * everyMs
+    const last =
+      lastAt === 0
+        ? `there is no backup in ${folder}`
+        : `the last backup in ${folder} is old, from ${new Date(lastAt).toISOString()}`
+    const cause = this.#failure === undefined ? '' : `: ${this.#failure}`
+    return { lastAt, everyMs, warning: isOld ? last + cause : undefined }
+  }
+
+  stop(): Promise<void> {
+    this.#end.abort()
+    return this.#running
+  }
+
+  async #run(): Promise<void> {
+    const { everyMs, folder } = this.#options
+    const { signal } = this.#end
+    // The groups keep few snapshots at a time, so nodes with one schedule must not all begin together.
+    const spread = (ms: number): number => ms / 2 + randomInt(Math.ceil(ms / 2))
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      let pauseMs = spread(Math.min(everyMs, PAUSE_MS.first))
+      try {
+        await mkdir(folder, { recursive: true, mode: 0o700 })
+        const files = await this.#files()
+        this.#lastAt = Math.max(0, ...files.keys())
+        if (!isFirst && wallMs() - this.#lastAt >= everyMs) await this.#backUp(files)
+        if (!isFirst) pauseMs = Math.min(PAUSE_MS.look, Math.max(0, this.#lastAt + everyMs - wallMs()))
+      } catch (error) {
+        if (signal.aborted) return
+        const cause = (error as Error).message
+        if (cause !== this.#failure)
+          this.#log({
+            level: 'warn',
+            event: 'backup-failed',
+            message: `no backup was written to ${folder}`,
+            cause
+          })
+        this.#failure = cause
+        pauseMs = spread(Math.min(everyMs, this.#lastAt === 0 ? PAUSE_MS.look : PAUSE_MS.failure))
+      }
+      await setTimeout(pauseMs, undefined, { signal }).catch(() => 'the node stops')
+    }
+  }
+
+  /** The backups by their times. Removes what a killed node has left. A file from the future must not suspend the schedule. */
+  async #files(): Promise<Map<number, string>> {
+    const files = new Map<number, string>()
+    for (const name of await readdir(this.#options.folder)) {
+      const [, hour, minute, second, part] = NAME.exec(name) ?? []
+      const [at, file] = [Date.parse(`${hour}:${minute}:${second}Z`), join(this.#options.folder, name)]
+      if (part === undefined && at <= wallMs()) files.set(at, file)
+      else if (part !== undefined && wallMs() - (await stat(file)).mtimeMs > HOUR_MS) await rm(file)
+    }
+    return files
+  }
+
+  async #backUp(files: Map<number, string>): Promise<void> {
+    const { folder, keepMs } = this.#options
+    const { peers, quorum } = this.#node.status()
+    // An export knows nothing of nodes that this one has not met since its start.
+    if (peers < quorum.n - quorum.w) throw new Error('too few nodes are connected')
+    const at = Math.floor(wallMs() / 1_000) * 1_000
+    const file = join(folder, `${new Date(at).toISOString().slice(0, 19).replaceAll(':', '-')}Z.jsonl`)
+    const output = await openOutput(file, SILENT)
+    try {
+      const write: typeof output.write = async (lines) => {
+        const { bavail, bsize } = await statfs(folder)
+        if (bavail * bsize < RESERVE_BYTES)
+          throw new Error(`its disk has only ${grouped(bavail * bsize)} bytes free`)
+        await output.write(lines)
+      }
+      const { objects, doubts } = await new Collector(this.#retries).collect({ ...output, write })
+      if (doubts.length > 0) throw new Error(`objects may be missing: ${doubts.join('; ')}`)
+      await output.finish(true)
+      this.#log({
+        level: 'info',
+        event: 'backup',
+        message: `${plural(objects, 'object')} written to ${file}`
+      })
+    } catch (error) {
+      await output.abandon()
+      throw error
+    }
+    this.#lastAt = at
+    this.#failure = undefined
+    for (const old of thinnedOut([...files.set(at, file).keys()], keepMs))
+      await rm(files.get(old) as string, { force: true })
+  }
+}
+
+const SILENT = { out: () => {}, err: () => {}, colour: false }
+
+/** Asks the gateway of this process, which needs neither a token nor a certificate. */
+class OwnNode extends Retries {
+  readonly #gateway: Gateway
+  readonly #signal: AbortSignal
+
+  constructor(gateway: Gateway, signal: AbortSignal) {
+    super({ node: gateway.url }, SILENT)
+    this.#gateway = gateway
+    this.#signal = signal
+  }
+
+  override ask({ path }: ApiRequest): Promise<Reply> {
+    return this.run(async () => {
+      this.#signal.throwIfAborted()
+      const { status, body = {} } = await this.#gateway.get(path)
+      const { error } = body as { error?: { code: string; message: string } }
+      if (error !== undefined) throw new CliError(error.code, error.message)
+      return { status, body: body as Reply['body'] }
+    })
+  }
+
+  override async contextOfAbsent(path: string): Promise<string | undefined> {
+    return (await this.#gateway.get(path)).headers?.['halley-context']
+  }
+}
