@@ -111,6 +111,8 @@ export type Action =
     }
   /** An HTTP request to the destination `to`. The caller checks its options. */
   | { readonly type: 'webhook'; readonly to: string; readonly options?: Value }
+  /** The request of a workflow's `fetch`, and its end: the options of `abort` are the context of the request. The body is in pieces. */
+  | { readonly type: 'request' | 'abort'; readonly options?: Value; readonly body?: readonly Value[] }
   /** Answers a caller of this or an earlier event, identified by its capability. */
   | { readonly type: 'reply'; readonly capability: string; readonly data: Value }
 

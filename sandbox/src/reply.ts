@@ -180,6 +180,14 @@ function withData(actions: readonly RawAction[], copies: Copies, room: number): 
       }
       case 'webhook':
         return { ...action, ...optionsOf(action, `the webhook ${action.to}`) }
+      case 'request':
+      case 'abort': {
+        // The journal of the machine limits the bodies of an event, and the caller limits each.
+        const read = (reader: ValueReader) => reader.next('the body', MAXIMAL_LIMITS.stateBytes)
+        const body =
+          action.body && [action.body].flat().map((piece) => copies.resolve(piece as Value, read) ?? null)
+        return { ...action, ...optionsOf(action, 'the request'), ...(body && { body }) }
+      }
       case 'reply': {
         const data = resolve(action.data, 'the data of comet.reply()') ?? null
         return [action.capability].flat().map((capability) => ({ ...action, capability, data }))

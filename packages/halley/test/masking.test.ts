@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { type DestinationOptions, destinationsOf } from '../src/driver/webhooks/destinations.ts'
+import { Mask, StreamMask } from '../src/driver/webhooks/masking.ts'
 
 const BASE = 'https://shop.test'
 const KEY = 'q83vEjRW+eJCrz/8SNFZ4kA=='
@@ -125,4 +126,38 @@ test('all else arrives as it was sent', () => {
     fc.property(fc.array(pieces), (parts) => mask(parts.join('')) === parts.join('')),
     { seed: 1, numRuns: 300 }
   )
+})
+
+test('a body that arrives in chunks is masked as the whole would be', () => {
+  const mask = new Mask([KEY])
+  const escaped = (text: string) => text.replace(/./g, (one) => `%${one.charCodeAt(0).toString(16)}`)
+  const spellings = [
+    ...[KEY, base64(KEY), Buffer.from(KEY).toString('hex'), escaped(KEY), escaped(escaped(KEY))],
+    KEY.replace(/./g, (one) => `\\u00${one.charCodeAt(0).toString(16)}`),
+    KEY.replace(/./g, (one) => `&#${one.charCodeAt(0)};`),
+    KEY.replace(/.{5}/g, '$&\r\n  ')
+  ]
+  const piece = fc.oneof(
+    fc.constantFrom(...spellings, KEY.slice(0, 9), '\\', '%', '&', '\n', '%2'),
+    fc.string()
+  )
+  const sizes = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 })
+  const merged = (body: Buffer) => body.toString('latin1').replace(/\*{3,}/g, '***')
+  fc.assert(
+    fc.property(fc.array(piece, { maxLength: 4 }), sizes, (pieces, lengths) => {
+      const [body, stream, parts] = [Buffer.from(pieces.join('')), new StreamMask(mask), [] as Buffer[]]
+      for (let at = 0, turn = 0; at < body.length; turn++) {
+        const end = at + lengths[turn % lengths.length]!
+        parts.push(stream.push(body.subarray(at, end)))
+        at = end
+      }
+      assert.equal(merged(Buffer.concat([...parts, stream.end()])), merged(mask.apply(body)))
+    }),
+    { seed: 1, numRuns: 150 }
+  )
+})
+
+test('an event of a stream is not held back', () => {
+  const event = 'data: {"text":"q83 and 100%"}\n\n'
+  assert.equal(new StreamMask(new Mask([KEY])).push(Buffer.from(event)).toString(), event)
 })

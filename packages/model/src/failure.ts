@@ -200,7 +200,8 @@ export const FAILURES = {
     retry: false
   },
   DESTINATION_UNKNOWN: {
-    means: 'a handler sent a webhook to a destination that the node does not have, or not for this class',
+    means:
+      'a webhook or a `fetch` names a destination that the node does not have, or not for this class or workflow',
     advice:
       'An operator names [destinations](../build/outbox.md#destinations) with `--webhooks`, at every node.',
     retry: false

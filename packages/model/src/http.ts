@@ -5,7 +5,9 @@
 //
 //   comet[Symbol.for('halley.request')]({ ...RequestOptions, key, context })    sends it; onAnswer gets one or more `RequestAnswer`s
 //   comet[Symbol.for('halley.abort')](context)                                  closes it; onAnswer gets nothing more. Without a context: all
+import { ModelError } from './errors.ts'
 import { type DestinationUsers, mayUse, type SendError } from './mail.ts'
+import { isPlainObject } from './values/value.ts'
 
 /** Names are in lower case. Each character stands for a byte. */
 export type HeaderList = readonly (readonly [name: string, value: string])[]
@@ -50,7 +52,7 @@ export const STREAM_BYTES = 8 * BODY_BYTES
 /** The size limit for all headers of a request, and for those of a response. */
 export const HEADERS_BYTES = 32 * 1024
 
-export const URL_CHARACTERS = 8_192
+const URL_CHARACTERS = 8_192
 
 /** An encoded request or response, with its headers and its context. */
 export const EXCHANGE_BYTES = BODY_BYTES + 256 * 1024
@@ -87,4 +89,48 @@ export function baseOf({ origin, pathname }: URL): string {
 
 export function headerOf(headers: HeaderList, name: string): string | undefined {
   return headers.find(([own]) => own === name)?.[1]
+}
+
+/** TRACE is missing on purpose: its response would show the credentials. */
+export const REQUEST_METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']
+
+/** Checks what code in the sandbox, an import or another leader has given. @throws ModelError SEND_INVALID, VALUE_TOO_LARGE */
+export function requestContentOf(given: unknown): RequestContent {
+  const { url, headers, body, key } = isPlainObject(given) ? given : ({} as Record<string, unknown>)
+  const parsed = typeof url === 'string' && url.length <= URL_CHARACTERS ? URL.parse(url) : null
+  if (parsed === null || !/^https?:$/.test(parsed.protocol) || parsed.username + parsed.password !== '')
+    throw invalid(`a request needs an HTTP URL without a user, of at most ${URL_CHARACTERS} characters`)
+  if (!isHeaderList(headers))
+    throw invalid(
+      `the headers of a request have to be valid in HTTP, and take at most ${HEADERS_BYTES} bytes`
+    )
+  if (key !== undefined && !(typeof key === 'string' && /^[\w-]{1,64}$/.test(key)))
+    throw invalid('the key of a request has up to 64 letters, digits, hyphens and underscores')
+  if (body !== undefined && !(body instanceof Uint8Array)) throw invalid('the body of a request is bytes')
+  if (body !== undefined && body.length > BODY_BYTES)
+    throw new ModelError(
+      'VALUE_TOO_LARGE',
+      `the body of a request takes ${body.length} bytes; at most ${BODY_BYTES} are allowed`
+    )
+  parsed.hash = ''
+  return { url: parsed.href, headers, ...(body && { body }), ...(key && { key }) }
+}
+
+export function isHeaderList(given: unknown): given is HeaderList {
+  const isHeader = (pair: unknown): boolean =>
+    Array.isArray(pair) &&
+    pair.length === 2 &&
+    pair.every((text) => typeof text === 'string') &&
+    /^[a-z0-9!#$%&'*+.^_`|~-]+$/.test(pair[0] as string) &&
+    /^[\t -~\x80-\xff]*$/.test(pair[1] as string)
+  return Array.isArray(given) && given.every(isHeader) && sizeOfHeaders(given) <= HEADERS_BYTES
+}
+
+/** As HTTP/1.1 writes them. */
+export function sizeOfHeaders(headers: HeaderList): number {
+  return headers.reduce((sum, [name, value]) => sum + name.length + value.length + 4, 0)
+}
+
+function invalid(message: string): ModelError {
+  return new ModelError('SEND_INVALID', message)
 }

@@ -1,22 +1,25 @@
 // What an ordered object sends: messages to other objects, and webhooks to the operator's destinations (docs/build/outbox.md). Each is called a
-// send. The objects core collects them from handlers, and packages/order/src/outbox stores and delivers them.
+// send, and so is the request of a workflow (http.ts).
+// The objects core collects them from handlers, and packages/order/src/outbox stores and delivers them.
 import type { Millis } from './time.ts'
 import { type EncodedValue, encodeValue } from './values/value.ts'
 
-export const SEND_KINDS = ['message', 'webhook'] as const
+export const SEND_KINDS = ['message', 'webhook', 'request'] as const
 
 export interface Send {
   readonly kind: (typeof SEND_KINDS)[number]
-  /** The key of the receiver as clients see it, or the name of a destination. */
+  /** The key of the receiver as clients see it, the name of a destination, or the origin of a request's URL. */
   readonly to: string
-  /** The method of the receiving object, or the HTTP method of a webhook. */
+  /** The method of the receiving object, or the HTTP method. */
   readonly method: string
-  /** The arguments of a message, or the WebhookContent. */
+  /** The arguments of a message, the WebhookContent, or the RequestContent. */
   readonly content: EncodedValue
   /** For the sender's onAnswer. It is not sent. */
   readonly context?: EncodedValue | undefined
   /** A webhook is given up after this many attempts. */
   readonly attempts?: number | undefined
+  /** It is not sent, but closes the sender's requests with this context, or all of them if it has none. */
+  readonly isAbort?: true
 }
 
 export type WebhookContent = {

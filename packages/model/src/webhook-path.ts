@@ -5,10 +5,14 @@ import { PATH_CHARACTERS } from './mail.ts'
 /** Why the path is not allowed, if so. */
 export function pathFault(path: string): string | undefined {
   if (path.length > PATH_CHARACTERS) return `the path of a webhook has at most ${PATH_CHARACTERS} characters`
+  return escapeFault(path, 'a webhook')
+}
+
+function escapeFault(path: string, of: string): string | undefined {
   if (/[\p{Cc}#]/u.test(path))
-    return 'the path of a webhook has no control characters and no #; use encodeURIComponent'
+    return `the path of ${of} has no control characters and no #; use encodeURIComponent`
   if (/^(\/\/|[a-z][\w+.-]*:\/)/i.test(path))
-    return 'the path of a webhook is relative to the URL of its destination, and cannot name a host'
+    return `the path of ${of} is relative to the URL of its destination, and cannot name a host`
   let text = path.replace(/\?.*/su, '')
   // A chain of proxies may decode it several times.
   for (let before = ''; text !== before; text = percentDecoded(text)) {
@@ -16,7 +20,7 @@ export function pathFault(path: string): string | undefined {
     const segments = text.normalize('NFKC').split(/[/\\]/)
     // Some servers ignore further dots and spaces after "..", and whatever follows a ";" or a null byte.
     if (segments.some((segment) => /^\.\.[.\s]*([;?#\0]|$)/.test(segment)) || text.includes('\\'))
-      return 'the path of a webhook has no ".." and no backslash, not even percent-encoded'
+      return `the path of ${of} has no ".." and no backslash, not even percent-encoded`
   }
   return undefined
 }
@@ -26,8 +30,8 @@ function percentDecoded(text: string): string {
 }
 
 /** The URL of a request, or why there is none. The destination's own query comes first. */
-export function urlOf(destination: URL, path: string): URL | string {
-  const fault = pathFault(path)
+export function urlOf(destination: URL, path: string, of?: 'a request'): URL | string {
+  const fault = of === undefined ? pathFault(path) : escapeFault(path, of)
   if (fault !== undefined) return fault
   const [, below = '', query = ''] = /^\/?([^?]*)\??(.*)$/su.exec(path) ?? []
   const url = new URL(destination)

@@ -130,7 +130,7 @@ export type Input =
     }
   /** A page of one group's objects. Answered by `operator.listed`. */
   | { readonly type: 'order.list'; readonly id: number; readonly group: number; readonly listing: Listing }
-  /** Answers `order.post` and `order.findClass`. */
+  /** Answers `order.post`, `order.request` and `order.findClass`. */
   | OutboxInput
   /** Answers `owned.validate`. */
   | { readonly type: 'owned.validated'; readonly id: number; readonly verdict: Verdict }

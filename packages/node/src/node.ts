@@ -490,6 +490,7 @@ export class Node {
       case 'order.room':
       case 'order.outbox':
       case 'order.posted':
+      case 'order.response':
       case 'order.class':
         return this.#ordered.take(input)
       case 'owned.validated':

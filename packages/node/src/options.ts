@@ -13,7 +13,7 @@ export interface NodeOptions
     ObjectsOptions,
     MembershipOptions,
     OrderTuning,
-    Pick<OrderOptions, 'destinationTimeouts'>,
+    Pick<OrderOptions, 'destinationTimeouts' | 'destinationUrls'>,
     AdmissionOptions,
     RepliesOptions {
   /** How keys are placed: at the nearest nodes of the overlay (`xor`), or in a ring of members that all nodes know. */

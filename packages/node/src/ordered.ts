@@ -113,6 +113,7 @@ export class Ordered {
         lacksDeadLetters: (node) => node !== self && lacks(node, FORMS.deadLetters),
         lacksIndexes: (node) => node !== self && lacks(node, FORMS.indexes),
         lacksRooms: (node) => node !== self && lacks(node, FORMS.rooms),
+        lacksRequests: (node) => node !== self && lacks(node, FORMS.requests),
         readsPledges: (node) => node === self || reads(node, FORMS.pledges),
         lacksPledges: (node) => node !== self && lacks(node, FORMS.pledges),
         hasSessions: () => this.hasSessions,
@@ -210,6 +211,7 @@ export class Ordered {
         this.counts.add('storesRefused')
         return order.unwritten()
       case 'order.posted':
+      case 'order.response':
       case 'order.class':
         return order.transport.take(input)
       case 'order.creationFacts':

@@ -83,6 +83,13 @@ export const CALL_ERRORS = {
     advice: 'It may have arrived before. Ask the receiver, if that matters.',
     retry: false
   },
+  FETCH_FAILED: {
+    means:
+      'for a workflow’s `fetch`: the last attempt got no response, or the body of the response broke off',
+    advice:
+      'The destination may have acted nevertheless. If you repeat the request, give both the same `Idempotency-Key`.',
+    retry: false
+  },
   WEBHOOK_FAILED: {
     means: 'for `onAnswer`: the last attempt at a webhook got no response, or one whose status is not 2xx',
     advice: 'Look at `status` and `body`. Without a status, the destination may have acted nevertheless.',

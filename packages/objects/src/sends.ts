@@ -1,5 +1,6 @@
-// Checks and encodes what handlers give to comet.send and comet.webhook.
+// Checks and encodes what handlers give to comet.send and comet.webhook, and the requests of workflows.
 import {
+  EXCHANGE_BYTES,
   encodeValue,
   instanceKey,
   isClassName,
@@ -8,7 +9,9 @@ import {
   ModelError,
   parseKey,
   pathFault,
+  REQUEST_METHODS,
   RESERVED_PREFIX,
+  requestContentOf,
   SEND_BYTES,
   type Send,
   toPlainJson,
@@ -17,12 +20,13 @@ import {
   type WebhookContent
 } from '@halley/model'
 
-/** The actions `send` and `webhook` of the sandbox's contract. */
+/** The actions `send`, `webhook`, `request` and `abort` of the sandbox's contract. */
 interface SendAction {
   readonly to: string
   readonly method: string
   readonly args: readonly Value[]
   readonly options?: Value
+  readonly body?: readonly Value[]
 }
 
 /** TRACE is missing on purpose: its response would show the credentials. */
@@ -36,15 +40,45 @@ const CONTENT_TYPE_CHARACTERS = 200
  * @throws ModelError SEND_INVALID, VALUE_INVALID, VALUE_TOO_LARGE
  */
 export function sendsOf(actions: readonly { readonly type: string }[]): { sends?: readonly Send[] } {
-  const sends = actions.flatMap((action) =>
-    action.type === 'send'
-      ? messageOf(action as unknown as SendAction)
-      : action.type === 'webhook'
-        ? webhookOf(action as unknown as SendAction)
-        : []
-  )
+  let sends: Send[] = []
+  for (const action of actions) {
+    const send = READERS[action.type]?.(action as unknown as SendAction)
+    if (send === undefined) continue
+    // A request that is aborted in its own event never leaves.
+    if (send.isAbort) sends = sends.filter((earlier) => !isAbortedBy(send, earlier))
+    sends.push(send)
+  }
   return sends.length === 0 ? {} : { sends }
 }
+
+const READERS: Partial<Record<string, (action: SendAction) => Send>> = {
+  send: messageOf,
+  webhook: webhookOf,
+  request: requestOf,
+  abort: ({ options }) => ({ ...NO_REQUEST, context: contextOf(options), isAbort: true })
+}
+
+const NO_REQUEST = { kind: 'request', to: '', method: '', content: new Uint8Array() } as const
+
+function isAbortedBy({ context }: Send, send: Send): boolean {
+  if (send.kind !== 'request' || send.isAbort) return false
+  return context === undefined || (send.context !== undefined && Buffer.compare(send.context, context) === 0)
+}
+
+function requestOf({ options, body: pieces }: SendAction): Send {
+  const isBytes = pieces?.every((piece) => piece instanceof Uint8Array)
+  const body = isBytes ? new Uint8Array(Buffer.concat(pieces as Uint8Array[])) : pieces
+  const { method, context, ...rest } = isPlainObject(options) ? options : ({} as Record<string, Value>)
+  const request = requestContentOf({ body, ...rest })
+  if (typeof method !== 'string' || !REQUEST_METHODS.includes(method))
+    throw invalid(`the method of a request is one of ${REQUEST_METHODS.join(', ')}`)
+  const content = encodeValue(request, 'the request', EXCHANGE_BYTES)
+  const to = new URL(request.url).origin.slice(0, ORIGIN_CHARACTERS)
+  return { kind: 'request', to, method, content, context: contextOf(context) }
+}
+
+/** More than a scheme, a port and the longest name in the DNS. */
+const ORIGIN_CHARACTERS = 300
 
 function messageOf({ to, method, args, options }: SendAction): Send {
   const { context } = optionsOf('comet.send', options, ['context'])

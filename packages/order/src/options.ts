@@ -1,5 +1,5 @@
 // The settings of ordered objects, and what the core counts.
-import type { Counts, DestinationUsers, Quorum } from '@halley/model'
+import type { Counts, DestinationUrls, DestinationUsers, Quorum } from '@halley/model'
 import type { RaftTimes } from './raft/leader.ts'
 import type { LogLimits } from './raft/log.ts'
 
@@ -25,6 +25,7 @@ export interface OrderOptions extends OrderTuning {
   readonly storageBytes: number
   readonly destinations?: DestinationUsers
   readonly destinationTimeouts?: ReadonlyMap<string, number | undefined>
+  readonly destinationUrls?: DestinationUrls
 }
 
 export const ORDER_DEFAULTS: OrderTuning = {
@@ -53,6 +54,7 @@ export const ORDER_COUNTS = {
     'messages of objects in the groups that this node leads which their receivers have taken',
   webhookAttempts: 'HTTP requests that this node has made for webhooks',
   webhooksDelivered: 'webhooks that their destinations have accepted',
+  fetchAttempts: 'HTTP requests that this node has made for the `fetch` of workflows',
   sendRetries: 'attempts at messages, webhooks and their onAnswer that failed, and will be repeated',
   sendsFailed: 'messages and webhooks that have failed for good. `halley failed list` shows them',
   failedSendsDropped:

@@ -2,4 +2,4 @@
 export { createTestNetwork, type TestNetwork, type TestNetworkOptions } from './network.ts'
 export type { TestNode, TestObjects } from './node.ts'
 export type { TestReplica, TestVersion } from './replicas.ts'
-export type { TestDestination, TestResponse, TestWebhook } from './webhooks.ts'
+export type { TestDestination, TestResponse, TestServer, TestWebhook } from './webhooks.ts'

@@ -11,6 +11,7 @@
 // All randomness comes from one seed, also that of handlers. So a test gives the same result each time.
 import {
   bareKey,
+  baseOf,
   type ClassVersion,
   checkDuration,
   createPrng,
@@ -33,7 +34,7 @@ import { type TestNode, testNode } from './node.ts'
 import { replicasOf, type TestReplica } from './replicas.ts'
 import { dropConnection } from './rooms.ts'
 import { Time } from './time.ts'
-import { receive, type TestDestination } from './webhooks.ts'
+import { receive, respond, serversOf, type TestDestination, type TestServer } from './webhooks.ts'
 
 export interface TestNetworkOptions {
   /** Number of nodes, which are named n0, n1 and so on. Default: 5. */
@@ -73,6 +74,8 @@ export interface TestNetworkOptions {
   readonly operatorKeys?: readonly string[]
   /** The destinations of webhooks by name, which the test plays. Default: none. */
   readonly webhooks?: Readonly<Record<string, TestDestination>>
+  /** The destinations of the `fetch` of workflows by their URLs, which the test plays. Default: none. */
+  readonly servers?: Readonly<Record<string, TestServer | TestServer['fetch']>>
 }
 
 /** A node, of which only the name matters. */
@@ -172,20 +175,22 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     if (!(found instanceof Promise)) return time.handle(id, found, yielded, behind)
     void found.then((late) => ('failure' in late ? yielded(late) : time.handle(id, late, yielded, behind)))
   }
+  const servers = serversOf(options.servers)
   const destinations = Object.fromEntries(
-    Object.entries(webhooks).map(([name, { classes = ['*'] }]) => [name, classes])
+    Object.entries({ ...webhooks, ...servers }).map(([name, { classes = ['*'] }]) => [name, classes])
   )
   const destinationTimeouts = new Map(
-    Object.entries(webhooks).map(([name, { timeout }]) => [
+    Object.entries({ ...webhooks, ...servers }).map(([name, { timeout }]) => [
       name,
       timeout === undefined ? undefined : durationMs(timeout)
     ])
   )
+  const destinationUrls = new Map(Object.keys(servers).map((url) => [url, baseOf(new URL(url))]))
   const nodeOptions = { quorum, placement, strict, limits: ofObjects, destinations, destinationTimeouts }
   const simulation = createSimulation({
     seed,
     nodes: names,
-    options: { ...nodeOptions, deployedLimits, isPrivate: true },
+    options: { ...nodeOptions, destinationUrls, deployedLimits, isPrivate: true },
     latencyMs,
     coordinates,
     behindNat: behindNat.map((name) => known(name, names)),
@@ -198,6 +203,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     outside: {
       post: (_, webhook, done) =>
         time.interrupt(() => receive(webhooks[webhook.destination]!, webhook).then(done)),
+      request: (_, request, report, signal) =>
+        time.interrupt(() => respond(servers[request.destination]!, request, report, signal)),
       findClass: (id, key, done) =>
         time.interrupt(() => made.get(id)!.classes.receiverOf(bareKey(key)).then(done))
     },

@@ -1,9 +1,10 @@
-// Lets a test play the destinations of webhooks. No request leaves the process.
-import { encodeValue, SEND_BYTES, type Value } from '@halley/model'
+// Lets a test play the destinations of webhooks and of `fetch`. No request leaves the process.
+import { encodeValue, SEND_BYTES, STREAM_BYTES, type Value } from '@halley/model'
 import type { Outside } from '@halley/simulator'
 
 type Webhook = Parameters<Outside['post']>[1]
 type Result = Parameters<Parameters<Outside['post']>[2]>[0]
+type Asked = Parameters<NonNullable<Outside['request']>>
 
 export interface TestDestination {
   /** The classes that may use it. Default: all ordered objects. */
@@ -11,11 +12,24 @@ export interface TestDestination {
   /** How long an attempt may take: milliseconds, or text such as `90s`. Default: 15 s. */
   readonly timeout?: number | string
   /**
-   * Called for each attempt. Returning nothing answers 200. Throwing plays a connection that fails, and a promise that never settles a
+   * Called for each attempt at a webhook. Returning nothing answers 200. Throwing plays a connection that fails, and a promise that never settles a
    * destination that hangs. Simulated time continues while the promise is pending.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: a function that returns nothing accepts the request
   receive(request: TestWebhook): TestResponse | void | Promise<TestResponse | void>
+}
+
+/** A destination that workflows reach with `fetch`. */
+export interface TestServer {
+  /** The workflows that may use it. Default: all. */
+  readonly classes?: readonly string[]
+  /** How long an attempt may take: milliseconds, or text such as `90s`. Default: ten minutes. */
+  readonly timeout?: number | string
+  /**
+   * Called for each attempt at a workflow's `fetch`. Throwing plays a connection that fails, and a promise that never settles a destination
+   * that hangs. The body of the response may be a stream. The signal of the request tells when the node has closed the connection.
+   */
+  fetch(request: Request): Response | Promise<Response>
 }
 
 export interface TestWebhook {
@@ -54,6 +68,43 @@ export async function receive(destination: TestDestination, webhook: Webhook): P
       : { ...head, body: encoded }
   } catch (error) {
     return { problem: `the connection to the destination failed (${error})` }
+  }
+}
+
+export function serversOf(
+  given: Readonly<Record<string, TestServer | TestServer['fetch']>> = {}
+): Record<string, TestServer> {
+  return Object.fromEntries(
+    Object.entries(given).map(([url, server]) => [
+      url,
+      typeof server === 'function' ? { fetch: server } : server
+    ])
+  )
+}
+
+export async function respond(
+  destination: TestServer,
+  { id, url, method, headers: given, body }: Asked[1],
+  report: Asked[2],
+  signal: AbortSignal
+): Promise<void> {
+  try {
+    const headers = { 'idempotency-key': id, ...Object.fromEntries(given) }
+    const request = new Request(url, { method, headers, body: body?.slice() ?? null, signal })
+    const response = await destination.fetch(request)
+    report({
+      head: { status: response.status, statusText: response.statusText, headers: [...response.headers] }
+    })
+    let bytes = 0
+    for await (const chunk of response.body ?? []) {
+      report({ chunk: Buffer.from(chunk) })
+      bytes += chunk.length
+      // A stream that never waits would keep the node from running, and so from closing it.
+      if (signal.aborted || bytes > STREAM_BYTES) return
+    }
+    report({ isEnd: true })
+  } catch (error) {
+    report({ problem: `the connection to the destination failed (${error})` })
   }
 }
 

@@ -455,6 +455,19 @@
           options: snapshot(options, 'the webhook ' + to + ': options')
         })
       },
+      [Symbol.for('halley.request')]({ url, method, headers, body, key, context }) {
+        if (pure) impure('fetch()')
+        act({
+          __proto__: null,
+          type: 'request',
+          options: snapshot({ url, method, headers, key, context }, 'the request'),
+          // A whole body may be a few bytes too large for one copy.
+          body: body && [snapshot(body.slice(0, 1024), 'the body'), snapshot(body.slice(1024), 'the body')]
+        })
+      },
+      [Symbol.for('halley.abort')](context) {
+        act({ __proto__: null, type: 'abort', options: snapshot(context, 'the context') })
+      },
       hash(data) {
         return callWithBytes(hash, 'comet.hash()', [data])
       },

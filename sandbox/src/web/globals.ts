@@ -30,7 +30,10 @@ const GROUPS = [
  * These groups would change what stored code means, so a bundle asks for them by name, in a comment that the bundler writes
  * (packages/model/src/bundle.ts). Later ones may use earlier ones.
  */
-const ON_REQUEST = ['intl', 'random', 'subtle', 'scope', 'events', 'execution', 'journal', 'run']
+const ON_REQUEST = [
+  ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url'],
+  ...['streams', 'blob', 'http', 'fetch', 'execution', 'journal', 'run']
+]
 const REQUEST = /^\/\/ halley globals: (.*)$/m
 
 /** The scripts that install the globals which the code mentions or asks for. */

@@ -16,6 +16,19 @@ const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegEx
   events: [/^(?:Event|CustomEvent|EventTarget|AbortSignal|AbortController)$/]
 }
 
+/**
+ * Packages look for these globals, and would behave differently if they appeared. So only two kinds of bundle get them, which earlier
+ * releases could not make: those with the runtime of a workflow, and those with `http`. Each names a symbol.
+ */
+const WEB =
+  /^(?:fetch|Request|Response|Headers|FormData|Blob|File|(?:Readable|Writable|Transform|Text(?:En|De)coder)Stream)$/
+const WEB_GROUPS = ['events', 'encoding', 'url', 'streams', 'blob', 'http', 'fetch']
+
+function webGroups(names: ReadonlySet<string>): string[] {
+  const isUsedByWorkflow = names.has('halley.run') && names.values().some((name) => WEB.test(name))
+  return isUsedByWorkflow || names.has('halley.http') ? WEB_GROUPS : []
+}
+
 /** The names of the groups that the code may use. */
 export function groupsIn(program: Node): string[] {
   const declared = declaredIn(program)
@@ -29,7 +42,8 @@ export function groupsIn(program: Node): string[] {
     if (isProperty || !declared.has(node.name)) names.add(node.name)
   })
   const all = [...names]
-  return Object.entries(GROUPS).flatMap(([group, patterns]) =>
+  const groups = Object.entries(GROUPS).flatMap(([group, patterns]) =>
     patterns.some((pattern) => all.some((name) => pattern?.test(name))) ? group : []
   )
+  return [...new Set([...groups, ...webGroups(names)])]
 }

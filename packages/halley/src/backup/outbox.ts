@@ -3,16 +3,17 @@
 import {
   decodeValue,
   type EncodedValue,
+  EXCHANGE_BYTES,
   encodeValue,
   fromJson,
   isPlainObject,
   type Key,
   ModelError,
   orderedKey,
-  PLAIN_VALUE_BYTES,
   parseKey,
   SEND_ALLOWANCE,
   SEND_BYTES,
+  SEND_KINDS,
   type Send,
   type SendError,
   toJson,
@@ -152,9 +153,10 @@ export function flawOf({ hasMessages, damaged }: SendsCursor, isAtCut: boolean):
 
 export function exportedSend({ id, envelope, content, context, answer }: SavedSend): ExportedSend {
   const { kind, from, isInstance, to, method, wantsAnswer, allowance, sentAt, attempts } = envelope
-  const request = kind === 'webhook' && { ...(decoded(content) as WebhookContent), method }
+  const request = kind !== 'message' && { ...(decoded(content) as WebhookContent), method }
   const options = {
-    ...(request && { ...request, attempts: envelope.maxAttempts }),
+    ...request,
+    ...(kind === 'webhook' && { attempts: envelope.maxAttempts }),
     ...(context && { context: decoded(context) })
   }
   return {
@@ -173,7 +175,7 @@ export function exportedSend({ id, envelope, content, context, answer }: SavedSe
 }
 
 function decoded(value: EncodedValue): Value {
-  return decodeValue(value, 'a part of the send', PLAIN_VALUE_BYTES)
+  return decodeValue(value, 'a part of the send', EXCHANGE_BYTES)
 }
 
 // ── import ──
@@ -222,7 +224,7 @@ function savedSend(line: ExportedSend): SavedSend {
   const args = fromJson(line.args ?? [])
   const isValid =
     isSendId(id) &&
-    (kind === 'message' || kind === 'webhook') &&
+    SEND_KINDS.includes(kind) &&
     [to, method].every((text) => typeof text === 'string') &&
     [isInstance, wantsAnswer, hasFailedBefore].every((flag) => typeof flag === 'boolean') &&
     Array.isArray(args) &&
@@ -231,7 +233,7 @@ function savedSend(line: ExportedSend): SavedSend {
     isWhole(attempts, 2 ** 32)
   if (!isValid) throw invalid(NOT_AS_EXPORTED)
   const action = {
-    type: kind === 'message' ? 'send' : 'webhook',
+    type: kind === 'message' ? 'send' : kind,
     to,
     method,
     args,
@@ -245,7 +247,7 @@ function savedSend(line: ExportedSend): SavedSend {
     bytes: content.length + (context?.length ?? 0)
   }
   const saved = { id: hasFailedBefore ? heardId(id) : id, envelope, content, context }
-  return { ...saved, answer: answer === undefined ? undefined : savedAnswer(answer) }
+  return { ...saved, answer: answer === undefined ? undefined : savedAnswer(answer, kind) }
 }
 
 function deadLetter({ failure, ...line }: ExportedSend): DeadLetter {
@@ -257,7 +259,7 @@ function deadLetter({ failure, ...line }: ExportedSend): DeadLetter {
   return { ...send, envelope: { ...send.envelope, error: sendError(code, message) }, failedAt: Number(at) }
 }
 
-function savedAnswer(answer: NonNullable<ExportedSend['answer']>): SavedSend['answer'] {
+function savedAnswer(answer: NonNullable<ExportedSend['answer']>, kind: Send['kind']): SavedSend['answer'] {
   if (!isPlainObject(answer as unknown)) throw invalid(NOT_AS_EXPORTED)
   const { status, value, error } = answer
   const isError =
@@ -266,7 +268,10 @@ function savedAnswer(answer: NonNullable<ExportedSend['answer']>): SavedSend['an
   return {
     status: status ?? undefined,
     // The body of a response is limited before it is encoded.
-    value: value === undefined ? undefined : encodeValue(fromJson(value), 'the answer', 2 * SEND_BYTES),
+    value:
+      value === undefined
+        ? undefined
+        : encodeValue(fromJson(value), 'the answer', kind === 'request' ? EXCHANGE_BYTES : 2 * SEND_BYTES),
     error: error && sendError(error.code, error.message)
   }
 }

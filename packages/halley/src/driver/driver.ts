@@ -351,6 +351,12 @@ export class Driver {
         return this.#feedWhenDone(writeOrder(storage, effect))
       case 'order.post':
         return this.#feedWhenDone(postWebhook(this.#init.poster, effect, this.now))
+      case 'order.request':
+        return this.#init.poster?.request(effect.id, effect.request, this.now(), (event) =>
+          this.feed({ type: 'order.response', id: effect.id, event })
+        )
+      case 'order.disconnect':
+        return this.#init.poster?.disconnect(effect.id)
       case 'order.findClass':
         return this.#feedWhenDone(findClass(this.#init.classes?.(), effect))
       case 'order.undelivered':

@@ -55,6 +55,7 @@ export interface CreateNodeOptions extends DeclaredOptions {
       | 'isPrivate'
       | 'destinations'
       | 'destinationTimeouts'
+      | 'destinationUrls'
     >
   >
 }

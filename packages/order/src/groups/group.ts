@@ -194,6 +194,7 @@ export class Group {
     const reconfiguration = new Reconfiguration({
       ...this.#init,
       leader,
+      hasRequests: (): boolean => service.hasRequests,
       send: (to, message) => this.#send(to, message)
     })
     const tryRetire = (): boolean => reconfiguration.retire()

@@ -8,7 +8,7 @@
 // over until it does. Once the members are right, the first of them gets the leadership.
 //
 // No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced.
-import type { Millis, NodeId } from '@halley/model'
+import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
 import type { GroupMessageBody, MemberState } from '../group-messages.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import { hasFullDisk, type Leader } from '../raft/leader.ts'
@@ -27,6 +27,8 @@ export interface Placement extends Topology {
   lacksIndexes?(node: NodeId): boolean
   /** The same for rooms. */
   lacksRooms?(node: NodeId): boolean
+  /** The same for the requests of workflows. */
+  lacksRequests?(node: NodeId): boolean
   /** Whether no node is known to run a version without sessions (objects/sessions.ts). */
   hasSessions?(): boolean
   /** Whether the node is known to read the messages of creation.ts, or known not to. Both are false for a node that has not been met. */
@@ -48,6 +50,8 @@ export interface ReconfigurationInit {
   readonly options: OrderOptions
   readonly counts: OrderCounts
   readonly now: () => Millis
+  /** Whether requests of workflows are in flight, which another leader would repeat, or whose streams it would break off. */
+  readonly hasRequests: () => boolean
   readonly send: (to: NodeId, message: GroupMessageBody) => void
 }
 
@@ -310,7 +314,8 @@ export class Reconfiguration {
     if (!this.#trustsAssignment) return
     const isMoved = first !== own && this.stateOf(first) === 'current' && !this.#isFull(first)
     this.#isContent = !isMoved && this.#newcomers.size === 0
-    if (isMoved && now() - this.#calmSince < STABLE_MS) return
+    const waitMs = isMoved && this.#init.hasRequests() ? REQUEST_TIMEOUT_MS : STABLE_MS
+    if (isMoved && now() - this.#calmSince < waitMs) return
     this.#calmSince = now()
     if (isMoved) leader.handOver(first)
   }

@@ -93,7 +93,7 @@ export interface ServiceInit
   readonly journal: Journal
   readonly counts: OrderCounts
   readonly indexing: IndexParts
-  readonly placement: Pick<Placement, 'lacksCuts' | 'lacksDeadLetters'>
+  readonly placement: Pick<Placement, 'lacksCuts' | 'lacksDeadLetters' | 'lacksRequests'>
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** The state is damaged. Returns whether another member will take over. */
@@ -197,6 +197,8 @@ export class Service {
       ...init,
       store: this.#store,
       isOver: () => this.#isOver,
+      lacksRequests: () =>
+        allVoters(init.leader.members).some((one) => init.placement.lacksRequests?.(nodeOf(one))),
       isPaused: () => this.#cuts.isPaused,
       begin: (outboxEvent) => {
         const run = {
@@ -237,6 +239,10 @@ export class Service {
 
   get backlog(): Backlog | undefined {
     return this.#outbox.pending.backlog
+  }
+
+  get hasRequests(): boolean {
+    return this.#outbox.pending.entries.values().some(({ attempt }) => attempt !== undefined)
   }
 
   get deadLetters(): Readonly<Record<DeadKind, number>> {
@@ -310,6 +316,7 @@ export class Service {
   close(): void {
     this.#isOver = true
     this.indexes.close()
+    this.#outbox.close()
     for (const requester of this.#askers) this.#redirect(requester)
   }
 
@@ -469,6 +476,7 @@ export class Service {
     if (sending === undefined) return this.#commit(run, request, commit)
     const bornBefore = base.siblings[0]?.born ?? ''
     const failure =
+      this.#outbox.formFailure(sending.sends) ??
       this.#outbox.pending.roomFailure(key, bornBefore, sending, run.outboxEvent !== undefined) ??
       this.#diskFailure([], false)
     // A tick has no client who would see this.

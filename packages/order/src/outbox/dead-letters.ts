@@ -35,7 +35,8 @@ export const NO_DEAD_LETTERS: Failure = {
     'a member of a group runs a version of Halley below protocol level 25, which keeps no failed sends. Update all nodes'
 }
 
-export type DeadKind = Envelope['kind'] | 'answer'
+/** A request that fails is not kept: its workflow has got the error. */
+export type DeadKind = Exclude<Envelope['kind'], 'request'> | 'answer'
 
 interface Indexed {
   readonly serial: Serial
@@ -148,7 +149,7 @@ export class DeadLetters {
   }
 
   #enter(serial: Serial, { id, envelope, failedAt }: ReturnType<typeof DEAD_HEAD.decode>): Indexed {
-    const kind = envelope.isAnswered ? 'answer' : envelope.kind
+    const kind = envelope.isAnswered || envelope.kind === 'request' ? 'answer' : envelope.kind
     const queue = kind === 'webhook' ? `to ${envelope.to}` : kind
     const bytes = envelope.bytes + HEAD_BYTES
     const letter = { serial, id: plainId(id), from: envelope.from, kind, queue, failedAt, bytes } as const

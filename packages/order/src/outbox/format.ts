@@ -11,6 +11,7 @@
 //   j group           the floor (low-water mark) of that group: it has recorded the answers to all its messages below this serial number
 import {
   type EncodedValue,
+  EXCHANGE_BYTES,
   type Key,
   METHOD_CHARACTERS,
   type Millis,
@@ -84,7 +85,7 @@ export interface Letter extends Pick<Envelope, 'from' | 'isInstance' | 'method' 
 export interface Answer {
   /** The HTTP status of a webhook's response. */
   readonly status?: number | undefined
-  /** What the method returned, or the body of the response. */
+  /** What the method returned, the body of a webhook's response, or the head and the body of a request's. */
   readonly value?: EncodedValue | undefined
   readonly error?: SendError | undefined
   /** The receiver has sent something itself, and so has used the allowance of the message. */
@@ -185,9 +186,6 @@ export const SHOWN = 20
 /** The most messages in one delivery. */
 export const LETTERS = 32
 
-/** An encoded content has a path and a content type besides its body. */
-const CONTENT_BYTES = 2 * SEND_BYTES
-
 const CODE_CHARACTERS = 64
 const ERROR_CHARACTERS = 500
 
@@ -232,7 +230,7 @@ function writeBytes(to: Writer, bytes: Uint8Array): void {
 }
 
 function readBytes(from: Reader): Uint8Array {
-  return from.bytes('the content', CONTENT_BYTES)
+  return from.bytes('the content', EXCHANGE_BYTES)
 }
 
 export function writeLetter(to: Writer, { serial, from, isInstance, method, allowance, args }: Letter): void {
@@ -251,7 +249,7 @@ export function readLetter(from: Reader): Letter {
     isInstance: readBoolean(from, 'instance'),
     method: readMethod(from),
     allowance: from.varint('the allowance', 0, SEND_ALLOWANCE),
-    args: readBytes(from)
+    args: from.bytes('the content', 2 * SEND_BYTES)
   }
 }
 
@@ -290,7 +288,7 @@ export const ENVELOPE = format<Envelope>(
     isAnswered: readBoolean(from, 'answered'),
     allowance: from.varint('the allowance', 0, SEND_ALLOWANCE),
     sentAt: from.varint('sentAt'),
-    bytes: from.varint('the bytes', 0, 2 * CONTENT_BYTES),
+    bytes: from.varint('the bytes', 0, 2 * EXCHANGE_BYTES),
     maxAttempts: from.varint('the most attempts'),
     attempts: from.varint('the attempts', 0, 2 ** 40),
     error: readOptional(from, readError)

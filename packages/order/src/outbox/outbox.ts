@@ -10,6 +10,10 @@
 // A send or an onAnswer that fails for good is kept as a dead letter, which an operator can resend. Its sender is told of a failure only
 // once.
 //
+// The request of a workflow goes the way of a webhook, but is repeated only if no response came. The parts of a streamed response go to
+// onAnswer from memory. The entry of the first part records BROKEN_OFF as the answer, and the last part replaces that. So a later leader,
+// or an import, neither repeats the request nor leaves its reader waiting.
+//
 // The messages of this group for one receiver form a lane, which is a FIFO queue (lanes.ts). They are delivered in the order of the log,
 // a batch at a time, and a batch always begins with the oldest message that has no committed answer. inbox.ts depends on that.
 import {
@@ -17,6 +21,7 @@ import {
   classOfSender,
   Deadlines,
   decodeValue,
+  EXCHANGE_BYTES,
   encodeValue,
   type Failure,
   type Key,
@@ -26,7 +31,13 @@ import {
   mayUse,
   orderedKey,
   PLAIN_VALUE_BYTES,
+  REQUEST_TIMEOUT_MS,
+  type ResponsePart,
+  requestContentOf,
+  route,
+  SEND_ALLOWANCE,
   SEND_BYTES,
+  type Send,
   type SendError,
   type Sending,
   type WebhookContent
@@ -36,6 +47,7 @@ import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import type { OutboxQuery } from '../group-messages.ts'
 import { groupOf } from '../groups/group-of.ts'
 import { DeadLetters, KEPT_AT_ONCE } from './dead-letters.ts'
+import { Exchange } from './exchange.ts'
 import {
   type Answer,
   type DeadLetter,
@@ -55,7 +67,7 @@ import {
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isPassing, type OutboxParts, type WebhookResult } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
-import { BACKOFF, backoffMs, judge, meaningOf } from './retries.ts'
+import { attemptsAt, BACKOFF, backoffMs, judge, meaningOf } from './retries.ts'
 
 type Done = Parameters<Serve<Entry>>[1]
 
@@ -64,6 +76,9 @@ const SLOTS = 16
 
 /** How many webhooks a group has in flight to one destination for prompt senders, and as many for slow ones. One sender gets at most half. */
 const WEBHOOK_SLOTS = 32
+
+/** How many requests of workflows a group has in flight to one origin. They may take minutes. One run gets at most half. */
+const REQUEST_SLOTS = 256
 
 /**
  * A request that takes longer than this makes its sender a slow one for that destination, until another takes less. So senders whose
@@ -128,18 +143,35 @@ export class Outbox {
 
   /** Stores the sends of an event. `committed` has to be called when its entry, which gets this index, is committed. */
   add(key: Key, born: string, sending: Sending, index: number): { changes: Change[]; committed(): void } {
-    const { entries, changes } = this.pending.add(key, born, sending, index)
+    const aborted = sending.sends.flatMap((send) => (send.isAbort ? this.#abort(key, born, send) : []))
+    const sends = sending.sends.filter(({ isAbort }) => !isAbort)
+    const { entries, changes } = this.pending.add(key, born, { ...sending, sends }, index)
     const committed = (): void => {
       for (const entry of entries) this.#enqueue(entry)
       this.#parts.touched()
     }
-    return { changes, committed }
+    return { changes: [...aborted, ...changes], committed }
+  }
+
+  /** Why the group cannot store these sends, if so. */
+  formFailure(sends: readonly Pick<Send, 'kind'>[]): Failure | undefined {
+    return sends.some(({ kind }) => kind === 'request') && this.#parts.lacksRequests()
+      ? NO_REQUESTS
+      : undefined
+  }
+
+  /** The term is over. The next leader repeats the requests that have no response yet. */
+  close(): void {
+    for (const { attempt } of this.pending.entries) attempt?.close()
   }
 
   /** Takes over sends from an export, except those that wait here already. @throws Damaged */
   restore(sends: readonly SavedSend[], index: () => number): Failure | undefined {
     const { store } = this.#parts
-    if (this.pending.isOverfull) return OVERFULL
+    const failure = this.pending.isOverfull
+      ? OVERFULL
+      : this.formFailure(sends.map(({ envelope }) => envelope))
+    if (failure !== undefined) return failure
     // Loading may append an entry.
     const borns = sends.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
     const known = this.pending.idsFrom(sends)
@@ -238,7 +270,7 @@ export class Outbox {
       const { kind, isAnswered, attempts } = entry.envelope
       if (id !== undefined && pending.idOf(entry) !== id) return false
       if (isAnswered) return attempts > 0 && pending.answerOf(entry).error?.code !== 'SEND_CANCELLED'
-      return kind === 'webhook' || withMessages
+      return kind !== 'message' || withMessages
     })
   }
 
@@ -272,7 +304,14 @@ export class Outbox {
   #enqueue(entry: Entry): void {
     const { kind, to, from, isAnswered } = entry.envelope
     if (entry.isRemoved) return
-    if (isAnswered) this.#pool('answers', this.#runAnswer).add(from, entry)
+    if (isAnswered || entry.part !== undefined) this.#pool('answers', this.#runAnswer).add(from, entry)
+    else if (kind === 'request') {
+      // Code chooses the origins, so those of no destination share a pool.
+      const urls = [...(this.#parts.options.destinationUrls?.values() ?? [])]
+      const origin = urls.some((url) => url.startsWith(`${to}/`)) ? to : ''
+      const pool = this.#pool(`requests ${origin}`, this.#request, REQUEST_SLOTS)
+      pool.add(entry.serial, entry, senderOf(entry.envelope))
+    }
     // Each webhook has a lane of its own, so one that keeps failing holds up no other.
     else if (kind === 'webhook') {
       const isSlow = this.#slow.get(paceOf(entry)) === true
@@ -394,6 +433,58 @@ export class Outbox {
     })
   }
 
+  // ── requests ──
+
+  readonly #request: Serve<Entry> = (lane, free) => {
+    const { transport, options, counts, touched } = this.#parts
+    const entry = first(lane)
+    lane.delete(entry)
+    const { from, isInstance, to, method, attempts } = entry.envelope
+    const content = this.#read(() => requestContentOf(decoded(this.pending.contentOf(entry).content)))
+    if (content === undefined) return this.#settle(lane, [[entry, LOST]], free)
+    const sender = classOfSender(from, isInstance)
+    const found = sender && route(content.url, options.destinationUrls, options.destinations, sender)
+    if (!found) return this.#settle(lane, [[entry, noDestination(to, sender)]], free)
+    counts.add('fetchAttempts')
+    const close = (): void => {
+      exchange.close()
+      entry.attempt = entry.part = undefined
+      free(0)
+    }
+    const end = (answer: Answer): void => {
+      close()
+      this.#settle(lane, [[entry, answer]], () => undefined)
+    }
+    const exchange = new Exchange({
+      request: { ...content, ...found, id: content.key ?? this.pending.idOf(entry), from, method },
+      timeoutMs: options.destinationTimeouts?.get(found.destination) ?? REQUEST_TIMEOUT_MS,
+      transport,
+      later: this.#later,
+      touched,
+      deliver: (part) => {
+        const { more, error, ...value } = part
+        if (!more) return end({ value: encodeValue(value, 'the response', EXCHANGE_BYTES), error })
+        entry.part = part
+        this.#enqueue(entry)
+      },
+      unanswered: (error) => {
+        if (attempts + 1 >= attemptsAt(error)) return end({ error })
+        close()
+        this.#later(this.#failed(entry, error, 'long'), () => this.#enqueue(entry))
+      }
+    })
+    entry.attempt = { close, resume: () => exchange.resume() }
+  }
+
+  #abort(key: Key, born: string, { context }: Send): Change[] {
+    const isMeant = (entry: Entry): boolean => {
+      if (entry.envelope.kind !== 'request') return false
+      const own = context && this.#read(() => this.pending.contentOf(entry))?.context
+      return context === undefined || (own !== undefined && Buffer.compare(own, context) === 0)
+    }
+    return [...this.pending.sentBy(key, born)].filter(isMeant).flatMap((entry) => this.pending.remove(entry))
+  }
+
   // ── answers ──
 
   /** Records the answers to the first sends of a lane. The lane continues when they are committed. */
@@ -404,12 +495,22 @@ export class Outbox {
       if (entry.isRemoved) return []
       const { wantsAnswer, allowance } = entry.envelope
       const { error } = meaningOf(answer)
-      const failure = error === undefined ? [] : [...this.#giveUp(entry, error), ...this.#keep(entry, error)]
+      // A workflow handles the failure of its request, so no operator has to.
+      const isKept = error !== undefined && entry.envelope.kind !== 'request'
+      const failure = [
+        ...(error ? this.#giveUp(entry, error) : []),
+        ...(isKept ? this.#keep(entry, error) : [])
+      ]
       const isNews = wantsAnswer && (error === undefined || !this.pending.isResent(entry))
       const left = answer.hasSent ? allowance - lent(entry.envelope) : allowance
       return [...failure, ...(isNews ? this.pending.answer(entry, answer, left) : this.pending.remove(entry))]
     })
     store.append(changes)
+    // The event of a response follows it in the log, so it need not wait for the commit.
+    if (settled.every(([{ envelope }]) => envelope.kind === 'request')) {
+      for (const [entry] of settled) this.#enqueue(entry)
+      return done(0)
+    }
     this.#afterCommit(() => {
       for (const [entry, answer] of settled) {
         const { kind } = entry.envelope
@@ -426,7 +527,11 @@ export class Outbox {
   readonly #runAnswer: Serve<Entry> = (lane, done) => {
     const { self, store, begin } = this.#parts
     const entry = first(lane)
-    const { from, born, allowance, attempts } = entry.envelope
+    const { kind, from, born, isAnswered } = entry.envelope
+    const { part } = entry
+    const attempts = part === undefined ? entry.envelope.attempts : 0
+    // The journal of a workflow has a limit, which ends its loops.
+    const allowance = kind === 'request' ? SEND_ALLOWANCE : entry.envelope.allowance
     const key = orderedKey(from)
     const remove = (error?: SendError): Change[] => {
       lane.delete(entry)
@@ -454,9 +559,19 @@ export class Outbox {
         // A retry would have the same allowance.
         const isLast = failure?.code === 'SENDS_EXCEEDED' || attempts + 1 >= ANSWER_ATTEMPTS
         isOver = failure === undefined || isLast
-        return isOver ? remove(failure && answerError(failure)) : []
+        if (part === undefined || entry.isRemoved || (isLast && failure !== undefined))
+          return isOver ? remove(failure && answerError(failure)) : []
+        // A stream cannot wait for a deploy.
+        if (failure !== undefined && mayPass && isPassing(failure)) return []
+        if (failure !== undefined) entry.attempt?.close()
+        return isAnswered ? [] : this.pending.answer(entry, BROKEN_OFF, allowance)
       },
       ended: () => {
+        if (isOver && part !== undefined) {
+          lane.delete(entry)
+          entry.part = entry.triedSince = undefined
+          entry.attempt?.resume()
+        }
         if (isOver || entry.isRemoved) return done(0)
         if (failure === undefined || (mayPass && isPassing(failure))) return done(ANSWER_PAUSE_MS)
         // A deploy may fix the handler. The sender's later answers do not wait for that.
@@ -477,6 +592,15 @@ export class Outbox {
   #argumentOf(entry: Entry): Uint8Array {
     const { kind, to, method } = entry.envelope
     const { content, context } = this.pending.contentOf(entry)
+    if (kind === 'request') {
+      const stored = entry.part === undefined ? this.pending.answerOf(entry) : undefined
+      const part = entry.part ?? { ...(decoded(stored?.value) as ResponsePart), error: stored?.error }
+      return encodeValue(
+        { ...part, kind, to, method, context: decoded(context) },
+        'the response',
+        EXCHANGE_BYTES
+      )
+    }
     const stored = this.pending.answerOf(entry)
     const { status, value } = stored
     const [sent, own, got] = [content, context, value].map(decoded)
@@ -590,6 +714,24 @@ const LOST = {
   error: sendError('STORAGE_FAILED', 'it is damaged on the disk, and no other member of its group has a copy')
 }
 
+const BROKEN_OFF = {
+  error: sendError(
+    'FETCH_FAILED',
+    'the response broke off, because the run has moved to another node or was stopped'
+  )
+}
+
+const NO_REQUESTS: Failure = {
+  code: 'OUTBOX_UNSUPPORTED',
+  message:
+    'a member of the group runs a version of Halley below protocol level 31, which has no fetch. Update all nodes'
+}
+
+function noDestination(origin: string, sender: string | undefined): Answer {
+  const message = `no destination at ${origin} takes this URL from ${sender ?? 'objects without a class'}; the operator names destinations with --webhooks`
+  return { error: sendError('DESTINATION_UNKNOWN', message) }
+}
+
 const NO_ANSWER = sendError('TIMEOUT', "the receiver's leader gave no answer")
 
 /** Names the requests of one sender to one destination. */
@@ -603,7 +745,7 @@ function answerError({ code, message }: Failure): SendError {
 }
 
 function decoded(value: Uint8Array | undefined): unknown {
-  return value && decodeValue(value, 'a part of the answer', PLAIN_VALUE_BYTES)
+  return value && decodeValue(value, 'a part of the answer', EXCHANGE_BYTES)
 }
 
 function first(entries: ReadonlySet<Entry>): Entry {

@@ -12,6 +12,8 @@ import {
   type MissingBody,
   NOT_THE_HANDLERS_FAULT,
   type NodeId,
+  type RequestContent,
+  type ResponseHead,
   type SendError,
   type WebhookContent
 } from '@halley/model'
@@ -43,6 +45,18 @@ export type WebhookResult =
   /** Why there is no response. `isFinal`: another attempt would have the same problem. */
   | { readonly problem: string; readonly isFinal?: boolean }
 
+/** One attempt at the request of a workflow. */
+export interface HttpRequest
+  extends Pick<Webhook, 'id' | 'from' | 'destination' | 'method' | 'path'>,
+    RequestContent {}
+
+/** A head, any number of chunks and the end arrive in this order. A problem may take the place of each, and nothing follows it. */
+export type ResponseEvent =
+  | { readonly head: ResponseHead }
+  | { readonly chunk: Uint8Array }
+  | { readonly isEnd: true }
+  | Extract<WebhookResult, { readonly problem: string }>
+
 /** The version that an instance should have, or why there is none: CLASS_UNKNOWN, OUTBOX_UNSUPPORTED, or a failure that will pass. */
 export type ClassResult = ClassVersion | Failure
 
@@ -52,6 +66,8 @@ export interface OutboxTransport {
   deliver(delivery: Delivery, done: (delivered: Delivered | Failure) => void): void
   /** Makes an HTTP request. Returns a function after which `done` is not called. */
   post(webhook: Webhook, done: (result: WebhookResult) => void): () => void
+  /** The same for a workflow, except that `take` is called for each event. The function closes the connection. */
+  request(request: HttpRequest, take: (event: ResponseEvent) => void): () => void
   findClass(key: Key, done: (result: ClassResult) => void): void
   /** For the log of the sender. */
   report(key: Key, failure: Failure): void
@@ -83,6 +99,8 @@ export interface OutboxParts {
   readonly now: () => Millis
   /** Runs an object's onMessage or onAnswer. */
   readonly begin: (event: OutboxEvent) => void
+  /** Whether a member of the group cannot read the requests of workflows. */
+  readonly lacksRequests: () => boolean
   /** Whether the group must deliver nothing now (objects/consistent-snapshots.ts). */
   readonly isPaused: () => boolean
   /** Whether the leader's term is over. */

@@ -9,6 +9,7 @@ import {
   type Key,
   type Millis,
   type OutboxSummary,
+  type ResponsePart,
   type SendError,
   type Sending,
   type SendSummary,
@@ -44,7 +45,7 @@ export interface Entry {
   /** It no longer waits. Lanes drop it, and an attempt that is in flight has no effect on it. */
   isRemoved?: true
   /** When this leader first ran its onAnswer. */
-  triedSince?: Millis
+  triedSince?: Millis | undefined
   /** Ends the pause after an onAnswer that has failed. */
   retry?: (() => void) | undefined
   /** An earlier leader, or another cluster, may have made an attempt that it did not record. */
@@ -53,6 +54,10 @@ export interface Entry {
   conflicts?: number | undefined
   /** Since when its destination has answered nothing but 409 to this leader. */
   conflictSince?: Millis | undefined
+  /** The attempt at a request that is in flight. */
+  attempt?: { close(): void; resume(): void } | undefined
+  /** The part of its stream that waits for onAnswer. It is not stored. */
+  part?: ResponsePart | undefined
 }
 
 /** The sends of one sender, or of the whole group, and their total size. */
@@ -146,6 +151,7 @@ export class Pending {
 
   /** Why there is no room for the sends, if so. `born` is empty for an object that the event creates. */
   roomFailure(key: Key, born: string, { sends }: Sending, isMessageOrAnswer: boolean): Failure | undefined {
+    if (sends.every(({ isAbort }) => isAbort)) return undefined
     const bytes = sends.reduce((sum, send) => sum + bytesOf(send), 0)
     for (const [box, limit, whose] of [
       [this.#bySender.get(senderOf({ from: bareKey(key), born })), LIMITS.object, 'this object'],
@@ -181,7 +187,7 @@ export class Pending {
       const entry = { serial: serialOf(index, position), envelope }
       this.#enter(entry)
       changes.push(...this.update(entry, {}), [OUTBOX_KEYS.content + entry.serial, CONTENT.encode(send)])
-      if (kind === 'webhook')
+      if (kind !== 'message')
         changes.push([OUTBOX_KEYS.id + entry.serial, ID.encode(this.newId(entry.serial))])
       return entry
     })
@@ -237,6 +243,7 @@ export class Pending {
     if (own.entries.size === 0) this.#bySender.delete(sender)
     this.#serials.delete(entry.serial)
     entry.isRemoved = true
+    entry.attempt?.close()
     const isShown = this.#failed.some(({ serial }) => serial === entry.serial)
     return [...removal(entry.serial), ...(isShown ? [] : this.#withoutId(entry.serial))]
   }

@@ -9,6 +9,11 @@ export const BACKOFF = {
   long: { firstMs: 1_000, longestMs: 600_000 }
 }
 
+/** The attempts at a request that gets no response. The pauses add up to a minute. A time-out counts for more, because it has taken long. */
+export function attemptsAt({ code }: SendError): number {
+  return code === 'TIMEOUT' ? 2 : 7
+}
+
 /** The longest Retry-After that is honoured. */
 const RETRY_AFTER_MS = 3_600_000
 

@@ -4,11 +4,21 @@ import { type Failure, type Key, TransitMap } from '@halley/model'
 import { groupOf } from '../groups/group-of.ts'
 import type { Router } from '../origin/router.ts'
 import type { Delivered, Delivery } from './format.ts'
-import type { ClassResult, OutboxTransport, Webhook, WebhookResult } from './parts.ts'
+import type {
+  ClassResult,
+  HttpRequest,
+  OutboxTransport,
+  ResponseEvent,
+  Webhook,
+  WebhookResult
+} from './parts.ts'
 
 export type OutboxEffect =
   /** One attempt at a webhook. Answered by `order.posted`, at the latest when its time is up. */
   | { readonly type: 'order.post'; readonly id: number; readonly webhook: Webhook }
+  /** One attempt at the request of a workflow. Answered by `order.response`, any number of times, until `order.disconnect`. */
+  | { readonly type: 'order.request'; readonly id: number; readonly request: HttpRequest }
+  | { readonly type: 'order.disconnect'; readonly id: number }
   /** Which version should the instance with this key have? Answered by `order.class`. */
   | { readonly type: 'order.findClass'; readonly id: number; readonly key: Key }
   /** A send of the object has failed for good. For its log. */
@@ -16,12 +26,14 @@ export type OutboxEffect =
 
 export type OutboxInput =
   | { readonly type: 'order.posted'; readonly id: number; readonly result: WebhookResult }
+  | { readonly type: 'order.response'; readonly id: number; readonly event: ResponseEvent }
   | { readonly type: 'order.class'; readonly id: number; readonly result: ClassResult }
 
 export class NodeTransport implements OutboxTransport {
   readonly #router: Router
   readonly #emit: (effect: OutboxEffect) => void
   readonly #posts = new TransitMap<number, (result: WebhookResult) => void>()
+  readonly #requests = new TransitMap<number, (event: ResponseEvent) => void>()
   readonly #lookups = new TransitMap<number, (result: ClassResult) => void>()
   #nextId = 1
 
@@ -51,6 +63,17 @@ export class NodeTransport implements OutboxTransport {
     return () => this.#posts.delete(id)
   }
 
+  request(request: HttpRequest, take: (event: ResponseEvent) => void): () => void {
+    const id = this.#nextId++
+    this.#requests.set(id, take)
+    this.#emit({ type: 'order.request', id, request })
+    return () => {
+      if (this.#requests.get(id) === undefined) return
+      this.#requests.delete(id)
+      this.#emit({ type: 'order.disconnect', id })
+    }
+  }
+
   findClass(key: Key, done: (result: ClassResult) => void): void {
     const id = this.#nextId++
     this.#lookups.set(id, done)
@@ -63,6 +86,7 @@ export class NodeTransport implements OutboxTransport {
 
   take(input: OutboxInput): void {
     if (input.type === 'order.posted') answer(this.#posts, input)
+    else if (input.type === 'order.response') this.#requests.get(input.id)?.(input.event)
     else answer(this.#lookups, input)
   }
 }

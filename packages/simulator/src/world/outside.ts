@@ -1,11 +1,18 @@
 // Simulates the world outside the cluster for the outboxes of ordered objects: the HTTP requests of webhooks, and the lookups of classes. On
 // a real node, the driver does this (packages/halley/src/driver/adapters/outbox.ts).
 import type { Key, NodeId } from '@halley/model'
-import type { ClassResult, Webhook, WebhookResult } from '@halley/node'
+import type { ClassResult, HttpRequest, ResponseEvent, Webhook, WebhookResult } from '@halley/node'
 
 export interface Outside {
   /** Plays the destination of a webhook. One that hangs never calls `done`. */
   post(node: NodeId, webhook: Webhook, done: (result: WebhookResult) => void): void
+  /** Plays the destination of a workflow's request, until the signal ends that. Default: the connection fails. */
+  request?(
+    node: NodeId,
+    request: HttpRequest,
+    report: (event: ResponseEvent) => void,
+    signal: AbortSignal
+  ): void
   findClass(node: NodeId, key: Key, done: (result: ClassResult) => void): void
 }
 

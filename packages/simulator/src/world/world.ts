@@ -28,6 +28,7 @@ import {
   NODE_DEFAULTS,
   Node,
   type NodeOptions,
+  type ResponseEvent,
   type RingStart,
   ringStatusOf,
   type WatchCursor
@@ -139,6 +140,8 @@ export class World {
   readonly #sandbox: Sandbox
   readonly #calls = new Calls<Caller>(1)
   readonly #watchers = new Calls<Watcher>(FIRST_WATCHER)
+  /** The requests of workflows that are in flight, by node, life and id. */
+  readonly #connections = new Map<string, AbortController>()
   readonly #operators = new Calls<Operator>(1)
   readonly #neighbours: Neighbours
   /** Nodes that have joined later, and have not heard about groups from any node of the cluster yet. Real ones would lack its id. */
@@ -343,6 +346,17 @@ export class World {
         return this.outside.post(host.id, effect.webhook, (result) =>
           this.agenda.after(0, () => host.answer(life, { type: 'order.posted', id: effect.id, result }))
         )
+      case 'order.request': {
+        const connection = new AbortController()
+        this.#connections.set(`${host.id} ${life} ${effect.id}`, connection)
+        const report = (event: ResponseEvent): void =>
+          void this.agenda.after(0, () => host.answer(life, { type: 'order.response', id: effect.id, event }))
+        if (this.outside.request === undefined) return report({ problem: 'this world has no destinations' })
+        return this.outside.request(host.id, effect.request, report, connection.signal)
+      }
+      case 'order.disconnect':
+        this.#connections.get(`${host.id} ${life} ${effect.id}`)?.abort()
+        return void this.#connections.delete(`${host.id} ${life} ${effect.id}`)
       case 'order.findClass':
         return this.outside.findClass(host.id, effect.key, (result) =>
           this.agenda.after(0, () => host.answer(life, { type: 'order.class', id: effect.id, result }))

@@ -10,6 +10,7 @@ import {
   classNameOf,
   codeLimits,
   decodeValue,
+  EXCHANGE_BYTES,
   FORMS,
   isPlainObject,
   isWorkflow,
@@ -406,7 +407,11 @@ function payloadOf(payload: Uint8Array, source: string): Value {
 }
 
 function incomingOf(incoming: Uint8Array, event: Invocation['event']): Value {
-  const value = decodeValue(incoming, 'the incoming state', PLAIN_VALUE_BYTES)
+  const value = decodeValue(
+    incoming,
+    'the incoming state',
+    event === 'answer' ? EXCHANGE_BYTES : PLAIN_VALUE_BYTES
+  )
   const isMail = event === 'message' || event === 'answer'
   return isMail && isPlainObject(value) && Array.isArray(value.args)
     ? { ...value, args: unmarkUndefined(value.args, UNDEFINED) }

@@ -2,7 +2,15 @@
 // them may hold a credential.
 import { readFileSync } from 'node:fs'
 import { validateHeaderName, validateHeaderValue } from 'node:http'
-import { decodeText, durationMs, isClassName, isPlainObject, type Millis, ModelError } from '@halley/model'
+import {
+  baseOf,
+  decodeText,
+  durationMs,
+  isClassName,
+  isPlainObject,
+  type Millis,
+  ModelError
+} from '@halley/model'
 import type { NodeOptions } from '@halley/node'
 import { HalleyError } from '../../api/errors.ts'
 import { credentialsIn, type Header } from './credentials.ts'
@@ -12,9 +20,11 @@ import { Mask, SHORTEST_CREDENTIAL } from './masking.ts'
 export type Credential = string | { readonly env: string } | { readonly file: string }
 
 export interface DestinationOptions {
-  /** Webhooks go to this URL, or below it. */
+  /** Requests go to this URL, or below it. */
   readonly url: Credential
-  /** The classes that may use it. `*` stands for all ordered objects. */
+  /** The URL that workflows write in its place, if `url` is a secret, a proxy or a mock. Default: `url`, without its query. */
+  readonly alias?: string
+  /** The classes and workflows that may use it. `*` stands for all ordered objects. */
   readonly classes: readonly string[]
   /** Signs the requests as Standard Webhooks does: `whsec_` and 24 to 64 bytes in base64. More than one is for replacing a secret. */
   readonly secret?: Credential | readonly Credential[]
@@ -22,7 +32,7 @@ export interface DestinationOptions {
   readonly headers?: Readonly<Record<string, Credential>>
   /** Whether the name in `url` may resolve to a private address. Default: only `localhost` may. */
   readonly private?: boolean
-  /** How long an attempt may take: milliseconds, or text such as `90s`. At most ten minutes. Default: `webhookTimeoutMs`, 15 s. */
+  /** How long an attempt may take: milliseconds, or text such as `90s`. At most ten minutes. Default: 15 s (`webhookTimeoutMs`), and ten minutes for `fetch`. */
   readonly timeout?: number | string
   /** Puts the Idempotency-Key in quotes, as the IETF's draft prescribes. Default: false, as most services expect. */
   readonly quoteKey?: boolean
@@ -34,6 +44,8 @@ export interface DestinationOptions {
 
 export interface Destination {
   readonly url: URL
+  /** `fetch` reaches it below this URL. */
+  readonly base: string
   readonly classes: readonly string[]
   /** The decoded secrets. Each request is signed with all of them. */
   readonly keys: readonly Buffer[]
@@ -46,7 +58,18 @@ export interface Destination {
 
 export type Destinations = ReadonlyMap<string, Destination>
 
-const FIELDS = ['url', 'classes', 'secret', 'headers', 'private', 'timeout', 'quoteKey', 'mask', 'reveal']
+const FIELDS = [
+  'url',
+  'alias',
+  'classes',
+  'secret',
+  'headers',
+  'private',
+  'timeout',
+  'quoteKey',
+  'mask',
+  'reveal'
+]
 
 const LONGEST_TIMEOUT_MS = 600_000
 
@@ -74,10 +97,13 @@ export function destinationsOf(given: unknown = {}): Destinations {
 }
 
 /** All that the cores learn about destinations. */
-export function settingsOf(all: Destinations): Pick<NodeOptions, 'destinations' | 'destinationTimeouts'> {
+export function settingsOf(
+  all: Destinations
+): Pick<NodeOptions, 'destinations' | 'destinationTimeouts' | 'destinationUrls'> {
   return {
     destinations: Object.fromEntries([...all].map(([name, { classes }]) => [name, classes])),
-    destinationTimeouts: new Map([...all].map(([name, { timeoutMs }]) => [name, timeoutMs]))
+    destinationTimeouts: new Map([...all].map(([name, { timeoutMs }]) => [name, timeoutMs])),
+    destinationUrls: new Map([...all].map(([name, { base }]) => [name, base]))
   }
 }
 
@@ -93,6 +119,9 @@ function destinationOf(options: unknown): Destination {
     throw invalid('"url" has to begin with https:// or http://')
   if (url.username + url.password !== '')
     throw invalid('"url" has a user or a password; give an Authorization in "headers"')
+  const alias = options.alias === undefined ? url : URL.parse(String(options.alias))
+  if (alias === null || !/^https?:$/.test(alias.protocol))
+    throw invalid('"alias" has to begin with https:// or http://')
   if (
     !Array.isArray(classes) ||
     classes.length === 0 ||
@@ -110,6 +139,7 @@ function destinationOf(options: unknown): Destination {
   const found = credentialsIn(url, sent).filter((one) => !revealed.some((text) => text.includes(one)))
   return {
     url,
+    base: baseOf(alias),
     classes,
     keys: secrets.map(signingKeyOf),
     headers: Object.fromEntries(sent.map(({ name, value }) => [name.toLowerCase(), value])),

@@ -16,6 +16,13 @@ const STEPS = 3
 const ESCAPE =
   /%[0-9a-f]{2}|\\x[0-9a-f]{2}|\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}|\\u[0-9a-f]{4}|\\[\\/"'nrt]|&#x[0-9a-f]{1,5};|&#\d{1,6};|&(?:amp|lt|gt|quot|apos|sol|plus|equals);/gi
 
+/** The start of an escape, at the end of a text. */
+const OPEN_ESCAPE =
+  /(?:%[0-9a-f]?|\\x[0-9a-f]?|\\ud[89ab][0-9a-f]{2}(?:\\(?:u[0-9a-f]{0,3})?)?|\\(?:u[0-9a-f]{0,3})?|&#?[a-z0-9]{0,6})$/i
+
+/** A stream that stays in what may be one credential for this long is given up. */
+const HELD_BYTES = 64 * 1024
+
 const ENTITIES = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", sol: '/', plus: '+', equals: '=' }
 
 interface Decoded {
@@ -39,17 +46,56 @@ export class Mask {
     this.#forms = [...new Set(forms.map(withPluses))]
   }
 
+  get isEmpty(): boolean {
+    return this.#forms.length === 0
+  }
+
   apply(body: Buffer): Buffer {
-    if (this.#forms.length === 0) return body
-    const original = body.toString('latin1')
-    const isMasked = new Uint8Array(body.length)
-    for (const { text, origins } of decodings(original)) {
+    return this.isEmpty ? body : hidden(body, this.#marks(decodings(body.toString('latin1'))))
+  }
+
+  /** Splits the start of a body into what no further bytes can change, which is masked, and the rest. */
+  applyToStart(start: Buffer): { readonly masked: Buffer; readonly rest: Buffer } {
+    const original = start.toString('latin1')
+    const steps = decodings(original)
+    const isMasked = this.#marks(steps)
+    let end = Math.min(
+      ...decodings(original, true).map((step) => step.origins[this.#openAt(step.text)] as number)
+    )
+    // The rest begins neither in an escape nor in a credential.
+    const { origins } = steps.at(-1) as Decoded
+    for (let at = origins.length - 1; at >= 0; at--) {
+      const origin = origins[at] as number
+      if (origin > end || (isMasked[origin] && isMasked[origin - 1])) continue
+      end = origin
+      break
+    }
+    return { masked: hidden(start.subarray(0, end), isMasked), rest: start.subarray(end) }
+  }
+
+  /** A 1 for each byte of the body that belongs to a credential. */
+  #marks(steps: readonly Decoded[]): Uint8Array {
+    const isMasked = new Uint8Array(steps[0]?.text.length ?? 0)
+    for (const { text, origins } of steps) {
       for (const [at, end] of [...this.#find(text), ...this.#findWrapped(text)])
         isMasked.fill(1, origins[at], origins[end])
     }
-    if (!isMasked.includes(1)) return body
-    const kept = Array.from(original, (byte, at) => (isMasked[at] ? (isMasked[at - 1] ? '' : '***') : byte))
-    return Buffer.from(kept.join(''), 'latin1')
+    return isMasked
+  }
+
+  /** Where a credential may begin that the text does not get past, with or without line breaks. Otherwise the length of the text. */
+  #openAt(text: string): number {
+    const { joined, positions } = unwrapped(text)
+    const searched = withPluses(joined)
+    let earliest = searched.length
+    for (const form of this.#forms) {
+      const first = form.charAt(0)
+      let at = searched.indexOf(first, searched.length - form.length)
+      while (at >= 0 && at < earliest && !form.startsWith(searched.slice(at)))
+        at = searched.indexOf(first, at + 1)
+      if (at >= 0) earliest = Math.min(earliest, at)
+    }
+    return positions[earliest] ?? text.length
   }
 
   *#find(text: string): Generator<Range> {
@@ -65,15 +111,51 @@ export class Mask {
   /** MIME, PEM and hex dumps break their lines anywhere. */
   *#findWrapped(text: string): Generator<Range> {
     if (!text.includes('\n')) return
-    const positions: number[] = []
-    let joined = ''
-    for (const { 1: line = '', index } of text.matchAll(/([^\r\n]*)(?:[\r\n]+[ \t]*|$)/g)) {
-      for (let at = 0; at < line.length; at++) positions.push(index + at)
-      joined += line
-    }
+    const { joined, positions } = unwrapped(text)
     for (const [at, end] of this.#find(joined))
       if (end - at >= UNMISTAKABLE) yield [positions[at] as number, (positions[end - 1] as number) + 1]
   }
+}
+
+/** Masks a body that arrives in chunks. It holds back only what may be the start of a credential, so a stream is not delayed. */
+export class StreamMask {
+  readonly #mask: Mask
+  #held: Buffer = Buffer.alloc(0)
+
+  constructor(mask: Mask) {
+    this.#mask = mask
+  }
+
+  /** @throws RangeError if too much would be held back */
+  push(chunk: Buffer): Buffer {
+    if (this.#mask.isEmpty) return chunk
+    const { masked, rest } = this.#mask.applyToStart(Buffer.concat([this.#held, chunk]))
+    if (rest.length > HELD_BYTES) throw new RangeError('the body cannot be masked')
+    this.#held = rest
+    return masked
+  }
+
+  end(): Buffer {
+    return this.#mask.apply(this.#held)
+  }
+}
+
+function hidden(body: Buffer, isMasked: Uint8Array): Buffer {
+  if (!isMasked.includes(1)) return body
+  const original = body.toString('latin1')
+  const kept = Array.from(original, (byte, at) => (isMasked[at] ? (isMasked[at - 1] ? '' : '***') : byte))
+  return Buffer.from(kept.join(''), 'latin1')
+}
+
+/** The text without its line breaks, and where each character that is left came from. */
+function unwrapped(text: string): { joined: string; positions: number[] } {
+  const positions: number[] = []
+  let joined = ''
+  for (const { 1: line = '', index } of text.matchAll(/([^\r\n]*)(?:[\r\n]+[ \t]*|$)/g)) {
+    for (let at = 0; at < line.length; at++) positions.push(index + at)
+    joined += line
+  }
+  return { joined, positions }
 }
 
 /** The credential as it is, and as the usual libraries escape it for JSON, a URL or HTML. */
@@ -114,11 +196,18 @@ function formsOf(credential: string): string[] {
     .filter(({ length }) => length >= SHORTEST_CREDENTIAL)
 }
 
-/** The text, and what each step of unescaping makes of it. */
-function decodings(text: string): Decoded[] {
-  const all = [{ text, origins: Array.from({ length: text.length + 1 }, (_, at) => at) }]
-  for (let [last] = all; last !== undefined && all.length <= STEPS && last.text.search(ESCAPE) >= 0; ) {
-    last = unescaped(last)
+/** The text, and what each step of unescaping makes of it. @param isStart more may follow, so an unfinished escape is left out */
+function decodings(text: string, isStart = false): Decoded[] {
+  const trimmed = (step: Decoded): Decoded => {
+    const open = isStart ? OPEN_ESCAPE.exec(step.text.slice(-12))?.[0] : undefined
+    return open === undefined ? step : { text: step.text.slice(0, -open.length), origins: step.origins }
+  }
+  const all = [trimmed({ text, origins: Array.from({ length: text.length + 1 }, (_, at) => at) })]
+  for (
+    let [last] = all;
+    last !== undefined && all.length <= STEPS && (isStart || last.text.search(ESCAPE) >= 0);
+  ) {
+    last = trimmed(unescaped(last))
     all.push(last)
   }
   return all

@@ -2,10 +2,8 @@
 //
 // Objects and operators read the result. So it never names the destination's address, and a credential that the response repeats is masked.
 import { isUtf8 } from 'node:buffer'
-import { createHmac } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
-import http, { type ClientRequest, type IncomingMessage } from 'node:http'
-import https from 'node:https'
+import type { ClientRequest, IncomingMessage } from 'node:http'
 import { wallMs } from '@halley/clock'
 import {
   checkAnswer,
@@ -16,13 +14,11 @@ import {
   SEND_BYTES,
   urlOf
 } from '@halley/model'
-import type { Webhook, WebhookResult } from '@halley/node'
-import { OWN_VERSION } from '../../health/versions.ts'
-import { checkedLookup, PrivateAddress, type Resolve } from './addresses.ts'
+import type { HttpRequest, ResponseEvent, Webhook, WebhookResult } from '@halley/node'
+import type { Resolve } from './addresses.ts'
 import type { Destination, Destinations } from './destinations.ts'
-
-/** An idle connection is closed before most servers close it, so that few requests meet a connection that is closing. */
-const IDLE_MS = 2_000
+import { exchange } from './requests.ts'
+import { headersOf, problemOf, send, type Target, targetOf } from './sending.ts'
 
 /** What Chromium accepts. Node.js stops at 16 KiB, which cookies and traces can exceed. */
 const HEADER_BYTES = 256 * 1_024
@@ -31,25 +27,16 @@ const HEADER_BYTES = 256 * 1_024
 const START_BYTES = 16_384
 
 export class Poster {
-  readonly #targets: ReadonlyMap<string, Destination & { readonly agent: http.Agent }>
+  readonly #targets: ReadonlyMap<string, Target>
+  readonly #open = new Map<number, AbortController>()
 
   constructor(destinations: Destinations, resolve: Resolve = (host) => lookup(host, { all: true })) {
-    this.#targets = new Map(
-      [...destinations].map(([name, destination]) => {
-        const { Agent } = destination.url.protocol === 'https:' ? https : http
-        const options = {
-          keepAlive: true,
-          timeout: IDLE_MS,
-          lookup: checkedLookup(resolve, destination.allowsPrivate)
-        }
-        return [name, { ...destination, agent: new Agent(options) }]
-      })
-    )
+    this.#targets = new Map([...destinations].map(([name, one]) => [name, targetOf(one, resolve)]))
   }
 
   /** Never rejects. @param now the time that most nodes agree on. Receivers refuse a timestamp that is far off. */
   async post(webhook: Webhook, now = wallMs): Promise<WebhookResult> {
-    const { destination, method, path, body, timeoutMs } = webhook
+    const { destination, method, path, body, contentType, timeoutMs } = webhook
     const target = this.#targets.get(destination)
     if (target === undefined) return { problem: `there is no destination ${destination}` }
     const url = urlOf(target.url, path)
@@ -57,17 +44,11 @@ export class Poster {
     const signal = AbortSignal.timeout(timeoutMs)
     let start = () => ''
     try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        const { request } = url.protocol === 'https:' ? https : http
-        const options = { method, headers: headersOf(webhook, target, now()), agent: target.agent, signal }
-        const sent = request(url, { ...options, maxHeaderSize: HEADER_BYTES }, resolve)
-        start = recordStart(sent)
-        sent
-          .on('error', reject)
-          // A response that switches protocols ends the request without an error.
-          .on('close', () => reject(new Error('closed')))
-          .end(body)
-      })
+      const own = body === undefined ? {} : { 'content-type': String(contentType) }
+      const options = { method, headers: headersOf(webhook, target, now(), own), maxHeaderSize: HEADER_BYTES }
+      const { sent, response: arriving } = send(url, target, { ...options, signal }, body)
+      start = recordStart(sent)
+      const response = await arriving
       const received = await bodyOf(response)
       // A body without a length ends with its connection, also if the time-out has closed that.
       return resultOf(response, signal.aborted ? 'cut-off' : received, target, now())
@@ -77,38 +58,31 @@ export class Poster {
         ? successIn(start())
         : undefined
       if (status !== undefined) return { status, missingBody: 'cut-off' }
-      return {
-        problem: signal.aborted ? `the destination gave no answer within ${timeoutMs} ms` : problemOf(error)
-      }
+      return signal.aborted
+        ? { problem: `the destination gave no answer within ${timeoutMs} ms` }
+        : problemOf(error)
     }
   }
 
-  close(): void {
-    for (const { agent } of this.#targets.values()) agent.destroy()
+  /** Makes the request of a workflow, until it ends or `disconnect` is called with its id. */
+  request(id: number, request: HttpRequest, now: number, report: (event: ResponseEvent) => void): void {
+    const controller = new AbortController()
+    this.#open.set(id, controller)
+    const target = this.#targets.get(request.destination) as Target
+    const whileOpen = (event: ResponseEvent): void => void (this.#open.has(id) && report(event))
+    void exchange(request, target, { now, signal: controller.signal }, whileOpen).then(() =>
+      this.#open.delete(id)
+    )
   }
-}
 
-function headersOf(
-  { id, body, contentType }: Webhook,
-  { headers, keys, quotesKey }: Destination,
-  now: number
-): Record<string, string> {
-  const timestamp = String(Math.floor(now / 1_000))
-  const signatures = keys.map((key) => {
-    const hmac = createHmac('sha256', key).update(`${id}.${timestamp}.`)
-    return `v1,${hmac.update(body ?? '').digest('base64')}`
-  })
-  return {
-    'user-agent': `halley/${OWN_VERSION.version}`,
-    ...headers,
-    'accept-encoding': 'identity',
-    ...(body === undefined
-      ? {}
-      : { 'content-type': String(contentType), 'content-length': String(body.length) }),
-    'idempotency-key': quotesKey ? `"${id}"` : id,
-    'webhook-id': id,
-    'webhook-timestamp': timestamp,
-    ...(signatures.length === 0 ? {} : { 'webhook-signature': signatures.join(' ') })
+  disconnect(id: number): void {
+    this.#open.get(id)?.abort()
+    this.#open.delete(id)
+  }
+
+  close(): void {
+    this.#open.clear()
+    for (const { agent } of this.#targets.values()) agent.destroy()
   }
 }
 
@@ -180,10 +154,4 @@ function encodedBody(bytes: Buffer, contentType: string): Uint8Array {
     if (!(error instanceof ModelError)) throw error
     return encodeValue(text)
   }
-}
-
-function problemOf(error: unknown): string {
-  if (error instanceof PrivateAddress)
-    return 'the name of the destination resolves only to private addresses; if that is intended, the operator gives it "private": true'
-  return `the connection to the destination failed (${(error as NodeJS.ErrnoException).code ?? 'closed'})`
 }

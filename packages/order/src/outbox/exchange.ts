@@ -1,0 +1,142 @@
+// One attempt at the request of a workflow's `fetch`. The driver reports what arrives, and this file makes parts of it for the sender, and
+// enforces the limits of size and time. Each part becomes an event and an entry of the log, so there should be few.
+//
+//   sent ──► no response ──► the outbox may repeat it
+//     └──► head ──► gathering ──► the end, or an error ──► the last part
+//                     ▲    │ a stream, after a pause
+//                     └── a part, until the sender has taken it
+import {
+  BODY_BYTES,
+  headerOf,
+  type Millis,
+  type ResponseHead,
+  type ResponsePart,
+  type SendError,
+  STREAM_BYTES
+} from '@halley/model'
+import { sendError } from './format.ts'
+import type { HttpRequest, OutboxTransport, ResponseEvent } from './parts.ts'
+
+/** A stream is gathered this long for its first part, and a millisecond longer for each further one. Ten minutes make 1,000 parts. */
+const GATHER_MS = 100
+
+/** A part of a stream ends with the chunk that reaches this size. */
+const PART_BYTES = 256 * 1024
+
+const EVENTS = /^(text\/event-stream|application\/(x-)?(ndjson|jsonl|jsonlines|json-seq))\b/i
+const JSON_TYPE = /^application\/([\w.-]+\+)?json\s*(;|$)/i
+
+export interface ExchangeInit {
+  readonly request: HttpRequest
+  readonly timeoutMs: Millis
+  readonly transport: Pick<OutboxTransport, 'request'>
+  readonly later: (ms: Millis, task: () => void) => () => void
+  /** The next deadline may have moved closer. */
+  readonly touched: () => void
+  /** After a part with `more`, the next one waits for `resume`. */
+  readonly deliver: (part: ResponsePart) => void
+  /** No response came, but another attempt may get one. */
+  readonly unanswered: (error: SendError) => void
+}
+
+export class Exchange {
+  readonly #init: ExchangeInit
+  readonly #disconnect: () => void
+  readonly #stopClock: () => void
+  #stopGathering: (() => void) | undefined
+  #body: { readonly limit: number; readonly isStream: boolean; bytes: number } | undefined
+  /** What the sender has not been given yet. */
+  #head: ResponseHead | undefined
+  readonly #chunks: Uint8Array[] = []
+  #end: { readonly error?: SendError } | undefined
+  #parts = 0
+  #isHeld = false
+
+  constructor(init: ExchangeInit) {
+    const { request, timeoutMs, transport, later, touched } = init
+    this.#init = init
+    this.#disconnect = transport.request(request, (event) => {
+      this.#take(event)
+      touched()
+    })
+    this.#stopClock = later(timeoutMs, () => {
+      const what = this.#body === undefined ? 'gave no response' : 'did not finish its response'
+      this.#fail(
+        sendError('TIMEOUT', `the destination ${request.destination} ${what} within ${timeoutMs} ms`)
+      )
+    })
+  }
+
+  /** The sender has taken the last part. */
+  resume(): void {
+    this.#isHeld = false
+    this.#continue()
+  }
+
+  /** Closes the connection, if it is open. */
+  close(): void {
+    this.#disconnect()
+    this.#stopClock()
+    this.#stopGathering?.()
+  }
+
+  #take(event: ResponseEvent): void {
+    if ('problem' in event) return this.#fail(sendError('FETCH_FAILED', event.problem), event.isFinal)
+    if ('isEnd' in event) return this.#finish({})
+    if ('head' in event) {
+      this.#head = event.head
+      this.#body = { ...treatmentOf(event.head), bytes: 0 }
+    } else if (this.#body !== undefined) {
+      this.#body.bytes += event.chunk.length
+      const { bytes, limit, isStream } = this.#body
+      if (bytes > limit) {
+        if (!isStream) this.#chunks.length = 0
+        return this.#fail(
+          sendError('VALUE_TOO_LARGE', `the body of the response has more than ${limit} bytes`)
+        )
+      }
+      for (let at = 0; at < event.chunk.length; at += PART_BYTES)
+        this.#chunks.push(event.chunk.subarray(at, at + PART_BYTES))
+    }
+    this.#continue()
+  }
+
+  #fail(error: SendError, isFinal = false): void {
+    if (this.#body !== undefined || isFinal) return this.#finish({ error })
+    this.close()
+    this.#init.unanswered(error)
+  }
+
+  #finish(end: { readonly error?: SendError }): void {
+    this.close()
+    this.#end = end
+    this.#continue()
+  }
+
+  #continue(): void {
+    if (this.#isHeld) return
+    if (this.#end !== undefined) return this.#deliver()
+    if (!this.#body?.isStream || (this.#head === undefined && this.#chunks.length === 0)) return
+    this.#stopGathering ??= this.#init.later(GATHER_MS + this.#parts, () => this.#deliver())
+  }
+
+  #deliver(): void {
+    const most = this.#body?.isStream ? PART_BYTES : BODY_BYTES
+    let [count, bytes] = [0, 0]
+    while (count < this.#chunks.length && bytes < most) bytes += (this.#chunks[count++] as Uint8Array).length
+    const body = new Uint8Array(Buffer.concat(this.#chunks.splice(0, count)))
+    const end = this.#chunks.length === 0 ? this.#end : undefined
+    const head = this.#head
+    this.#head = this.#stopGathering = undefined
+    this.#isHeld = true
+    this.#parts++
+    this.#init.deliver({ ...(head && { head }), ...(bytes > 0 && { body }), ...(end ?? { more: true }) })
+  }
+}
+
+/** A body that is of use only as a whole is one part, so that no change of leader can break it off. */
+function treatmentOf({ headers }: ResponseHead): { limit: number; isStream: boolean } {
+  const type = headerOf(headers, 'content-type') ?? ''
+  if (EVENTS.test(type)) return { limit: STREAM_BYTES, isStream: true }
+  return { limit: BODY_BYTES, isStream: !JSON_TYPE.test(type) && !headerOf(headers, 'content-length') }
+}
