@@ -13,14 +13,14 @@ const REAL =
 
 /** Files that are long although their sources do not show it: they compute for many seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
-  'examples/{readmes,shopping-cart/cart,strangers,topics/simulated,tracker/simulated,trackerless/trackerless}.test.ts',
+  'examples/{auction/simulated,readmes,shopping-cart/cart,strangers,topics/simulated,tracker/simulated,trackerless/trackerless}.test.ts',
   'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
   'packages/cli/test/{arguments,dev,settings}.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/simulator/test/{groups,kept,mutations}.test.ts',
   'packages/storage/test/{log,logged}.test.ts',
-  'packages/testing/test/{asking-all,busy-object,caches,call-order,classes,deployed-limits,failed-sends,failing-timers,indexes,outbox,outbox-exports,rooms,rooms-faults,rows,upgrades,value-types,workflows}.test.ts',
+  'packages/testing/test/{asking-all,busy-object,caches,call-order,classes,deployed-limits,failed-sends,failing-timers,indexes,outbox,outbox-exports,queries,rooms,rooms-faults,rows,upgrades,value-types,workflows}.test.ts',
   'packages/testing/test/{requests,sdks}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
   'test/differential/many.test.ts',

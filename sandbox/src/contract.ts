@@ -161,6 +161,8 @@ export interface Finished {
    * handler read neither the clock nor coordinates, drew no random number, used no rows and made no host call.
    */
   readonly repeatable: boolean
+  /** The handler has made a host call, and has read the clock before or after that. */
+  readonly hasReadClock?: true
   /** Names of the object's handlers. */
   readonly handlers: readonly string[]
   readonly usage: Usage

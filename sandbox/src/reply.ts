@@ -48,7 +48,7 @@ export function stateOf({ frame, stateChanged }: Done, invocation: Invocation, l
 
 /** The rest of its outcome. @throws ValueError, SizeError */
 export function effectsOf(
-  { decision, stateChanged, localChanged, repeatable, handlers, usage, frame }: Done,
+  { decision, stateChanged, localChanged, repeatable, hasReadClock, handlers, usage, frame }: Done,
   invocation: Invocation,
   { stateBytes }: Limits
 ): Omit<Finished, 'state'> {
@@ -92,6 +92,7 @@ export function effectsOf(
     reply: isAnswered ? answer : undefined,
     actions: decision === 'refuse' ? actions.filter(({ type }) => type === 'log') : actions,
     repeatable,
+    ...(hasReadClock && { hasReadClock }),
     handlers,
     usage
   }

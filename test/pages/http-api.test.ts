@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { readObject } from '@halley/aso'
 import { startBittorrent } from '@halley/bittorrent'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
@@ -33,6 +34,9 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   const seats = (free: number) =>
     classCode(`export default class { book(seat: number) {} free() { return ${free} } }`)
   await node.classes.deploy('seats', { code: await seats(1) })
+  await node.classes.deploy('lot', {
+    code: await readObject(new URL('../../examples/auction/lot.ts', import.meta.url))
+  })
   await writeFile(join(cwd, 'seats.compiled.js'), await seats(2))
 
   const { text, blocks } = pageOf('docs/reference/http-api.md')

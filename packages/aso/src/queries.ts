@@ -25,7 +25,7 @@ export async function query<Class extends IndexedClass, Name extends IndexName<C
   _class: Class,
   _index: Name,
   _query?: Query<Class, Name>
-): Promise<QueryPage<Class, Name>> {
+): Promise<QueryPage<Essence<Class>, Name>> {
   throw new TypeError(`query() ${ONLY_IN_SANDBOX}`)
 }
 
@@ -45,6 +45,14 @@ interface IndexedClass {
   readonly indexes: Readonly<Record<string, IndexDeclaration>>
 }
 
+/** The type of the class itself must not reach a result, or the inferred type of a query function would refer to itself. */
+type Essence<Class extends IndexedClass> = Class extends {
+  prototype: infer State
+  indexes: infer All extends Class['indexes']
+}
+  ? { readonly prototype: State; readonly indexes: All }
+  : never
+
 type IndexName<Class extends IndexedClass> = keyof Class['indexes'] & string
 
 export interface Query<Class extends IndexedClass, Name extends IndexName<Class>> {
@@ -62,7 +70,7 @@ export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Cl
   readonly items: {
     /** Of the instance. */
     readonly id: string
-    /** The fields of `key` and `with`. A list in the key is represented by the entry's item. */
+    /** The fields of `key` and `with`. A list in the key is represented by the entry's item, and a missing field by null. */
     readonly fields: Fields<Class['prototype'], Class['indexes'][Name]>
   }[]
   /** Absent on the last page. */

@@ -6,6 +6,16 @@ export type Remote<T> = {
   readonly [Name in keyof T as T[Name] extends Method ? Exclude<Name, Hidden> : never]: RemoteMethod<T[Name]>
 }
 
+/** The query functions of a class, from `typeof` that class: its public `static async` methods. */
+export type RemoteQueries<Class> = {
+  readonly [Name in keyof Class as Class[Name] extends (...args: never) => Promise<unknown>
+    ? Exclude<Name, Hidden>
+    : never]: RemoteMethod<Class[Name]>
+}
+
+/** A class whose query functions are not given. */
+export type AnyQueries = Record<string, (...args: unknown[]) => Promise<unknown>>
+
 /** The same methods as messages (`comet.send`). Their results go to the sender's `onAnswer`. */
 export type Receiver<T> = {
   readonly [Name in keyof Remote<T> & keyof T]: T[Name] extends (...args: infer Args) => unknown

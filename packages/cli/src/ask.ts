@@ -210,7 +210,7 @@ async function trusting(file: string): Promise<SecureContext> {
 }
 
 const RUNS_HANDLERS =
-  /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3})(?:\?|$)/
+  /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2})(?:\?|$)/
 
 /** A file is read for each request, so that a watch resumes with a renewed token. */
 async function tokenIn(argument: string): Promise<string> {
@@ -287,6 +287,8 @@ async function bodyOf(
       'CLASSES_ABSENT',
       `the node at ${node} has no classes: update it, or ask its address for operators`
     )
+  if (code === 'ROUTE_UNKNOWN' && /^\/v1\/(?:queries|indexes)\//.test(apiRequest.path))
+    throw new CliError('CLASSES_ABSENT', `the node at ${node} runs a version without indexes; update it`)
   if (lacksOrdered(apiRequest, code, message))
     throw new CliError(
       'ORDERED_ABSENT',

@@ -3,14 +3,14 @@
 import { basename } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import { isClassName, ModelError, type Value } from '@halley/model'
+import { type IndexStatus, isClassName, ModelError, type Value } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassView, MethodView } from 'halley'
 import { ask, type Target } from './ask.ts'
 import { shortId } from './commands/groups.ts'
 import { typedValue } from './dev/typed-value.ts'
 import { CliError } from './errors.ts'
-import { aligned, plural, printableLine } from './print.ts'
+import { aligned, columns, grouped, plural, printableLine } from './print.ts'
 import type { Terminal } from './terminal.ts'
 
 /** The name of the class in a file: `seats` for `examples/seats/seats.ts`. Undefined if a class cannot have that name. */
@@ -59,12 +59,13 @@ export function showKind({ ordered }: Pick<ClassView, 'ordered'>): string {
 /** A row for each method, to be aligned. */
 export function methodRows(
   methods: readonly MethodView[],
-  newMethods: readonly string[] = []
+  newMethods: readonly string[] = [],
+  label = 'methods'
 ): (readonly [string, string])[] {
   const shown = methods.map(({ name, parameters }) =>
     printableLine(`${name}(${parameters.join(', ')})${newMethods.includes(name) ? '  (new)' : ''}`)
   )
-  return (shown.length === 0 ? ['none'] : shown).map((text, at) => [at === 0 ? 'methods' : '', text])
+  return (shown.length === 0 ? ['none'] : shown).map((text, at) => [at === 0 ? label : '', text])
 }
 
 /** Long enough for a sweep to find that a node does not answer. */
@@ -108,7 +109,43 @@ export function checkComplete(silent: readonly string[]): void {
 
 export function showClass(view: ClassView): string {
   const methods = methodRows(view.methods, view.newMethods)
-  return aligned([['version', showVersion(view)], ['kind', showKind(view)], ...methods])
+  const indexes = indexNames(view)
+  const queries = view.queries === undefined ? [] : methodRows(view.queries, view.newMethods, 'queries')
+  return aligned([
+    ['version', showVersion(view)],
+    ['kind', showKind(view)],
+    ...methods,
+    ...queries,
+    ['indexes', indexes]
+  ])
+}
+
+/** Those of the latest version, if it has any. */
+export function indexNames({ versions }: ClassView): string | undefined {
+  return Object.keys(versions.at(-1)?.indexes ?? {}).join(', ') || undefined
+}
+
+/** A table of the indexes, and the instances that they cannot hold. Empty if there are no indexes. */
+export function showIndexes(indexes: readonly IndexStatus[]): string[] {
+  if (indexes.length === 0) return []
+  const rows = indexes.map(({ name, definition, state, groups, scanned, stalled, entries, bytes }) => {
+    const progress = {
+      building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
+      replaced: 'serves until the new one is built',
+      ready: 'ready'
+    }[state]
+    return [name, definition.key.join(', '), grouped(entries), grouped(bytes), progress].map(printableLine)
+  })
+  const failed = indexes.flatMap(({ name, unindexed, failures }) =>
+    unindexed === 0
+      ? []
+      : [
+          '',
+          printableLine(`The index ${name} cannot hold ${plural(unindexed, 'instance')}:`),
+          columns(failures.map(({ id, reason }) => [id, reason].map(printableLine)))
+        ]
+  )
+  return [columns([['index', 'key', 'entries', 'bytes', 'state'], ...rows]), ...failed]
 }
 
 export function showWarnings(warnings: readonly string[] = []): string[] {

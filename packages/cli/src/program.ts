@@ -35,6 +35,7 @@ import { addLogs } from './commands/logs.ts'
 import { addLookup } from './commands/lookup.ts'
 import { addPeers } from './commands/peers.ts'
 import { addPut } from './commands/put.ts'
+import { addIndex, addQuery } from './commands/query.ts'
 import { addRecover } from './commands/recover.ts'
 import { addRepair } from './commands/repair.ts'
 import { addRestore } from './commands/restore.ts'
@@ -110,7 +111,9 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addPut(program, terminal)
   addDeploy(program, terminal)
   addCall(program, terminal)
+  addQuery(program, terminal)
   addClass(program, terminal)
+  addIndex(program, terminal)
   addGet(program, terminal)
   addWatch(program, terminal)
   addDelete(program, terminal)

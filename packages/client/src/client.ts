@@ -3,7 +3,7 @@
 //   const client = createClient({ nodes: ['https://node1.example', 'https://node2.example'], token })
 //   await client.update('visits', (count = 0) => count + 1)
 //   await client.object<Seats>('seats', 'concert-7').book(12)
-import type { AnyClass, Remote } from '@halley/aso/remote'
+import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
 import { Connection, type Transport } from './connection.ts'
 import { HalleyError } from './errors.ts'
 import { Hedging } from './hedging.ts'
@@ -13,7 +13,7 @@ import { KeySpace } from './key-space.ts'
 import type { Memory } from './owned/memory.ts'
 import { OwnedKeys } from './owned/owned-keys.ts'
 import { gatewaySource } from './owned/source.ts'
-import type { ObjectOptions } from './types.ts'
+import type { ObjectOptions, QueryOptions } from './types.ts'
 import type { User } from './user.ts'
 
 export interface ClientOptions {
@@ -75,6 +75,14 @@ export class Client extends KeySpace {
    */
   object<T = AnyClass>(name: string, id: string, options: ObjectOptions = {}): Remote<T> {
     return this.#instances.object(name, id, options)
+  }
+
+  /**
+   * The [query functions](../build/indexes.md) of a class, which are called as in `await client.queries<typeof Lot>('lot').endingSoon()`,
+   * and watched like methods. This sends nothing yet.
+   */
+  queries<Class = AnyQueries>(name: string, options: QueryOptions = {}): RemoteQueries<Class> {
+    return this.#instances.queries(name, options)
   }
 
   /** Closes the connections. Requests in flight fail with STOPPING, and with `details.outcome` if they were sent. */

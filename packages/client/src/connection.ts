@@ -24,6 +24,7 @@ export interface HttpRequest {
 }
 
 export const CLASSES_PATH = '/v1/classes/'
+export const QUERIES_PATH = '/v1/queries/'
 
 /** Whether the request calls or watches a method. */
 export function isForClass({ path }: HttpRequest): boolean {

@@ -19,6 +19,7 @@ import {
   isRefusal,
   isVerdict,
   mayAct,
+  QUERIES_PATH,
   type Reply,
   type RequestOptions,
   refusesHeader,
@@ -183,6 +184,11 @@ class Call {
     this.#reject(error)
   }
 
+  /** A query function changes nothing, so its outcome is never in doubt. */
+  get #isQuery(): boolean {
+    return this.#http.path.startsWith(QUERIES_PATH)
+  }
+
   get #isInDoubt(): boolean {
     return this.#mayHaveRun || this.#attempts.size > 0
   }
@@ -280,9 +286,12 @@ class Call {
       }
     }
     if (error !== undefined) {
-      if (error.code === 'ROUTE_UNKNOWN' && (isCall || this.#http.path.startsWith('/v1/ordered/'))) {
+      if (
+        error.code === 'ROUTE_UNKNOWN' &&
+        (isCall || this.#isQuery || this.#http.path.startsWith('/v1/ordered/'))
+      ) {
         this.#outdated.add(at)
-        return this.#retry(at, outdated(isCall))
+        return this.#retry(at, outdated(isCall ? 'classes' : this.#isQuery ? 'indexes' : 'ordered objects'))
       }
       // With `outcome`, a TIMEOUT is what every retry would get.
       const isLate = error.code === 'TIMEOUT' && error.details.outcome === undefined
@@ -333,6 +342,8 @@ class Call {
   /** Fails the request. A request that may still take effect must not look like one that was refused. */
   #giveUp(reason = this.#reason): void {
     if (!this.#mayHaveArrived) return this.#fail(reason ?? unsent(this.#terms.turn?.queue.failure))
+    if (this.#isQuery)
+      return this.#fail(reason ?? new HalleyError('TIMEOUT', 'no node answered the query in time'))
     if (reason?.details.outcome !== undefined) return this.#fail(reason)
     if (reason === undefined || UNINFORMATIVE.test(reason.code)) return this.#fail(unknownOutcome(this.#http))
     const code = LEADERLESS.test(reason.code) ? reason.code : 'TIMEOUT'
@@ -378,7 +389,7 @@ function isLeaderless(reply: Reply): boolean {
   return LEADERLESS.test(ownError(reply)?.code ?? '')
 }
 
-function outdated(isCall: boolean): HalleyError {
-  const [code, what] = isCall ? ['CLASSES_ABSENT', 'classes'] : ['ORDERED_ABSENT', 'ordered objects']
+function outdated(what: 'classes' | 'indexes' | 'ordered objects'): HalleyError {
+  const code = what === 'ordered objects' ? 'ORDERED_ABSENT' : 'CLASSES_ABSENT'
   return new HalleyError(code, `the node runs a version of Halley without ${what}; update it`)
 }

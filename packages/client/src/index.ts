@@ -1,5 +1,5 @@
 // @halley/client: the client for web pages and other programs, which talks to a node's gateway. Start reading at client.ts.
-export type { Remote, Watched } from '@halley/aso/remote'
+export type { Remote, RemoteQueries, Watched } from '@halley/aso/remote'
 export type { Guest, Rules } from '@halley/model/entries'
 export { Client, type ClientOptions, createClient } from './client.ts'
 export { HalleyError } from './errors.ts'
@@ -26,6 +26,7 @@ export type {
   GetResult,
   ObjectOptions,
   PutOptions,
+  QueryOptions,
   SetOptions,
   Updated,
   UpdateOptions,

@@ -1,13 +1,14 @@
 // Implements `client.object(…)`: calls and watches the methods of a class's instance. To nodes, a call is a get of the key `CLASS/ID` with
-// the payload `[method, ...arguments]`, and that is what a user signs.
-import { type Remote, remote, type Watched } from '@halley/aso/remote'
+// the payload `[method, ...arguments]`, and that is what a user signs. `client.queries(…)` does the same for query functions, with the key
+// `CLASS/`.
+import { type Remote, type RemoteQueries, remote, type Watched } from '@halley/aso/remote'
 import { markUndefined, withoutUndefined } from '@halley/model/arguments'
 import { Numbering } from '@halley/model/sessions'
 import { Caller, type CallerInit } from './caller.ts'
-import { CLASSES_PATH, type Reply } from './connection.ts'
+import { CLASSES_PATH, QUERIES_PATH, type Reply } from './connection.ts'
 import { decoded, HalleyError, invalidAnswer } from './errors.ts'
 import { checkGuards, checkKey } from './limits.ts'
-import type { ObjectOptions } from './types.ts'
+import type { ObjectOptions, QueryOptions } from './types.ts'
 import { hexOf } from './user.ts'
 import { fromJson, toJson } from './values.ts'
 
@@ -31,17 +32,38 @@ export class Instances {
     checkGuards(options, 'call')
     return remote({
       call: async (method, args) => this.#call(name, requestsOf(name, id, method, args), options),
-      watch: (method, args) =>
-        this.#caller.watch<{ readonly value?: unknown; readonly error?: HalleyError }>({
-          request: () => {
-            const [request, earlier] = requestsOf(name, id, method, args)
-            return { ...watchOf(request), earlier: earlier && watchOf(earlier) }
-          },
-          initial: {},
-          decode: ({ value }) => ({ value: resultOf(value) }),
-          signal: options.signal
-        }) as AsyncGenerator<Watched<unknown>, void, void>
+      watch: (method, args) => this.#watch(() => requestsOf(name, id, method, args), options.signal)
     })
+  }
+
+  queries<Class>(name: string, options: QueryOptions): RemoteQueries<Class> {
+    checkGuards(options, 'call')
+    const { signal } = options
+    return remote({
+      call: async (called, args) => {
+        const { path, query, body, signed } = requestOf(name, QUERIES, called, args)
+        const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal }
+        const reply = await this.#caller.ask(
+          { method: 'POST', path: withQuery(path, query), body },
+          signed,
+          terms
+        )
+        return decoded(() => resultOf(reply.status === 200 ? reply.body.value : undefined))
+      },
+      watch: (called, args) => this.#watch(() => [requestOf(name, QUERIES, called, args)], signal)
+    }) as unknown as RemoteQueries<Class>
+  }
+
+  #watch(requests: () => ReturnType<typeof requestsOf>, signal: AbortSignal | undefined) {
+    return this.#caller.watch<{ readonly value?: unknown; readonly error?: HalleyError }>({
+      request: () => {
+        const [request, earlier] = requests()
+        return { ...watchOf(request), earlier: earlier && watchOf(earlier) }
+      },
+      initial: {},
+      decode: ({ value }) => ({ value: resultOf(value) }),
+      signal
+    }) as AsyncGenerator<Watched<unknown>, void, void>
   }
 
   async #call(
@@ -103,11 +125,14 @@ function requestsOf(
   return args.includes(undefined) ? [request, requestOf(name, id, method, withoutUndefined(args))] : [request]
 }
 
-function requestOf(name: string, id: string, method: string, args: readonly unknown[]) {
+/** Stands in for the id in the request of a query function. */
+const QUERIES = Symbol()
+
+function requestOf(name: string, id: string | typeof QUERIES, method: string, args: readonly unknown[]) {
   if (typeof name !== 'string' || name === '' || method === '')
     throw new HalleyError('REQUEST_INVALID', 'a call needs the names of a class and a method')
-  checkKey(id)
-  const key = `${name}/${id}`
+  if (id !== QUERIES) checkKey(id)
+  const key = `${name}/${id === QUERIES ? '' : id}`
   checkKey(key)
   const absent = args.flatMap((arg, index) => (arg === undefined ? index : []))
   const body = toJson(
@@ -119,7 +144,8 @@ function requestOf(name: string, id: string, method: string, args: readonly unkn
     method,
     ...markUndefined(body.map((json, index) => (args[index] === undefined ? undefined : json)))
   ]
-  const path = CLASSES_PATH + [name, id, method].map(encodeURIComponent).join('/')
+  const [base, parts] = id === QUERIES ? [QUERIES_PATH, [name, method]] : [CLASSES_PATH, [name, id, method]]
+  const path = base + parts.map(encodeURIComponent).join('/')
   const query = absent.length === 0 ? {} : { undefined: absent.join() }
   return { path, query, body, signed: { op: 'get', key, payload } as const }
 }

@@ -89,6 +89,8 @@ export interface ObjectOptions {
   readonly signal?: AbortSignal
 }
 
+export type QueryOptions = Pick<ObjectOptions, 'signal'>
+
 interface Answer {
   /** Names the versions in this answer, for a write that is based on it. */
   readonly context: string

@@ -46,6 +46,7 @@ const OF_LIBRARY = {
   objectOf: 'classes/object.ts',
   Operators: 'auth/operators.ts',
   orderedObjects: 'api/ordered.ts',
+  queriesOf: 'classes/object.ts',
   workflowOf: 'workflows/handle.ts'
 }
 

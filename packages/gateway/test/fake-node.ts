@@ -157,6 +157,8 @@ export class FakeNode implements HalleyNode {
     watchIndex: noClass,
     join: noClass,
     connections: noClass,
+    callQuery: noClass,
+    watchQuery: noClass,
     list: async () => []
   }
   readonly workflow: HalleyNode['workflow'] = () => {
@@ -164,6 +166,8 @@ export class FakeNode implements HalleyNode {
   }
 
   readonly room: HalleyNode['room'] = noClass
+  readonly queries: HalleyNode['queries'] = noClass
+
   readonly object: HalleyNode['object'] = () => {
     throw new Error('a fake node has no classes')
   }

@@ -40,13 +40,15 @@ test('a visitor reaches only the methods of its classes, over HTTP and WebSocket
     const [http, ws] = await codesOf('page', method, at)
     if (http !== 'RIGHT_MISSING' || !/^(RIGHT_MISSING|ROUTE_UNKNOWN)$/.test(ws))
       allowed.push(`${method} ${at} ${http} ${ws}`)
-    if (method === 'GET' && !/watch|:method|hello/.test(path))
+    if (method === 'GET' && !/watch|:method|:function|hello/.test(path))
       assert.equal((await ask('HEAD', at, { headers: bearer('page') })).status, 403, at)
   }
   // The fake node has no classes.
   assert.deepEqual(allowed, [
     'POST /v1/classes/seats/id/method CLASS_UNKNOWN CLASS_UNKNOWN',
     'GET /v1/classes/seats/id/method CLASS_UNKNOWN CLASS_UNKNOWN',
+    'POST /v1/queries/seats/function CLASS_UNKNOWN CLASS_UNKNOWN',
+    'GET /v1/queries/seats/function CLASS_UNKNOWN CLASS_UNKNOWN',
     'GET /v1/hello undefined undefined'
   ])
   assert.deepEqual(node.asked, [])

@@ -1,6 +1,6 @@
 // halley: the library. It assembles a node from the cores, and connects them to disk, network and sandbox. Start reading at api/api.ts.
 export type { Storable } from '@halley/aso'
-export type { Remote, Watched } from '@halley/aso/remote'
+export type { Remote, RemoteQueries, Watched } from '@halley/aso/remote'
 export type {
   Peer as RoomPeer,
   PeerChanges,
@@ -108,7 +108,7 @@ export { Logs } from './api/logs.ts'
 export { orderedObjects } from './api/ordered.ts'
 export { Operators } from './auth/operators.ts'
 export { NodeClasses } from './classes/classes.ts'
-export { objectOf } from './classes/object.ts'
+export { objectOf, queriesOf } from './classes/object.ts'
 export type { ClassParts } from './classes/parts.ts'
 export { evaluate, evaluateJob } from './driver/adapters/evaluate.ts'
 export { GetCache as Recollections } from './driver/caches/get-cache.ts'

@@ -97,7 +97,7 @@ export interface MethodRun {
   readonly node: string
   /** Of the client. */
   readonly address: string
-  /** `CLASS/ID/METHOD` */
+  /** `CLASS/ID/METHOD`, or `CLASS/FUNCTION` for a query function. */
   readonly path: string
   readonly isWatch: boolean
   /** Its price in milliseconds of CPU. */

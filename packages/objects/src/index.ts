@@ -21,6 +21,7 @@ export {
   batchOf,
   type Decision,
   type Failed,
+  hasSideEffects,
   type Invocation,
   type LateReply,
   type LaterInvocation,

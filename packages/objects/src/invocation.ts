@@ -157,6 +157,8 @@ export interface Succeeded {
   readonly handlers: readonly string[]
   /** Names the heap that the run has left, if the object keeps one. */
   readonly cacheStamp?: number
+  /** The handler has waited for the network, and has read the clock before or after that. */
+  readonly hasReadClock?: true
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
   /** A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of the public interface. */

@@ -20,6 +20,7 @@ export function testClasses(
     | 'hasGroups'
     | 'askIndex'
     | 'rooms'
+    | 'queries'
   >
 ): NodeClasses {
   const cached = new Map<string, string>()
@@ -68,6 +69,8 @@ export function awaited(classes: Classes, time: Time): Classes {
     <Args extends unknown[], Result>(command: (...args: Args) => Promise<Result>) =>
     (...args: Args): Promise<Result> =>
       time.during(command(...args))
+  const watched = <T>(results: AsyncGenerator<T, void, void>) =>
+    Object.assign(results, { next: during(results.next.bind(results)) })
   const { deploy, rollback, remove, list, status, instances, call } = classes
   return {
     deploy: during(deploy),
@@ -84,10 +87,8 @@ export function awaited(classes: Classes, time: Time): Classes {
     watchIndex: classes.watchIndex,
     join: classes.join,
     connections: during(classes.connections),
-    watch: (...args) => {
-      const results = classes.watch(...args)
-      const next = during(results.next.bind(results))
-      return Object.assign(results, { next })
-    }
+    callQuery: during(classes.callQuery),
+    watch: (...args) => watched(classes.watch(...args)),
+    watchQuery: (...args) => watched(classes.watchQuery(...args))
   }
 }

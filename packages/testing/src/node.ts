@@ -22,6 +22,7 @@ import {
   type NodeClasses,
   objectOf,
   orderedObjects,
+  queriesOf,
   workflowOf
 } from 'halley'
 import { awaited, testClasses } from './classes.ts'
@@ -37,7 +38,10 @@ export type TestObjects = Pick<
 /** An application can use this in place of a HalleyNode. */
 export interface TestNode
   extends TestObjects,
-    Pick<HalleyNode, 'id' | 'coordinates' | 'ordered' | 'classes' | 'object' | 'workflow' | 'room'> {
+    Pick<
+      HalleyNode,
+      'id' | 'coordinates' | 'ordered' | 'classes' | 'object' | 'queries' | 'workflow' | 'room'
+    > {
   /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
   readonly isReachable: boolean
   /**
@@ -48,7 +52,8 @@ export interface TestNode
   as(
     user: string | { readonly id: string },
     claims?: object
-  ): TestObjects & Pick<HalleyNode, 'object' | 'workflow' | 'room'> & { readonly ordered: TestObjects }
+  ): TestObjects &
+    Pick<HalleyNode, 'object' | 'queries' | 'workflow' | 'room'> & { readonly ordered: TestObjects }
   /**
    * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail with STOPPING. With `forGood` the disk is
    * lost, too, and the node never comes back.
@@ -161,6 +166,19 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       random: (length) => Buffer.from(sha256(`${id} ${connections++}`), 'hex').subarray(0, length),
       count: () => {}
     },
+    queries: {
+      // Time stands still while a function runs, and until the node has acted on its outcome.
+      run: (asked) =>
+        new Promise((resolve) => time.handle(id, asked, (outcome) => time.interrupt(() => resolve(outcome)))),
+      prove: (_, caller) => {
+        const { proof, login } = caller
+        if (proof?.startsWith(UNSIGNED) === false)
+          return { code: 'PROOF_INVALID', message: 'in the test network, use node.as(user)' }
+        const user = login?.user ?? proof?.slice(UNSIGNED.length)
+        return user === undefined ? caller : { ...caller, user }
+      },
+      secret: id
+    },
     clients: { plain: inBackground(unmarked), ordered: inBackground(orderedKey) }
   })
   const api = awaited(classes.api, time)
@@ -175,6 +193,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     object: (name, instance, options) => objectOf(api, name, instance, options),
     workflow: (name, run, options) => workflowOf(api, name, run, options, sleep),
     room: testRooms(api, simulation, time),
+    queries: (name, options) => queriesOf(api, name, options),
     as: (user, claims) => {
       const name = typeof user === 'string' ? user : user.id
       const methodsIn = (inSpace: (key: Key) => Key) =>
@@ -187,7 +206,8 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
         ordered: methodsIn(orderedKey),
         workflow: (of, run, options) => workflowOf(api, of, run, { ...options, ...acting }, sleep),
         object: (of, instance, options) => objectOf(api, of, instance, { ...options, ...acting }),
-        room: (of, instance, options) => node.room(of, instance, { ...options, ...acting })
+        room: (of, instance, options) => node.room(of, instance, { ...options, ...acting }),
+        queries: (of, options) => queriesOf(api, of, { ...options, ...acting })
       }
     },
     coordinates: () => simulation.coordinates(id),

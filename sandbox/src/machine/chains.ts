@@ -31,6 +31,8 @@ export interface Running {
   /** The ids of pending host calls, and the total number of calls made. */
   readonly outstanding: ReadonlySet<number>
   readonly asked: number
+  /** Whether the handler read the clock before it was last suspended. */
+  readonly hasReadClock?: boolean
   readonly rows: RowAccess
   readonly journal: Journal
 }

@@ -296,6 +296,7 @@ export class Machine {
     const part = {
       ...results(interpreter, meter, verdict, running, untouched),
       repeatable,
+      hasReadClock: asked > 0 && (running.hasReadClock || this.#instance.host.clockRead),
       rows: running.rows.last
     }
     if (part.stateChanged && request.isStored) this.#states.replaced()
@@ -368,7 +369,8 @@ export class Machine {
         coordinates: coordinates.slice(),
         words: undefined,
         outstanding,
-        asked
+        asked,
+        hasReadClock: running.hasReadClock || this.#instance.host.clockRead
       },
       image: this.#images.capture(program.image),
       used: meter.used

@@ -28,7 +28,7 @@ const FAILED = -1
 const DECISIONS: readonly (Decision | 'wait')[] = ['accept', 'keep', 'refuse', 'wait']
 
 /** Flags of a reply: what changed, and whether the run is repeatable. */
-const CHANGED = { state: 1, local: 2, repeatable: 4 } as const
+const CHANGED = { state: 1, local: 2, repeatable: 4, clock: 8 } as const
 
 /** The length of a frame or a state that is not there. */
 const ABSENT = -1
@@ -119,7 +119,8 @@ function writeNumbers(numbers: Float64Array, at: number, reply: MachineReply): v
   numbers[at + REPLY.changes] =
     (reply.stateChanged ? CHANGED.state : 0) |
     (reply.localChanged ? CHANGED.local : 0) |
-    (reply.repeatable ? CHANGED.repeatable : 0)
+    (reply.repeatable ? CHANGED.repeatable : 0) |
+    (reply.hasReadClock ? CHANGED.clock : 0)
   numbers[at + REPLY.frameBytes] = reply.frame?.length ?? ABSENT
   numbers[at + REPLY.storedBytes] = reply.stored?.length ?? ABSENT
 }
@@ -186,6 +187,7 @@ export class ReplyReceiver {
         stateChanged: (changes & CHANGED.state) !== 0,
         localChanged: (changes & CHANGED.local) !== 0,
         repeatable: (changes & CHANGED.repeatable) !== 0,
+        hasReadClock: (changes & CHANGED.clock) !== 0,
         rows: parcel?.rows[index],
         handlers: code.handlers,
         usage

@@ -144,14 +144,6 @@ type Refuse = (why: string, field?: string) => never
 /** The definition with the types of its key, where they are known. */
 function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): IndexDefinition {
   const { key, where = {}, with: carried = [] } = definition
-  for (const field of [...carried, ...(typeof where === 'string' ? [where] : Object.keys(where))]) {
-    const { shapes, list } = follow(field, fields, refuse)
-    if (list !== undefined)
-      refuse(`has ${field} outside its key, but only a key can lead into the list ${list}`, field)
-    const wanted = typeof where === 'string' || !Object.hasOwn(where, field) ? null : where[field]
-    if (wanted !== null && !shapes.some(({ kind }) => kind === 'unknown' || kind === typeof wanted))
-      refuse(`compares ${field} with ${JSON.stringify(wanted)}, which that field cannot hold`)
-  }
   const lists = new Set<string>()
   const types: Record<string, IndexType> = {}
   for (const field of key) {
@@ -173,6 +165,14 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
         field
       )
     for (const kind of isKnown ? kinds : []) types[field] = kind as IndexType
+  }
+  for (const field of [...carried, ...(typeof where === 'string' ? [where] : Object.keys(where))]) {
+    const { shapes, list } = follow(field, fields, refuse)
+    if (list !== undefined && !(lists.has(list) && carried.includes(field)))
+      refuse(`names ${field}; only its key, and then "with", can lead into the list ${list}`, field)
+    const wanted = typeof where === 'string' || !Object.hasOwn(where, field) ? null : where[field]
+    if (wanted !== null && !shapes.some(({ kind }) => kind === 'unknown' || kind === typeof wanted))
+      refuse(`compares ${field} with ${JSON.stringify(wanted)}, which that field cannot hold`)
   }
   return Object.keys(types).length === 0 ? definition : { ...definition, types }
 }

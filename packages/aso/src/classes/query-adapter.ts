@@ -18,6 +18,7 @@ const ask = (kind, Class, index, range = {}) => {
     throw Object.assign(new Error(kind + '() works only in a query function, because a call is a transaction of one instance. Move it into a "static async" method of a class with indexes; a client or a workflow can call that, and pass the result to this method'), { code: 'QUERY_MISPLACED' })
   if (Class !== running.Class && !Object.prototype.isPrototypeOf.call(Class ?? {}, running.Class))
     throw new TypeError(kind + '() takes the class itself as its first argument; a class can query only its own indexes')
+  if (!Object.hasOwn(running.definitions, index)) throw new TypeError('there is no index ' + String(index).slice(0, 64) + '; the class has ' + Object.keys(running.definitions).join(', '))
   if (running.needs.length > 0) throw new Error('the caller is hidden')
   return globalThis.comet.get(kind, undefined, { index, range })
 }
@@ -45,7 +46,7 @@ export function withQueries(adapt, object, Class, name, definitions, functions) 
 
   const run = async ({ hidden }, caller) => {
     const needs = []
-    running = { Class, needs }
+    running = { Class, definitions, needs }
     if (hidden.length > 0) hide(caller, hidden, needs)
     try {
       const value = await adapted.onGet.call({}, caller)

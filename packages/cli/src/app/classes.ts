@@ -2,7 +2,7 @@
 // one of its files is saved.
 import { join } from 'node:path'
 import type { Classes } from 'halley'
-import { latestVersion, nameOfFile, showWarnings } from '../classes.ts'
+import { indexNames, latestVersion, nameOfFile, showWarnings } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { printableLine } from '../print.ts'
 import { codeFilesOf, type Project, placesOf } from '../project/files.ts'
@@ -36,6 +36,10 @@ export async function keepDeployed(
     const view = await classes.deploy(name, { code })
     const opened = view.newMethods?.length ? `; clients can now call ${view.newMethods.join(', ')}` : ''
     onDeployed(printableLine(`deployed ${file} as ${name}, version ${latestVersion(view)}${opened}`))
+    if (view.queries !== undefined) {
+      const queries = view.queries.map((one) => one.name).join(', ') || 'none'
+      onDeployed(printableLine(`  indexes: ${indexNames(view) ?? 'none'}; query functions: ${queries}`))
+    }
     for (const line of showWarnings(view.warnings)) onDeployed(line)
   }
   const follow = (file: string): Promise<void> => {

@@ -3,6 +3,7 @@
 // A rollout moves instances to a new version of their class. An instance upgrades when it is next called, or when the background job that
 // visits all instances (the sweep) reaches it.
 import { setTimeout } from 'node:timers/promises'
+import type { IndexStatus } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { classArgument } from '../arguments.ts'
@@ -10,8 +11,10 @@ import { ask, type Target } from '../ask.ts'
 import {
   checkComplete,
   classPath,
+  indexNames,
   latestVersion,
   showClass,
+  showIndexes,
   showKind,
   showVersion,
   showWarnings,
@@ -60,15 +63,15 @@ function addStatus(parent: Command, terminal: Terminal): Command {
   const command = parent
     .command('status')
     .description(
-      'Count the instances of a class by version, and name those whose upgrade or timers fail. The exit code is 1 if an upgrade failed, or if nodes did not answer.'
+      'Count the instances of a class by version, name those whose upgrade or timers fail, and show the progress of its indexes. The exit code is 1 if an upgrade failed, or if nodes did not answer.'
     )
     .argument('<class>', 'name of the class', classArgument)
-    .option('--wait', 'first wait until the idle instances have been upgraded')
+    .option('--wait', 'first wait until the idle instances have been upgraded, and the indexes are built')
     .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
       const retries = new Retries(options, terminal)
       for (let said: string | undefined; options.wait; await setTimeout(POLL_MS)) {
         const view = (await listClasses(retries)).find((one) => one.name === name)
-        if (view?.state !== 'upgrading') break
+        if (view === undefined || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) break
         if (view.stalled !== said) warnOfStall(terminal, view)
         said = view.stalled
       }
@@ -173,6 +176,12 @@ async function listClasses(retries: Retries): Promise<ClassView[]> {
   return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
 }
 
+async function isBuilding(retries: Retries, view: ClassView): Promise<boolean> {
+  if (view.state === 'removing' || indexNames(view) === undefined) return false
+  const { body } = await retries.ask({ method: 'GET', path: `/v1/indexes/${view.name}` })
+  return (body.indexes as IndexStatus[]).some(({ state }) => state === 'building')
+}
+
 async function statusOf(target: Target, name: string): Promise<ClassStatus> {
   const { body } = await ask(target, { method: 'GET', path: classPath(name), silenceMs: COUNTING_MS })
   return body as unknown as ClassStatus
@@ -201,6 +210,7 @@ function showStatus(status: ClassStatus): string {
     ...(failed.length > 0 && failed.length < outdated
       ? [`"halley class instances ${name} --outdated" lists all.`]
       : []),
+    ...(status.indexes?.length ? ['', ...showIndexes(status.indexes)] : []),
     ...showFailingTimers(status)
   ].join('\n')
 }

@@ -4,6 +4,7 @@ import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { useState } from 'preact/hooks'
 import { type Access, type ApiError, ask, may } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
+import { Indexes } from './indexes.tsx'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
 import { Card, Dialog, Level, Name, NodeName, Problem } from './parts.tsx'
 import { grouped, plural, printable, relative } from './text.ts'
@@ -69,24 +70,38 @@ export function ClassPage({ view, access, reload }: Props) {
               </Card>
             )}
             <Card title="Methods">
-              <ul>
-                {view.methods.map(({ name, parameters }) => (
-                  <li key={name}>
-                    <code class="line">{printable(`${name}(${parameters.join(', ')})`)}</code>
-                  </li>
-                ))}
-              </ul>
+              <Signatures methods={view.methods} />
               <p class="quiet">
                 {view.methods.length === 0 ? 'None is public.' : 'Open an instance to call them.'}
               </p>
             </Card>
+            {view.queries !== undefined && view.queries.length > 0 && (
+              <Card title="Query functions">
+                <Signatures methods={view.queries} />
+              </Card>
+            )}
           </div>
           <div>
             <Instances key={summaryOf(view)} view={view} access={access} />
           </div>
         </div>
+        {may(access, 'operate') && view.versions.at(-1)?.indexes && (
+          <Indexes className={view.name} linkTo={(id) => linkToInstance(view, id)} />
+        )}
       </Level.Provider>
     </article>
+  )
+}
+
+function Signatures({ methods }: Pick<ClassView, 'methods'>) {
+  return (
+    <ul>
+      {methods.map(({ name, parameters }) => (
+        <li key={name}>
+          <code class="line">{printable(`${name}(${parameters.join(', ')})`)}</code>
+        </li>
+      ))}
+    </ul>
   )
 }
 

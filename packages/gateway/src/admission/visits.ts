@@ -81,7 +81,7 @@ export class Visits {
     const jwt = about.isForOwnedKeys ? undefined : call.headers[JWT_HEADER]?.toString()
     const source = sourceOf(address ?? 'unknown')
     const visitor = (jwt && this.#users.get(sha256(jwt))) || source
-    const kind = `${method} ${params[0]} ${params[2]}`
+    const kind = `${method} ${params[0]} ${about.isForVisitors ? params.at(-1) : ''}`
     const visit = { visitor, connection, kind, inputMs: priceOfInput(call, values) }
     this.#sampleIfDue()
     this.#shares.seen(visitor, this.#now())

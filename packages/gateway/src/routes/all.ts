@@ -13,6 +13,7 @@ import { methodRoutes } from './methods.ts'
 import { type Monitoring, operatorRoutes } from './operators.ts'
 import { outboxRoutes } from './outbox.ts'
 import { ownedRoutes } from './owned.ts'
+import { queryRoutes } from './queries.ts'
 import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
 import { rowsRoute } from './rows.ts'
@@ -33,6 +34,7 @@ export function allRoutes(
     rowsRoute(node.ordered),
     ...outboxRoutes(node.ordered),
     ...methodRoutes(node.classes, stopping),
+    ...queryRoutes(node.classes, stopping),
     ...classRoutes(node.classes),
     SOCKET_ROUTE,
     CLIENT_ROUTE,

@@ -13,10 +13,11 @@ const VIEW = {
   name: 'name of the class',
   ordered: 'whether its instances are ordered objects',
   versions:
-    'of each, the latest last: `version`, `hash` (SHA-256 of the code) and `deployedAt` (milliseconds since 1970)',
+    'of each, the latest last: `version`, `hash` (SHA-256 of the code), `deployedAt` (milliseconds since 1970), and any `indexes`',
   percent: 'the share of the instances that get the latest version',
   stable: 'the version that the others get',
   methods: 'of each public method: `name` and `parameters`',
+  queries: 'for a class with indexes: the same of each query function',
   state: '`current`, or `upgrading` or `removing` until the sweep has finished',
   stalled: 'present while the sweep cannot finish: the reason'
 }
@@ -103,9 +104,10 @@ const STATUS: RouteDescription = {
     timersFailing: 'number of timers whose last tick [has failed](../build/timers.md#when-a-tick-fails)',
     failingTimers:
       'of up to 20 of them: the `id` of the instance, `name`, `failures`, and when the retry is `due`',
+    indexes: 'if the class has indexes: as `GET /v1/indexes/{class}` lists them',
     silent: SILENT
   },
-  errors: ['a class'],
+  errors: ['a class', 'an index'],
   example: 'http://127.0.0.1:7070/v1/classes/seats'
 }
 

@@ -1,7 +1,7 @@
-// The routes that call and watch the methods of a class. They are the only ones for visitors: clients with the right `call`, who may all
+// The routes that call and watch the methods of a class. They are open to visitors: clients with the right `call`, who may all
 // have the same token because it is part of a web page.
 import { fromJson, type Mutable, PAYLOAD_BYTES, sha256, type Value, WAIT_MS } from '@halley/model'
-import { type CallOptions, type Classes, HalleyError } from 'halley'
+import { type CallOptions, type Classes, HalleyError, type QueryOptions } from 'halley'
 import type { Answer, Call, Route, State } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, invalid, jsonOf, parseStrictJson, readQuery } from '../parsing/read-request.ts'
@@ -17,7 +17,7 @@ export const METHOD_PATH = '/v1/classes/:class/:id/:method'
 
 const PATH = { class: 'name of the class', id: 'name of the instance', method: 'name of a public method' }
 
-const UNDEFINED_QUERY = {
+export const UNDEFINED_QUERY = {
   undefined:
     'the indices of the arguments that are `undefined`, such as `0,2`. The JSON has `null` in their places'
 }
@@ -68,7 +68,7 @@ const CALL: RouteDescription = {
   example: "http://127.0.0.1:7070/v1/classes/seats/concert-7/book -d '[12]'"
 }
 
-const WATCH_METHOD: RouteDescription = {
+export const WATCH_METHOD: RouteDescription = {
   ...WATCH,
   does: 'Watches a method that only reads: sends its result, and then each different one, as server-sent events (`text/event-stream`).',
   isForVisitors: true,
@@ -102,14 +102,10 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       method: 'GET',
       path,
       about: WATCH_METHOD,
-      answer: (call) => ({
-        status: 200,
-        changes: withPatches(
-          call,
-          'value',
-          resultsOf(classes, call, AbortSignal.any([stopping, call.signal()]))
-        )
-      })
+      answer: (call) => {
+        const [name = '', id = '', method = ''] = call.params
+        return watchAnswer(call, stopping, (args, options) => classes.watch(name, id, method, args, options))
+      }
     }
   ]
 }
@@ -133,16 +129,19 @@ async function callMethod(classes: Classes, call: Call): Promise<Answer> {
   }
 }
 
-async function* resultsOf(
-  classes: Classes,
-  call: Call,
-  signal: AbortSignal
-): AsyncGenerator<State, void, void> {
-  const [name = '', id = '', method = ''] = call.params
+/** Begins the watch of a method or a query function. */
+type Watch = (args: readonly (Value | undefined)[], options: QueryOptions) => ReturnType<Classes['watch']>
+
+export function watchAnswer(call: Call, stopping: AbortSignal, watch: Watch): Answer {
+  const results = resultsOf(watch, call, AbortSignal.any([stopping, call.signal()]))
+  return { status: 200, changes: withPatches(call, 'value', results) }
+}
+
+async function* resultsOf(watch: Watch, call: Call, signal: AbortSignal): AsyncGenerator<State, void, void> {
   const query = readQuery(call)
   const args = argumentsOf(parseStrictJson(query.args ?? '[]', 'the parameter "args"'), query)
   const options = { ...callerOptions(call, query), signal, ...(call.isVisitor() && { isVisitor: true }) }
-  const results = classes.watch(name, id, method, args, options)
+  const results = watch(args, options)
   try {
     for await (const { value = null, revision, error } of results) {
       const body = { value: jsonWriterFor(call)(value), revision }
@@ -187,7 +186,7 @@ function readCall(call: Call, query: Record<string, string>): CallOptions {
   return { ...options, requestId: call.id, isVisitor: true }
 }
 
-function argumentsOf(json: unknown, query: Record<string, string>): readonly (Value | undefined)[] {
+export function argumentsOf(json: unknown, query: Record<string, string>): readonly (Value | undefined)[] {
   if (!Array.isArray(json))
     throw new HalleyError(
       'ARGUMENTS_INVALID',
@@ -206,7 +205,7 @@ function argumentsOf(json: unknown, query: Record<string, string>): readonly (Va
 }
 
 /** The error as the client may see it. A visitor learns nothing about the source of the class. */
-function shown<T>(error: T, call: Call): T | HalleyError {
+export function shown<T>(error: T, call: Call): T | HalleyError {
   if (!(error instanceof HalleyError) || !call.isVisitor()) return error
   const { stack, file: _file, line, column: _column, ...details } = error.details
   // The sandbox ends its messages with the position. The message of a method is the author's own.

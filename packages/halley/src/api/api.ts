@@ -1,7 +1,7 @@
 // The library's public API: the interface of a node, and what it reports about itself. requests.ts has the types of requests.
 
 import type { Storable } from '@halley/aso'
-import type { AnyClass, Remote } from '@halley/aso/remote'
+import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
 import type { RoomHandle } from '@halley/aso/room'
 import type { AnyWorkflow, Run, Workflow } from '@halley/aso/run'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
@@ -11,7 +11,7 @@ import type { ExportedRows, ExportedVersion, ExportPage } from '../backup/format
 import type { ExportedSend } from '../backup/outbox.ts'
 import type { ListedRows, RowsOptions } from '../backup/rows.ts'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
-import type { CallOptions, Classes, RunOptions } from '../classes/api.ts'
+import type { CallOptions, Classes, QueryOptions, RunOptions } from '../classes/api.ts'
 import type { RepairReport } from '../driver/adapters/operator-requests.ts'
 import type { Timing } from '../health/timings.ts'
 import type { NodeRoomOptions } from '../rooms/api.ts'
@@ -52,6 +52,8 @@ export interface HalleyNode {
   object<T = AnyClass>(name: string, id: string, options?: CallOptions): Remote<T>
   /** Joins an instance of a class that extends `Room`. The [room](../build/rooms.md) is joined again if its connection is lost. */
   room<T = AnyClass>(name: string, id: string, options?: NodeRoomOptions<T>): RoomHandle<T>
+  /** The [query functions](../build/indexes.md) of a class, as in `await node.queries<typeof Lot>('lot').endingSoon()`. */
+  queries<Class = AnyQueries>(name: string, options?: QueryOptions): RemoteQueries<Class>
   /**
    * A run of a [workflow](../build/workflows.md), as in `await node.workflow<typeof fulfil>('fulfil', 'order-7').start(7)`. This sends nothing yet.
    * @param options for each call.

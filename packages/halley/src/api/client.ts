@@ -410,7 +410,7 @@ export class Client {
 }
 
 /** The caller, without the user of a JWT, which is verified asynchronously. */
-function callerOf(id: string, { address, proof, jwt, actAs }: WatchOptions): Mutable<Caller> {
+export function callerOf(id: string, { address, proof, jwt, actAs }: WatchOptions): Mutable<Caller> {
   if (Number(proof !== undefined) + Number(jwt !== undefined) + Number(actAs !== undefined) > 1)
     throw new HalleyError(
       'REQUEST_INVALID',
@@ -423,7 +423,7 @@ function callerOf(id: string, { address, proof, jwt, actAs }: WatchOptions): Mut
   return caller
 }
 
-const NO_PROVIDER: SignIn = { verify: refuseJwt, follow: refuseJwt }
+export const NO_PROVIDER: SignIn = { verify: refuseJwt, follow: refuseJwt }
 
 async function refuseJwt(): Promise<never> {
   const message = 'this node has no identity provider, so it cannot verify a JWT; start it with --jwt-keys'

@@ -1,6 +1,6 @@
 // The object that `createNode` returns. It implements the library's public interface (HalleyNode, api.ts) by delegating to the parts that
 // assemble-node.ts has built: the client for requests, and the driver, network and storage for status and operators' commands.
-import type { Remote } from '@halley/aso/remote'
+import type { Remote, RemoteQueries } from '@halley/aso/remote'
 import type { Run, Workflow } from '@halley/aso/run'
 import { steadyMs, wallMs } from '@halley/clock'
 import {
@@ -22,9 +22,9 @@ import {
   exportPage,
   pageQuery
 } from '../backup/format.ts'
-import type { CallOptions, Classes, RunOptions } from '../classes/api.ts'
+import type { CallOptions, Classes, QueryOptions, RunOptions } from '../classes/api.ts'
 import type { Arrivals } from '../classes/arrivals.ts'
-import { objectOf } from '../classes/object.ts'
+import { objectOf, queriesOf } from '../classes/object.ts'
 import { steadyNow } from '../driver/adapters/clock.ts'
 import type { OperatorRequests, RepairReport } from '../driver/adapters/operator-requests.ts'
 import { ringView } from '../driver/adapters/ring.ts'
@@ -110,6 +110,10 @@ export class RunningNode implements HalleyNode {
 
   object<T>(name: string, id: string, options?: CallOptions): Remote<T> {
     return objectOf(this.classes, name, id, options)
+  }
+
+  queries<Class>(name: string, options?: QueryOptions): RemoteQueries<Class> {
+    return queriesOf(this.classes, name, options)
   }
 
   workflow<W extends Workflow>(name: string, id: string, options?: RunOptions): Run<W> {

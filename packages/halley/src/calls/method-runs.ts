@@ -16,7 +16,11 @@ export function publishRun(node: string, invocation: Invocation, outcome: Outcom
   const { micros, shareMicros } = priceOf(invocation, outcome, 0)
   const ms = Math.min(micros, shareMicros) / 1_000
   const path = `${bareKey(key)}/${firstTextOf(payload)}`
-  runs.publish({ node, address, path, isWatch: watching === true, ms } satisfies MethodRun)
+  publishPrice({ node, address, path, isWatch: watching === true, ms })
+}
+
+export function publishPrice(run: MethodRun): void {
+  runs.publish(run)
 }
 
 /** The first item of `[method, ...arguments]` in CBOR, without decoding the rest. Other payloads give some text that names no call. */

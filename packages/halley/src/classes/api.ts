@@ -1,7 +1,7 @@
 // The public types of `node.classes`, which deploys and manages classes, and of `node.object`, which calls their instances
 // (docs/build/classes.md).
 import type { Watched } from '@halley/aso/remote'
-import type { IndexDefinitions, IndexReader, Value } from '@halley/model'
+import type { IndexDefinitions, IndexReader, IndexStatus, Value } from '@halley/model'
 import type { GetOptions, GetResult, WatchOptions } from '../api/requests.ts'
 import type { RoomCommands } from '../rooms/api.ts'
 
@@ -54,6 +54,26 @@ export interface Classes extends IndexReader, RoomCommands {
     args?: readonly (Value | undefined)[],
     options?: Omit<WatchOptions, 'payload' | 'pin'> & Pick<CallOptions, 'isVisitor'>
   ): AsyncGenerator<Watched<Value> & Pick<CallResult, 'revision'>, void, void>
+  /**
+   * Calls a [query function](../build/indexes.md). `node.queries` is the typed form.
+   * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …; what the function throws, with `details.method`
+   */
+  callQuery(
+    name: string,
+    queryFunction: string,
+    args?: readonly (Value | undefined)[],
+    options?: QueryOptions
+  ): Promise<Pick<CallResult, 'value' | 'usage'>>
+  /**
+   * Watches a query function.
+   * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …, in the loop
+   */
+  watchQuery(
+    name: string,
+    queryFunction: string,
+    args?: readonly (Value | undefined)[],
+    options?: QueryOptions
+  ): AsyncGenerator<Watched<Value>, void, void>
 }
 
 export interface ClassOptions {
@@ -122,6 +142,9 @@ export interface RunOptions extends CallOptions {
   /** Ends `result` and `watch`, but not the run. Default: none. */
   readonly signal?: AbortSignal
 }
+
+/** Who calls a query function. The `signal` ends watches. */
+export type QueryOptions = Omit<WatchOptions, 'payload' | 'pin'>
 
 export interface CallResult extends Pick<GetResult, 'revision' | 'usage' | 'coordinator'> {
   /** Null if the method returned nothing. */
@@ -200,6 +223,8 @@ export interface ClassStatus extends ClassView {
   /** The number of timers whose last tick has failed, and up to 20 of them. */
   readonly timersFailing: number
   readonly failingTimers: readonly FailingTimer[]
+  /** Its indexes with the progress of their builds, if it has any. */
+  readonly indexes?: readonly IndexStatus[]
   /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
 }

@@ -18,6 +18,7 @@ import {
 import { NO_ROOMS } from '@halley/node'
 import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
+import { Queries } from '../queries/queries.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
 import { NodeRooms } from '../rooms/rooms.ts'
 import type {
@@ -82,6 +83,7 @@ export class NodeClasses {
     this.indexes = new Indexes(parts, this.catalog)
     const { call, watch } = new Calls(parts, this.catalog)
     this.rooms = new NodeRooms(roomPartsOf(parts, call), this.catalog)
+    const { callQuery, watchQuery } = new Queries(parts, this.catalog, this.sources, this.indexes)
     this.api = {
       ...this.indexes.api,
       join: this.rooms.join,
@@ -94,6 +96,8 @@ export class NodeClasses {
       status: (name) => this.#status(name),
       instances: (name, options) => this.#instances(name, options),
       hasSessions: () => this.#hasSessions(),
+      callQuery,
+      watchQuery,
       call,
       watch
     }
@@ -302,6 +306,7 @@ export class NodeClasses {
         failures.push(...record.failures.filter((failure) => failure.id === id))
       }
     }
+    const indexes = await this.indexes.statusOf(name, record)
     const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
     return {
       ...viewOf(name, record, this.#sweeps.stallOf(name)),
@@ -310,6 +315,7 @@ export class NodeClasses {
       outdated,
       failures,
       ...failingTimers.status,
+      ...(indexes.length > 0 && { indexes }),
       silent: [...silent]
     }
   }

@@ -46,6 +46,8 @@ type Variants = ReadonlyMap<string, readonly Variant[]>
 
 /** How long a query waits for an index that is being built, and its pauses meanwhile. */
 const BUILD_WAIT_MS = 5_000
+/** How long after its deploy new code waits for a changed index, so that a small class never shows the earlier code. */
+const FALLBACK_MS = 1_000
 const RETRY_MS = { first: 10, longest: 250 }
 
 /** Between the notices to watchers, and after a poll that has failed. */
@@ -70,8 +72,8 @@ export class Indexes {
     this.#parts = parts
     this.#catalog = catalog
     this.api = {
-      query: (name, index, query = {}) => this.#query(name, index, query),
-      count: (name, index, range = {}) => this.#count(name, index, range),
+      query: (name, index, query = {}) => this.query(name, index, query),
+      count: (name, index, range = {}) => this.count(name, index, range),
       indexes: async (name) => {
         checked(() => parseClassName(name))
         const { records } = await catalog.read()
@@ -135,7 +137,13 @@ export class Indexes {
 
   // ── queries ──
 
-  async #query(className: string, index: string, query: IndexQuery): Promise<IndexPage> {
+  /** @param only the definition that the asking code was written for. Default: any that serves */
+  async query(
+    className: string,
+    index: string,
+    query: IndexQuery,
+    only?: IndexDefinition
+  ): Promise<IndexPage> {
     checkOptions(query, ['where', 'reverse', 'limit', 'after'])
     const { reverse = false, limit = INDEX_LIMITS.defaultPage, after } = query
     if (!Number.isInteger(limit) || limit < 1 || limit > INDEX_LIMITS.page)
@@ -148,6 +156,7 @@ export class Indexes {
     const [{ definition, order }, { entries, hasMore, unindexed }] = await this.#read(
       className,
       index,
+      only,
       (variant) => {
         const span = { ...spanOfRange(variant.definition, query), reverse }
         return {
@@ -166,9 +175,9 @@ export class Indexes {
     }
   }
 
-  async #count(className: string, index: string, range: IndexRange): Promise<number> {
+  async count(className: string, index: string, range: IndexRange, only?: IndexDefinition): Promise<number> {
     checkOptions(range, ['where'])
-    const [, { count }] = await this.#read(className, index, ({ id, definition }) => {
+    const [, { count }] = await this.#read(className, index, only, ({ id, definition }) => {
       return { op: 'count', id, span: spanOfRange(definition, range) }
     })
     return count
@@ -178,14 +187,17 @@ export class Indexes {
   async #read(
     className: string,
     index: string,
+    only: IndexDefinition | undefined,
     questionFor: (variant: Variant) => IndexQuestion
   ): Promise<[Variant, IndexAnswer]> {
-    const { steady, sleep, announce } = this.#parts
+    const { steady, wall, sleep, announce } = this.#parts
     const since = steady()
+    const onlyId = only && indexId(className, only)
     for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)) {
       let progress: { ready: number; groups: number } | undefined
       let misfit: unknown
-      for (const variant of await this.#find(className, index)) {
+      const variants = await this.#find(className, index)
+      for (const variant of variants.filter(({ id }) => id === (onlyId ?? id))) {
         let question: IndexQuestion
         try {
           question = checked(() => questionFor(variant))
@@ -197,8 +209,12 @@ export class Indexes {
         if (answer.ready === answer.all) return [variant, answer]
         progress ??= { ready: answer.ready, groups: answer.all }
       }
-      if (progress === undefined) throw misfit
-      if (steady() - since >= BUILD_WAIT_MS) {
+      if (progress === undefined)
+        throw misfit ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
+      // If another definition serves, the code of its version can answer instead (queries/queries.ts).
+      const deployedAt = this.#catalog.records.get(className)?.versions.at(-1)?.deployedAt ?? 0
+      const hasFallback = only !== undefined && variants.length > 1 && wall() - deployedAt >= FALLBACK_MS
+      if (hasFallback || steady() - since >= BUILD_WAIT_MS) {
         const message = `the index ${index} of the class ${className} is being built; "halley class status ${className}" shows how far it is`
         throw new HalleyError('INDEX_BUILDING', message, progress)
       }

@@ -2,10 +2,10 @@
 // that order, they could overtake each other while a JWT is verified or a leader changes. So a call names its predecessor (`after`). If
 // that is impossible, or the coordinator refuses, it begins when its predecessor has run.
 import { randomUUID } from 'node:crypto'
-import { type AnyClass, type Remote, remote } from '@halley/aso/remote'
+import { type AnyClass, type AnyQueries, type Remote, type RemoteQueries, remote } from '@halley/aso/remote'
 import { isPlainObject, VALUE_DEPTH, type Value } from '@halley/model'
 import { HalleyError } from '../api/errors.ts'
-import type { CallOptions, Classes } from './api.ts'
+import type { CallOptions, Classes, QueryOptions } from './api.ts'
 
 type Callable = Pick<Classes, 'call' | 'watch'>
 
@@ -80,6 +80,18 @@ export function objectOf<T = AnyClass>(
   }
 
   return remote({ call, watch: (method, args) => classes.watch(name, id, method, args as Value[], options) })
+}
+
+/** `node.queries`: the typed form of `callQuery` and `watchQuery`. */
+export function queriesOf<Class = AnyQueries>(
+  classes: Pick<Classes, 'callQuery' | 'watchQuery'>,
+  name: string,
+  options?: QueryOptions
+): RemoteQueries<Class> {
+  return remote({
+    call: async (called, args) => (await classes.callQuery(name, called, args as Value[], options)).value,
+    watch: (called, args) => classes.watchQuery(name, called, args as Value[], options)
+  }) as unknown as RemoteQueries<Class>
 }
 
 /** Whether the error has the code, and no method has thrown it. */

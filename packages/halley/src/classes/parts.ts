@@ -1,10 +1,10 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
 // real node and a simulated one (halley-dht/testing) each provide them.
-import type { Failure, Sibling, Timer } from '@halley/model'
+import type { Caller, Failure, GetRequest, MethodRun, Sibling, Timer } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/node'
-import type { Invocation, Outcome, Waiting } from '@halley/objects'
+import type { Invocation, Outcome, Resumption, Waiting } from '@halley/objects'
 import type { OrderedObjects } from '../api/api.ts'
-import type { Client } from '../api/client.ts'
+import type { Client, SignIn } from '../api/client.ts'
 import type { RoomServices } from '../rooms/parts.ts'
 
 export interface ClassParts {
@@ -25,6 +25,8 @@ export interface ClassParts {
   readonly hasGroups: () => Promise<boolean>
   /** Runs an invocation in this node's sandbox. */
   readonly evaluate: (invocation: Invocation) => Outcome | Waiting | Promise<Outcome | Waiting>
+  /** If absent, query functions cannot run here. */
+  readonly queries?: QueryParts
   /** Whether no stranger can run a node, so that classes have the limits of deployed code. Default: false. */
   readonly isPrivate?: boolean
   /** The latest form that all members read. Default: this node's own. */
@@ -46,6 +48,20 @@ export interface ClassParts {
   /** Resolves early when the node stops. */
   readonly sleep: (ms: number) => Promise<void>
   readonly stopping: AbortSignal
+}
+
+/** What query functions need, which run at the client's node without passing its cores. */
+export interface QueryParts {
+  /** Like `evaluate`, but it logs, and continues a run that has waited. */
+  run(asked: Invocation | Resumption): Outcome | Waiting | Promise<Outcome | Waiting>
+  /** Default: the node has no identity provider. */
+  readonly signIn?: SignIn | undefined
+  /** Checks the caller's proof, if it has one, and adds the user. */
+  prove(request: GetRequest, caller: Caller): Caller | Failure
+  /** Is told what each run and each query costs, so that visitors pay for it. */
+  readonly onPrice?: (run: MethodRun) => void
+  /** The random numbers of runs derive from it. */
+  readonly secret: string
 }
 
 /** One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be empty. */

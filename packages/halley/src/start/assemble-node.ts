@@ -22,7 +22,7 @@ import {
   loadOrCreateIdentity,
   type Network
 } from '@halley/network'
-import { groupsOnDisk, type Input, membersOn, Node, type NodeOptions } from '@halley/node'
+import { groupsOnDisk, type Input, membersOn, Node, type NodeOptions, Proofs } from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
 import type { HalleyNode } from '../api/api.ts'
@@ -35,7 +35,7 @@ import { RunningNode } from '../api/running-node.ts'
 import { Audience } from '../auth/audience.ts'
 import { Operators } from '../auth/operators.ts'
 import type { Provider } from '../auth/sign-in/provider.ts'
-import { publishRun } from '../calls/method-runs.ts'
+import { publishPrice, publishRun } from '../calls/method-runs.ts'
 import { NodeClasses } from '../classes/classes.ts'
 import { AddressBook, byNode } from '../driver/adapters/address-book.ts'
 import { randomDrops } from '../driver/adapters/cached.ts'
@@ -113,6 +113,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const electorate = new ElectorateFile(storage, [...known], () => counters.add('addressBookFailures'))
   const boot = firstMessageId()
   const trust = trustOf(options, [...addressBook.nodes.values()].flat())
+  const verifier = { isSigned, isOwnCluster: (name: string) => audience.includes(name) }
   const node = new Node({
     self: identity.id,
     // Two nodes that were started from the same backup must not mistake each other's versions for their own.
@@ -128,7 +129,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     electorate: () => electorate.current,
     classOf: (key) => classes.catalog.classOf(key),
     indexes: () => classes.indexes.wanted,
-    verifier: { isSigned, isOwnCluster: (name) => audience.includes(name) }
+    verifier
   })
   const requests = new OperatorRequests()
   const address = addressOf(options.listen?.[0])
@@ -190,6 +191,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const stopping = new AbortController()
   // Each background task of classes may listen while it sleeps.
   setMaxListeners(0, stopping.signal)
+  const proofs = new Proofs(settings.quorum, wallMs, verifier)
   const classes: NodeClasses = new NodeClasses({
     ...classPartsOf({
       storage,
@@ -202,6 +204,13 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     self: identity.id,
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
+    queries: {
+      run: (asked) => evaluate(sandbox, asked, { id: identity.id, address, logs }),
+      prove: (request, caller) => proofs.prove(request, caller),
+      signIn: provider,
+      onPrice: publishPrice,
+      secret: randomBytes(32).toString('hex')
+    },
     isPrivate: trust.isPrivate === true,
     readByAll: () => driver.readByAll(),
     rooms: {

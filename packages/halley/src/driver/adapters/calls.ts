@@ -1,6 +1,13 @@
 // Translates the network calls that handlers make (comet.get, put, delete, lookup) and their results. The sandbox works with JavaScript
 // values, and the node's state machines (the cores) with encoded bytes.
-import { decodeValue, encodeValue, PAYLOAD_BYTES, parseKey, type Value } from '@halley/model'
+import {
+  decodeValue,
+  encodeValue,
+  PAYLOAD_BYTES,
+  PLAIN_VALUE_BYTES,
+  parseKey,
+  type Value
+} from '@halley/model'
 import type { PeerView } from '@halley/network'
 import type { Call, CallAnswer, CallResult, NodeAnswer } from '@halley/objects'
 import type { CallResult as SandboxResult, Waiting } from '@halley/sandbox'
@@ -37,7 +44,7 @@ export function resultOf(result: CallResult, whereabouts?: () => NodeAddresses):
 // Without a value the promise is resolved with undefined.
 function answerOf(answer: CallAnswer, whereabouts: (() => NodeAddresses) | undefined): { value?: Value } {
   if ('absent' in answer) return {}
-  if ('value' in answer) return { value: decodeValue(answer.value, 'the answer') }
+  if ('value' in answer) return { value: decodeValue(answer.value, 'the answer', PLAIN_VALUE_BYTES) }
   if ('nodes' in answer) return { value: describeNodes(answer.nodes, whereabouts) }
   return { value: answer.answers.map(nodeAnswer) }
 }

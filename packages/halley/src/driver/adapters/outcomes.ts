@@ -87,6 +87,7 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
     handlers,
     usage
   }
+  if (outcome.hasReadClock) success.hasReadClock = true
   if (reply !== undefined) success.reply = encodeValue(reply, 'the reply', replyBytes)
   return actions.length === 0
     ? success

@@ -1,0 +1,177 @@
+// halley query CLASS FUNCTION [ARGUMENT…]: calls or watches a query function of a class, as its pages do.
+//
+// halley index CLASS [INDEX [VALUE…]]: for operators. It lists the indexes of a class, or reads one without running any code.
+import {
+  type IndexDefinition,
+  type IndexPage,
+  type IndexStatus,
+  ModelError,
+  toJson,
+  type Value
+} from '@halley/model'
+import type { Command } from 'commander'
+import type { ClassView } from 'halley'
+import { classArgument } from '../arguments.ts'
+import { methodArguments, showIndexes } from '../classes.ts'
+import { typedValue } from '../dev/typed-value.ts'
+import { example, integerOption, type NodeOptions, withNode, withSignIn } from '../options.ts'
+import { columns, plural, printable, printableLine } from '../print.ts'
+import { Retries } from '../retries.ts'
+import { outputDrained, type Terminal } from '../terminal.ts'
+import { watch } from './watch.ts'
+
+export function addQuery(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('query')
+    .description(
+      'Call a query function of a class, and print its result. The exit code is 3 if the class refuses: the function throws, is unknown, or has other parameters.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .argument('<function>', 'name of a query function')
+    .argument('[arguments...]', `each JSON, or else text; '"12"' is the text 12`)
+    .option('--watch', 'print the result, and each later one, until interrupted')
+    .action(
+      async (name: string, called: string, typed: string[], options: NodeOptions & { watch?: boolean }) => {
+        if (called === '') command.error("error: argument 'function' is empty")
+        const path = `/v1/queries/${name}/${encodeURIComponent(called)}`
+        const args = toJson(methodArguments(command, typed))
+        if (options.watch) {
+          const query = new URLSearchParams({ args: JSON.stringify(args) })
+          return watch(`${path}?${query}`, { ...options, node: [options.node] }, terminal)
+        }
+        const { body } = await new Retries(options, terminal).ask({ method: 'POST', path, body: args })
+        terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
+      }
+    )
+  example(
+    withNode(withSignIn(command)),
+    'halley query lot endingSoon --watch',
+    'halley query lot myBids --user ann'
+  )
+}
+
+const BOUNDS = {
+  gt: 'is greater than this',
+  gte: 'is at least this',
+  lt: 'is less than this',
+  lte: 'is at most this',
+  prefix: 'begins with this text'
+} as const
+
+interface IndexCommand extends NodeOptions, Partial<Record<keyof typeof BOUNDS, string>> {
+  readonly reverse?: boolean
+  readonly limit?: number
+  readonly after?: string
+  readonly all?: boolean
+  readonly count?: boolean
+}
+
+export function addIndex(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('index')
+    .description(
+      'List the entries of an index, without running code of the class. With --json, each is a line of JSON. Without an index, show all indexes of the class and the progress of their builds.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .argument('[index]', 'name of the index')
+    .argument('[values...]', 'values of the first fields of its key; a date is ISO text')
+  for (const [name, does] of Object.entries(BOUNDS))
+    command.option(`--${name} <value>`, `only entries whose next field ${does}`)
+  command
+    .option('--reverse', 'from the highest key to the lowest')
+    .addOption(integerOption('--limit <entries>', 'entries of a page', [1, 1_000], '100'))
+    .option('--after <cursor>', 'continue after the page that printed this cursor')
+    .option('--all', 'all entries, not only the first page')
+    .option('--count', 'only count the entries')
+    .action(async (name: string, index: string | undefined, values: string[], options: IndexCommand) => {
+      const retries = new Retries(options, terminal)
+      const get = async (path: string) => (await retries.ask({ method: 'GET', path })).body
+      if (!index) {
+        const body = await get(`/v1/indexes/${name}`)
+        const lines = showIndexes(body.indexes as IndexStatus[])
+        return terminal.out(
+          options.json ? JSON.stringify(body) : lines.join('\n') || `${name} has no indexes`
+        )
+      }
+      const view = ((await get('/v1/classes')).classes as ClassView[]).find((one) => one.name === name)
+      const definition = view?.versions.findLast(({ indexes = {} }) => Object.hasOwn(indexes, index))
+        ?.indexes?.[index]
+      // The node explains an unknown class or index.
+      const where = definition === undefined ? {} : whereOf(command, definition, values, options)
+      const query = new URLSearchParams({ where: JSON.stringify(toJson(where)) })
+      const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
+      if (options.count) {
+        const body = await get(`${path}/count?${query}`)
+        return terminal.out(options.json ? JSON.stringify(body) : String(body.count))
+      }
+      query.set('limit', String(options.limit ?? (options.all ? 1_000 : 100)))
+      query.set('reverse', String(options.reverse === true))
+      let { after } = options
+      do {
+        if (after !== undefined) query.set('after', after)
+        const page = (await get(`${path}?${query}`)) as unknown as IndexPage
+        printPage(terminal, page, options.json === true)
+        after = page.next
+        if (after !== undefined && options.all) continue
+        if (after !== undefined) terminal.err(`there are more; add --all, or --after ${after}`)
+        if (page.unindexed)
+          terminal.err(
+            `note: the index cannot hold ${plural(page.unindexed, 'instance')}; "halley index ${name}" says why`
+          )
+      } while (after !== undefined && options.all && (await outputDrained()))
+    })
+  example(
+    withNode(command),
+    'halley index lot',
+    'halley index lot ending --lt 2026-02-01 --limit 20',
+    'halley index lot bids ann --count'
+  )
+}
+
+function whereOf(
+  command: Command,
+  { key, types = {} }: IndexDefinition,
+  values: readonly string[],
+  options: IndexCommand
+): Value {
+  const bounds = Object.keys(BOUNDS).flatMap((name) => {
+    const text = options[name as keyof typeof BOUNDS]
+    return text === undefined ? [] : [[name, text] as const]
+  })
+  if (values.length + Math.sign(bounds.length) > key.length)
+    command.error(printableLine(`error: the key has only ${plural(key.length, 'field')}: ${key.join(', ')}`))
+  const read = (field: string, text: string): Value => {
+    // A field that is declared as text takes 12 as text.
+    if (text === '' || (types[field] === 'string' && !/^(?:"|null$)/.test(text))) return text
+    if (types[field] === 'bigint' && /^-?\d+$/.test(text)) return BigInt(text)
+    try {
+      return typedValue(text) as Value
+    } catch (error) {
+      if (!(error instanceof ModelError)) throw error
+      return command.error(printableLine(`error: the value of ${field}: ${error.message}`))
+    }
+  }
+  const where = Object.fromEntries(
+    key.slice(0, values.length).map((field, at) => [field, read(field, values[at] as string)])
+  )
+  const next = key[values.length] as string
+  if (bounds.length > 0)
+    where[next] = Object.fromEntries(
+      bounds.map(([name, text]) => [name, name === 'prefix' ? text : read(next, text)])
+    )
+  return where
+}
+
+function printPage(terminal: Terminal, { items }: IndexPage, isJson: boolean): void {
+  if (isJson) {
+    for (const item of items) terminal.out(JSON.stringify(item))
+    return
+  }
+  const names = [...new Set(items.flatMap(({ fields }) => Object.keys(fields)))]
+  const rows = items.map(({ id, fields }) => [id, ...names.map((name) => JSON.stringify(fields[name]) ?? '')])
+  terminal.out(
+    items.length === 0
+      ? 'no entries'
+      : columns([['id', ...names], ...rows].map((row) => row.map(printableLine)))
+  )
+}

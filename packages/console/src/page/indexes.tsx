@@ -1,0 +1,216 @@
+// The indexes of a class: the progress of their builds, and their entries, a page at a time. Reading them runs no code of the class, and
+// needs the `operate` right.
+import type { ClassStatus } from 'halley'
+import { useState } from 'preact/hooks'
+import { ask, type Json, jsonOf } from './api.ts'
+import { useLoaded } from './hooks.ts'
+import { Card, Name, Problem } from './parts.tsx'
+import { bytes, grouped, jsonText, plural } from './text.ts'
+
+type Index = NonNullable<ClassStatus['indexes']>[number]
+
+const PAGE = 20
+const RELOAD_MS = 3_000
+
+interface Props {
+  readonly className: string
+  readonly linkTo: (id: string) => string
+}
+
+export function Indexes(props: Props) {
+  const { className } = props
+  const [chosen, setChosen] = useState<string>()
+  const { value: all = [], error } = useLoaded(
+    async (): Promise<Index[]> => (await ask('GET', `/v1/indexes/${className}`)).body.indexes,
+    [className],
+    RELOAD_MS
+  )
+  // An earlier definition serves until the new one is built.
+  const serving = all.filter(({ state }) => state !== 'building')
+  const index = serving.find(({ name }) => name === chosen) ?? serving[0]
+  return (
+    <Card title="Indexes">
+      <Problem error={error} />
+      <div class="scroll">
+        <table>
+          <thead>
+            <tr>
+              {['Index', 'Key', 'State', 'Entries', 'Size'].map((title) => (
+                <th key={title} scope="col">
+                  {title}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {all.map(({ name, definition, state, groups, scanned, stalled, entries, bytes: size }) => (
+              <tr key={`${name} ${state}`}>
+                <th scope="row">
+                  <Name text={name} />
+                </th>
+                <td>
+                  <Name text={definition.key.join(', ')} />
+                </td>
+                <td>
+                  {state}
+                  {state === 'building' &&
+                    `: ${groups.ready} of ${plural(groups.all, 'group')}, ${plural(scanned, 'instance')} read`}
+                  {stalled !== undefined && <Name text={`; stalled: ${stalled}`} />}
+                </td>
+                <td>{grouped(entries)}</td>
+                <td>{bytes(size)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+      {index !== undefined && (
+        <>
+          <fieldset class="events">
+            <legend>Index</legend>
+            {serving.map(({ name }) => (
+              <label key={name} class="has">
+                <input
+                  type="radio"
+                  name="index"
+                  checked={name === index.name}
+                  onChange={() => setChosen(name)}
+                />
+                <Name text={name} />
+              </label>
+            ))}
+          </fieldset>
+          <Entries key={JSON.stringify([className, index.name, index.definition])} {...props} index={index} />
+        </>
+      )}
+    </Card>
+  )
+}
+
+function Entries({ className, linkTo, index }: Props & { readonly index: Index }) {
+  const { key, with: carried = [] } = index.definition
+  // `cursors` has the `after` of each page up to the current one, except the first.
+  const [query, setQuery] = useState({ form: new FormData(), cursors: [] as readonly string[], sent: 0 })
+  const { form, cursors, sent } = query
+  const after = cursors.at(-1)
+  const { value: page, error } = useLoaded(async () => {
+    const range = { where: whereOf(index, form), reverse: String(form.has('reverse')), limit: String(PAGE) }
+    const parameters = new URLSearchParams({ ...range, ...(after !== undefined && { after }) })
+    return (await ask('GET', `/v1/indexes/${className}/${index.name}?${parameters}`)).body
+  }, [sent, after])
+  const turnTo = (cursors: readonly string[]) => () => setQuery({ ...query, cursors })
+  const fields = [...new Set([...key, ...carried])]
+  return (
+    <>
+      <form
+        class="row arguments"
+        onSubmit={(event) => {
+          event.preventDefault()
+          setQuery({ form: new FormData(event.currentTarget), cursors: [], sent: sent + 1 })
+        }}
+      >
+        {key.map((field) => (
+          <label key={field}>
+            <code>
+              <Name text={field} />
+            </code>
+            <input name="part" placeholder="Any" autocomplete="off" spellcheck={false} />
+          </label>
+        ))}
+        <label class="check">
+          <input type="checkbox" name="reverse" />
+          Highest first
+        </label>
+        <button type="submit" class="primary">
+          Query
+        </button>
+      </form>
+      <p class="quiet">
+        Give values from the left. The last may be a range, such as <code>&gt;= 10 &lt; 20</code>, or a
+        prefix, such as <code>an*</code>.
+      </p>
+      <Problem error={error} />
+      {index.unindexed > 0 && (
+        <div class="problem">
+          <p>The index cannot hold {plural(index.unindexed, 'instance')}:</p>
+          <ul>
+            {index.failures.map(({ id, reason }) => (
+              <li key={id}>
+                <a href={linkTo(id)}>
+                  <Name text={id} />
+                </a>
+                : <Name text={reason} />
+              </li>
+            ))}
+          </ul>
+        </div>
+      )}
+      {page?.items.length === 0 && <p class="quiet">There are no such entries.</p>}
+      {page?.items.length > 0 && (
+        <div class="scroll">
+          <table aria-label="Entries">
+            <thead>
+              <tr>
+                <th scope="col">Instance</th>
+                {fields.map((field) => (
+                  <th key={field} scope="col">
+                    <Name text={field} />
+                  </th>
+                ))}
+              </tr>
+            </thead>
+            <tbody>
+              {page.items.map((item: Json, at: number) => (
+                <tr key={at}>
+                  <th scope="row">
+                    <a href={linkTo(item.id)}>
+                      <Name text={item.id} />
+                    </a>
+                  </th>
+                  {fields.map((field) => (
+                    <td key={field}>
+                      <code>{cellOf(item.fields[field])}</code>
+                    </td>
+                  ))}
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+      <div class="row end">
+        <button type="button" disabled={after === undefined} onClick={turnTo(cursors.slice(0, -1))}>
+          Previous
+        </button>
+        <button type="button" disabled={page?.next === undefined} onClick={turnTo([...cursors, page?.next])}>
+          Next
+        </button>
+      </div>
+    </>
+  )
+}
+
+function cellOf(json: Json): string {
+  const [type, moment] = Array.isArray(json?.$object) ? json.$object : []
+  return json === undefined ? '' : jsonText(type === 'Date' ? moment : json)
+}
+
+const BOUNDS: Record<string, string> = { '>': 'gt', '>=': 'gte', '<': 'lt', '<=': 'lte' }
+
+/** The parameter `where`, as JSON. @throws ApiError JSON_INVALID */
+function whereOf({ definition: { key, types = {} } }: Index, form: FormData): string {
+  const parts = form.getAll('part').flatMap((typed, at) => {
+    const [field = '', text] = [key[at], String(typed).trim()]
+    const isText = (value: string) =>
+      /^(?:string|date)$/.test(types[field] ?? '') && !/^(?:"|null$)/.test(value)
+    const read = (value: string) => (isText(value) ? JSON.stringify(value) : jsonOf(value))
+    const name = JSON.stringify(field)
+    if (text === '') return []
+    if (/^[<>]/.test(text)) {
+      const bounds = text.matchAll(/([<>]=?)\s*("(?:[^"\\]|\\.)*"|[^<>]*)/g)
+      return `${name}:{${Array.from(bounds, ([, sign = '', value = '']) => `"${BOUNDS[sign]}":${read(value.trim())}`)}}`
+    }
+    return `${name}:${text.endsWith('*') ? JSON.stringify({ prefix: text.slice(0, -1) }) : read(text)}`
+  })
+  return `{${parts}}`
+}

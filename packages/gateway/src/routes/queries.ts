@@ -1,0 +1,201 @@
+// The routes that call and watch the query functions of a class, which visitors may use like its methods (methods.ts), and those by which
+// operators read any index directly.
+import { fromJson, type IndexQuery, isPlainObject, PAYLOAD_BYTES, type Value } from '@halley/model'
+import type { Classes } from 'halley'
+import type { Answer, Call, Route } from '../call.ts'
+import { BODY_LIMITS } from '../limits.ts'
+import {
+  callerOptions,
+  invalid,
+  jsonOf,
+  parseStrictJson,
+  readFlag,
+  readQuery
+} from '../parsing/read-request.ts'
+import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
+import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { argumentsOf, shown, UNDEFINED_QUERY, WATCH_METHOD, watchAnswer } from './methods.ts'
+import { WORK } from './objects.ts'
+import { PATCH } from './watching.ts'
+
+const FUNCTION = { class: 'name of the class', function: 'name of a query function' }
+
+const CALL: RouteDescription = {
+  does: `Calls a [query function](../build/indexes.md) of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the function throws has the status 422, its own \`code\` and \`message\`, and its name as \`method\`.`,
+  right: 'read',
+  isForVisitors: true,
+  path: FUNCTION,
+  query: { ...UNDEFINED_QUERY, ...ACTING_QUERY },
+  headers: {
+    'Halley-Proof':
+      'a [user’s](../build/client.md#users) signature of a get of the key `CLASS/`, with the payload `[function, ...arguments]`',
+    ...JWT_HEADER,
+    ...TYPES_HEADER
+  },
+  assumedType: 'application/json',
+  statuses: { 200: 'the function has run' },
+  answer: { value: 'the result; `null` if the function returned nothing', usage: WORK.usage },
+  errors: [
+    'a body',
+    'a class',
+    'an index',
+    'a method',
+    'a handler',
+    'a user who signs in',
+    'METHOD_WRITES',
+    'PROOF_INVALID',
+    'PROOF_EXPIRED'
+  ],
+  example: "http://127.0.0.1:7070/v1/queries/lot/endingSoon -d '[]'"
+}
+
+const WATCH: RouteDescription = {
+  ...WATCH_METHOD,
+  does: 'Watches a query function: sends its result, and then each different one, as server-sent events (`text/event-stream`).',
+  path: FUNCTION,
+  answer: {
+    value: 'the result',
+    patch: PATCH,
+    error: 'in an event `error`: what the function threw, or why an index does not answer right now'
+  },
+  errors: ['a class', 'a method', 'a user who signs in', 'METHOD_WRITES', 'BUSY', 'JSON_INVALID'],
+  example: '-N http://127.0.0.1:7070/v1/queries/lot/endingSoon'
+}
+
+const STATUS: RouteDescription = {
+  does: 'Lists the indexes of a class, with the progress of their builds.',
+  right: 'operate',
+  path: { class: FUNCTION.class },
+  statuses: { 200: 'there is such a class' },
+  answer: {
+    indexes:
+      'of each: `name`, `definition`, `state` (`building`, `ready`, or `replaced` for an earlier definition that still serves), `groups` (how many are `ready` of `all`), the instances `scanned`, why it is `stalled` if it is, `entries`, `bytes`, the number of `unindexed` instances, and the first of these as `failures`'
+  },
+  errors: ['a class', 'an index'],
+  example: 'http://127.0.0.1:7070/v1/indexes/lot'
+}
+
+const COUNT: RouteDescription = {
+  does: 'Counts the entries of an index.',
+  right: 'operate',
+  path: { class: FUNCTION.class, index: 'name of the index' },
+  query: {
+    where:
+      'JSON with values for the first fields of the key, and bounds for the next one: `{"seller":"ann","price":{"gte":10}}`. A date may be ISO text. Default: all entries'
+  },
+  statuses: { 200: 'all groups have answered' },
+  answer: { count: 'the number of entries' },
+  errors: ['a class', 'an index', 'JSON_INVALID'],
+  example: 'http://127.0.0.1:7070/v1/indexes/lot/ending/count'
+}
+
+const PAGE: RouteDescription = {
+  ...COUNT,
+  does: 'Reads a page of an index, without running any code of the class.',
+  query: {
+    ...COUNT.query,
+    reverse: '`true`: from the highest key to the lowest',
+    limit: 'the most items, up to 1,000. Default: 100',
+    after: 'the `next` of the previous page. Default: from the start'
+  },
+  headers: TYPES_HEADER,
+  answer: {
+    items: 'of each: the `id` of the instance, and its `fields`',
+    next: 'present if there is another page',
+    unindexed: 'present if the index cannot hold some instances: their number'
+  },
+  example: "'http://127.0.0.1:7070/v1/indexes/lot/ending?limit=20'"
+}
+
+/** @param stopping ends all watches */
+export function queryRoutes(classes: Classes, stopping: AbortSignal): Route[] {
+  const path = '/v1/queries/:class/:function'
+  const operators = (
+    path: string,
+    about: RouteDescription,
+    bodyOf: (call: Call, name: string, index: string) => Promise<object>
+  ): Route => ({
+    method: 'GET',
+    path: `/v1/indexes/:class${path}`,
+    about,
+    answer: async (call) => ({
+      status: 200,
+      body: await bodyOf(call, call.params[0] ?? '', call.params[1] ?? '')
+    })
+  })
+  return [
+    {
+      method: 'POST',
+      path,
+      about: CALL,
+      bodyLimit: BODY_LIMITS.call,
+      answer: (call) => callQuery(classes, call)
+    },
+    {
+      method: 'GET',
+      path,
+      about: WATCH,
+      answer: (call) => {
+        const [name = '', called = ''] = call.params
+        return watchAnswer(call, stopping, (args, options) => classes.watchQuery(name, called, args, options))
+      }
+    },
+    operators('', STATUS, async (call, name) => {
+      readQuery(call)
+      return { indexes: await classes.indexes(name) }
+    }),
+    operators('/:index', PAGE, async (call, name, index) => {
+      const page = await classes.query(name, index, await readIndexQuery(classes, call))
+      return jsonWriterFor(call)(page as unknown as Value) as object
+    }),
+    operators('/:index/count', COUNT, async (call, name, index) => ({
+      count: await classes.count(name, index, await readIndexQuery(classes, call))
+    }))
+  ]
+}
+
+async function callQuery(classes: Classes, call: Call): Promise<Answer> {
+  const [name = '', called = ''] = call.params
+  const query = readQuery(call)
+  const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
+  try {
+    const { value, usage } = await classes.callQuery(name, called, args, callerOptions(call, query))
+    return { status: 200, body: { value: jsonWriterFor(call)(value), usage } }
+  } catch (error) {
+    throw shown(error, call)
+  }
+}
+
+async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery> {
+  const [name, index = ''] = call.params
+  const query = readQuery(call)
+  const { limit, after } = query
+  if (limit !== undefined && !/^\d{1,9}$/.test(limit)) throw invalid('"limit" has to be a whole number')
+  const where = fromJson(parseStrictJson(query.where ?? '{}', 'the parameter "where"'))
+  if (!isPlainObject(where)) throw invalid('"where" has to be an object, such as {"seller":"ann"}')
+  const { versions = [] } = (await classes.list()).find((view) => view.name === name) ?? {}
+  const { types = {} } = versions.findLast(({ indexes }) => indexes?.[index])?.indexes?.[index] ?? {}
+  const entries = Object.entries(where).map(([field, value]) => [
+    field,
+    types[field] === 'date' ? withDates(value) : value
+  ])
+  return {
+    where: Object.fromEntries(entries),
+    ...(readFlag(query, 'reverse') && { reverse: true }),
+    ...(limit !== undefined && { limit: Number(limit) }),
+    ...(after !== undefined && { after })
+  }
+}
+
+/** A value or its bounds, with dates in place of ISO text. */
+function withDates(value: unknown): unknown {
+  if (isPlainObject(value))
+    return Object.fromEntries(Object.entries(value).map(([name, bound]) => [name, withDates(bound)]))
+  if (typeof value !== 'string') return value
+  const [, day = ''] = /^(\d{4}-\d\d-\d\d)(?:T[\d:.]{5,18}(?:Z|[+-]\d\d:\d\d))?$/.exec(value) ?? []
+  // JavaScript would read February 30 as a day in March.
+  if (new Date(day).toJSON()?.startsWith(day) && !Number.isNaN(Date.parse(value))) return new Date(value)
+  throw invalid(
+    `${JSON.stringify(value.slice(0, 64))} is not a date such as 2026-01-31 or 2026-01-31T12:00:00Z`
+  )
+}

@@ -1,0 +1,262 @@
+// The watched query functions of one class at one node. Work is shared twice, so that it does not grow with the number of watchers:
+//
+// 1. Watchers with the same function and arguments share one watch. Its runs are not told who the watchers are. If the function asks for the
+//    user, the claims or the address, the watchers part, and share a watch only with those for whom that is the same. So no run ever sees
+//    what one of its watchers must not.
+// 2. Watches run in rounds, and equal queries of a round go to the groups once. All runs of a round see the same time, so that queries
+//    which depend on it stay equal.
+//
+// A watch is due when an index that it has read may have changed. It first repeats its queries, and runs the function only if an answer
+// differs. A function that reads the clock, or has failed, also runs once a second.
+import type { Caller, Millis } from '@halley/model'
+import type { Indexes } from '../classes/indexes.ts'
+import type { ClassParts } from '../classes/parts.ts'
+import {
+  type Answer,
+  ask,
+  type FunctionCall,
+  PERSONAL,
+  type Personal,
+  type Question,
+  type Result,
+  type Surroundings
+} from './run.ts'
+
+const ROUND_MS = 250
+const REPEAT_MS = 1_000
+
+/** Of one round. A function that waits for its queries takes room in the sandbox. */
+const PARALLEL_RUNS = 32
+
+export interface WatchesInit extends Pick<ClassParts, 'steady' | 'wall' | 'sleep' | 'stopping'> {
+  readonly className: string
+  readonly indexes: Indexes
+  run(call: FunctionCall, surroundings: Pick<Surroundings, 'time' | 'answer' | 'charge'>): Promise<Result>
+}
+
+export interface Watcher {
+  /** With the whole caller. */
+  readonly call: Omit<FunctionCall, 'hidden'>
+  show(result: Exclude<Result, { needs: unknown }>): void
+  /** Ends the watch with an unexpected error. */
+  fail(error: unknown): void
+  charge(ms: number): void
+}
+
+interface Watch {
+  readonly id: string
+  readonly call: FunctionCall
+  readonly watchers: Set<Watcher>
+  /** They wait for a run that begins after they came, because a result must show every change that was answered before. */
+  readonly newcomers: Set<Watcher>
+  /** The last result, and the queries that it depends on. */
+  result: Result | undefined
+  asked: readonly Asked[]
+  /** When the function has to run, whatever its queries answer. */
+  runAt: Millis
+  isRunning: boolean
+}
+
+interface Asked {
+  readonly question: Question
+  readonly answer: Promise<Answer>
+  /** The count of the index's changes when it was sent. */
+  readonly changes: number
+}
+
+interface Round {
+  readonly time: Millis
+  readonly asked: Map<string, Asked>
+}
+
+export class Watches {
+  readonly #init: WatchesInit
+  readonly #watches = new Map<string, Watch>()
+  readonly #watchOf = new Map<Watcher, Watch>()
+  readonly #indexes = new Map<string, { changes: number; readonly stop: () => void }>()
+  #hasRounds = false
+
+  constructor(init: WatchesInit) {
+    this.#init = init
+  }
+
+  add(watcher: Watcher): void {
+    this.#join(watcher, PERSONAL)
+    void this.#runRounds()
+  }
+
+  remove(watcher: Watcher): void {
+    this.#leave(watcher)
+    if (this.#watches.size > 0) return
+    for (const { stop } of this.#indexes.values()) stop()
+    this.#indexes.clear()
+  }
+
+  /** The class has other code now, or is gone. */
+  invalidate(): void {
+    for (const watch of this.#watches.values()) watch.runAt = 0
+    void this.#runRounds()
+  }
+
+  #join(watcher: Watcher, hidden: readonly Personal[]): Watch {
+    const caller = withheld(watcher.call.caller, hidden)
+    const bytes = [watcher.call.payload, caller.login?.claims].map(
+      (one) => one && Buffer.from(one).toString('base64')
+    )
+    const id = JSON.stringify([hidden, caller.user, caller.address, ...bytes])
+    const watch = this.#watches.get(id) ?? {
+      ...{ id, call: { ...watcher.call, caller, hidden }, watchers: new Set(), newcomers: new Set() },
+      ...{ result: undefined, asked: [], runAt: 0, isRunning: false }
+    }
+    this.#watches.set(id, watch)
+    this.#watchOf.set(watcher, watch)
+    watch.newcomers.add(watcher)
+    return watch
+  }
+
+  #leave(watcher: Watcher): void {
+    const watch = this.#watchOf.get(watcher)
+    this.#watchOf.delete(watcher)
+    watch?.watchers.delete(watcher)
+    watch?.newcomers.delete(watcher)
+    if (watch !== undefined && watch.watchers.size + watch.newcomers.size === 0)
+      this.#watches.delete(watch.id)
+  }
+
+  async #runRounds(): Promise<void> {
+    const { sleep, steady, wall, stopping } = this.#init
+    if (this.#hasRounds) return
+    this.#hasRounds = true
+    // Watchers that come together share the first round.
+    for (await sleep(0); !stopping.aborted; await sleep(ROUND_MS)) {
+      const idle = [...this.#watches.values()].filter(({ isRunning }) => !isRunning)
+      const due = idle.filter(
+        (watch) => watch.newcomers.size > 0 || watch.runAt <= steady() || this.#isStale(watch)
+      )
+      if (due.length === 0 && idle.every(({ runAt }) => runAt === Infinity)) break
+      this.#start(due, { time: wall(), asked: new Map() })
+    }
+    this.#hasRounds = false
+  }
+
+  #isStale({ asked }: Watch): boolean {
+    return asked.some(({ question, changes }) => this.#indexes.get(question.index)?.changes !== changes)
+  }
+
+  /** A slow watch delays neither the next round nor, unless there are many, the others. */
+  #start(due: readonly Watch[], round: Round): void {
+    for (const watch of due) {
+      watch.isRunning = true
+      for (const watcher of watch.newcomers) watch.watchers.add(watcher)
+      watch.newcomers.clear()
+    }
+    const queue = due.values()
+    const work = async (): Promise<void> => {
+      for (const watch of queue) {
+        try {
+          if (watch.watchers.size > 0) this.#publish(watch, await this.#renew(watch, round), round)
+        } catch (error) {
+          for (const watcher of watch.watchers) watcher.fail(error)
+        }
+        watch.isRunning = false
+        void this.#runRounds()
+      }
+    }
+    for (const _ of due.slice(0, PARALLEL_RUNS)) void work()
+  }
+
+  async #renew(watch: Watch, round: Round): Promise<Result> {
+    const { run, steady } = this.#init
+    // The watchers take turns to pay.
+    const [payer] = watch.watchers as unknown as [Watcher]
+    watch.watchers.delete(payer)
+    watch.watchers.add(payer)
+    const askAgain = ({ question }: Asked) => this.#ask(question, round, payer)
+    if (watch.result !== undefined && watch.runAt === Infinity) {
+      const [before, again] = [watch.asked, watch.asked.map(askAgain)]
+      const areSame = await Promise.all(
+        again.map(async ({ answer }, at) => isSame(await answer, await before[at]?.answer))
+      )
+      watch.asked = again
+      if (areSame.every(Boolean)) return watch.result
+    }
+    const asked: Asked[] = []
+    watch.runAt = Infinity
+    const result = await run(watch.call, {
+      time: round.time,
+      charge: payer.charge,
+      answer: (question) => {
+        const one = this.#ask(question, round, payer)
+        asked.push(one)
+        return one.answer
+      }
+    })
+    watch.asked = asked
+    watch.result = result
+    if (!('value' in result) || result.isFleeting) watch.runAt = Math.min(watch.runAt, steady() + REPEAT_MS)
+    return result
+  }
+
+  #ask(question: Question, round: Round, payer: Watcher): Asked {
+    const { indexes, className } = this.#init
+    const asked = round.asked.get(question.id) ?? {
+      question,
+      changes: this.#changesOf(question.index),
+      answer: ask(indexes, className, question).then((answer) => {
+        payer.charge(answer.ms)
+        return answer
+      })
+    }
+    round.asked.set(question.id, asked)
+    return asked
+  }
+
+  /** Begins to follow the index, before the first query of it is sent. */
+  #changesOf(index: string): number {
+    const { indexes, className } = this.#init
+    // A run may outlive the last watcher.
+    if (this.#watches.size === 0) return -1
+    const followed = this.#indexes.get(index) ?? {
+      changes: 0,
+      stop: indexes.api.watchIndex(className, index, () => {
+        followed.changes++
+        void this.#runRounds()
+      })
+    }
+    this.#indexes.set(index, followed)
+    return followed.changes
+  }
+
+  #publish(watch: Watch, result: Result, round: Round): void {
+    if (!('needs' in result)) {
+      for (const watcher of watch.watchers) watcher.show(result)
+      return
+    }
+    const hidden = watch.call.hidden.filter((one) => !result.needs.includes(one))
+    const joined = new Set<Watch>()
+    for (const watcher of [...watch.watchers]) {
+      this.#leave(watcher)
+      joined.add(this.#join(watcher, hidden))
+    }
+    // These watchers came before the round began, so its answers are new enough for them. That may not hold for those of an older watch.
+    this.#start(
+      [...joined].filter(({ result, isRunning }) => result === undefined && !isRunning),
+      round
+    )
+  }
+}
+
+function withheld({ id, user, login, address }: Caller, hidden: readonly Personal[]): Caller {
+  const claims = hidden.includes('claims') ? undefined : login?.claims
+  return {
+    id,
+    ...(user !== undefined && !hidden.includes('user') && { user }),
+    ...(address !== undefined && !hidden.includes('address') && { address }),
+    // Only the claims of a login reach the sandbox.
+    ...(claims !== undefined && { login: { user: '', claims } })
+  }
+}
+
+function isSame(a: Answer, b: Answer | undefined): boolean {
+  return 'value' in a && b !== undefined && 'value' in b && Buffer.compare(a.value, b.value) === 0
+}
