@@ -18,5 +18,8 @@ export function hasRunHandlers(handlers: readonly string[] | undefined): boolean
 /** Before the method of a message, it makes the message a run's call of that public method. */
 export const RUN_CALL = 'await '
 
+/** The same for a query function. The key of such a message only names the class, and chooses the group whose leader runs the function. */
+export const RUN_QUERY = `${RUN_CALL}static `
+
 /** What one event of a run may read and write of its rows. An entry of its journal may be as large as the limit of other objects. */
 export const RUN_ROW_BYTES = { read: 6 * 2 ** 20, written: 3 * 2 ** 20 } as const

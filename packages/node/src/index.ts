@@ -39,6 +39,7 @@ export {
   PAGE_SENDS,
   type Page,
   plainId,
+  type QueryLetter,
   type Recorded,
   type ResponseEvent,
   type RoomEntry,

@@ -38,7 +38,14 @@ export {
   sendError
 } from './outbox/format.ts'
 export { answerTo } from './outbox/inbox.ts'
-export type { ClassResult, HttpRequest, ResponseEvent, Webhook, WebhookResult } from './outbox/parts.ts'
+export type {
+  ClassResult,
+  HttpRequest,
+  QueryLetter,
+  ResponseEvent,
+  Webhook,
+  WebhookResult
+} from './outbox/parts.ts'
 export { answered } from './outbox/saved.ts'
 export type { OutboxInput } from './outbox/transport.ts'
 export { failuresSurvived, nodeOf } from './raft/members.ts'

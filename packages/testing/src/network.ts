@@ -205,8 +205,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
         time.interrupt(() => receive(webhooks[webhook.destination]!, webhook).then(done)),
       request: (_, request, report, signal) =>
         time.interrupt(() => respond(servers[request.destination]!, request, report, signal)),
-      findClass: (id, key, done) =>
-        time.interrupt(() => made.get(id)!.classes.receiverOf(bareKey(key)).then(done))
+      findClass: (id, key, done, query) =>
+        time.interrupt(() => made.get(id)!.classes.receiverOf(bareKey(key), query).then(done))
     },
     // Messages are passed on without encoding them, which saves half of the time.
     bytes: false,

@@ -1,6 +1,7 @@
 // Query functions in the test network: calling and watching them, what they may do, and what watchers share.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { HalleyError } from 'halley'
 import { classCode } from '../../../test/support/class-code.ts'
 import { Indexes } from '../../halley/src/classes/indexes.ts'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
@@ -54,6 +55,8 @@ export default class Player {
     if (way === 'other') await query(Date, 'best')
     while (way === 'endless') await scores()
   }
+  static async forRuns() { return comet.caller.object }
+  static async large() { return 'x'.repeat(70_000) }
   static helper() { return 'secret' }
 }`
 
@@ -266,4 +269,35 @@ test('no watcher gets the result of another, however the function asks who calls
   await set('c', 1)
   await node.as('b').object('player', 'a').set!(1)
   assert.deepEqual(await Promise.all([ofA, ofB].map(next)), [[], ['a', 'b']])
+})
+
+test('a workflow queries in steps, which wait for an unreachable group, and whose results a replay keeps', async (t) => {
+  const { network, node, set } = await start(t)
+  const flow = `import { comet } from 'halley-dht/object'
+  export default async function flow() {
+    const players = comet.queries('player')
+    const first = await Promise.all([players.top(), players.rank(15, undefined), players.forRuns()])
+    await comet.receive('again')
+    const calls = [players.misbehave('refuse'), players.rank('15'), players.nothing(), players.large(), comet.queries('nobody').top()]
+    const codes = await Promise.all(calls.map((call) => call.catch(({ code }) => code)))
+    return [first, await players.top(), codes]
+  }`
+  await node.classes.deploy('flow', { code: await classCode(flow) })
+  const run = node.workflow('flow', 'one')
+  await run.start()
+  await network.advance('5s')
+  await set('a', 99)
+  for (const one of network.nodes) one.crash()
+  for (const one of network.nodes) one.restart()
+  const { mock } = t.mock.method(Indexes.prototype, 'query')
+  mock.mockImplementationOnce(() => Promise.reject(new HalleyError('NO_MAJORITY', 'a group does not answer')))
+  await network.advance('10s')
+  await run.signal('again')
+  assert.deepEqual(await run.result(), [
+    [[30, 20, 10], { rank: 3, all: 3, first: 30 }, 'flow/one'],
+    [99, 30, 20],
+    ['NOT_YOURS', 'ARGUMENTS_INVALID', 'METHOD_UNKNOWN', 'VALUE_TOO_LARGE', 'CLASS_UNKNOWN']
+  ])
+  assert.equal(mock.callCount(), 2)
+  assert.equal((await node.classes.status('player')).instances, 3)
 })

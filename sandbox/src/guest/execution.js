@@ -266,7 +266,7 @@
     throw coded('KEY_INVALID', `${what} needs a name and an id, which is text`, new TypeError())
   }
 
-  const call = (key, method, given, kind = 'call', name = method) =>
+  const call = (key, method, given, kind = 'call', name = method, shown = key) =>
     awaited(() => {
       const { copy, bytes } = measure(packed(given), `each argument of ${name}`, true)
       if (bytes > ARGUMENTS_BYTES - 256)
@@ -275,16 +275,30 @@
           `the arguments of ${name} take ${bytes} bytes; about ${ARGUMENTS_BYTES} are allowed`
         )
       const send = (context) => real.send(key, { context })[CALL + method](...unpacked(copy))
-      return { kind, name: `${key} ${name}`, content: copy, send }
+      return { kind, name: `${shown} ${name}`, content: copy, send }
     })
 
-  const object = (name, id) => {
-    const key = keyOf('comet.object()', name, id)
+  const remote = (begin) => {
     const get = (_, method) =>
       typeof method !== 'string' || method === 'then' || method === 'toJSON' || method in Object.prototype
         ? undefined
-        : (...args) => call(key, method, args)
+        : (...args) => begin(method, args)
     return new Proxy({}, { get })
+  }
+
+  const object = (name, id) => {
+    const key = keyOf('comet.object()', name, id)
+    return remote((method, args) => call(key, method, args))
+  }
+
+  // Messages to one key wait for each other, so each query has its own (RUN_QUERY in packages/model/src/workflow.ts).
+  const queries = (name) => {
+    keyOf('comet.queries()', name, 'query')
+    const key = () => `${name}/query ${execution.keyOf({ id: execution.lastStep })}`
+    return remote((method, args) => {
+      needRun('a query')
+      return call(key(), `static ${method}`, args, 'query', method, name)
+    })
   }
 
   const workflow = (name, id) => {
@@ -336,7 +350,7 @@
 
   const comet = Object.freeze({
     ...Object.fromEntries(Object.keys(real).map((name) => [name, unavailable(`comet.${name}()`)])),
-    ...{ rows, sleep, receive, object, workflow, hash: real.hash, verify: real.verify },
+    ...{ rows, sleep, receive, object, queries, workflow, hash: real.hash, verify: real.verify },
     ...{ getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
     get caller() {
       return start?.caller

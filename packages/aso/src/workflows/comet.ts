@@ -1,7 +1,7 @@
 // The part of `comet` that concerns workflows (docs/build/workflows.md), and the type of a workflow's export `allow`.
 import type { Duration } from '../comet.ts'
 import type { Caller } from '../object.ts'
-import type { AnyClass, Remote } from '../remote.ts'
+import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '../remote.ts'
 import type { AnyWorkflow, RunCommands, Workflow } from './run.ts'
 
 /** All but `workflow` exist only in a workflow. */
@@ -13,6 +13,8 @@ export interface WorkflowComet {
   workflow<W extends Workflow = AnyWorkflow>(name: string, id: string): RunCommands<W>
   /** An instance of an ordered class. Each call of a method is a step, and takes effect exactly once. */
   object<T = AnyClass>(name: string, id: string): Called<Remote<T>>
+  /** The query functions of a class. Each call is a step, so a replay sees the same result. */
+  queries<Class = AnyQueries>(name: string): Called<RemoteQueries<Class>>
   /** Waits for a time such as `3d`, or until a date. */
   sleep(time: Duration | Date): Promise<void>
   /** The value of the oldest signal of this name. If none has come, it waits for one. */

@@ -55,7 +55,7 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
 export interface Step {
   /** Counts the steps of the run, from 1. */
   readonly step: number
-  readonly kind: 'call' | 'fetch' | 'sleep' | 'receive' | 'workflow' | (string & {})
+  readonly kind: 'call' | 'query' | 'fetch' | 'sleep' | 'receive' | 'workflow' | (string & {})
   /** Such as `order/7 total`, `POST https://pay.example/v1/charges`, or the name of a signal. */
   readonly name: string
   /** When a sleep ends, or a `receive` times out. */

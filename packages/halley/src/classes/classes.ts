@@ -15,10 +15,12 @@ import {
   parseIndexDefinitions,
   sha256
 } from '@halley/model'
+import type { QueryLetter } from '@halley/node'
 import { NO_ROOMS } from '@halley/node'
 import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import { Queries } from '../queries/queries.ts'
+import { answerStep } from '../queries/steps.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
 import { NodeRooms } from '../rooms/rooms.ts'
 import type {
@@ -70,6 +72,7 @@ export class NodeClasses {
   readonly rooms: NodeRooms
   readonly api: Classes
   readonly #parts: ClassParts
+  readonly #queries: Queries
   readonly #sweeps: Sweeps
   #sessions = { areRead: false, checkAt: Number.NEGATIVE_INFINITY }
 
@@ -83,7 +86,7 @@ export class NodeClasses {
     this.indexes = new Indexes(parts, this.catalog)
     const { call, watch } = new Calls(parts, this.catalog)
     this.rooms = new NodeRooms(roomPartsOf(parts, call), this.catalog)
-    const { callQuery, watchQuery } = new Queries(parts, this.catalog, this.sources, this.indexes)
+    this.#queries = new Queries(parts, this.catalog, this.sources, this.indexes)
     this.api = {
       ...this.indexes.api,
       join: this.rooms.join,
@@ -96,8 +99,8 @@ export class NodeClasses {
       status: (name) => this.#status(name),
       instances: (name, options) => this.#instances(name, options),
       hasSessions: () => this.#hasSessions(),
-      callQuery,
-      watchQuery,
+      callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
+      watchQuery: this.#queries.watch,
       call,
       watch
     }
@@ -113,8 +116,9 @@ export class NodeClasses {
     return this.#sessions.areRead
   }
 
-  /** The version that the instance with this key should have when it gets a message, or why there is none. */
-  receiverOf(key: string): ReturnType<typeof receiverOf> {
+  /** The version that the instance with this key should have when it gets a message, or why there is none. For a query, its answer. */
+  receiverOf(key: string, query?: QueryLetter): ReturnType<typeof receiverOf> {
+    if (query !== undefined) return answerStep(this.#queries, this.catalog.nameOf(key), query)
     return receiverOf(this.catalog, key)
   }
 

@@ -49,9 +49,16 @@ export class Queries {
     })
   }
 
-  readonly callQuery: Classes['callQuery'] = async (className, name, args = [], options = {}) => {
+  /** @param object the key of the run that calls, if one does */
+  async call(
+    className: string,
+    name: string,
+    args: readonly (Value | undefined)[] = [],
+    options: QueryOptions = {},
+    object?: string
+  ): ReturnType<Classes['callQuery']> {
     const asked = askedOf(className, name, args)
-    const caller = this.#proven(asked, await this.#callerOf(options))
+    const caller = { ...this.#proven(asked, await this.#callerOf(options)), ...(object && { object }) }
     const charge = this.#chargerOf(asked, caller, false)
     const result = await this.#run(
       { ...asked, caller, hidden: [] },
@@ -69,7 +76,7 @@ export class Queries {
     throw (result as { error: HalleyError }).error
   }
 
-  readonly watchQuery: Classes['watchQuery'] = (className, name, args = [], options = {}) => {
+  readonly watch: Classes['watchQuery'] = (className, name, args = [], options = {}) => {
     // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
     const asked = new Promise<Asked>((resolve) => resolve(askedOf(className, name, args)))
     asked.catch(() => 'the watch may never be read')

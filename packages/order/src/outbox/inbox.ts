@@ -21,6 +21,7 @@ import {
   ModelError,
   OUTCOME_UNKNOWN,
   PLAIN_VALUE_BYTES,
+  RUN_QUERY,
   SEND_BYTES,
   textKey,
   under
@@ -127,6 +128,7 @@ export class Inbox {
     const { transport, begin, store, self, isOver } = this.#parts
     const { key, name, letters, answers, found } = batch
     const [className, id] = bareKey(key).split('/', 2)
+    if (letter.isInstance && letter.method.startsWith(RUN_QUERY)) return this.#query(batch, letter)
     if (found === undefined && id !== undefined && isClassName(className))
       return transport.findClass(key, (result) => {
         if (isOver()) return
@@ -164,6 +166,19 @@ export class Inbox {
       },
       ended: () => (answers.length > before ? this.#continue(batch) : batch.done(obstacle))
     })
+  }
+
+  /** A query changes nothing, so its answer needs no record: a repetition runs it again. */
+  #query(batch: Batch, letter: Letter): void {
+    const { transport, isOver } = this.#parts
+    const done = (result: ClassResult): void => {
+      if (isOver()) return
+      if (!('answer' in result)) return batch.done('code' in result ? result : RETIRING)
+      const { value, error } = result.answer
+      batch.answers.push(error ? { error: errorOf(error) } : { value })
+      this.#continue(batch)
+    }
+    transport.findClass(batch.key, done, letter)
   }
 
   /** Removes some records of the group whose answers it has. */
@@ -225,7 +240,7 @@ function floorKey(group: number): string {
 }
 
 function split(found: ClassResult | undefined): [instance: { instance?: InstanceTerms }, noClass?: Failure] {
-  if (found === undefined) return [{}]
+  if (found === undefined || 'answer' in found) return [{}]
   return 'code' in found ? [{}, found] : [{ instance: { ...found, mode: 'call' } }]
 }
 

@@ -21,7 +21,7 @@ import type { Change } from '../disk/journal.ts'
 import type { Store } from '../objects/store.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
-import { type Delivered, type Delivery, sendError } from './format.ts'
+import { type Answer, type Delivered, type Delivery, type Letter, sendError } from './format.ts'
 
 /** One attempt at a webhook. */
 export interface Webhook extends WebhookContent {
@@ -58,7 +58,10 @@ export type ResponseEvent =
   | Extract<WebhookResult, { readonly problem: string }>
 
 /** The version that an instance should have, or why there is none: CLASS_UNKNOWN, OUTBOX_UNSUPPORTED, or a failure that will pass. */
-export type ClassResult = ClassVersion | Failure
+export type ClassResult = ClassVersion | Failure | { readonly answer: Answer }
+
+/** A run's call of a query function. The class answers it without an instance, so its result is an `answer`, or a failure that will pass. */
+export type QueryLetter = Pick<Letter, 'from' | 'method' | 'args'>
 
 /** The ways out of a group. Each calls `done` at most once, and never before it has returned. */
 export interface OutboxTransport {
@@ -68,7 +71,7 @@ export interface OutboxTransport {
   post(webhook: Webhook, done: (result: WebhookResult) => void): () => void
   /** The same for a workflow, except that `take` is called for each event. The function closes the connection. */
   request(request: HttpRequest, take: (event: ResponseEvent) => void): () => void
-  findClass(key: Key, done: (result: ClassResult) => void): void
+  findClass(key: Key, done: (result: ClassResult) => void, query?: QueryLetter): void
   /** For the log of the sender. */
   report(key: Key, failure: Failure): void
 }

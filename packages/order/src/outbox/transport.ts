@@ -8,6 +8,7 @@ import type {
   ClassResult,
   HttpRequest,
   OutboxTransport,
+  QueryLetter,
   ResponseEvent,
   Webhook,
   WebhookResult
@@ -20,7 +21,7 @@ export type OutboxEffect =
   | { readonly type: 'order.request'; readonly id: number; readonly request: HttpRequest }
   | { readonly type: 'order.disconnect'; readonly id: number }
   /** Which version should the instance with this key have? Answered by `order.class`. */
-  | { readonly type: 'order.findClass'; readonly id: number; readonly key: Key }
+  | { readonly type: 'order.findClass'; readonly id: number; readonly key: Key; readonly query?: QueryLetter }
   /** A send of the object has failed for good. For its log. */
   | { readonly type: 'order.undelivered'; readonly key: Key; readonly failure: Failure }
 
@@ -74,10 +75,10 @@ export class NodeTransport implements OutboxTransport {
     }
   }
 
-  findClass(key: Key, done: (result: ClassResult) => void): void {
+  findClass(key: Key, done: (result: ClassResult) => void, query?: QueryLetter): void {
     const id = this.#nextId++
     this.#lookups.set(id, done)
-    this.#emit({ type: 'order.findClass', id, key })
+    this.#emit({ type: 'order.findClass', id, key, ...(query && { query }) })
   }
 
   report(key: Key, failure: Failure): void {

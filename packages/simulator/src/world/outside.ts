@@ -1,7 +1,14 @@
 // Simulates the world outside the cluster for the outboxes of ordered objects: the HTTP requests of webhooks, and the lookups of classes. On
 // a real node, the driver does this (packages/halley/src/driver/adapters/outbox.ts).
 import type { Key, NodeId } from '@halley/model'
-import type { ClassResult, HttpRequest, ResponseEvent, Webhook, WebhookResult } from '@halley/node'
+import type {
+  ClassResult,
+  HttpRequest,
+  QueryLetter,
+  ResponseEvent,
+  Webhook,
+  WebhookResult
+} from '@halley/node'
 
 export interface Outside {
   /** Plays the destination of a webhook. One that hangs never calls `done`. */
@@ -13,7 +20,7 @@ export interface Outside {
     report: (event: ResponseEvent) => void,
     signal: AbortSignal
   ): void
-  findClass(node: NodeId, key: Key, done: (result: ClassResult) => void): void
+  findClass(node: NodeId, key: Key, done: (result: ClassResult) => void, query?: QueryLetter): void
 }
 
 export const NOTHING_OUTSIDE: Outside = {

@@ -358,8 +358,12 @@ export class World {
         this.#connections.get(`${host.id} ${life} ${effect.id}`)?.abort()
         return void this.#connections.delete(`${host.id} ${life} ${effect.id}`)
       case 'order.findClass':
-        return this.outside.findClass(host.id, effect.key, (result) =>
-          this.agenda.after(0, () => host.answer(life, { type: 'order.class', id: effect.id, result }))
+        return this.outside.findClass(
+          host.id,
+          effect.key,
+          (result) =>
+            this.agenda.after(0, () => host.answer(life, { type: 'order.class', id: effect.id, result })),
+          effect.query
         )
       case 'order.undelivered':
         return this.#sandbox.rejected(host, { ...effect, type: 'sandbox.rejected', turn: 0, event: 'answer' })

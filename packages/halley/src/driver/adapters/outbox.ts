@@ -15,10 +15,10 @@ export async function postWebhook(
 
 export async function findClass(
   classes: Pick<NodeClasses, 'receiverOf'> | undefined,
-  { id, key }: Effect & { type: 'order.findClass' }
+  { id, key, query }: Effect & { type: 'order.findClass' }
 ): Promise<Input> {
   const result = classes
-    ? await classes.receiverOf(bareKey(key))
+    ? await classes.receiverOf(bareKey(key), query)
     : { code: 'CLASS_UNKNOWN', message: 'this node has no classes' }
   return { type: 'order.class', id, result }
 }
