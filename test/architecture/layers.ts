@@ -59,6 +59,7 @@ function isSharedByTests(home: Package, target: string): boolean {
 export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/aso/construction', 'packages/aso/src/classes/construction.ts'],
   ['@halley/aso/remote', 'packages/aso/src/remote.ts'],
+  ['@halley/aso/room', 'packages/aso/src/rooms/handle.ts'],
   ['@halley/aso/run', 'packages/aso/src/workflows/run.ts'],
   ['@halley/model/arguments', 'packages/model/src/arguments.ts'],
   ['@halley/model/entries', 'packages/model/src/entries.ts'],

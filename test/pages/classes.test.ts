@@ -116,3 +116,20 @@ test('the seat of the page on Durable Objects is freed after ten minutes, unless
   await network.advance('2m')
   assert.deepEqual([await holderOf('concert-7-12'), await holderOf('other')], ['ann', null])
 })
+
+test('the board of the page on rooms does what the page says of it', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  await network.nodes[0]!.classes.deploy('board', { code: await classOn('docs/build/rooms.md') })
+  const { text } = pageOf('docs/build/rooms.md').blocks.at(-1)!
+  const body = stripTypeScriptTypes(`async function shown() {${text}\nreturn [ada, bob] }`)
+  const [ada, bob] = await new Function('network', 'assert', `${body}\nreturn shown()`)(network, assert)
+  await assert.rejects(network.nodes[2]!.room('board', 'plans', { args: ['Bob'] }).ready, {
+    code: 'NAME_TAKEN'
+  })
+  const heard: unknown[] = []
+  for (const event of ['drawn', 'waved']) bob.on(event, (value: unknown) => heard.push(value))
+  await ada.call.draw([0, 5])
+  for (const room of [ada, bob]) room.emit.wave()
+  await network.advance(100)
+  assert.deepEqual(heard, [{ number: 1, line: [0, 5] }, { name: 'Ada' }])
+})

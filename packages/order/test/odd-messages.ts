@@ -1,9 +1,10 @@
 // Messages for tests: real ones from a cluster at work, and the same with odd values in their fields.
-import { encodeValue, type NodeId, orderedKey, type Prng } from '@halley/model'
+import { encodeValue, type Key, type NodeId, orderedKey, type Prng } from '@halley/model'
 import { type Change, numberKey } from '../src/disk/journal.ts'
 import type { GroupMessage, OutboxQuery } from '../src/group-messages.ts'
 import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
 import { type SavedSend, serialOf } from '../src/outbox/format.ts'
+import type { RoomQuery } from '../src/rooms/messages.ts'
 import { BORN, Cluster, NODES } from './cluster.ts'
 
 export const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue('v') } as const
@@ -52,6 +53,19 @@ export function busyCluster(): Cluster {
     { kind: 'received', key: PUT.key, senders: 0, cut }
   ]
   for (const query of queries) cluster.answer('b', (core, done) => core.outbox(0, query, done))
+  const named = { key: PUT.key, id: 'i'.repeat(16) }
+  const announcement = {
+    stream: 's',
+    number: 1,
+    values: [{ ...named, presence: PUT.value }],
+    leaves: [{ ...named, reason: 'left' } as const]
+  }
+  const ofRooms: RoomQuery[] = [
+    { kind: 'listen', gateway: 'b', stream: '', page: 0 },
+    { kind: 'announce', gateway: 'b', ...announcement },
+    { kind: 'connections', key: PUT.key }
+  ]
+  for (const query of ofRooms) cluster.answer('b', (core, done) => core.room(0, query, done))
   cluster.disks.get('a')?.values.clear()
   cluster.start('a')
   cluster.pass(3_000)
@@ -61,6 +75,7 @@ export function busyCluster(): Cluster {
   cluster.pass(5_000)
   const member = `${'0'.repeat(16)}c`
   const rare: GroupMessage[] = [
+    ...roomMessages(named),
     { type: 'recover', group: 0, epoch: 1 },
     { type: 'release', group: 0, epoch: 0, round: 1 },
     { type: 'find', group: 0, epoch: 0, creates: false, stray: { member, term: 1 } },
@@ -68,6 +83,35 @@ export function busyCluster(): Cluster {
   ]
   for (const message of rare) cluster.sent.push({ from: 'c', to: 'a', message })
   return cluster
+}
+
+/** What only a room with a class would send. */
+function roomMessages(named: { readonly key: Key; readonly id: string }): GroupMessage[] {
+  const { key, id } = named
+  const [route, identity] = [
+    { group: 0, epoch: 0, origin: 'c', id: 1 },
+    { user: 'ann', info: PUT.value }
+  ]
+  const instance = { version: 1, hash: '0'.repeat(64), mode: 'call' } as const
+  const request = { op: 'call', key, payload: encodeValue(['move']), instance } as const
+  const entries = [
+    { type: 'joined', ...named, isResumed: true },
+    { type: 'resumed' },
+    { type: 'event', key, name: 'moved', value: PUT.value, to: [id], except: [id] },
+    { type: 'left', ...named, reason: 'disconnected', message: 'bye' }
+  ] as const
+  const peers = [{ key, isFirst: true, changes: [{ id, presence: PUT.value, identity }] }]
+  const stored = { gateway: 'c', address: '::1', joinedAt: 1, isListed: true, message: 'bye', ...identity }
+  const connections = [{ ...stored, id, presence: PUT.value }]
+  return [
+    {
+      type: 'ask',
+      ...route,
+      query: { kind: 'request', request, caller: { id: 'c', connection: { id, event: 'emit' } } }
+    },
+    { type: 'answer', ...route, result: { kind: 'heard', stream: 's', page: 1, entries, peers } },
+    { type: 'answer', ...route, result: { kind: 'connections', size: 1, connections } }
+  ]
 }
 
 export function typeOf(message: GroupMessage): string {
@@ -112,7 +156,8 @@ export function oddly(message: GroupMessage, prng: Prng, members: readonly strin
     const isOdd = prng.chance(name === 'epoch' || name === 'group' ? share / 10 : share)
     if (value instanceof Uint8Array || ['request', 'response', 'record', 'received'].includes(name))
       return value
-    if (name === 'changes' || name === 'pairs')
+    // The changes of a room's peers are no changes of keys.
+    if ((name === 'changes' && message.type === 'raft') || name === 'pairs')
       return isOdd ? [oddChange(prng), oddChange(prng)].filter(([, bytes]) => bytes !== null) : value
     if (Array.isArray(value)) {
       const items = value.map((item) => vary(item, ''))

@@ -237,7 +237,7 @@ function addStatus(external: MetricFactory, read: () => ReturnType<HalleyNode['s
   external.gauge('halley_uptime_seconds', 'time since the node started', () => read().uptimeMs / 1_000)
   external.gauges(
     'halley_load',
-    'operations in flight, by kind: reads and writes that this node coordinates, requests on their way to a coordinator (routes), questions to other nodes, events of objects (turns); also the hints that it keeps, and clients that wait for changes (watchers)',
+    'operations in flight, by kind: reads and writes that this node coordinates, requests on their way to a coordinator (routes), questions to other nodes, events of objects (turns); also the hints that it keeps, clients that wait for changes (watchers), and those that have joined rooms here (roomConnections)',
     'kind',
     () => ({ ...read().load })
   )

@@ -369,11 +369,6 @@ export class Client {
     return (await this.#signIn.verify(jwt)).login.user
   }
 
-  /** Rejects as soon as the JWT is no longer valid. Resolves when the signal aborts. */
-  followJwt(jwt: string, signal: AbortSignal): Promise<void> {
-    return this.#signIn.follow(jwt, signal)
-  }
-
   async #send(
     request: ClientRequest,
     options: SendOptions = {},

@@ -32,6 +32,7 @@ import type { Counters } from '../driver/counters.ts'
 import type { Health } from '../health/health.ts'
 import type { Timing } from '../health/timings.ts'
 import { programsView, versionOf } from '../health/versions.ts'
+import type { NodeRooms } from '../rooms/rooms.ts'
 import { workflowOf } from '../workflows/handle.ts'
 import type {
   Compacted,
@@ -69,7 +70,7 @@ export interface Parts {
   readonly ordered: OrderedObjects
   readonly owned: OwnedEntries
   readonly classes: Classes
-  readonly room: HalleyNode['room']
+  readonly rooms: Pick<NodeRooms, 'room' | 'size'>
   readonly arrivals: Arrivals
   /** The names of this cluster that users put into signed requests (the claim `aud`). */
   readonly audience: Audience
@@ -105,7 +106,7 @@ export class RunningNode implements HalleyNode {
     this.ordered = parts.ordered
     this.owned = parts.owned
     this.classes = parts.classes
-    this.room = parts.room
+    this.room = parts.rooms.room
   }
 
   object<T>(name: string, id: string, options?: CallOptions): Remote<T> {
@@ -230,7 +231,13 @@ export class RunningNode implements HalleyNode {
       ...(disk === undefined ? {} : { disk }),
       records: storage.count('record'),
       uptimeMs: Math.round(steadyMs() - this.#startedAt),
-      load: { ...node.load, background: inFlight, leftovers, watchers: node.watchers },
+      load: {
+        ...node.load,
+        background: inFlight,
+        leftovers,
+        watchers: node.watchers,
+        roomConnections: this.#parts.rooms.size
+      },
       ...health.usageOf(node),
       outbox: node.backlog,
       counters: { ...counters.all(), ...node.counts }

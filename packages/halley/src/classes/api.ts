@@ -2,8 +2,11 @@
 // (docs/build/classes.md).
 import type { Watched } from '@halley/aso/remote'
 import type { IndexDefinitions, IndexReader, IndexStatus, Value } from '@halley/model'
-import type { GetOptions, GetResult, WatchOptions } from '../api/requests.ts'
+import type { WatchOptions } from '../api/requests.ts'
+import type { CallOptions, CallResult } from '../calls/api.ts'
 import type { RoomCommands } from '../rooms/api.ts'
+
+export type { CallOptions, CallResult }
 
 export interface Classes extends IndexReader, RoomCommands {
   /**
@@ -126,18 +129,6 @@ export interface UpgradeFailure extends FailedUpgrade {
   readonly instances: number
 }
 
-export interface CallOptions extends Omit<GetOptions, 'payload' | 'pin'> {
-  /** The client is not trusted, so it may create instances only at a limited rate, counted by its `address`. Default: false. */
-  readonly isVisitor?: boolean
-  /**
-   * With `idempotencyKey`: the key of an earlier call. This call [runs after it](../build/client.md#the-order-of-calls), or fails with
-   * PRECONDITION_FAILED. Default: none.
-   */
-  readonly after?: string
-  /** With `wait`: called when the method has run, and the wait for its later reply begins. Default: none. */
-  readonly onWaiting?: () => void
-}
-
 export interface RunOptions extends CallOptions {
   /** Ends `result` and `watch`, but not the run. Default: none. */
   readonly signal?: AbortSignal
@@ -145,11 +136,6 @@ export interface RunOptions extends CallOptions {
 
 /** Who calls a query function. The `signal` ends watches. */
 export type QueryOptions = Omit<WatchOptions, 'payload' | 'pin'>
-
-export interface CallResult extends Pick<GetResult, 'revision' | 'usage' | 'coordinator'> {
-  /** Null if the method returned nothing. */
-  readonly value: Value
-}
 
 export interface MethodView {
   readonly name: string

@@ -1,11 +1,10 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
 // real node and a simulated one (halley-dht/testing) each provide them.
 import type { Caller, Failure, GetRequest, MethodRun, Sibling, Timer } from '@halley/model'
-import type { IndexAnswer, IndexQuestion } from '@halley/node'
+import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/node'
 import type { Invocation, Outcome, Resumption, Waiting } from '@halley/objects'
 import type { OrderedObjects } from '../api/api.ts'
 import type { Client, SignIn } from '../api/client.ts'
-import type { RoomServices } from '../rooms/parts.ts'
 
 export interface ClassParts {
   readonly self: string
@@ -62,6 +61,19 @@ export interface QueryParts {
   readonly onPrice?: (run: MethodRun) => void
   /** The random numbers of runs derive from it. */
   readonly secret: string
+}
+
+/** What rooms need besides (../rooms). */
+export interface RoomServices {
+  /** Asks the leader of a group. @throws HalleyError STOPPING */
+  readonly ask: (group: number, query: RoomQuery) => Promise<RoomResult | Failure>
+  /** The number of groups, if this node knows of them. */
+  readonly groups: () => number | undefined
+  /** Absent in a node without an identity provider. */
+  readonly signIn?: SignIn | undefined
+  /** Random bytes, for the id of a connection. */
+  readonly random: (length: number) => Uint8Array
+  readonly count: (name: 'roomGaps' | 'roomEmitsDropped' | 'roomJoinsRefused') => void
 }
 
 /** One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be empty. */

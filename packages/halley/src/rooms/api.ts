@@ -1,7 +1,7 @@
 // The types of `node.classes.join`: one connection of a room, as a gateway opens it for a remote client. `node.room` is the form for programs.
 import type { RoomOptions, RoomUpdate } from '@halley/aso/room'
 import type { Value } from '@halley/model'
-import type { CallOptions, CallResult } from '../classes/api.ts'
+import type { CallOptions, CallResult } from '../calls/api.ts'
 
 export type NodeRoomOptions<T> = RoomOptions<T> & Pick<CallOptions, 'address' | 'jwt' | 'actAs' | 'isVisitor'>
 

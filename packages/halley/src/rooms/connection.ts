@@ -22,7 +22,7 @@ import type { RoomParts } from './parts.ts'
 const EMITS: Rate = { size: 240, gain: 120, everyMs: 1_000 }
 const EMIT_BYTES = 2_048
 
-/** Emits of one connection that have not run yet. */
+/** Further emits of a connection wait here, and not in the mailbox of the instance. */
 const EMITS_IN_FLIGHT = 32
 
 type Ending = RoomUpdate & { type: 'left' }
@@ -70,6 +70,7 @@ export class Connection implements RoomConnection {
   #error: RoomError | undefined
   #emits: TokenBucket | undefined
   #emitsInFlight = 0
+  readonly #queued: [method: string, args: readonly (Value | undefined)[]][] = []
   #isPaused = false
   #hasMissed = false
 
@@ -79,7 +80,10 @@ export class Connection implements RoomConnection {
     this.presence = encodePresence(init.options.presence)
     const { jwt } = init.options
     if (jwt === undefined) return
-    this.#user = init.parts.users.userOf(jwt).catch(() => undefined)
+    this.#user = init.parts.signIn?.verify(jwt).then(
+      ({ login }) => login.user,
+      () => undefined
+    )
     this.#follow(jwt)
   }
 
@@ -109,28 +113,34 @@ export class Connection implements RoomConnection {
   }
 
   emit(method: string, args: readonly (Value | undefined)[] = []): boolean {
-    const { parts, name, instance, options } = this.#init
+    const { steady, count } = this.#init.parts
     if (this.state !== 'joined') return false
     const bytes = encodeCall(
       method,
       args.map((arg) => arg ?? null)
     ).length
-    this.#emits ??= new TokenBucket(EMITS, parts.steady())
-    if (
-      this.#emitsInFlight >= EMITS_IN_FLIGHT ||
-      !this.#emits.take(parts.steady(), Math.ceil(bytes / EMIT_BYTES))
-    ) {
-      parts.count('roomEmitsDropped')
+    this.#emits ??= new TokenBucket(EMITS, steady())
+    if (this.#queued.length >= EMITS.size || !this.#emits.take(steady(), Math.ceil(bytes / EMIT_BYTES))) {
+      count('roomEmitsDropped')
       return false
     }
-    const ended = (): void => void this.#emitsInFlight--
-    const { address } = options
+    if (this.#emitsInFlight < EMITS_IN_FLIGHT) this.#send(method, args)
+    else this.#queued.push([method, structuredClone(args)])
+    return true
+  }
+
+  #send(method: string, args: readonly (Value | undefined)[]): void {
+    const { parts, name, instance, options } = this.#init
+    const ended = (): void => {
+      const next = this.#queued.shift()
+      this.#emitsInFlight--
+      if (next !== undefined) this.#send(...next)
+      else if (this.#emitsInFlight === 0 && this.state === 'leaving') this.upstream?.announce(this)
+    }
+    const caller = options.address === undefined ? {} : { address: options.address }
     this.#emitsInFlight++
     // The instance's log has the failure of a method, and nobody waits for any other.
-    parts
-      .call(name, instance, method, args, address ? { address } : {}, { id: this.id, event: 'emit' })
-      .then(ended, ended)
-    return true
+    parts.call(name, instance, method, args, caller, { id: this.id, event: 'emit' }).then(ended, ended)
   }
 
   pause(): void {
@@ -146,9 +156,8 @@ export class Connection implements RoomConnection {
   }
 
   async renew(jwt: string): Promise<void> {
-    const { users } = this.#init.parts
-    const user = await users.userOf(jwt)
-    if (user !== (await this.#user))
+    const verified = await this.#init.parts.signIn?.verify(jwt)
+    if (verified === undefined || verified.login.user !== (await this.#user))
       throw new HalleyError('JWT_INVALID', 'this JWT names another user than the one who has joined')
     if (this.state !== 'ended') this.#follow(jwt)
   }
@@ -158,8 +167,8 @@ export class Connection implements RoomConnection {
     const hasJoined = this.state === 'joined'
     this.state = 'leaving'
     this.reason = reason
-    // Otherwise the join is in flight, and the leave follows when it has been heard of.
-    if (hasJoined) this.upstream?.announce(this)
+    // Otherwise the leave follows the join or the emits that are in flight.
+    if (hasJoined && this.#emitsInFlight === 0) this.upstream?.announce(this)
   }
 
   joined(peers: (RoomUpdate & { type: 'joined' })['peers']): void {
@@ -179,6 +188,7 @@ export class Connection implements RoomConnection {
   end(reason: Ending['reason'], error?: RoomError): void {
     if (this.state === 'ended') return
     this.state = 'ended'
+    this.#queued.length = 0
     this.#jwt?.following.abort()
     for (const cleanup of this.cleanups.splice(0)) cleanup()
     const isOwn = this.reason !== undefined
@@ -189,7 +199,7 @@ export class Connection implements RoomConnection {
     const following = new AbortController()
     this.#jwt?.following.abort()
     this.#jwt = { text, following }
-    this.#init.parts.users.followJwt(text, following.signal).catch((error: RoomError) => {
+    this.#init.parts.signIn?.follow(text, following.signal).catch((error: RoomError) => {
       // A join fails by itself with a JWT that is invalid from the start.
       if (following.signal.aborted || (this.state === 'joining' && error.code !== 'JWT_EXPIRED')) return
       this.#error = error

@@ -216,6 +216,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     rooms: {
       ask: (group, query) => requests.room(group, query, feed),
       groups: () => node.groups,
+      signIn: provider,
       random: randomBytes,
       count: (name) => counters.add(name)
     },
@@ -267,7 +268,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     ordered,
     owned: ownedEntries(driver, client, identity.id, counters),
     classes: classes.api,
-    room: classes.rooms.room,
+    rooms: classes.rooms,
     arrivals: classes.arrivals,
     audience,
     network,

@@ -139,11 +139,6 @@ export class Rooms {
     return this.#gateways.size + this.#emptied.size === 0
   }
 
-  /** Connections of all rooms. */
-  get size(): number {
-    return this.#gateways.values().reduce((sum, { connections }) => sum + connections.size, 0)
-  }
-
   ask(query: RoomQuery, reply: (result: RoomResult | Failure) => void): void {
     if (query.kind === 'connections') return reply(this.#list(query.key))
     if (query.kind === 'listen') return this.#listen(query.gateway, query, reply)

@@ -233,7 +233,7 @@ function readId(from: Reader): string {
 }
 
 function readStream(from: Reader): string {
-  return from.utf8('the stream', 16)
+  return from.text('the stream', 16)
 }
 
 function readMessage(from: Reader): string | undefined {
