@@ -126,6 +126,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Rows',
     load: () => import('./suites/rows.ts')
   },
+  indexes: {
+    what: 'a page of an index beside an ordered read, what an index adds to a call, and a build under load; needs Linux',
+    takes: '2 min',
+    input: 'a number of instances, by default 100000',
+    heading: 'Indexes',
+    load: () => import('./suites/indexes.ts')
+  },
   replacement: {
     what: 'the time and memory in which a new member copies a large object while it is written',
     takes: '9 min',

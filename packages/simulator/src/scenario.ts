@@ -25,14 +25,7 @@ import {
   type PutRequest,
   SHARED_CODE_CHARACTERS
 } from '@halley/model'
-import {
-  type IndexCatalog,
-  NODE_DEFAULTS,
-  Node,
-  type NodeOptions,
-  recordOnDisk,
-  type WatchCursor
-} from '@halley/node'
+import { NODE_DEFAULTS, Node, type NodeOptions, recordOnDisk, type WatchCursor } from '@halley/node'
 import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
 import type { Build } from './world/host.ts'
@@ -80,8 +73,6 @@ export interface SimulationOptions {
   readonly rejecting?: OnRejected
   /** The version of the class that a key belongs to, as a node knows it. Default: there are no classes. */
   readonly classOf?: (node: NodeId, key: Key) => ClassVersion | undefined
-  /** The indexes of all classes, as a node knows them. Default: there are none. */
-  readonly indexes?: (node: NodeId) => IndexCatalog | undefined
   /** Plays the destinations of webhooks, and the catalog of classes. Default: there are none. */
   readonly outside?: Outside
 }
@@ -179,7 +170,6 @@ export function createSimulation({
   handle = handleAtOnce,
   rejecting,
   classOf,
-  indexes,
   outside = NOTHING_OUTSIDE
 }: SimulationOptions = {}): Simulation {
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : nodes
@@ -217,8 +207,7 @@ export function createSimulation({
     handling: exactly(1),
     bytes
   }
-  const build: Build = (init) =>
-    new Node({ ...init, classOf: (key) => classOf?.(init.self, key), indexes: () => indexes?.(init.self) })
+  const build: Build = (init) => new Node({ ...init, classOf: (key) => classOf?.(init.self, key) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
   if (!story) world.trace.listen(() => {})

@@ -52,6 +52,9 @@ const QUICK: Readonly<Record<string, number | string>> = {
   'reserves no revisions for the earlier calls of a batch': 1,
   'sends before the event is committed': 5,
   'runs a repeated message again': 5,
+  'keeps the former entry of an index': 6,
+  'leaves the calls of a batch out of an index': 6,
+  'answers a query before what it has read is committed': 86,
   'commits an entry of an earlier term by counting its copies': 1
 }
 

@@ -199,8 +199,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     handle,
     rejecting: (id, rejected) => logs.get(id)?.rejected(rejected),
     classOf: (id, key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
-    indexes: (id) => made.get(id)?.classes.indexes.wanted,
     outside: {
+      indexes: (id) => made.get(id)?.classes.indexes.wanted,
       post: (_, webhook, done) =>
         time.interrupt(() => receive(webhooks[webhook.destination]!, webhook).then(done)),
       request: (_, request, report, signal) =>

@@ -49,7 +49,7 @@ export interface Call {
 const ATTEMPT_TIMEOUT_MS = 7_000
 const BACKOFF_MS = 200
 
-const TERMS = { version: 1, hash: sha256(CLASS), mode: 'call' } as const
+export const TERMS = { version: 1, hash: sha256(CLASS), mode: 'call' } as const
 
 export class OrderedClient {
   readonly #own: ClientPlan

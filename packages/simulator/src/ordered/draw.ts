@@ -9,6 +9,7 @@ import { CLASS } from '../world/programs.ts'
 import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/world.ts'
 import { DESTINATION } from './account.ts'
 import { drawFaults, drawLeave, drawRollback, drawSingleFault } from './draw-faults.ts'
+import { LEAGUE_KEY } from './league.ts'
 
 export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   const prng = createPrng(`${seed}/ordered plan`)
@@ -43,6 +44,8 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     faults
   })
   const unmarked = prng.chance(0.15) ? plan.keys.slice(1, 2) : []
+  if (hasLeague(seed))
+    return withMarks({ ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] }, unmarked)
   return withMarks(hasCrowd(seed) ? withCrowd(prng.fork('crowd'), plan, spanMs) : plan, unmarked)
 }
 
@@ -81,6 +84,11 @@ function hasOperator(seed: string): boolean {
 /** Every fifth world also has a bank (bank.ts). */
 function hasBank(seed: string): boolean {
   return /[05]$/.test(seed)
+}
+
+/** Every tenth world also has a league, with indexes (league.ts). */
+function hasLeague(seed: string): boolean {
+  return seed.endsWith('6')
 }
 
 const BANK = { destinations: { [DESTINATION]: ['*'] }, webhookTimeoutMs: 1_000 }

@@ -31,13 +31,16 @@ const LIST: Handlers = {
   }
 }
 
-/** A call is `[item]`, or `[item, flaw]`. A flawed call appends its item, too, and then throws, or sets a timer that the node refuses. */
+/**
+ * A call is `[item]`, or `[item, flaw]`. A flawed call appends its item, too, and then throws, or sets a timer that the node refuses.
+ * `[item, 'ranked']` also sets the field of an index (league.ts).
+ */
 const addItem: Handlers[string] = ({ state, payload }) => {
   if (payload === undefined) return { reply: state }
   const [item = '', flaw] = listIn(payload)
   const longer = withItem(state, item)
   return {
-    state: longer,
+    state: flaw === 'ranked' ? { ...longer, rank: item } : longer,
     reply: longer,
     ...(flaw === 'throws' && { fails: 'HANDLER_THREW' }),
     ...(flaw === 'refused' && { timers: [{ type: 'set', name: 'tick', every: 1_000, on: 'replica' }] })

@@ -1,6 +1,6 @@
 // Runs one simulation with ordered objects: clients work while faults strike, the faults heal, and the Raft groups have to recover
 // (aftermath.ts). Then the clients' history is checked for linearizability (history.ts).
-import { type ClientResponse, isOrdered, type Millis } from '@halley/model'
+import { bareKey, type ClientResponse, isOrdered, type Millis } from '@halley/model'
 import { groupOf } from '@halley/node'
 import type { Violation } from '../check/story.ts'
 import { progress, unbroken } from '../check/unbroken.ts'
@@ -15,6 +15,7 @@ import { Bank } from './bank.ts'
 import { type Call, itemsOf, OrderedClient, readCall } from './clients.ts'
 import { Eavesdropper } from './eavesdropper.ts'
 import { checkHistory, decisionsOf, revisionOf } from './history.ts'
+import { LEAGUE_KEY, League } from './league.ts'
 import { checkMargins } from './margins.ts'
 import { isTick } from './programs.ts'
 import type { OrderedWay } from './ways.ts'
@@ -59,6 +60,10 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   for (const client of clients) client.begin()
   const bank = plan.world.node.destinations && new Bank(plan, world)
   bank?.begin()
+  const league = plan.keys.some(({ key }) => bareKey(key) === LEAGUE_KEY)
+    ? new League(plan, world)
+    : undefined
+  league?.begin()
   for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
   const areDone = (): boolean => clients.every(({ isDone }) => isDone)
   agenda.run(FOUNDING_MS + Math.max(0, ...plan.faults.map(({ atMs }) => atMs + 1)))
@@ -66,6 +71,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
   for (const client of clients) client.stop()
   bank?.close()
+  league?.close()
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
@@ -83,6 +89,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   })
 
   const unbalanced = unwell.length === 0 && aftermath.hasLostNothing ? (bank?.check() ?? []) : []
+  const misindexed = unwell.length === 0 ? (league?.check(aftermath.hasLostNothing) ?? []) : []
 
   const recoveriesOf = (key: string): Recovery[] =>
     faults.recoveries.filter(
@@ -97,13 +104,15 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     ...checkFencing(plan, history, recoveriesOf),
     ...checkAvailable(plan, history),
     ...unwell,
-    ...unbalanced
+    ...unbalanced,
+    ...misindexed
   ]
   const has = (is: (call: Call) => boolean | undefined, way: OrderedWay): OrderedWay[] =>
     history.some((call) => isOrdered(call.step.key) && is(call)) ? [way] : []
   const ways: OrderedWay[] = [
     ...eavesdropper.ways,
     ...(bank?.ways ?? []),
+    ...(league?.ways ?? []),
     ...has((call) => decisionsOf(call).length > 1, 'receipt'),
     ...has(
       ({ step, response }) => step.waitMs !== undefined && itemsOf(response) !== undefined,

@@ -13,6 +13,7 @@ export const ORDERED_WAYS = [
   'tick',
   'message',
   'repeated webhook',
+  'index',
   'rollback',
   'recovery'
 ] as const

@@ -4,6 +4,7 @@ import type { Key, NodeId } from '@halley/model'
 import type {
   ClassResult,
   HttpRequest,
+  IndexCatalog,
   QueryLetter,
   ResponseEvent,
   Webhook,
@@ -21,6 +22,8 @@ export interface Outside {
     signal: AbortSignal
   ): void
   findClass(node: NodeId, key: Key, done: (result: ClassResult) => void, query?: QueryLetter): void
+  /** The indexes of all classes, as a node knows them. */
+  indexes?(node: NodeId): IndexCatalog | undefined
 }
 
 export const NOTHING_OUTSIDE: Outside = {

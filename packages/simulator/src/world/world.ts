@@ -154,7 +154,7 @@ export class World {
     { handle = withCaches(handleAtOnce), rejecting = () => {} }: Handlers = {}
   ) {
     this.#options = options
-    this.#build = build
+    this.#build = (init) => build({ indexes: () => this.outside.indexes?.(init.self), ...init })
     const prng = createPrng(`${seed}/world`)
     this.#prng = prng
     const { agenda, trace } = this

@@ -960,6 +960,40 @@ const OUTBOX: readonly Mutation[] = [
   }
 ]
 
+const INDEXES: readonly Mutation[] = [
+  {
+    what: 'keeps the former entry of an index',
+    file: 'order/src/indexes/group-indexes.ts',
+    find: 'if (!is.entries.has(position)) changes.push(',
+    replace: 'if (is.entries.size === 0) changes.push('
+  },
+  {
+    what: 'leaves the calls of a batch out of an index',
+    file: 'order/src/objects/batch-entry.ts',
+    find: '    this.version = version\n    this.writes++',
+    replace:
+      '    Object.assign(this, { before: this.writes > 0 ? this.version : this.before, version })\n    this.writes++'
+  },
+  {
+    what: 'skips the first instance of a build',
+    file: 'order/src/indexes/group-indexes.ts',
+    find: 'version === undefined ? DAMAGED : indexedIn(',
+    replace: 'version === undefined || scanned === 0 ? DAMAGED : indexedIn('
+  },
+  {
+    what: 'answers a query before what it has read is committed',
+    file: 'order/src/indexes/server.ts',
+    find: 'if (behind.length === 0) return reply(result)',
+    replace: 'if (behind.length >= 0) return reply(result)'
+  },
+  {
+    what: 'answers a query without confirming that it still leads',
+    file: 'order/src/indexes/server.ts',
+    find: 'if (leader && isMajority(',
+    replace: 'if (leader || isMajority('
+  }
+]
+
 export const MUTATIONS: readonly Mutation[] = [
   ...ABSENCE,
   ...ANTI_ENTROPY,
@@ -977,5 +1011,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...LEASES,
   ...RAFT,
   ...ORDERED,
-  ...OUTBOX
+  ...OUTBOX,
+  ...INDEXES
 ]
