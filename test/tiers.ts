@@ -18,6 +18,7 @@ const SLOW: readonly string[] = [
   'packages/cli/test/{arguments,dev,settings}.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
+  'packages/order/test/indexes.test.ts',
   'packages/simulator/test/{groups,kept,mutations}.test.ts',
   'packages/storage/test/{log,logged}.test.ts',
   'packages/testing/test/{asking-all,busy-object,caches,call-order,classes,deployed-limits,failed-sends,failing-timers,indexes,outbox,outbox-exports,queries,rooms,rooms-faults,rows,upgrades,value-types,workflows}.test.ts',

@@ -16,6 +16,7 @@ import {
 import type { Change, Disk, Pair } from '../src/disk/journal.ts'
 import type { GroupSet } from '../src/disk/layout.ts'
 import type { GroupMessage } from '../src/group-messages.ts'
+import type { IndexCatalog } from '../src/indexes/format.ts'
 import type { OrderedEvent } from '../src/objects/service.ts'
 import { ORDER_DEFAULTS, type OrderOptions } from '../src/options.ts'
 import { Order } from '../src/order.ts'
@@ -26,6 +27,8 @@ const STORAGE = { changes: 10_000, keyBytes: 1_500, valueBytes: 9 * 1024 * 1024 
 
 export class MapDisk implements Disk {
   readonly values = new Map<string, Uint8Array>()
+  /** Keys that scans leave out. */
+  hidden: RegExp | undefined
 
   read(key: string): Uint8Array | undefined {
     return this.values.get(key)
@@ -33,7 +36,7 @@ export class MapDisk implements Disk {
 
   scan({ after, before, reverse = false }: Span): Pair[] {
     return [...this.values]
-      .filter(([key]) => key > after && key < before)
+      .filter(([key]) => key > after && key < before && !this.hidden?.test(key))
       .sort(([a], [b]) => (a < b === reverse ? 1 : -1))
   }
 
@@ -87,6 +90,11 @@ export class Cluster {
   lackCuts = false
   /** The nodes that the others take for versions without dead letters. */
   readonly withoutDeadLetters = new Set<NodeId>()
+  readonly withoutIndexes = new Set<NodeId>()
+  /** What all nodes take for the indexes of classes. */
+  indexes: IndexCatalog | undefined
+  /** The nodes that do not notice time passing. */
+  readonly paused = new Set<NodeId>()
   /** The nodes that are known to read no pledges, have left the ring, do not fit into the cluster, or have lost their database. */
   readonly older = new Set<NodeId>()
   readonly left = new Set<NodeId>()
@@ -98,7 +106,7 @@ export class Cluster {
   readonly readOnly = new Set<NodeId>()
   listOf: (group: number) => NodeId[] = () => this.list
   /** Whether a message is lost. */
-  isCut: (from: NodeId, to: NodeId) => boolean = () => false
+  isCut: (from: NodeId, to: NodeId, messages: readonly GroupMessage[]) => boolean = () => false
   /** Whether events wait for ever, as behind a long queue. */
   isStuck = false
   /** Stands in for the handlers of requests. */
@@ -140,6 +148,7 @@ export class Cluster {
         isOutdated: () => false,
         lacksCuts: (node) => this.lackCuts && node !== self,
         lacksDeadLetters: (node) => this.withoutDeadLetters.has(node) && node !== self,
+        lacksIndexes: (node) => this.withoutIndexes.has(node) && node !== self,
         lacksManyGroups: (node) => this.withFewGroups.has(node),
         readsPledges: (node) => !this.older.has(node),
         lacksPledges: (node) => this.older.has(node),
@@ -159,6 +168,7 @@ export class Cluster {
           )
       },
       broken: assert.fail,
+      indexes: () => this.indexes,
       prove: (_, caller) => caller,
       run: (event) => this.#later(self, () => this.#run(event)),
       onChange: () => {},
@@ -202,7 +212,7 @@ export class Cluster {
 
   pass(ms: number, isDone = (): boolean => false): void {
     for (const until = this.now + ms; this.now < until && !isDone(); this.now += 50)
-      for (const node of this.disks.keys()) this.at(node, (core) => core.tick(this.now))
+      for (const node of this.disks.keys()) if (!this.paused.has(node)) this.at(node, (core) => core.tick(this.now))
   }
 
   /** Waits for the answer to a question at a node. */
@@ -234,7 +244,7 @@ export class Cluster {
     const { groupSet, messages = [] } = decodePacket(body) ?? {}
     this.groupSet ??= groupSet
     for (const message of messages) this.sent.push({ from, to, message })
-    if (!this.isCut(from, to)) this.#later(to, (core) => core.receive(from, body))
+    if (!this.isCut(from, to, messages)) this.#later(to, (core) => core.receive(from, body))
   }
 
   #later(node: NodeId, input: (core: Order) => void): void {

@@ -2,6 +2,7 @@
 import { encodeValue, type Key, type NodeId, orderedKey, type Prng } from '@halley/model'
 import { type Change, numberKey } from '../src/disk/journal.ts'
 import type { GroupMessage, OutboxQuery } from '../src/group-messages.ts'
+import type { IndexQuestion } from '../src/indexes/format.ts'
 import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
 import { type SavedSend, serialOf } from '../src/outbox/format.ts'
 import type { RoomQuery } from '../src/rooms/messages.ts'
@@ -66,6 +67,13 @@ export function busyCluster(): Cluster {
     { kind: 'connections', key: PUT.key }
   ]
   for (const query of ofRooms) cluster.answer('b', (core, done) => core.room(0, query, done))
+  const [id, span] = ['d'.repeat(16), { after: '', before: '\xff', reverse: false }]
+  const questions: IndexQuestion[] = [
+    { op: 'page', id, span, limit: 5 },
+    { op: 'count', id, span },
+    { op: 'watch', id, stamps: [] }
+  ]
+  for (const question of questions) cluster.answer('b', (core, done) => core.index(question, done))
   cluster.disks.get('a')?.values.clear()
   cluster.start('a')
   cluster.pass(3_000)
@@ -145,7 +153,7 @@ export function oddChange(prng: Prng): Change {
     ['u', BYTES.encode(number())],
     [prng.pick(['ok', 'o', 'o\xff', 'o\0', `o${'k'.repeat(1_080)}`]), object],
     [prng.pick(['w', 'r']) + prng.pick(['', 'x', time, `${time}k`, `${time}\xff`]), MARK],
-    [prng.pick(['c', 'u', 'ok', 'pk', 'vk']), prng.pick([MARK, null])]
+    [prng.pick(['c', 'u', 'ok', 'pk', 'vk', 'X', 'Xk', 'Ykt']), prng.pick([MARK, null])]
   ])
 }
 

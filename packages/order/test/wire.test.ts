@@ -20,7 +20,7 @@ const plain = (value: unknown): unknown =>
 test('the samples have every type of message', () => {
   const raft = 'append appended campaign installed mismatch snapshot vote voted'
   const others =
-    'announce announced connections deliver delivered dismiss find found heard invite joined list listen page presence recover request response vacant watch'
+    'announce announced confirm confirmed connections deliver delivered dismiss find found heard index indexed invite joined list listen page presence recover request response vacant watch'
   const types = new Set(cluster.sent.map(({ message }) => typeOf(message)))
   assert.deepEqual(
     `${raft} ${others}`.split(' ').filter((type) => !types.has(type)),

@@ -162,9 +162,6 @@ export const ERRORS_OF = {
     'ROW_TOO_LARGE',
     'ROWS_EXCEEDED',
     'INDEX_KEY_INVALID',
-    'INDEX_UNKNOWN',
-    'INDEX_BUILDING',
-    'INDEX_UNSUPPORTED',
     'ROWS_FULL'
   ]
 } as const satisfies Readonly<Record<string, readonly AnsweredCode[]>>

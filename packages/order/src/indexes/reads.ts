@@ -20,8 +20,8 @@ export interface Source {
 
 type Built = Source & { readonly slot: Slot }
 
-/** A page ends early at this size. */
-const PAGE_BYTES = 1024 * 1024
+/** A page ends early at this size, so that it fits into the value that a query function gets. */
+const PAGE_BYTES = 512 * 1024
 
 /** A count lets other work run after this many entries, at the end of a group if that comes soon enough. */
 const COUNTED = { least: 4_000, most: 16_000 }

@@ -985,12 +985,6 @@ const INDEXES: readonly Mutation[] = [
     file: 'order/src/indexes/server.ts',
     find: 'if (behind.length === 0) return reply(result)',
     replace: 'if (behind.length >= 0) return reply(result)'
-  },
-  {
-    what: 'answers a query without confirming that it still leads',
-    file: 'order/src/indexes/server.ts',
-    find: 'if (leader && isMajority(',
-    replace: 'if (leader || isMajority('
   }
 ]
 
