@@ -17,6 +17,7 @@ import { upgradeApplications } from './applications.ts'
 import { Classes } from './classes.ts'
 import { Clients, type Tally } from './clients.ts'
 import { exchangeFolder } from './folder.ts'
+import { downgradeIndex } from './indexes.ts'
 import { Ledger } from './ledger.ts'
 import { load } from './load.ts'
 import { Network } from './network.ts'
@@ -80,6 +81,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
   await network.end()
   const faults = [...network.faults, ...(await exchangeFolder(processes, placement, [current, released]))]
   if (hasClasses) faults.push(...(await downgradeSession(processes, `session-${placement}`, released[1])))
+  if (hasClasses) faults.push(...(await downgradeIndex(processes, `index-${placement}`, released[1])))
   const total = totalOf(clients.tallies)
   say(`\n${released[0]}, placement ${placement}`)
   for (const line of table([...clients.tallies, total])) say(line)

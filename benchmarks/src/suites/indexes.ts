@@ -55,7 +55,10 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
   const clients: Client[] = []
   try {
     const first = await processes.start('a', [], [])
-    const nodes = [first, ...(await Promise.all(['b', 'c'].map((name) => processes.start(name, first.addresses, []))))]
+    const nodes = [
+      first,
+      ...(await Promise.all(['b', 'c'].map((name) => processes.start(name, first.addresses, []))))
+    ]
     clients.push(...nodes.map(({ http }) => createClient({ nodes: [http] })))
     const pids = nodes.map(({ process }) => process.pid as number)
     const ask = async <T>(path: string, request?: RequestInit): Promise<T> => {
@@ -74,13 +77,19 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
       }
       await Promise.all(Array.from({ length: AT_ONCE }, (_, at) => work(clients[at % 3] as Client)))
     }
-    for (const [name, length, indexes] of [['plain', FEW], ['few', FEW, BEST], ['many', instances, BEST]] as const) {
+    for (const [name, length, indexes] of [
+      ['plain', FEW],
+      ['few', FEW, BEST],
+      ['many', instances, BEST]
+    ] as const) {
       await deploy(name, indexes)
       await repeat(length, (client, at) => client.object<Player>(name, `p${at}`).play(below(SCORES)))
     }
-    const anyOf = (client: Client, name: string, length = FEW) => client.object<Player>(name, `p${below(length)}`)
+    const anyOf = (client: Client, name: string, length = FEW) =>
+      client.object<Player>(name, `p${below(length)}`)
 
-    const page = (name: string) => (client: Client) => client.queries(name).below?.(SCORES / 2 + below(SCORES / 2))
+    const page = (name: string) => (client: Client) =>
+      client.queries(name).below?.(SCORES / 2 + below(SCORES / 2))
     const ms = await inTurns(
       rounds,
       { read: (client: Client) => anyOf(client, 'few').read(), few: page('few'), many: page('many') },
@@ -94,7 +103,8 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
         changing: (client: Client) => anyOf(client, 'few').play(below(SCORES)),
         leaving: (client: Client) => anyOf(client, 'few').visit()
       },
-      async (call) => (1_000 * (await watch(pids, () => repeat(ROUNDS.calls, call))).cpuSeconds) / ROUNDS.calls
+      async (call) =>
+        (1_000 * (await watch(pids, () => repeat(ROUNDS.calls, call))).cpuSeconds) / ROUNDS.calls
     )
 
     const p99While = async (work: Promise<unknown>): Promise<number> => {
@@ -110,7 +120,8 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
     const built = async (): Promise<void> => {
       await deploy('many', `${BEST}, local: { key: ['country', 'score'] }`)
       const isReady = ({ state, entries }: IndexStatus): boolean => state === 'ready' && entries === instances
-      while (!(await ask<{ indexes: IndexStatus[] }>('/v1/indexes/many')).indexes.every(isReady)) await setTimeout(200)
+      while (!(await ask<{ indexes: IndexStatus[] }>('/v1/indexes/many')).indexes.every(isReady))
+        await setTimeout(200)
     }
     const { result: p99Ms, seconds } = await watch([], () => p99While(built()))
     return { instances, ms, cpuMs, build: { seconds: figure(seconds), p99Ms, calmP99Ms } }
@@ -132,7 +143,11 @@ async function inTurns<Name extends string, One extends Request>(
   requests: Record<Name, One>,
   measure: (request: One) => Promise<number>
 ): Promise<Record<Name, number>> {
-  const all = Object.entries<One>(requests).map(([name, request]) => ({ name, request, samples: [] as number[] }))
+  const all = Object.entries<One>(requests).map(([name, request]) => ({
+    name,
+    request,
+    samples: [] as number[]
+  }))
   for (let round = 0; round <= rounds; round++)
     for (const { request, samples } of all) samples.push(await measure(request))
   const medians = all.map(({ name, samples }) => [name, figure(median(samples.slice(1)))])
@@ -155,7 +170,11 @@ async function latencies(
 }
 
 export function show({ instances, ms, cpuMs, build }: IndexesResult): string {
-  const beside = (name: string, value: number, base: number) => [name, `${count(value)} ms`, figure(value / base)]
+  const beside = (name: string, value: number, base: number) => [
+    name,
+    `${count(value)} ms`,
+    figure(value / base)
+  ]
   return [
     `Three nodes with default flags hold the players of a leaderboard, with an index of their scores. A client asks the nodes in turn, with one request in flight, and each page begins at a random score. The CPU time is that of all nodes, with ${AT_ONCE} calls in flight to ${count(FEW)} instances.`,
     table(

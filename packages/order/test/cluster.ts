@@ -212,7 +212,8 @@ export class Cluster {
 
   pass(ms: number, isDone = (): boolean => false): void {
     for (const until = this.now + ms; this.now < until && !isDone(); this.now += 50)
-      for (const node of this.disks.keys()) if (!this.paused.has(node)) this.at(node, (core) => core.tick(this.now))
+      for (const node of this.disks.keys())
+        if (!this.paused.has(node)) this.at(node, (core) => core.tick(this.now))
   }
 
   /** Waits for the answer to a question at a node. */

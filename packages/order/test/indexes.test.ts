@@ -31,7 +31,10 @@ function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
     run({
       ...event,
       commit: ({ edits, ...rest }) =>
-        event.commit({ ...rest, edits: edits.map((edit) => ({ ...edit, content: { ...edit.content, code } })) })
+        event.commit({
+          ...rest,
+          edits: edits.map((edit) => ({ ...edit, content: { ...edit.content!, code } }))
+        })
     })
   const declare = (isDeclared: boolean): void => {
     const wanted = { className: 'player', definition: SCORES, declared: new Map() }
@@ -39,7 +42,12 @@ function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
     cluster.indexes = { revision, indexes: new Map(isDeclared ? [[id, wanted]] : []) }
   }
   const put = (name: string, score: Value, node = 'a', more = {}) =>
-    cluster.request(node, { op: 'put', key: orderedKey(`player/${name}`), value: encodeValue({ score }), ...more })
+    cluster.request(node, {
+      op: 'put',
+      key: orderedKey(`player/${name}`),
+      value: encodeValue({ score }),
+      ...more
+    })
   const ask = (question: IndexQuestion, node = 'a') =>
     cluster.answer<IndexAnswer | Failure>(node, (core, done) => core.index(question, done))
   const answer = (question: IndexQuestion, node = 'a'): IndexAnswer => {
@@ -50,12 +58,16 @@ function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
   const ids = (node = 'a', limit = 1_000): string => {
     const found = ask({ op: 'page', id, span, limit }, node)
     if ('code' in found) return found.code
-    return found.ready < found.all ? 'building' : found.entries.map((entry) => itemOfEntry(SCORES, entry).id).join()
+    return found.ready < found.all
+      ? 'building'
+      : found.entries.map((entry) => itemOfEntry(SCORES, entry).id).join()
   }
   const leader = (): NodeId =>
-    cluster.sent.findLast(({ message }) => message.type === 'raft' && message.rpc.type === 'append')?.from as NodeId
+    cluster.sent.findLast(({ message }) => message.type === 'raft' && message.rpc.type === 'append')
+      ?.from as NodeId
   const storedBytes = (): number => cluster.answer('a', (core, done) => done(core.condition.storedBytes))
-  const keysAt = (node: NodeId) => [...(cluster.disks.get(node)?.values.keys() ?? [])].filter((key) => /^G.d[XY]/s.test(key))
+  const keysAt = (node: NodeId) =>
+    [...(cluster.disks.get(node)?.values.keys() ?? [])].filter((key) => /^G.d[XY]/s.test(key))
   declare(true)
   assert.ok(put('ann', 2).ok && put('bob', 1).ok)
   cluster.pass(5_000)

@@ -56,7 +56,10 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
   const [index, round] = [random.below(4), random.below(4)]
   const last = { index, term }
   const members = { voters: random.pick([[own, member], [member], [own]]) }
-  const pair = [random.pick(['c', 'ok', 'pk', 'u', 'w', 'r', 'X']), bytes(random, 1 + random.below(40))] as const
+  const pair = [
+    random.pick(['c', 'ok', 'pk', 'u', 'w', 'r', 'X']),
+    bytes(random, 1 + random.below(40))
+  ] as const
   const ballot = random.pick(['pre', 'real', 'transfer'] as const)
   const entries = [{ term, changes: [pair], members }]
   const rpcs: RaftMessage[] = [
@@ -108,7 +111,11 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
       ...query,
       query: { kind: 'request', request: { op: 'put', key, value: encodeValue(1) }, caller }
     },
-    { type: 'confirm', round, checks: [{ group: index, epoch: 0, term, nonce: member.slice(0, NONCE_DIGITS) }] },
+    {
+      type: 'confirm',
+      round,
+      checks: [{ group: index, epoch: 0, term, nonce: member.slice(0, NONCE_DIGITS) }]
+    },
     { type: 'confirmed', round, denied: [index] },
     {
       type: 'ask',

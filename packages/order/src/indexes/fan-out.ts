@@ -2,7 +2,13 @@
 // that such a node has missed is asked by itself, so that the router looks for its leader. If any group does not answer, the question fails.
 import type { Failure, NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
-import { EMPTY_ANSWER, type IndexAnswer, type IndexQuestion, type IndexResult } from './format.ts'
+import {
+  EMPTY_ANSWER,
+  type IndexAnswer,
+  type IndexQuestion,
+  type IndexResult,
+  type PartialAnswer
+} from './format.ts'
 import { merged, NAMED_FAILURES } from './reads.ts'
 
 export function askAllGroups(
@@ -69,7 +75,7 @@ export function askAllGroups(
   for (const groups of byNode.values()) ask(groups)
 }
 
-function joined(question: IndexQuestion, results: readonly IndexResult[]): IndexAnswer {
+function joined(question: IndexQuestion, results: readonly IndexResult[]): PartialAnswer {
   const answer = { ...EMPTY_ANSWER, stalled: results.find(({ stalled }) => stalled)?.stalled }
   for (const result of results)
     for (const name of ['ready', 'count', 'unindexed', 'scanned', 'bytes'] as const)

@@ -128,9 +128,7 @@ export interface IndexRequest {
 }
 
 /** What some groups say together. */
-export interface IndexAnswer {
-  /** How many groups were asked, once the answers of all nodes are joined. */
-  readonly all: number
+export interface PartialAnswer {
   /** How many of them have built the index. A page or a count means nothing unless all have. */
   readonly ready: number
   /** Of a page: the first entries, in its direction. Of a status: some ids of instances that are not indexed, with the reasons. */
@@ -147,12 +145,18 @@ export interface IndexAnswer {
   readonly stamps: readonly number[]
 }
 
-export const EMPTY_ANSWER: IndexAnswer = {
-  ...{ all: 0, ready: 0, entries: [], hasMore: false, count: 0 },
+/** What all groups say together. */
+export interface IndexAnswer extends PartialAnswer {
+  /** Their number. */
+  readonly all: number
+}
+
+export const EMPTY_ANSWER: PartialAnswer = {
+  ...{ ready: 0, entries: [], hasMore: false, count: 0 },
   ...{ unindexed: 0, scanned: 0, bytes: 0, stamps: [] }
 }
 
-export interface IndexResult extends IndexAnswer {
+export interface IndexResult extends PartialAnswer {
   readonly kind: 'indexed'
   /** The groups that the node does not lead, or could not confirm. */
   readonly missed: readonly number[]
@@ -230,7 +234,6 @@ export function writeIndexResult(to: Writer, result: IndexResult): void {
 export function readIndexResult(from: Reader): IndexResult {
   return {
     kind: 'indexed',
-    all: 0,
     ready: from.varint('the groups', 0, MAX_GROUPS),
     count: readCounter(from, 'the count'),
     unindexed: readCounter(from, 'the failures'),

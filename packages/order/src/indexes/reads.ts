@@ -5,9 +5,9 @@ import {
   EMPTY_ANSWER,
   ENTRIES,
   FAILURES,
-  type IndexAnswer,
   type IndexRequest,
-  type IndexResult
+  type IndexResult,
+  type PartialAnswer
 } from './format.ts'
 import type { GroupIndexes, Slot } from './group-indexes.ts'
 
@@ -34,7 +34,7 @@ const EVERYTHING: Span = { after: '', before: '\xff' }
 export function answerFrom(
   sources: readonly Source[],
   { question, resume }: IndexRequest
-): IndexAnswer & Partial<Pick<IndexResult, 'rest' | 'resume'>> {
+): PartialAnswer & Partial<Pick<IndexResult, 'rest' | 'resume'>> {
   const built = sources.filter((source): source is Built => source.slot?.head.state === 'ready')
   const sum = (of: (slot: Slot) => number): number =>
     sources.reduce((all, { slot }) => all + (slot ? of(slot) : 0), 0)
@@ -107,7 +107,7 @@ export function merged(
   lists: readonly Iterable<Pair>[],
   reverse: boolean,
   limit: number
-): Pick<IndexAnswer, 'entries' | 'hasMore'> {
+): Pick<PartialAnswer, 'entries' | 'hasMore'> {
   /** The next entry of each list. The one to take is the last. */
   const heads: { readonly pair: Pair; readonly rest: Iterator<Pair> }[] = []
   const advance = (rest: Iterator<Pair>): void => {
