@@ -273,8 +273,8 @@ export class Order {
   /** Asks all groups about an index. */
   index(question: IndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
     if (this.groups === undefined) return done(NO_GROUPS)
-    askAllGroups(this.#router, this.groups, question, (answer) =>
-      done('ready' in answer ? answer : failureOf(answer))
+    askAllGroups(this.#router, this.#indexServer, this.groups, question, (answer) =>
+      done('all' in answer ? answer : failureOf(answer))
     )
   }
 
@@ -466,7 +466,7 @@ export class Order {
     if (EXPORTING.has(query.kind) && !this.#mayList(index, from, origin))
       return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
     if (query.kind === 'index')
-      return this.#indexServer.ask(query, (other) => this.#mayList(other, from, origin), reply)
+      return this.#indexServer.ask(from, query, (other) => this.#mayList(other, from, origin), reply)
     // A gateway speaks only for its own connections.
     if (
       'gateway' in query &&

@@ -74,14 +74,14 @@ function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
   return { cluster, declare, put, ask, answer, ids, leader, storedBytes, keysAt }
 }
 
-test('a query takes one request and one confirmation for each node, and leaves most groups quiescent', () => {
+test('a query takes one request and one confirmation for each other node, and leaves most groups quiescent', () => {
   const { cluster, ids } = start({ orderedGroups: 12, restMs: 3_000 })
   cluster.listOf = (group) => NODES.map((_, at) => NODES[(group + at) % 3] as NodeId)
   cluster.pass(20_000)
   cluster.sent.length = 0
   assert.equal(ids(), 'bob,ann')
   const sent = Map.groupBy(cluster.sent, ({ message }) => message.type)
-  assert.deepEqual([sent.get('ask')?.length, sent.get('confirm')?.length], [2, 6])
+  assert.deepEqual([sent.get('ask')?.length, sent.get('confirm')?.length], [2, 2])
   assert.equal(new Set(sent.get('raft')?.map(({ message }) => message.group)).size, 3)
 })
 
@@ -96,7 +96,23 @@ test('a deposed leader that does not know it yet answers no query', () => {
   cluster.isCut = (_, to, messages) => to === old && messages.some(({ type }) => type !== 'confirmed')
   const answers: unknown[] = []
   cluster.at(old, (core) => core.index({ op: 'page', id, span, limit: 5 }, (answer) => answers.push(answer)))
+  const terms = cluster.sent.flatMap(({ from, message }) =>
+    from === other && message.type === 'raft'
+      ? { group: 0, epoch: 0, term: message.rpc.term, nonce: message.from.slice(0, 16) }
+      : []
+  )
+  const query = {
+    kind: 'index',
+    groups: [0],
+    terms: terms.slice(-1),
+    question: { op: 'page', id, span, limit: 5 }
+  } as const
+  cluster.sent.length = 0
+  cluster.inject(other, old, { type: 'ask', group: 0, epoch: 0, origin: other, id: 1, query })
   assert.deepEqual(answers, [])
+  assert.ok(
+    cluster.sent.every(({ message }) => message.type !== 'answer' || message.result.kind === 'elsewhere')
+  )
   cluster.paused.clear()
   cluster.isCut = () => false
   assert.equal(ids(old), 'cy,bob,ann')

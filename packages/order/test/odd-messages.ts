@@ -73,7 +73,8 @@ export function busyCluster(): Cluster {
     { op: 'count', id, span },
     { op: 'watch', id, stamps: [] }
   ]
-  for (const question of questions) cluster.answer('b', (core, done) => core.index(question, done))
+  for (const [at, question] of questions.entries())
+    cluster.answer(NODES[at] as NodeId, (core, done) => core.index(question, done))
   cluster.disks.get('a')?.values.clear()
   cluster.start('a')
   cluster.pass(3_000)

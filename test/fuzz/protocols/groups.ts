@@ -123,6 +123,7 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
       query: {
         kind: 'index',
         groups: [index, index + 1],
+        terms: [],
         question: { op: 'page', id: NONCE, span: { after: '', before: '\xff' }, limit: 10 }
       }
     },

@@ -10,9 +10,11 @@ import {
   type PartialAnswer
 } from './format.ts'
 import { merged, NAMED_FAILURES } from './reads.ts'
+import type { IndexServer } from './server.ts'
 
 export function askAllGroups(
   router: Router,
+  server: IndexServer,
   count: number,
   question: IndexQuestion,
   done: (answer: IndexAnswer | Outcome) => void
@@ -36,7 +38,7 @@ export function askAllGroups(
     const isUrgent = groups.some((group) => !stamps[group])
     urgent += Number(isUrgent)
     const cancel = router.ask(
-      { kind: 'index', groups, question: own, resume },
+      { kind: 'index', groups, terms: server.termsOf(groups), question: own, resume },
       () => groups[0] as number,
       (outcome) => {
         cancels.delete(cancel)

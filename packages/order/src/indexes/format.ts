@@ -123,6 +123,8 @@ export interface IndexRequest {
   readonly kind: 'index'
   readonly groups: readonly number[]
   readonly question: IndexQuestion
+  /** The terms in which the asking node's own members of these groups were, after the query had begun. */
+  readonly terms: readonly TermCheck[]
   /** Of a count: the position after which the first group continues. */
   readonly resume?: string | undefined
 }
@@ -165,7 +167,7 @@ export interface IndexResult extends PartialAnswer {
   readonly resume?: string | undefined
 }
 
-/** A leader's belief that a member is still in its term. */
+/** Says that a member is in a term, or asks whether it is. */
 export interface TermCheck {
   readonly group: number
   readonly epoch: number
@@ -189,8 +191,9 @@ const BOUND_BYTES = POSITION_BYTES + 1
 
 export const REASON_CHARACTERS = 400
 
-export function writeIndexRequest(to: Writer, { groups, question, resume }: IndexRequest): void {
+export function writeIndexRequest(to: Writer, { groups, terms, question, resume }: IndexRequest): void {
   writeNumbers(to, groups)
+  writeChecks(to, terms)
   writeOptional(to, resume, writeStateKey)
   writeId(to, question.id)
   to.byte(OPS.indexOf(question.op))
@@ -203,9 +206,9 @@ export function writeIndexRequest(to: Writer, { groups, question, resume }: Inde
 }
 
 export function readIndexRequest(from: Reader): IndexRequest {
-  const [groups, resume] = [readGroups(from), readOptional(from, readBound)]
+  const [groups, terms, resume] = [readGroups(from), readChecks(from), readOptional(from, readBound)]
   if (groups.length === 0 || new Set(groups).size < groups.length) throw new WireError('the groups are wrong')
-  return { kind: 'index', groups, resume, question: readQuestion(from) }
+  return { kind: 'index', groups, terms, resume, question: readQuestion(from) }
 }
 
 function readQuestion(from: Reader): IndexQuestion {
@@ -254,8 +257,19 @@ export function readIndexResult(from: Reader): IndexResult {
 
 export function writeConfirmation(to: Writer, message: Confirmation): void {
   to.varint(message.round)
-  if (message.type === 'confirmed') return writeNumbers(to, message.denied)
-  writeList(to, message.checks, (_, { group, epoch, term, nonce }) => {
+  if (message.type === 'confirmed') writeNumbers(to, message.denied)
+  else writeChecks(to, message.checks)
+}
+
+export function readConfirmation(from: Reader, type: Confirmation['type']): Confirmation {
+  const round = from.varint('the round')
+  return type === 'confirmed'
+    ? { type, round, denied: readGroups(from) }
+    : { type, round, checks: readChecks(from) }
+}
+
+function writeChecks(to: Writer, checks: readonly TermCheck[]): void {
+  writeList(to, checks, (_, { group, epoch, term, nonce }) => {
     to.varint(group)
     to.varint(epoch)
     to.varint(term)
@@ -263,16 +277,13 @@ export function writeConfirmation(to: Writer, message: Confirmation): void {
   })
 }
 
-export function readConfirmation(from: Reader, type: Confirmation['type']): Confirmation {
-  const round = from.varint('the round')
-  if (type === 'confirmed') return { type, round, denied: readGroups(from) }
-  const checks = from.list('checks', 2 * MAX_GROUPS, () => ({
+function readChecks(from: Reader): TermCheck[] {
+  return from.list('terms', 2 * MAX_GROUPS, () => ({
     group: readGroup(from),
     epoch: readCounter(from, 'the epoch'),
     term: readCounter(from, 'the term'),
     nonce: readId(from)
   }))
-  return { type, round, checks }
 }
 
 function writeId(to: Writer, id: string): void {

@@ -14,6 +14,7 @@ import {
   Indexer,
   type Key,
   keyText,
+  LruMap,
   type Millis,
   NOT_INDEXED,
   parseStub,
@@ -73,6 +74,7 @@ export interface Slot {
   stalled?: string | undefined
   /** A call's new state is looked at twice, and is the former state of the next call. */
   readonly recent: [Sibling, Indexed][]
+  readonly pages: LruMap<string, { readonly stamp: number; readonly pairs: Pair[]; isWhole: boolean }>
 }
 
 /** What one step of a build or a sweep reads at most. It takes a few milliseconds. */
@@ -80,6 +82,8 @@ const STEP = { instances: 200, keys: 1_000, bytes: 256 * 1024 }
 
 /** A log entry has to fit into a message. No call gets this far, but an import may. The index that has no room is then built again. */
 const LOG_ENTRY = { changes: 2 * INDEX_LIMITS.allEntries + 100, bytes: 3 * INDEX_LIMITS.allEntriesBytes }
+
+const CACHED = { pages: 4, entries: 8 }
 
 const NO_SLOTS: readonly Slot[] = []
 
@@ -128,6 +132,23 @@ export class GroupIndexes {
     const start = INDEX_KEYS.content + name + table
     const span = { after: start + after, before: start + before, reverse }
     for (const [key, value] of this.#init.store.view.scan(span)) yield [key.slice(start.length), value]
+  }
+
+  /** Like a scan of the entries. The first few are cached until the index changes, because most groups give a page no more than those. */
+  *page(slot: Slot, span: Span): Iterable<Pair> {
+    const name = `${span.reverse} ${span.after.length} ${span.after}${span.before}`
+    const known = slot.pages.get(name)
+    const page = known?.stamp === slot.stamp ? known : { stamp: slot.stamp, pairs: [], isWhole: false }
+    slot.pages.set(name, page)
+    yield* page.pairs
+    if (page.isWhole) return
+    const last = page.pairs.at(-1)?.[0]
+    const rest = last === undefined ? span : { ...span, [span.reverse ? 'before' : 'after']: last }
+    for (const pair of this.scan(slot, ENTRIES, rest)) {
+      if (page.pairs.length < CACHED.entries) page.pairs.push(pair)
+      yield pair
+    }
+    page.isWhole = page.pairs.length < CACHED.entries
   }
 
   /** Creates and drops indexes, if the node's catalog has changed. It may append entries. */
@@ -235,7 +256,8 @@ export class GroupIndexes {
   }
 
   #add(name: string, head: Head, totals: IndexTotals): Slot {
-    const slot = { name, head, totals, indexer: new Indexer(head.definition), stamp: 0, recent: [] }
+    const indexer = new Indexer(head.definition)
+    const slot: Slot = { name, head, totals, indexer, stamp: 0, recent: [], pages: new LruMap(CACHED.pages) }
     this.#byId.set(head.id, slot)
     this.#byClass.set(head.className, [...(this.#byClass.get(head.className) ?? []), slot])
     this.#touch(slot)

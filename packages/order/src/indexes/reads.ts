@@ -50,7 +50,11 @@ export function answerFrom(
     }
   if (question.op === 'watch' || built.length < sources.length) return answer
   const damaged = new Set<Built>()
-  const scan = (source: Built, span: Span) => liveEntries(source, span, damaged)
+  const scan = (source: Built, span: Span) => {
+    const { indexes, slot } = source
+    const pairs = question.op === 'page' ? indexes.page(slot, span) : indexes.scan(slot, ENTRIES, span)
+    return liveEntries(source, pairs, damaged)
+  }
   const found =
     question.op === 'page'
       ? merged(
@@ -68,11 +72,11 @@ function* failuresOf({ indexes, slot }: Source): Iterable<Pair> {
 }
 
 /** An instance whose lifetime is over has its entries until its timer removes it. */
-function* liveEntries(source: Built, span: Span, damaged: Set<Built>): Generator<Pair> {
+function* liveEntries(source: Built, pairs: Iterable<Pair>, damaged: Set<Built>): Generator<Pair> {
   const { indexes, slot } = source
   if (slot.totals.entries === 0) return
   const time = slot.totals.expiring > 0 ? indexes.time : 0
-  for (const pair of indexes.scan(slot, ENTRIES, span)) {
+  for (const pair of pairs) {
     const expiresAt = expiryOfEntry(pair[1])
     if (expiresAt === undefined) return void damaged.add(source)
     if (expiresAt > time) yield pair

@@ -1,10 +1,11 @@
 // Answers the queries about indexes for all groups that this node leads. A query must see every change that was answered before it began.
 //
-//   request ──► one round trip confirms the leaderships ──► read and merge ──► until what was read is committed ──► answer
+//   request ──► the leaderships are confirmed ──► read and merge ──► until what was read is committed ──► answer
 //
-// Raft confirms a leader by a round of heartbeats (section 6.4 of Ongaro's dissertation). Here the leader's node asks each other node once,
-// for all groups, whether its members are still in the leaders' terms. If a majority is, no later leader had been elected when the request
-// arrived. That changes nothing in the groups, so those that are quiescent stay so. Requests that arrive together share the round.
+// Raft confirms a leader by a round of heartbeats (section 6.4 of Ongaro's dissertation). All that it needs is a majority of members who
+// were in the leader's term after the query had begun: then no later leader had been elected. So a request names the terms of its sender's
+// members, which with three voters is enough. For the other groups, the leader's node asks each node once. That changes nothing in the
+// groups, so those that are quiescent stay so. Requests that arrive together share the round.
 import type { Failure, Millis, NodeId } from '@halley/model'
 import type { GroupMessageOf, Result, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
@@ -32,6 +33,8 @@ interface Led {
   readonly group: number
   readonly leader: Leader
   readonly service: Service
+  /** The request itself has confirmed it. */
+  readonly isConfirmed: boolean
 }
 
 interface Asker {
@@ -93,19 +96,46 @@ export class IndexServer {
     return Math.min(...firsts.map((first) => first?.until ?? Number.POSITIVE_INFINITY))
   }
 
-  /** @param mayRead whether the asking node may read what the group stores */
-  ask(request: IndexRequest, mayRead: (group: number) => boolean, reply: Asker['reply']): void {
+  /** The terms of this node's members in these groups. */
+  termsOf(groups: readonly number[]): TermCheck[] {
+    const local = this.#init.groups()
+    return groups.flatMap((group) => {
+      const [raft, epoch = 0] = [local?.groupOf(group)?.raft, local?.epochOf(group)]
+      return raft === undefined
+        ? []
+        : { group, epoch, term: raft.term, nonce: raft.id.slice(0, NONCE_DIGITS) }
+    })
+  }
+
+  /**
+   * @param from the node that has sent the request, or passed it on. Terms count only for its own members
+   * @param mayRead whether the asking node may read what the group stores
+   */
+  ask(from: NodeId, request: IndexRequest, mayRead: (group: number) => boolean, reply: Asker['reply']): void {
     if (this.#confirming + this.#uncommitted.size >= ASKERS || this.#watches.size >= WATCHES)
       return reply(refusal(BUSY))
-    const groups = this.#init.groups()
+    const { self, placement } = this.#init
+    const local = this.#init.groups()
+    const terms = new Map(request.terms.map((one) => [one.group, one]))
+    const nodes = new Set<NodeId>()
     const led: Led[] = []
     for (const group of request.groups) {
-      const { raft, service } = groups?.groupOf(group) ?? {}
-      if (raft?.leader && service?.isServing && mayRead(group))
-        led.push({ group, leader: raft.leader, service })
+      const { raft, service } = local?.groupOf(group) ?? {}
+      if (!raft?.leader || !service?.isServing || !mayRead(group)) continue
+      const { epoch, term, nonce } = terms.get(group) ?? {}
+      const witness = term === raft.term && epoch === local?.epochOf(group) ? nonce + from : undefined
+      const isConfirmed = isMajority(
+        raft.leader.members,
+        (member) => member === raft.id || member === witness
+      )
+      led.push({ group, leader: raft.leader, service, isConfirmed })
+      for (const { node } of votersOf(raft.leader.members)) nodes.add(node)
     }
-    if (led[0]?.group !== request.groups[0]) return reply(ELSEWHERE)
-    this.#arrived.push({ request, reply, led, until: 0 })
+    if (nodes.values().some((node) => node !== self && placement.lacksIndexes?.(node)))
+      return reply(refusal(NO_INDEXES))
+    const asker = { request, reply, led, until: 0 }
+    if (led.every(({ isConfirmed }) => isConfirmed)) return this.#serve(asker)
+    this.#arrived.push(asker)
     this.#confirming++
   }
 
@@ -152,10 +182,11 @@ export class IndexServer {
   // ── confirming ──
 
   #beginRound(askers: readonly Asker[]): void {
-    const { self, options, placement, now, send } = this.#init
+    const { self, options, now, send } = this.#init
     const round: Round = { askers, until: now() + options.heartbeatMs, open: new Map(), asked: new Map() }
     for (const { led } of askers)
-      for (const { group, leader } of led) round.open.set(group, { leader, agreed: [] })
+      for (const { group, leader, isConfirmed } of led)
+        if (!isConfirmed) round.open.set(group, { leader, agreed: [] })
     for (const [group, { leader }] of round.open) {
       const epoch = this.#init.groups()?.epochOf(group) ?? 0
       for (const { member, node, nonce } of votersOf(leader.members)) {
@@ -166,11 +197,6 @@ export class IndexServer {
         if (!round.asked.has(node)) round.asked.set(node, [])
         round.asked.get(node)?.push({ group, epoch, term: leader.term, nonce })
       }
-    }
-    if (round.asked.keys().some((node) => placement.lacksIndexes?.(node))) {
-      this.#confirming -= askers.length
-      for (const { reply } of askers) reply(refusal(NO_INDEXES))
-      return
     }
     const number = this.#nextRound++
     this.#rounds.set(number, round)
@@ -186,20 +212,26 @@ export class IndexServer {
   }
 
   #endRound(number: number, { askers, open }: Round): void {
-    const { options, now } = this.#init
     this.#rounds.delete(number)
     this.#confirming -= askers.length
+    // Heartbeats show whether another member leads.
+    for (const { leader } of open.values()) leader.unquiesce()
     for (const asker of askers) {
-      const { request, reply } = asker
-      // Heartbeats show whether another member leads.
-      for (const { group, leader } of asker.led) if (open.has(group)) leader.unquiesce()
-      asker.led = asker.led.filter(({ group, service }) => !open.has(group) && service.isServing)
-      for (const { service } of asker.led) service.indexes.follow()
-      asker.until = now() + (request.question.op === 'watch' ? POLL_MS : options.electionMs)
-      if (asker.led[0]?.group !== request.groups[0]) reply(ELSEWHERE)
-      else if (request.question.op === 'watch') this.#watch(asker)
-      else this.#read(asker)
+      asker.led = asker.led.filter(
+        ({ group, service, isConfirmed }) => (isConfirmed || !open.has(group)) && service.isServing
+      )
+      this.#serve(asker)
     }
+  }
+
+  #serve(asker: Asker): void {
+    const { options, now } = this.#init
+    const { request, reply, led } = asker
+    if (led[0]?.group !== request.groups[0]) return reply(ELSEWHERE)
+    for (const { service } of led) service.indexes.follow()
+    asker.until = now() + (request.question.op === 'watch' ? POLL_MS : options.electionMs)
+    if (request.question.op === 'watch') this.#watch(asker)
+    else this.#read(asker)
   }
 
   // ── reading ──
