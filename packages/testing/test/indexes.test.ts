@@ -128,6 +128,20 @@ test('a call that an index cannot hold fails, and changes nothing', async () => 
   assert.deepEqual(await world.ids('price', { where: { seller: '', price: 1 } }), ['one'])
 })
 
+test('a call is refused also while it upgrades its instance, but the upgrade itself is not', async () => {
+  await using world = await start('')
+  await world.fill(200)
+  await world.deploy(INDEXES, `onUpgrade() { if (this.price === 7) this.title = 'x'.repeat(5_000) }`)
+  const late = upTo(200).slice(-20)
+  const outcomes = await Promise.allSettled(late.map((id) => world.set(id, { seller: 'x'.repeat(2_000) })))
+  assert.ok(outcomes.every((one) => one.status === 'rejected' && one.reason.code === 'INDEX_KEY_INVALID'))
+  await world.network.until(async () => (await world.a.classes.status('lot')).outdated === 0)
+  assert.deepEqual(
+    (await world.b.classes.indexes('lot'))[0]?.failures.map(({ id }) => id),
+    ['l7']
+  )
+})
+
 test('a query that does not fit is refused', async () => {
   await using world = await start()
   await world.fill(2)

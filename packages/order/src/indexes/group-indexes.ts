@@ -199,9 +199,10 @@ export class GroupIndexes {
 
   /**
    * By how many bytes a draft grows the indexes, or why they cannot take it. Only the instance's own code is refused, and only for a new
-   * fault. Otherwise an index could keep an instance from being imported, upgraded or repaired.
+   * fault. Otherwise an index could keep an instance from being imported, upgraded or repaired. A call that upgrades it may be refused,
+   * because the sweep of its class upgrades it anyway.
    */
-  check({ key, before, after }: Draft, isImport: boolean): number | Failure {
+  check({ key, before, after }: Draft, cause: 'call' | 'import' | 'other'): number | Failure {
     const slots = this.#slotsOf(key)
     let growth = 0
     for (const slot of slots) {
@@ -209,14 +210,14 @@ export class GroupIndexes {
       const id = bareKey(key).slice(slot.head.className.length + 1)
       const [was, is] = [indexedIn(slot, id, before), indexedIn(slot, id, after)]
       growth += is.bytes - was.bytes
-      if (isImport || was.failure !== undefined || (before && before.code?.hash !== after?.code?.hash))
-        continue
+      const isUpgrade = before !== undefined && before.code?.hash !== after?.code?.hash
+      if (cause === 'import' || was.failure !== undefined || (isUpgrade && cause !== 'call')) continue
       const version = parseStub(after?.code?.source)?.version ?? 0
       const declared = this.#catalog?.indexes.get(slot.head.id)?.declared.get(version)
       if (declared === undefined) continue
       const reason =
         is.failure ??
-        typeFailure(slot, was, is, declared.types) ??
+        typeFailure(slot, isUpgrade ? NOT_INDEXED : was, is, declared.types) ??
         (is.entries.size > 1 && is.bytes > was.bytes ? sumFailure(slots, id, after) : undefined)
       if (reason === undefined) continue
       const message = `the index ${declared.name} cannot hold the instance: ${reason}. Nothing was changed`

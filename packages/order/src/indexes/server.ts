@@ -82,6 +82,8 @@ export class IndexServer {
   readonly #watchesById = new Map<string, Set<Asker>>()
   /** The watched indexes that have changed in this step. */
   readonly #changed = new Set<string>()
+  /** The answers of unfinished counts, which wait for the next tick. */
+  readonly #paused: (() => void)[] = []
   #confirming = 0
   #nextRound: number
 
@@ -91,6 +93,7 @@ export class IndexServer {
   }
 
   get deadline(): Millis {
+    if (this.#paused.length > 0) return 0
     if (this.#rounds.size + this.#uncommitted.size + this.#watches.size === 0) return Number.POSITIVE_INFINITY
     const firsts = [this.#rounds, this.#uncommitted, this.#watches].map((all) => all.values().next().value)
     return Math.min(...firsts.map((first) => first?.until ?? Number.POSITIVE_INFINITY))
@@ -161,6 +164,7 @@ export class IndexServer {
   tick(): void {
     const now = this.#init.now()
     if (now < this.deadline) return
+    for (const reply of this.#paused.splice(0)) reply()
     for (const [number, round] of this.#rounds) if (round.until <= now) this.#endRound(number, round)
     for (const asker of this.#uncommitted)
       if (asker.until <= now && this.#uncommitted.delete(asker)) asker.reply(ELSEWHERE)
@@ -237,7 +241,7 @@ export class IndexServer {
   // ── reading ──
 
   #read(asker: Asker): void {
-    const { request, reply, led } = asker
+    const { request, led } = asker
     const sources = led.map(({ group, service: { indexes } }): Source => {
       return { group, indexes, slot: indexes.slotOf(request.question.id) }
     })
@@ -247,6 +251,9 @@ export class IndexServer {
       rest: [],
       ...answerFrom(sources, request)
     }
+    // If this node has asked itself, the rest of a count would follow in the same step.
+    const reply: Asker['reply'] =
+      result.rest.length === 0 ? asker.reply : () => this.#paused.push(() => asker.reply(result))
     // Later entries have not changed the index, so the answer need not wait for them.
     const behind = led.filter(({ leader }, at) => (sources[at]?.slot?.stamp ?? 0) > leader.commit)
     if (behind.length === 0) return reply(result)

@@ -513,7 +513,8 @@ export class Service {
     const life = staged && { born: staged.version.born }
     const version = this.#store.next(life === undefined ? content : { ...content, ...life })
     const draft = { key, before, after: version.kind === 'value' ? version : undefined, attached, staged }
-    const growth = this.#misread(run, key) ?? this.indexes.check(draft, restored !== undefined)
+    const cause = request.op === 'call' ? 'call' : restored === undefined ? 'other' : 'import'
+    const growth = this.#misread(run, key) ?? this.indexes.check(draft, cause)
     if (typeof growth !== 'number') return growth
     const failure = this.#readOrRetire(() => this.#store.roomFailure(draft, visitor, undefined, growth))
     if (failure !== undefined) return failure
