@@ -369,6 +369,13 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await button('Call').click()
     await page.getByRole('alert').getByText('seat 12 is taken').waitFor()
     await shoot(page, 'instance')
+    const instance = page.url()
+    await page.goto(`${node}/console#objects.class/seats`)
+    const failure = page.getByRole('row', { name: /^1 seat 12 is taken .* in book, at seats\.ts:3/ })
+    await page.getByRole('row', { name: /^book 10 1 / }).waitFor()
+    await shoot(page, 'failures')
+    await failure.getByRole('link').click()
+    assert.equal(page.url(), instance)
 
     await deploy(`onUpgrade() { if (12 in this.taken) throw new Error(${JSON.stringify(EVIL)}) }`)
     await page.getByRole('link', { name: 'seats', exact: true }).click()

@@ -167,6 +167,7 @@ export class FakeNode implements HalleyNode {
 
   readonly room: HalleyNode['room'] = noClass
   readonly queries: HalleyNode['queries'] = noClass
+  readonly activity: HalleyNode['activity'] = { logs: noClass, summary: noClass }
 
   readonly object: HalleyNode['object'] = () => {
     throw new Error('a fake node has no classes')

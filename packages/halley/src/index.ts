@@ -13,6 +13,7 @@ export type { JournalEntry, Run, RunError, RunState, RunStatus } from '@halley/a
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
 export type { GroupMember, GroupView } from '@halley/node'
+export type * from './activity/api.ts'
 export type {
   BudgetsView,
   CancelOptions,

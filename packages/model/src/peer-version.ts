@@ -82,7 +82,9 @@ export const FORMS = {
   /** The connections of rooms, and their presence and broadcasts. */
   rooms: 33,
   /** Groups keep the indexes of classes, and answer queries. */
-  indexes: 34
+  indexes: 34,
+  /** The messages `inquiry` and `report`, which gather the logs and counts of a class. */
+  activity: 35
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

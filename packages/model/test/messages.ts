@@ -340,6 +340,8 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     'a write without its source',
     { type: 'write', id: 29, key: 'k', record: withoutSources(record('{a1} a1=x!get'), () => true) }
   ],
+  ['an inquiry about a class', { type: 'inquiry', id: 28, body: new TextEncoder().encode('{"name":"a"}') }],
+  ['a refused inquiry', { type: 'report', id: 28, body: new TextEncoder().encode('null') }],
   ['a revision of the catalog', { type: 'catalog', id: 0, revision: 2 ** 47 }],
   [
     'the call of a method',

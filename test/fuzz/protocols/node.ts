@@ -35,7 +35,8 @@ const ANSWERS: Partial<Record<Type, Type>> = {
   lease: 'leased',
   watch: 'present',
   versions: 'known',
-  fetch: 'source'
+  fetch: 'source',
+  inquiry: 'report'
 }
 
 /** Messages of the node that are kept to be sent back. They have its real actors, counters and digests. */

@@ -1,14 +1,18 @@
-// halley logs KEY: prints what the handlers of an object logged at the given nodes, and with --follow also what they log from then on.
+// halley logs CLASS: prints what the instances of a class logged at all nodes. halley logs KEY: the same for an object, at the given nodes.
+// With --follow, both continue with what is logged from then on.
 import { setTimeout } from 'node:timers/promises'
+import { isClassName } from '@halley/model'
 import type { Command } from 'commander'
-import type { LogLine } from 'halley'
+import type { ClassLogs, LogLine } from 'halley'
 import { keyArgument } from '../arguments.ts'
 import { ask, objectPath, type Target } from '../ask.ts'
+import { classPath } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { example, nodesOf, withNodes, withOrdered } from '../options.ts'
 import { printableLine } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
+import { isTransient } from '../retries.ts'
+import { outputDrained, type Terminal } from '../terminal.ts'
 
 interface LogsCommand {
   readonly node: readonly string[]
@@ -25,40 +29,143 @@ export function addLogs(program: Command, terminal: Terminal): void {
   const command = program
     .command('logs')
     .description(
-      'Show what the handlers of an object logged, and why they failed. Each node has only the lines of the handlers that it ran.'
+      'Show what the instances of a class logged at all nodes, and why they failed. For a single object, each node has only the lines of the handlers that it ran.'
     )
-    .argument('<key>', 'name of the object', keyArgument)
+    .argument('<key>', 'name of a class, CLASS/ID for one instance, or the name of an object', keyArgument)
     .option('--follow', 'keep printing new lines until interrupted')
-    .action(async (key: string, { node, ordered, follow = false, json = false, ...token }: LogsCommand) => {
-      const logs = nodesOf(node).map(
-        (url) => new NodeLog({ node: url, ...token }, objectPath(key, '/logs', ordered))
-      )
-      const print = (lines: readonly (readonly NodeLine[])[]) => {
-        for (const line of inOrderOfTime(lines))
-          terminal.out(
-            json ? JSON.stringify(line) : showLogged(line, logs.length > 1 ? line.node.slice(-8) : undefined)
-          )
-      }
-      const kept = await Promise.all(logs.map((log) => log.read()))
-      print(kept)
-      if (kept.flat().length === 0 && !json)
-        terminal.out(`nothing was logged for ${key} here${follow ? ' so far' : ''}`)
-      while (follow) {
-        await setTimeout(POLL_MS)
-        const onFailure = (error: CliError) => terminal.err(explain(error, json))
-        print(await Promise.all(logs.map((log) => log.readIfUp(onFailure))))
-      }
-    })
+    .action((key: string, options: LogsCommand) => showLogs(key, options, terminal))
   withNodes(withOrdered(command))
   example(
     command,
-    'halley logs greeting --follow',
+    'halley logs seats --follow',
+    'halley logs seats/concert-7',
     'halley logs greeting --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
   )
 }
 
+async function showLogs(key: string, options: LogsCommand, terminal: Terminal): Promise<void> {
+  const { node, ordered, follow = false, json = false, ...token } = options
+  const targets = nodesOf(node).map((url) => ({ node: url, ...token }))
+  const warn = (warning: string) =>
+    terminal.err(json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
+  const ofClass = new ClassLog(targets, key, warn)
+  const ofObject = targets.map((target) => new NodeLog(target, objectPath(key, '/logs', ordered)))
+  const print = (lines: readonly (readonly NodeLine[])[]): number => {
+    for (const line of inOrderOfTime(lines)) {
+      const source =
+        ofClass.isWhole && line.id !== undefined
+          ? printableLine(line.id)
+          : targets.length > 1
+            ? line.node.slice(-8)
+            : undefined
+      terminal.out(json ? JSON.stringify(line) : showLogged(line, source))
+    }
+    return lines.flat().length
+  }
+  const kept = await ofClass.read()
+  // An object may have the name of a class. An instance has its lines among those of its class.
+  const others = () => (ofClass.isFound && !ofClass.isWhole ? [] : ofObject)
+  const onFailure = (error: CliError) => terminal.err(explain(error, json))
+  const readObject = (log: NodeLog) => (ofClass.isFound ? log.readIfUp(onFailure) : log.read())
+  if (print([kept, ...(await Promise.all(others().map(readObject)))]) === 0 && !json)
+    terminal.out(`nothing was logged for ${key}${ofClass.isFound ? '' : ' here'}${follow ? ' so far' : ''}`)
+  while (follow && (await outputDrained())) {
+    await setTimeout(POLL_MS)
+    const lines = await ofClass.read().catch((error: unknown) => {
+      // The log of the object reports a node that is down.
+      if (!(error instanceof CliError)) throw error
+      if (others().length === 0) ofClass.failed(error, onFailure)
+      return []
+    })
+    print([lines, ...(await Promise.all(others().map((log) => log.readIfUp(onFailure))))])
+  }
+}
+
 interface NodeLine extends LogLine {
   readonly node: string
+  /** Of the instance. */
+  readonly id?: string
+}
+
+/** Answers that mean that the key names no class, as far as this node or this token can tell. */
+const NO_CLASS = new Set(['CLASS_UNKNOWN', 'CLASSES_ABSENT', 'RIGHT_MISSING', 'KEY_INVALID'])
+
+/** Pages of one read. A class may log faster than its lines are read. */
+const PAGES = 100
+
+/** The log of a class or an instance at all nodes, if the key names one. Each read returns the lines since the one before. */
+class ClassLog {
+  /** Whether the key names the class, and not one instance. */
+  readonly isWhole: boolean
+  isFound = false
+  readonly #targets: Target[]
+  readonly #name: string
+  readonly #query = new URLSearchParams()
+  readonly #warn: (text: string) => void
+  /** What was said last about missing lines. */
+  #said = ''
+
+  constructor(targets: readonly Target[], key: string, warn: (text: string) => void) {
+    const [name = '', ...id] = key.split('/')
+    this.isWhole = id.length === 0
+    this.#targets = [...targets]
+    this.#name = name
+    this.#warn = warn
+    if (!this.isWhole) this.#query.set('id', id.join('/'))
+  }
+
+  /** @throws CliError if no node answers */
+  async read(): Promise<NodeLine[]> {
+    const lines: NodeLine[] = []
+    // With several nodes, an instance is read at each of them like any object, which also works with older ones.
+    if (!isClassName(this.#name) || (!this.isWhole && this.#targets.length > 1)) return lines
+    const before = this.#query.get('next')
+    try {
+      for (let page = 0; page < PAGES; page++) {
+        const { lines: more, next, hasMore, lost, silent } = await this.#ask()
+        this.isFound = true
+        this.#query.set('next', next)
+        lines.push(...more)
+        if (lost && before !== null) this.#warn('some lines were dropped here, because they came too fast')
+        const missing = silent.map((node) => node.slice(-8)).join(', ')
+        this.#say(
+          missing &&
+            `the lines of these nodes are missing, because they are down, too old, or refuse without --allow-export: ${missing}`
+        )
+        if (!hasMore) break
+      }
+    } catch (error) {
+      if (!(error instanceof CliError) || !(NO_CLASS.has(error.code) || lines.length > 0)) throw error
+      if (error.code === 'RIGHT_MISSING' && this.isWhole)
+        this.#say(`if ${this.#name} is a class, its logs need the right operate`)
+    }
+    return lines
+  }
+
+  /** Reports a failure once. */
+  failed(error: CliError, report: (error: CliError) => void): void {
+    if (this.#said !== error.code) report(error)
+    this.#said = error.code
+  }
+
+  #say(text: string): void {
+    if (text !== '' && text !== this.#said) this.#warn(text)
+    this.#said = text
+  }
+
+  /** Any node can continue for another. */
+  async #ask(): Promise<ClassLogs> {
+    const path = `${classPath(this.#name, 'logs')}?${this.#query}`
+    for (let left = this.#targets.length; ; left--) {
+      try {
+        return (await ask(this.#targets[0] as Target, { method: 'GET', path, isOneOfMany: true }))
+          .body as unknown as ClassLogs
+      } catch (error) {
+        if (left === 1 || !isTransient(error)) throw error
+        this.#targets.push(this.#targets.shift() as Target)
+      }
+    }
+  }
 }
 
 /** The log of an object at one node. Each read returns the lines since the one before. */

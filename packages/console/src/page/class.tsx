@@ -2,10 +2,11 @@
 // of the class; the background job that visits them all is the sweep.
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { useState } from 'preact/hooks'
+import { Activity, linkToInstance } from './activity.tsx'
 import { type Access, type ApiError, ask, may } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
 import { Indexes } from './indexes.tsx'
-import { bareKey, isOrdered, keyIn } from './keys.ts'
+import { bareKey, isOrdered } from './keys.ts'
 import { Card, Dialog, Level, Name, NodeName, Problem } from './parts.tsx'
 import { grouped, plural, printable, relative } from './text.ts'
 
@@ -19,10 +20,6 @@ export function instanceAt(name: string, classes: readonly ClassView[]): Instanc
   const [, className, id = ''] = /^([^/]+)\/(.+)$/s.exec(bareKey(name)) ?? []
   const of = classes.find((one) => one.name === className && one.ordered === isOrdered(name))
   return of && { of, id }
-}
-
-function linkToInstance({ name, ordered }: ClassView, id: string): string {
-  return linkTo('objects', keyIn(ordered, `${name}/${id}`))
 }
 
 function latestOf({ versions }: ClassView): number {
@@ -61,6 +58,7 @@ export function ClassPage({ view, access, reload }: Props) {
       <Level.Provider value="h3">
         <div class="columns">
           <div>
+            {may(access, 'operate') && <Activity view={view} />}
             {may(access, 'operate') ? (
               <Rollout view={view} />
             ) : (

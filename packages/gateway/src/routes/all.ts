@@ -1,6 +1,7 @@
 // All routes of the gateway, in the order of docs/reference/http-api.md.
 import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
+import { activityRoutes } from './activity.ts'
 import { classRoutes } from './classes.ts'
 import { CLIENT_ROUTE } from './client-file.ts'
 import { CONSOLE_ROUTES } from './console.ts'
@@ -36,6 +37,7 @@ export function allRoutes(
     ...methodRoutes(node.classes, stopping),
     ...queryRoutes(node.classes, stopping),
     ...classRoutes(node.classes),
+    ...activityRoutes(node.activity),
     SOCKET_ROUTE,
     CLIENT_ROUTE,
     ...CONSOLE_ROUTES,

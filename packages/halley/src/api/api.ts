@@ -7,6 +7,7 @@ import type { AnyWorkflow, Run, Workflow } from '@halley/aso/run'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/node'
+import type { Activity } from '../activity/api.ts'
 import type { ExportedRows, ExportedVersion, ExportPage } from '../backup/format.ts'
 import type { ExportedSend } from '../backup/outbox.ts'
 import type { ListedRows, RowsOptions } from '../backup/rows.ts'
@@ -41,6 +42,8 @@ export interface HalleyNode {
   addresses(): string[]
   /** The key space of [ordered objects](../build/ordered.md). The methods of the node itself act on the always-writable ones. */
   readonly ordered: OrderedObjects
+  /** The [logs, failures and calls](../build/debugging.md) of classes, from all nodes. */
+  readonly activity: Activity
   /** The signed entries of [owned keys](../build/owned.md). */
   readonly owned: OwnedEntries
   /** Deploys and manages [classes](../build/classes.md). */

@@ -1,5 +1,5 @@
-// Logs of handlers that ran at this node: the lines of `comet.log`, and the reasons of failures. They are kept in memory, and other nodes
-// cannot read them, because an object may log private data.
+// Logs of handlers that ran at this node: the lines of `comet.log`, and the reasons of failures. They are kept in memory. An object may
+// log private data, so other nodes can read only those of classes, and only if they may export (../activity).
 //
 //   const logs = new Logs(now)
 //   logs.heard('greeting', 'get', outcome)
@@ -7,7 +7,7 @@
 //
 // Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones are dropped. If all objects together
 // have too many, the object that logged least recently loses its lines.
-import { bareKey, type Failure } from '@halley/model'
+import { bareKey, type Failure, LruMap, orderedKey } from '@halley/model'
 import type { Effect } from '@halley/node'
 import type { Invocation } from '@halley/objects'
 import type { Outcome, StoredOutcome } from '@halley/sandbox'
@@ -26,6 +26,9 @@ const ALL_CHARACTERS = 8 * 1024 * 1024
 /** Overhead that is counted for each line, in characters. */
 const LINE_OVERHEAD = 512
 
+/** Classes for which the node remembers that it has dropped lines. */
+const CLASSES = 256
+
 type Rejected = Extract<Effect, { type: 'sandbox.rejected' }>
 
 type Listener = (key: string, line: Omit<LogLine, 'seq'>) => void
@@ -42,6 +45,10 @@ export class Logs {
   readonly #onLine: Listener | undefined
   /** The object that logged least recently comes first. */
   readonly #byKey = new Map<string, ObjectLog>()
+  /** The number of the last dropped line, by the start of the keys up to their first slash. */
+  readonly #lostUpTo = new LruMap<string, number>(CLASSES)
+  /** Is told of each failure, with its method or event. */
+  onFailure?: (key: string, source: string, failure: Failure, at: number) => void
   #characters = 0
   #lastSeq = 0
 
@@ -86,7 +93,21 @@ export class Logs {
     return { lines: log.lines.filter(({ seq }) => seq > after), lost: log.lostUpTo > after }
   }
 
-  #addFailure(key: string, source: Source, { code, message }: Failure): void {
+  /** The same for all instances of a class, or for one, each line with the id of its instance. */
+  static readClass(logs: Logs, name: string, isOrdered: boolean, after: number, id?: string) {
+    const prefix = isOrdered ? orderedKey(`${name}/`) : `${name}/`
+    const lines: (LogLine & { readonly id: string })[] = []
+    for (const key of id === undefined ? logs.#byKey.keys() : [prefix + id])
+      if (key.startsWith(prefix))
+        for (const line of logs.read(key, after).lines) lines.push({ ...line, id: key.slice(prefix.length) })
+    const lost =
+      id === undefined ? (logs.#lostUpTo.peek(prefix) ?? 0) > after : logs.read(prefix + id, after).lost
+    return { lines: lines.sort((a, b) => a.seq - b.seq), lost }
+  }
+
+  #addFailure(key: string, source: Source, failure: Failure): void {
+    const { code, message } = failure
+    this.onFailure?.(key, source.method ?? source.event, failure, this.#now())
     this.#add(key, { ...source, text: `${code}: ${message}`, failed: true })
   }
 
@@ -100,7 +121,7 @@ export class Logs {
     const line = { seq: this.#lastSeq, at, ...entry }
     log.lines.push(line)
     this.#count(log, sizeOf(entry))
-    while (log.lines.length > LINES || log.characters > CHARACTERS) this.#dropOldestLine(log)
+    while (log.lines.length > LINES || log.characters > CHARACTERS) this.#dropOldestLine(key, log)
     this.#makeRoom()
     // A listener that throws must not interrupt the event.
     if (this.#onLine !== undefined) queueMicrotask(() => this.#onLine?.(bareKey(key), line))
@@ -111,15 +132,17 @@ export class Logs {
       const [leastRecent] = this.#byKey
       if (leastRecent === undefined) return
       const [key, log] = leastRecent
-      this.#dropOldestLine(log)
+      this.#dropOldestLine(key, log)
       if (log.lines.length === 0) this.#byKey.delete(key)
     }
   }
 
-  #dropOldestLine(log: ObjectLog): void {
+  #dropOldestLine(key: string, log: ObjectLog): void {
     const dropped = log.lines.shift()
     if (dropped === undefined) return
     log.lostUpTo = dropped.seq
+    const prefix = key.slice(0, key.indexOf('/') + 1)
+    this.#lostUpTo.set(prefix, Math.max(dropped.seq, this.#lostUpTo.peek(prefix) ?? 0))
     this.#count(log, -sizeOf(dropped))
   }
 

@@ -14,6 +14,7 @@ import {
 import type { Network } from '@halley/network'
 import type { Input, Node } from '@halley/node'
 import type { Storage } from '@halley/storage'
+import type { Activity } from '../activity/api.ts'
 import type { Audience } from '../auth/audience.ts'
 import {
   discoverAllNodes,
@@ -71,6 +72,7 @@ export interface Parts {
   readonly owned: OwnedEntries
   readonly classes: Classes
   readonly rooms: Pick<NodeRooms, 'room' | 'size'>
+  readonly activity: Activity
   readonly arrivals: Arrivals
   /** The names of this cluster that users put into signed requests (the claim `aud`). */
   readonly audience: Audience
@@ -96,6 +98,7 @@ export class RunningNode implements HalleyNode {
   readonly owned: OwnedEntries
   readonly classes: Classes
   readonly room: HalleyNode['room']
+  readonly activity: Activity
   readonly #parts: Parts
   readonly #startedAt = steadyMs()
   #stopping: Promise<void> | undefined
@@ -107,6 +110,7 @@ export class RunningNode implements HalleyNode {
     this.owned = parts.owned
     this.classes = parts.classes
     this.room = parts.rooms.room
+    this.activity = parts.activity
   }
 
   object<T>(name: string, id: string, options?: CallOptions): Remote<T> {

@@ -61,7 +61,10 @@ export class Calls {
     // The caller may change the arguments while the call waits for the catalog.
     const payload = this.#payloadOf(method, args, options)
     const key = checked(() => instanceKey(name, id))
-    const { client, terms, isWorkflow } = this.#route(name, key, await this.#catalog.find(name))
+    const { client, terms, isWorkflow, methods } = this.#route(name, key, await this.#catalog.find(name))
+    const { steady, tally } = this.#parts
+    const since = steady()
+    let hasFailed = false
     const call = (mode: InstanceTerms['mode']): Promise<CallResult> =>
       client.call(
         key,
@@ -82,7 +85,10 @@ export class Calls {
         return call(isWorkflow ? 'visit' : 'call')
       })
     } catch (error) {
+      hasFailed = true
       throw error instanceof HalleyError ? methodError(error, method) : error
+    } finally {
+      tally?.called(name, methods, method, steady() - since, hasFailed)
     }
   }
 
@@ -169,6 +175,7 @@ export class Calls {
     return {
       client: clientOf(this.#parts, record),
       terms: targetOf(record, key),
+      methods: record.methods,
       isWorkflow: record.isWorkflow
     }
   }

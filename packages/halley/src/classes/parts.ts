@@ -3,6 +3,7 @@
 import type { Caller, Failure, GetRequest, MethodRun, Sibling, Timer } from '@halley/model'
 import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/node'
 import type { Invocation, Outcome, Resumption, Waiting } from '@halley/objects'
+import type { Tally } from '../activity/tally.ts'
 import type { OrderedObjects } from '../api/api.ts'
 import type { Client, SignIn } from '../api/client.ts'
 
@@ -39,6 +40,8 @@ export interface ClassParts {
   readonly announce: (revision: number) => void
   /** If absent, no room can be joined. */
   readonly rooms?: RoomServices
+  /** Counts each call that has ended, with its duration. */
+  readonly tally?: Pick<Tally, 'called'>
   /** Reports a failure of work in the background. */
   readonly warn: (message: string) => void
   /** The monotonic clock, in milliseconds. */

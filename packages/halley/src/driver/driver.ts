@@ -36,6 +36,7 @@ import {
 } from '@halley/node'
 import type { Failed, Invocation } from '@halley/objects'
 import type { Storage } from '@halley/storage'
+import type { ClassActivity } from '../activity/activity.ts'
 import { STOPPED_MIDWAY, STOPPING } from '../api/errors.ts'
 import { isBatched, RequestQueue } from '../calls/queue.ts'
 import type { NodeClasses } from '../classes/classes.ts'
@@ -67,6 +68,8 @@ export interface DriverInit extends HandlerParts {
   readonly log?: (event: UntimedEvent) => void
   /** Absent in a node without classes, such as one in a test of other things. */
   readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources' | 'stragglers' | 'receiverOf'>
+  /** Takes the messages that gather the logs and counts of classes. */
+  readonly activity?: Pick<ClassActivity, 'received'>
   /** Absent in a node without destinations of webhooks. */
   readonly poster?: Poster | undefined
   /** Tracks which nodes refuse writes. */
@@ -231,9 +234,24 @@ export class Driver {
   readonly checkTypes: TypesCheck = (hasTypes) =>
     this.#network && typesRefusal(this.#init.node, this.#network, hasTypes)
 
+  /** Sends a message of which the cores know nothing. */
+  tell(peer: NodeId, message: Message): void {
+    this.#network?.send(peer, encodeMessage(message))
+  }
+
+  /** The members of the ring or the nodes that this one knows, with the latest form that each reads; 0 for one that is down. */
+  others(): Map<NodeId, number> {
+    const { node } = this.#init
+    const members = node.membership?.members.filter(({ status }) => status === 'joined')
+    const ids = (members ?? this.#network?.peers() ?? []).flatMap(({ id }) =>
+      id === this.#network?.self ? [] : id
+    )
+    return new Map(ids.map((id) => [id, node.isDown(id) ? 0 : node.peers.versions.formsOf([id])]))
+  }
+
   #announceTo(peer: NodeId): void {
     const revision = this.#init.classes?.().catalog.revision ?? 0
-    if (revision > 0) this.#network?.send(peer, encodeMessage({ type: 'catalog', id: 0, revision }))
+    if (revision > 0) this.tell(peer, { type: 'catalog', id: 0, revision })
   }
 
   /** Ignores all further inputs. Clients that still wait get the failure STOPPING, with an unknown outcome if they may have had an effect. */
@@ -257,6 +275,8 @@ export class Driver {
       this.#init.counters.add('malformedMessages')
       return
     }
+    if (message.type === 'inquiry' || message.type === 'report')
+      return this.#init.activity?.received(from, message)
     this.#timeAnswer(message)
     const notice = this.#init.refusals?.received(from, message)
     if (notice !== undefined && this.#network !== undefined)

@@ -9,6 +9,13 @@ export const TIMING_BOUNDS: readonly number[] = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10
 ]
 
+export function bucketOf(ms: number): number {
+  const seconds = ms / 1_000
+  let at = 0
+  while (seconds > (TIMING_BOUNDS[at] ?? Number.POSITIVE_INFINITY)) at++
+  return at
+}
+
 export interface Timing {
   readonly part: 'disk' | 'peer' | 'handler'
   /** `commit`; what the other node was asked for; or the event of the object. */
@@ -35,11 +42,8 @@ export class Timings {
       histogram = { part, operation, buckets: new Array(TIMING_BOUNDS.length + 1).fill(0), seconds: 0 }
       this.#histograms.set(name, histogram)
     }
-    const seconds = ms / 1_000
-    let at = 0
-    while (seconds > (TIMING_BOUNDS[at] ?? Number.POSITIVE_INFINITY)) at++
-    histogram.buckets[at]! += times
-    histogram.seconds += times * seconds
+    histogram.buckets[bucketOf(ms)]! += times
+    histogram.seconds += times * (ms / 1_000)
   }
 
   all(): readonly Timing[] {

@@ -11,6 +11,7 @@ import {
   FRAME_BYTES,
   formatPeerVersion,
   type Key,
+  mayExport,
   orderedKey,
   sandboxLimits,
   sha256
@@ -25,6 +26,7 @@ import {
 import { groupsOnDisk, type Input, membersOn, Node, type NodeOptions, Proofs } from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
+import { ClassActivity } from '../activity/activity.ts'
 import type { HalleyNode } from '../api/api.ts'
 import { Client } from '../api/client.ts'
 import { publicError } from '../api/errors.ts'
@@ -136,8 +138,17 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
   const logs = new Logs(wallMs, options.onObjectLog)
   const getCache = new GetCache(() => counters.add('rememberedInvocations'))
+  const activity: ClassActivity = new ClassActivity({
+    self: identity.id,
+    logs,
+    catalog: () => classes.catalog,
+    others: () => driver.others(),
+    mayRead: (peer) => mayExport(trust, peer),
+    send: (peer, message) => driver.tell(peer, message)
+  })
   const parts = {
     node,
+    activity,
     storage,
     sandbox,
     counters,
@@ -220,6 +231,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       random: randomBytes,
       count: (name) => counters.add(name)
     },
+    tally: activity.tally,
     announce: () => driver.announce()
   })
   const stopClasses = async (): Promise<void> => stopping.abort()
@@ -269,6 +281,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     owned: ownedEntries(driver, client, identity.id, counters),
     classes: classes.api,
     rooms: classes.rooms,
+    activity,
     arrivals: classes.arrivals,
     audience,
     network,

@@ -74,11 +74,16 @@ const TYPES = {
   ordered: 27,
   catalog: 28,
   fetch: 29,
-  source: 30
+  source: 30,
+  inquiry: 32,
+  report: 33
 } as const satisfies Record<Message['type'], number>
 
 /** A `record` has no byte for flags, so one with `full` has a number of its own. */
 const FULL_RECORD = 31
+
+/** Room for the longest id of an instance, with each byte escaped in JSON. */
+const INQUIRY_BYTES = 8 * KEY_BYTES
 
 const [BACKGROUND, HINT] = [1, 2]
 const [COORDINATES, WALL] = [1, 2]
@@ -151,6 +156,8 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
     case 'present':
       return writeCopySummary(to, message)
     case 'ordered':
+    case 'inquiry':
+    case 'report':
       return to.bytes(message.body)
     case 'catalog':
       return to.varint(message.revision)
@@ -246,6 +253,10 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return readCopySummary(from, id)
     case TYPES.ordered:
       return { type: 'ordered', id, body: from.bytes('the body', FRAME_BYTES) }
+    case TYPES.inquiry:
+      return { type: 'inquiry', id, body: from.bytes('the body', INQUIRY_BYTES) }
+    case TYPES.report:
+      return { type: 'report', id, body: from.bytes('the body', FRAME_BYTES) }
     case TYPES.catalog:
       return { type: 'catalog', id, revision: from.varint('the revision') }
     case TYPES.fetch:

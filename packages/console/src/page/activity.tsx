@@ -1,0 +1,118 @@
+// The part of a class's page that shows its failures and the use of its methods, summed over all nodes.
+import type { ClassSummary, ClassView, FailureGroup, MethodSummary } from 'halley'
+import { ask } from './api.ts'
+import { linkTo, useLoaded } from './hooks.ts'
+import { keyIn } from './keys.ts'
+import { Card, Name, NodeName, Problem } from './parts.tsx'
+import { grouped, printable, relative } from './text.ts'
+
+const POLL_MS = 2_000
+
+export function linkToInstance({ name, ordered }: ClassView, id: string): string {
+  return linkTo('objects', keyIn(ordered, `${name}/${id}`))
+}
+
+export function Activity({ view }: { readonly view: ClassView }) {
+  const { value, error } = useLoaded(
+    async (): Promise<ClassSummary> => (await ask('GET', `/v1/classes/${view.name}/activity`)).body,
+    [view.name],
+    POLL_MS
+  )
+  const { failures = [], methods = [], silent = [] } = value ?? {}
+  return (
+    <>
+      <Card title="Failures">
+        <Problem error={error} />
+        {failures.length > 0 && <Failures view={view} failures={failures} />}
+        {value !== undefined && failures.length === 0 && <p class="quiet">None since the nodes started.</p>}
+        {silent.length > 0 && (
+          <p class="problem">
+            Failures and calls may be missing. No answer came from
+            {silent.map((id) => [' ', <NodeName key={id} id={id} />])}.
+          </p>
+        )}
+      </Card>
+      {methods.length > 0 && (
+        <Card title="Calls">
+          <Calls methods={methods} />
+          <p class="quiet">By clients at all nodes, since each node started.</p>
+        </Card>
+      )}
+    </>
+  )
+}
+
+function Failures({
+  view,
+  failures
+}: {
+  readonly view: ClassView
+  readonly failures: readonly FailureGroup[]
+}) {
+  return (
+    <div class="scroll">
+      <table class="failures">
+        <thead>
+          <tr>
+            <th scope="col">Count</th>
+            <th scope="col">Failure</th>
+            <th scope="col">Latest</th>
+          </tr>
+        </thead>
+        <tbody>
+          {failures.map(({ code, message, file, line, source, id, count, lastAt, isMixed }) => (
+            <tr key={JSON.stringify([code, message, file, line, isMixed])}>
+              <td>{grouped(count)}</td>
+              <th scope="row">
+                <Name text={message} />
+                {isMixed && <span class="quiet"> and other messages</span>}
+                <div class="quiet">
+                  <code>{printable(code)}</code> in {printable(source)}
+                  {line !== undefined &&
+                    `, at ${file === undefined ? 'line ' : `${printable(file)}:`}${line}`}
+                </div>
+              </th>
+              <td>
+                <a href={linkToInstance(view, id)}>
+                  <Name text={id} />
+                </a>
+                <div class="quiet">{relative(lastAt)}</div>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  )
+}
+
+function Calls({ methods }: { readonly methods: readonly MethodSummary[] }) {
+  const time = (ms: number) => <td>{ms < 10 ? ms.toFixed(1) : grouped(Math.round(ms))} ms</td>
+  return (
+    <div class="scroll">
+      <table>
+        <thead>
+          <tr>
+            {['Method', 'Calls', 'Errors', 'Mean', 'p50', 'p99'].map((title) => (
+              <th key={title} scope="col">
+                {title}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {methods.map(({ name, calls, errors, meanMs, p50Ms, p99Ms }) => (
+            <tr key={name}>
+              <th scope="row">
+                <code>{printable(name)}</code>
+              </th>
+              <td>{grouped(calls)}</td>
+              <td>{grouped(errors)}</td>
+              {[meanMs, p50Ms, p99Ms].map(time)}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  )
+}

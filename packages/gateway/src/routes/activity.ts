@@ -1,0 +1,66 @@
+// The routes that show what the instances of a class do at all nodes. They reveal the ids of instances, so they need the right `operate`.
+import type { Activity } from 'halley'
+import type { Route } from '../call.ts'
+import { readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const PATH = { class: 'name of the class' }
+const SILENT = 'nodes that did not answer, refused, or run a version that cannot tell'
+
+const LOGS: RouteDescription = {
+  does: 'Shows what the instances of a class have logged at all nodes, a page at a time.',
+  right: 'operate',
+  path: PATH,
+  query: {
+    next: 'the `next` of an earlier answer, from any node. Default: all lines that are kept',
+    id: 'only this instance'
+  },
+  statuses: { 200: 'there is such a class' },
+  answer: {
+    lines: 'of each: the `id` of the instance, the `node`, and what `GET /v1/objects/{key}/logs` shows',
+    next: 'asks for the lines after these',
+    hasMore: 'whether there are such lines already',
+    lost: 'whether lines since the earlier answer were dropped, because there were too many',
+    silent: SILENT
+  },
+  errors: ['CLASS_UNKNOWN'],
+  example: 'http://127.0.0.1:7070/v1/classes/seats/logs'
+}
+
+const SUMMARY: RouteDescription = {
+  does: 'Counts the calls and [failures](../build/debugging.md#failures) of a class at all nodes, since the start of each.',
+  right: 'operate',
+  path: PATH,
+  statuses: { 200: 'there is such a class' },
+  answer: {
+    methods: 'of each that was called: `name`, `calls`, `errors`, `meanMs`, `p50Ms` and `p99Ms`',
+    failures:
+      'of each group: `code`, `file`, `line`, `count`, `firstAt` and `lastAt`; of its latest failure the `message`, the `id` of the instance, and the method or event as `source`; `isMixed` if its messages differ',
+    silent: SILENT
+  },
+  errors: ['CLASS_UNKNOWN'],
+  example: 'http://127.0.0.1:7070/v1/classes/seats/activity'
+}
+
+export function activityRoutes(activity: Activity): Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/classes/:class/logs',
+      about: LOGS,
+      answer: async (call) => ({
+        status: 200,
+        body: await activity.logs(call.params[0] ?? '', readQuery(call))
+      })
+    },
+    {
+      method: 'GET',
+      path: '/v1/classes/:class/activity',
+      about: SUMMARY,
+      answer: async (call) => {
+        readQuery(call)
+        return { status: 200, body: await activity.summary(call.params[0] ?? '') }
+      }
+    }
+  ]
+}
