@@ -43,6 +43,11 @@ test('a file may be saved on Windows, and have comments', async (t) => {
     assert.equal((await optionsOf(t, Buffer.from(text, encoding))).options.workers, 3)
 })
 
+test('the default data folder is beside the file', async (t) => {
+  const { folder, options } = await optionsOf(t, '{}')
+  assert.equal(options.data, join(folder, 'halley-data'))
+})
+
 test('a wrong setting is refused with its line and its cause', async (t) => {
   const cases = [
     ['"secret-fiel": "s"', /line 2: there is no setting "secret-fiel"; the nearest one is "secret-file"/],

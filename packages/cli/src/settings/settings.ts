@@ -44,6 +44,9 @@ function settingsOf(command: Command): Option[] {
 async function apply(command: Command, flags: readonly Option[], file: string): Promise<void> {
   // The parser is loaded only here, so that commands without a file start faster.
   const { parseSettings } = await import('./parse.ts')
+  // A node must find its data whatever the working directory is.
+  if (command.getOptionValueSource('data') === 'default')
+    command.setOptionValueWithSource('data', resolve(dirname(file), command.opts().data), 'config')
   for (const { name, value, line } of parseSettings(await readText(file), file)) {
     if (name === '$schema') continue
     const refuse = (why: string): never => {
@@ -109,7 +112,8 @@ function unknown(name: string, flags: readonly Option[]): string {
   const typed = plain(name)
   // A part of a name, as "secret" is of "secret-file", is nearer than its number of edits says.
   const distanceTo = (other: string): number =>
-    editDistance(typed, other) / (other.includes(typed) || typed.includes(other) ? 4 : 1)
+    editDistance(typed, other) /
+    (other.length > 3 && (other.includes(typed) || typed.includes(other)) ? 4 : 1)
   const names = flags.map((flag) => flag.name())
   const [nearest] = names.sort((a, b) => distanceTo(plain(a)) - distanceTo(plain(b)))
   return `there is no setting ${JSON.stringify(name.slice(0, 64))}; the nearest one is "${nearest}"`
