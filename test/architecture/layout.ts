@@ -5,7 +5,14 @@ const RULE = 'layout'
 const LIBRARY = 'packages/halley/src/'
 
 /** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
-const LEVELS = [['auth'], ['classes', 'calls', 'rooms'], ['driver', 'health'], ['backup'], ['api', 'activity'], ['start']]
+const LEVELS = [
+  ['auth'],
+  ['classes', 'calls', 'rooms'],
+  ['driver', 'health'],
+  ['backup'],
+  ['api', 'activity'],
+  ['start']
+]
 
 /** These belong to the public API, and import nothing that is higher than their users. */
 const SHARED = ['api/abortable.ts', 'api/errors.ts', 'api/keys.ts', 'start/options.ts']
