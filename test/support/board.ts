@@ -52,6 +52,12 @@ export default class Board extends Room<Events, Cursor> {
     for (let sent = 0; sent < events; sent++) this.ping('x', 60_000)
   }
 
+  /** It takes so many steps that it runs on a worker. */
+  ponder() {
+    const sorted = Array.from({ length: 50_000 }, (_, at) => -at).sort()
+    this.ping([this.room.connections().length, sorted.length])
+  }
+
   kick(id: string) {
     this.room.broadcast('welcome', -1, { to: id })
     return this.room.disconnect(id, 'be nice')

@@ -62,6 +62,13 @@ test('the metrics count a room, and moves change nothing that is stored', async 
   assert.equal(bob.error?.code, 'STOPPING')
 })
 
+test('a long call reaches its room from a worker', async (t) => {
+  const room = (await startAlone(t, { secrets: ['x'.repeat(40)] })).room<Board>('board', 'b')
+  const heard = new Promise((resolve) => room.on('ping', resolve))
+  await room.call.ponder()
+  assert.deepEqual(await heard, { from: room.id, user: null, value: [1, 50_000] })
+})
+
 test('a node can neither speak for the connections of another, nor harm a room with values that are none', async (t) => {
   const nodes = await startModifiedNodes(3)
   t.after(() => Promise.all(nodes.map(({ node }) => node.stop())))

@@ -149,6 +149,7 @@ export class Cluster {
         lacksCuts: (node) => this.lackCuts && node !== self,
         lacksDeadLetters: (node) => this.withoutDeadLetters.has(node) && node !== self,
         lacksIndexes: (node) => this.withoutIndexes.has(node) && node !== self,
+        lacksRooms: (node) => this.older.has(node) && node !== self,
         lacksManyGroups: (node) => this.withFewGroups.has(node),
         readsPledges: (node) => !this.older.has(node),
         lacksPledges: (node) => this.older.has(node),

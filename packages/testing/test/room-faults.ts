@@ -26,6 +26,7 @@ export async function runRoom(seed: number): Promise<void> {
     nodes: prng.pick([3, 5]),
     seed: `${seed}`,
     latencyMs,
+    placement: seed % 5 === 0 ? 'ring' : 'xor',
     story: false
   })
   const [first] = network.nodes as [TestNode]

@@ -123,9 +123,9 @@ test('only a class that extends the imported Room is one', async () => {
   assert.equal((await a.classes.call('counter', 'c', 'read')).value, 1)
   assert.doesNotMatch(
     await classCode(
-      "import { comet } from 'halley-dht/object'\nexport default class A { a() { return comet.caller } }"
+      "import { comet } from 'halley-dht/object'\nexport default class Room { a() { return comet.caller } }"
     ),
-    /room/i
+    /Room2|halley\.room/
   )
   await assert.rejects(
     a.classes.deploy('merging', { code: await roomCode('onMerge() {}') }),
@@ -349,4 +349,65 @@ test('a gateway that falls far behind is told so, and the leader keeps nothing m
   await network.advance(100)
   assert.deepEqual([ann.heard.length, bob.heard.slice(-2)], [2 + 12 * 15, ['missed', 'after']])
   assert.ok(bob.heard.length < 20)
+})
+
+test('a gateway that cannot reach the leader is served through a follower, and nobody leaves', async () => {
+  await using world = await start()
+  const { network, join, board } = world
+  const leader = await world.leader()
+  const gateway = network.nodes.findLast((node) => node !== leader)!
+  const [ann, bob] = [await join(leader, 'ann'), await join(gateway, 'bob')]
+  const history = { [ann.id!]: [], [bob.id!]: [] }
+  network.cut(leader, gateway)
+  await network.advance('30s')
+  bob.setPresence({ x: 3 })
+  await ann.call.say('around')
+  await network.advance('2s')
+  assert.deepEqual(
+    [cursors(ann), bob.heard.at(-1), await board(leader).history()],
+    [['bob 3'], 'around', history]
+  )
+})
+
+test('a burst of emits arrives in order, and before the leave that follows it', async () => {
+  await using world = await start()
+  const [ann, bob] = [await world.join(world.a), await world.join(world.b)]
+  const ping = { from: ann.id, user: null }
+  const values = Array.from({ length: 200 }, (_, at) => at)
+  for (const value of values) ann.emit.ping(value)
+  await ann.leave()
+  await world.network.advance(100)
+  assert.deepEqual(
+    bob.heard.slice(1),
+    values.map((value) => ({ ...ping, value }))
+  )
+})
+
+test('a room may have a cache, async hooks, a base class, and messages that broadcast', async () => {
+  await using world = await start(3)
+  const { network, a, b } = world
+  const code = await classCode(`import { comet, Room } from 'halley-dht/object'
+    class Base extends Room {
+      protected async onJoin(connection) { await null; return this.room.connection === connection && 'admitted' }
+    }
+    export default class Hall extends Base {
+      static senders = { tell: ['hall'] }
+      who() { return [comet.cached('one', () => 1), this.room.connection?.info ?? null] }
+      relay(to: string) { comet.send(to).tell('hello') }
+      tell(text: string) { this.room.broadcast('told', [text, this.room.connection ?? null]) }
+    }`)
+  assert.deepEqual(
+    (await a.classes.deploy('hall', { code })).methods.map(({ name }) => name),
+    ['who', 'relay']
+  )
+  const room = b.room('hall', 'h')
+  const told: unknown[] = []
+  room.on('told', (value) => told.push(value))
+  for (let round = 0; round < 3; round++) {
+    assert.deepEqual(await room.call.who!(), [1, 'admitted'])
+    assert.deepEqual((await a.classes.call('hall', 'h', 'who')).value, [1, null])
+  }
+  await a.classes.call('hall', 'other', 'relay', ['hall/h'])
+  await network.advance('1s')
+  assert.deepEqual(told, [['hello', null]])
 })

@@ -72,11 +72,14 @@ const roomContext = {
   }
 }
 
-export class Room {
+// Under its own name, it would make the bundler rename each class of an author that is called Room.
+class HalleyRoom {
   get room() {
     return roomContext
   }
 }
+
+export { HalleyRoom as Room }
 
 export function withRoom(Class, methods, adapt) {
   const own = Class.prototype
