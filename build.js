@@ -2,13 +2,14 @@
 //
 //   halley.js                 the command
 //   index.js, object.js,      what programs import: `halley-dht`, `halley-dht/object` …
-//   sandbox.js, testing.js
+//   sandbox.js, testing.js,
+//   yjs.js, yjs-object.js
 //   lab.js                    the same, but a part of `program`, whose threads and processes it starts
 //   client.js                 the same, and all in one file, so that a web page can load it
 //   packages, sandbox         their modules, in the folders of their sources
 //   program                   all that the command runs, its dependencies included, in few files (packages/cli/bin/cached-bundle.js says why)
 //
-// In a checkout the first seven re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
+// In a checkout the first nine re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
 // (`prepare`) after installing a checkout, and when it builds a package, by `npm pack` or from a git URL. A checkout also gets a Node that
 // can run it (packages/cli/bin/recent-node.js). `npm test` calls this script too, for checkouts that were installed with
 // `--ignore-scripts`.
@@ -39,7 +40,9 @@ const ENTRIES = {
   lab: 'packages/lab/src/library',
   object: 'packages/aso/src/index',
   sandbox: 'sandbox/src/index',
-  testing: 'packages/testing/src/index'
+  testing: 'packages/testing/src/index',
+  yjs: 'packages/client/src/yjs/provider',
+  'yjs-object': 'packages/client/src/yjs/document'
 }
 
 /** What the program reads or starts besides its modules. */
@@ -148,6 +151,8 @@ function importByPath(file) {
       /(?<=\b(?:from |import |import\()['"])(?:@halley\/)?(\w+)(?:\/(\w+))?(?=['"])/g,
       (name, folder, part) => {
         if (!name.startsWith('@') && name !== 'halley') return name
+        // A class's bundle gets its own version of this module, which the bundler knows by name.
+        if (name === '@halley/aso' && file.includes('/yjs/')) return 'halley-dht/object'
         const home = folder === 'sandbox' ? folder : `packages/${folder}`
         const { exports } = JSON.parse(readFileSync(join(ROOT, home, 'package.json'), 'utf8'))
         const source = posix.join(home, exports[part === undefined ? '.' : `./${part}`] ?? exports)

@@ -78,26 +78,6 @@ test('chat room: two people talk, and what looks like HTML is text', { skip: NO_
     await shows(page, 'li', 'Ann: <img src=x onerror=alert(1)>', '<b>Bob</b>: Hello Ann')
 })
 
-test('shared document: two people write in one line at once', { skip: NO_BROWSER }, async (t) => {
-  const [ann, bob] = await openTwice(t, 'shared-document')
-  await ann.focus('main input')
-  for (const line of ['milk', 'two eggs', 'tea']) {
-    await ann.keyboard.type(line)
-    if (line !== 'tea') await ann.keyboard.press('Enter')
-  }
-  await shows(bob, 'main input', 'milk', 'two eggs', 'tea')
-  const type = async (page: Page, where: 'Home' | 'End', text: string) => {
-    await page.focus('main input:nth-child(2)')
-    await page.keyboard.press(where)
-    await page.keyboard.type(text, { delay: 50 })
-  }
-  await Promise.all([type(ann, 'Home', 'about '), type(bob, 'End', ' and bread')])
-  for (const page of [ann, bob]) await shows(page, 'main input', 'milk', 'about two eggs and bread', 'tea')
-  await bob.focus('main input:nth-child(3)')
-  for (const _ of 'tea.') await bob.keyboard.press('Backspace')
-  for (const page of [ann, bob]) await shows(page, 'main input', 'milk', 'about two eggs and bread')
-})
-
 test('kanban: a board of 20,000 cards opens with 100 KB, and a move sends 1 KB', {
   skip: NO_BROWSER
 }, async (t) => {

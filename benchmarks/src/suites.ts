@@ -89,6 +89,14 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Watching',
     load: () => import('./suites/watching.ts')
   },
+  rooms: {
+    what: 'cursors of 50 users beside workerd, a broadcast to 10,000 listeners, and keystrokes in Yjs documents; needs Linux',
+    takes: '3 min',
+    input: 'parts, of moves,broadcast,keystrokes; a choice is not kept',
+    isPart: (input) => input !== undefined,
+    heading: 'Rooms',
+    load: () => import('./suites/rooms.ts')
+  },
   ordered: {
     what: 'ordered objects: failover, changes a second, reads, and the cost of idle groups',
     takes: '4 min',

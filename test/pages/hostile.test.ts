@@ -381,16 +381,6 @@ const CLASSES: Record<string, ClassTarget> = {
   seats: {
     calls: [['book', 7], ['cancel', 7], ['hold', 7], ['book', 7], ['#release'], ['onPut']],
     check: async (maker) => assert.deepEqual(await maker.plan(), { held: [], booked: [7], yours: [7] })
-  },
-  'shared-document': {
-    calls: [
-      ['edit', 'mine', null, 'hi'],
-      ['edit', 'other', null, 'text', 'mine']
-    ],
-    async check(maker) {
-      await maker.edit('mine', 'hi', 'hello')
-      assert.ok((await maker.read()).some(({ text }: { text: string }) => text === 'hello'))
-    }
   }
 }
 

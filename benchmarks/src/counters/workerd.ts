@@ -50,11 +50,12 @@ export async function installWorkerd(): Promise<void> {
   await new Program('npm', words, { stdin: 'ignore' }).succeeds()
 }
 
-export async function startWorkerd(folder: string): Promise<Contender> {
+/** @param worker a module that exports the Durable Object `Counter`, which is bound to `COUNTERS` */
+export async function startWorkerd(folder: string, worker = WORKER): Promise<Contender> {
   const binary: string = createRequire(join(HOME, 'package.json'))('workerd').default
   const address = `${PEER_HOST}:${await freePort(PEER_HOST)}`
   await mkdir(join(folder, 'data'), { recursive: true })
-  await writeFile(join(folder, 'worker.js'), WORKER)
+  await writeFile(join(folder, 'worker.js'), worker)
   await writeFile(join(folder, 'config.capnp'), config(address))
   const program = new Program(binary, ['serve', '--control-fd', '1', 'config.capnp'], { cwd: folder })
   await program.says('"listen"')

@@ -4,6 +4,7 @@
 //   await client.update('visits', (count = 0) => count + 1)
 //   await client.object<Seats>('seats', 'concert-7').book(12)
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
+import type { RoomHandle, RoomOptions } from '@halley/aso/room'
 import { Connection, type Transport } from './connection.ts'
 import { HalleyError } from './errors.ts'
 import { Hedging } from './hedging.ts'
@@ -13,6 +14,7 @@ import { KeySpace } from './key-space.ts'
 import type { Memory } from './owned/memory.ts'
 import { OwnedKeys } from './owned/owned-keys.ts'
 import { gatewaySource } from './owned/source.ts'
+import { Rooms } from './rooms.ts'
 import type { ObjectOptions, QueryOptions } from './types.ts'
 import type { User } from './user.ts'
 
@@ -48,6 +50,7 @@ export class Client extends KeySpace {
   readonly owned: OwnedKeys
   readonly #closing: AbortController
   readonly #instances: Instances
+  readonly #rooms: Rooms
   readonly #connections: readonly Transport[]
 
   constructor({ nodes = ownServer(), token, user, jwt, cluster, memory, timeoutMs = 10_000 }: ClientOptions) {
@@ -64,6 +67,7 @@ export class Client extends KeySpace {
     this.ordered = new KeySpace({ ...common, connection: hedging, isOrdered: true })
     this.owned = new OwnedKeys(gatewaySource(connection, timeoutMs, closing.signal), { user, memory })
     this.#instances = new Instances({ ...common, connection: hedging })
+    this.#rooms = new Rooms(hedging, common)
     this.#connections = [connection, hedging]
     this.#closing = closing
   }
@@ -83,6 +87,15 @@ export class Client extends KeySpace {
    */
   queries<Class = AnyQueries>(name: string, options: QueryOptions = {}): RemoteQueries<Class> {
     return this.#instances.queries(name, options)
+  }
+
+  /**
+   * Joins a [room](../build/rooms.md): an instance of a class that extends `Room`. After a failure it joins again, at any node, and says
+   * that events may have been missed.
+   * @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE, if the presence or an argument is
+   */
+  room<T = AnyClass>(name: string, id: string, options: RoomOptions<T> = {}): RoomHandle<T> {
+    return this.#rooms.join(name, id, options)
   }
 
   /** Closes the connections. Requests in flight fail with STOPPING, and with `details.outcome` if they were sent. */

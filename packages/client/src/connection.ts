@@ -11,7 +11,7 @@
 import { steadyMs } from '@halley/clock'
 import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
 import { checkText } from './limits.ts'
-import { Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
+import { type Channel, Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
 import type { Turn } from './turns.ts'
 
 export type { Reply }
@@ -32,6 +32,8 @@ export function isForClass({ path }: HttpRequest): boolean {
 }
 
 export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
+  /** Called when the request has been sent. */
+  readonly onSent?: (channel: Channel) => void
   /** The request is idempotent. */
   readonly isRepeatable: boolean
   /** Nodes recognize a retry by its content, so it fails like a request with an id. */
@@ -210,6 +212,7 @@ export class Connection implements Transport {
         ? http.headers
         : { ...http.headers, 'idempotency-key': idempotencyKey, 'halley-elapsed': elapsed }
     link.send(request, `{"id":${id},"headers":${JSON.stringify(headers ?? {})},${text.slice(1)}`)
+    request.onSent?.(link.channelOf(id, headers))
   }
 
   #connect(): void {
@@ -396,6 +399,11 @@ export function backoffMs(attempts: number): number {
 }
 
 export function pause(attempts: number, signal?: AbortSignal): Promise<void> {
+  return sleep(backoffMs(attempts), signal)
+}
+
+/** Ends early if the signal aborts. */
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       clearTimeout(timer)
@@ -403,7 +411,7 @@ export function pause(attempts: number, signal?: AbortSignal): Promise<void> {
       signal?.removeEventListener('abort', end)
       resolve()
     }
-    const timer = setTimeout(end, backoffMs(attempts))
+    const timer = setTimeout(end, ms)
     signal?.addEventListener('abort', end)
   })
 }

@@ -44,6 +44,11 @@ export const CLIENT_ERRORS = {
     advice: 'Update that node, or ask another one.',
     retry: false
   },
+  ROOMS_ABSENT: {
+    means: 'all nodes that the client knows run a version without rooms',
+    advice: 'Update those nodes, or ask others.',
+    retry: false
+  },
   SECRET_INVALID: {
     means:
       'the text given to `createUser` is not the secret of a user, or a `secret` is not from `createSecret`',

@@ -38,8 +38,13 @@ const BACKOFF_ROUNDS = 3
 /** A call that has come back this often waits until it is the first. Nodes of earlier versions make every pipelined call come back. */
 const REFUSALS = 2
 
+/** The way to one node. */
+export interface Node extends Transport {
+  readonly isOpen: boolean
+}
+
 export class Hedging implements Transport {
-  readonly connections: readonly Connection[]
+  readonly connections: readonly Node[]
   /** How long a request without a timeout is retried after its first failure. */
   readonly retryMs: number
   /** The index of the node that is asked first. */
@@ -49,8 +54,8 @@ export class Hedging implements Transport {
   isClosed = false
   readonly #calls = new Set<Call>()
 
-  constructor(nodes: readonly string[], token: string | undefined, retryMs: number) {
-    this.connections = nodes.map((node) => new Connection([node], token))
+  constructor(nodes: readonly (string | Node)[], token: string | undefined, retryMs: number) {
+    this.connections = nodes.map((node) => (typeof node === 'string' ? new Connection([node], token) : node))
     this.retryMs = retryMs
     this.preferred = Math.floor(Math.random() * nodes.length)
   }

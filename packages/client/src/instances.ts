@@ -125,10 +125,15 @@ function requestsOf(
   return args.includes(undefined) ? [request, requestOf(name, id, method, withoutUndefined(args))] : [request]
 }
 
-/** Stands in for the id in the request of a query function. */
+/** Stands in for the id in the request of a query export function. */
 const QUERIES = Symbol()
 
-function requestOf(name: string, id: string | typeof QUERIES, method: string, args: readonly unknown[]) {
+export function requestOf(
+  name: string,
+  id: string | typeof QUERIES,
+  method: string,
+  args: readonly unknown[]
+) {
   if (typeof name !== 'string' || name === '' || method === '')
     throw new HalleyError('REQUEST_INVALID', 'a call needs the names of a class and a method')
   if (id !== QUERIES) checkKey(id)
@@ -154,7 +159,7 @@ function watchOf({ path, query, body, signed }: CallRequest) {
   return { path: withQuery(path, { args: JSON.stringify(body), ...query }), signed }
 }
 
-function withQuery(path: string, query: Record<string, string | undefined>): string {
+export function withQuery(path: string, query: Record<string, string | undefined>): string {
   const parts = Object.entries(query).flatMap(([name, value]) =>
     value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
   )

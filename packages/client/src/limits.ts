@@ -9,6 +9,7 @@ const LIMITS = {
   key: KiB,
   value: 1024 * KiB + 5,
   payload: 64 * KiB,
+  presence: 4 * KiB,
   code: 256 * KiB,
   /** As JSON. */
   request: 6 * 1024 * KiB + 64 * KiB

@@ -20,6 +20,16 @@ export interface LinkRequestOptions {
   readonly onPart?: (reply: Reply) => void
 }
 
+/** Carries further messages that belong to a request in flight. */
+export interface Channel {
+  /** Those of the request. */
+  readonly headers: Readonly<Record<string, string>> | undefined
+  /** Without a body, it only shows the node that the client is alive. */
+  send(body?: object): void
+  /** The network does not keep up with what is sent. */
+  isCongested(): boolean
+}
+
 interface Events<Request> {
   opened(): void
   answered(request: Request, reply: Reply): void
@@ -53,6 +63,9 @@ const KEEP_ALIVE_MS = 10_000
 
 /** The longest answer, in characters. A node disconnects a client that has more than this to read. */
 const ANSWER_CHARACTERS = 64 * 1024 * 1024
+
+/** With more than this waiting in the socket, messages that may be dropped are. */
+const CONGESTED_BYTES = 256 * 1024
 
 export class Link<Request extends LinkRequestOptions> {
   isOpen = false
@@ -105,6 +118,16 @@ export class Link<Request extends LinkRequestOptions> {
     if (request.endMs < Infinity) this.load++
     this.#unconfirmed += text.length
     this.#socket.send(text)
+  }
+
+  channelOf(to: number, headers: Channel['headers']): Channel {
+    return {
+      headers,
+      send: (body) => {
+        if (this.sent.has(to)) this.#socket.send(JSON.stringify({ to, body }))
+      },
+      isCongested: () => this.#socket.bufferedAmount > CONGESTED_BYTES
+    }
   }
 
   cancel(request: Request): void {

@@ -22,12 +22,43 @@ export type Value =
  * @param limit that the value must not exceed
  * @throws HalleyError VALUE_INVALID if something in it cannot be stored, such as a RegExp; VALUE_TOO_LARGE
  */
-export function toJson(value: unknown, place: string, limit: 'value' | 'payload' = 'value'): unknown {
+export function toJson(
+  value: unknown,
+  place: string,
+  limit: 'value' | 'payload' | 'presence' = 'value'
+): unknown {
   let used = 0
   return convert(value, place, 0, (bytes) => {
     used += bytes
     checkBytes(used, limit, 'VALUE_TOO_LARGE')
   })
+}
+
+/**
+ * A node that refuses a presence can only end the connection, so its size is checked here as it is there.
+ * @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE
+ */
+export function presenceToJson(presence: unknown): unknown {
+  const json = toJson(presence ?? null, 'the presence', 'presence')
+  checkBytes(cborBytes(presence), 'presence', 'VALUE_TOO_LARGE')
+  return json
+}
+
+/** At least the size of the value as a node encodes it. Short fractions, and what JSON lacks, count a few bytes too many. */
+function cborBytes(value: unknown): number {
+  const head = (count: number) =>
+    count < 24 ? 1 : count < 256 ? 2 : count < 2 ** 16 ? 3 : count < 2 ** 32 ? 5 : 9
+  const sum = (parts: readonly unknown[]) => parts.reduce<number>((all, part) => all + cborBytes(part), 0)
+  if (typeof value === 'string') return cborBytes(new TextEncoder().encode(value))
+  if (typeof value === 'bigint') return 10 + value.toString(16).length
+  if (typeof value === 'number')
+    return Number.isSafeInteger(value) && !Object.is(value, -0) ? head(value < 0 ? -1 - value : value) : 9
+  if (typeof value !== 'object' || value === null) return 1
+  if (value instanceof Uint8Array) return head(value.length) + value.length
+  if (Array.isArray(value)) return head(value.length) + sum(value)
+  if (!isPlainObject(value)) return 16 + (Symbol.iterator in value ? sum([...(value as Set<unknown>)]) : 0)
+  const entries = Object.entries(value).filter(([, part]) => part !== undefined)
+  return head(entries.length) + sum(entries.flat())
 }
 
 /** @param take called before each part is converted, with a lower bound of its encoded size */

@@ -47,6 +47,7 @@ const OF_LIBRARY = {
   Operators: 'auth/operators.ts',
   orderedObjects: 'api/ordered.ts',
   queriesOf: 'classes/object.ts',
+  roomOf: 'rooms/handle.ts',
   workflowOf: 'workflows/handle.ts'
 }
 

@@ -7,11 +7,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readObject } from '@halley/aso'
+import { createClient, createUser } from '@halley/client'
 import type { Page } from 'playwright-core'
 import { classCode } from '../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
-import { running } from '../../cli/test/captured.ts'
+import { captured, running } from '../../cli/test/captured.ts'
 import { startProxy } from '../../cli/test/proxy.ts'
 import { NO_BROWSER, startBrowser } from '../../client/test/browser.ts'
 
@@ -580,6 +581,38 @@ test('the console acts as a user', { skip: NO_BROWSER, timeout: 500_000 }, async
     await button(action).click()
     await page.getByText('"ann is admin"').waitFor()
   }
+})
+
+test('the console and `halley inspect` show who has joined', {
+  skip: NO_BROWSER,
+  timeout: 500_000
+}, async (t) => {
+  const [node = ''] = await startNodes(t, 1, '--n', '1', '--r', '1', '--w', '1')
+  const body = await readObject(new URL('../../client/test/rooms/board.ts', import.meta.url))
+  await fetch(`${node}/v1/classes/board`, {
+    method: 'PUT',
+    headers: { 'content-type': 'text/javascript' },
+    body
+  })
+  const client = createClient({ nodes: node, user: await createUser() })
+  t.after(() => client.close())
+  const ann = client.room('board', 'plans', { args: ['Ann'], presence: { x: 1, y: 2 } })
+  const eve = client.room('board', 'plans', { args: [EVIL], presence: '\u001b[2J\u009b' })
+  await Promise.all([ann.ready, eve.ready])
+  const page = await openConsole(t, node)
+  await page.goto(`${node}/console#objects.ordered/board%2Fplans`)
+  const card = page.locator('.card', { has: page.getByRole('heading', { name: 'Connections' }) })
+  await card.getByText('<img src=x').waitFor()
+  ann.setPresence({ x: 31_337, y: 2 })
+  await card.getByText('31337').waitFor()
+  await shoot(page, 'connections')
+
+  const { out: printed } = await captured('inspect', 'board/plans', '--ordered', '--node', node)
+  assert.match(printed, /^connections: 2$/m)
+  assert.match(printed, new RegExp(`${ann.id} .* 127.0.0.1 .* "Ann" +{"x":31337,"y":2}`))
+  assert.doesNotMatch(printed, /[\u009b\u202e]/)
+  await eve.leave()
+  await card.getByText('<img src=x').waitFor({ state: 'detached' })
 })
 
 test('the console pages through the rows of an object, and follows them', {

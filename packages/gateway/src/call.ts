@@ -11,6 +11,7 @@
 //   adapters/       write the Answer
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
+import type { RoomConnection, RoomListener } from 'halley'
 import type { BodyLimit } from './limits.ts'
 import type { RouteDescription } from './routes/description.ts'
 
@@ -26,6 +27,8 @@ export interface Route {
   readonly isFast?: true
   /** A WebSocket carries this route whatever right it needs. Without this, it only carries routes that need `read` or no right. */
   readonly isOnSockets?: true
+  /** The request lasts as long as a connection to a room, and needs its right all that time. */
+  readonly isJoin?: true
   /** Default: BODY_LIMITS.usual. */
   readonly bodyLimit?: BodyLimit
 }
@@ -50,12 +53,30 @@ export interface Call {
   readonly connection: object
   /** On a WebSocket: stops reading further requests, until the result is called. */
   readonly pauseReading?: () => () => void
+  /** On a WebSocket: the id of the request there, and the rooms of the client. */
+  readonly socket?: { readonly request: number; readonly rooms: JoinedRooms }
   /** Whether the client's token has only the right `call` or `owned`. A token can change while a watch runs. */
   readonly isVisitor: () => boolean
   /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
   readonly signal: () => AbortSignal
   /** Tells the client that a method has run, and will reply later. Absent unless the client takes such news. */
   readonly onWaiting?: (() => void) | undefined
+}
+
+export interface JoinedRooms {
+  /** Resolves when the class has admitted the client. */
+  join(request: number, joining: Joining): Promise<Answer>
+  /** @param key `CLASS/ID` @param id of the connection @throws HalleyError NOT_JOINED */
+  find(key: string, id: string): Pick<RoomConnection, 'call'>
+}
+
+export interface Joining {
+  /** `CLASS/ID` */
+  readonly key: string
+  readonly open: (listener: RoomListener) => RoomConnection
+  /** An error as the client may see it. */
+  readonly shown: (error: Error) => Error
+  readonly signal: AbortSignal
 }
 
 export interface Body {
@@ -65,7 +86,7 @@ export interface Body {
   readonly values: number
 }
 
-/** Has at most one of `body`, `content` and `changes`. */
+/** Has at most one of `body`, `content`, `changes` and `rest`. */
 export interface Answer {
   readonly status: number
   /** Names are in lower case. */
@@ -76,6 +97,8 @@ export interface Answer {
   readonly content?: string | Buffer | Readable
   /** The states of a watched object. Each adapter streams them in its own format. */
   readonly changes?: AsyncGenerator<State, void, void>
+  /** The last answer to a join. The room sends those before it. */
+  readonly rest?: Promise<Answer>
 }
 
 /** One event of a watch. A client that reconnects sends the `tag` of the last state that it has. */

@@ -69,6 +69,18 @@ export const GATEWAY_LIMITS = {
   socketCheckMs: 30_000,
   /** Time for a client to acknowledge that its WebSocket is closed. */
   socketCloseMs: 1_000,
+  /** A client in a room is pinged after this many silent seconds. */
+  roomPingSeconds: 2,
+  /** It is disconnected after this many. */
+  roomSilentSeconds: 7,
+  /** The shortest interval between two writes of the updates of rooms. */
+  roomFlushMs: 10,
+  /** A client with more unread bytes gets no updates until it has read them, and is then told what it has missed. */
+  roomUnreadBytes: 1024 * KiB,
+  /** How long a client that leaves a room waits for the commit of its departure. */
+  roomLeaveMs: 3_000,
+  /** The shortest interval between two renewals of a connection's JWT. Clients look for a new one every second. */
+  roomRenewalMs: 250,
   /** Interval between the heartbeats of a watch. Many proxies time out after a minute. */
   heartbeatMs: 15_000,
   /** The shortest heartbeat interval that a client may ask for. */

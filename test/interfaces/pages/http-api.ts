@@ -5,6 +5,7 @@ import { STATUSES } from '../../../packages/gateway/src/errors/statuses.ts'
 import { ERRORS_OF, type RouteDescription } from '../../../packages/gateway/src/routes/description.ts'
 import type { Route } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
+import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
 
 /**
  * @param lines the report's lines, which show what the routes accept and return
@@ -48,6 +49,8 @@ ${table(
 )}
 
 ${described.map(section).join('\n\n')}
+
+${ROOMS_ON_A_WEBSOCKET}
 
 ## Errors
 

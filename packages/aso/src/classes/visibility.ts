@@ -5,7 +5,7 @@
 import type { Class, ClassMethod, Node } from '@babel/types'
 import { keyOf, type Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
-import { isTypeScript } from '../files.ts'
+import { isTypeScript, packageOf } from '../files.ts'
 import { isCompiled, originalsOf } from './compiled.ts'
 import type { Declared } from './fields.ts'
 
@@ -66,8 +66,8 @@ export async function publicMethods(
       if (method?.type !== 'ClassMethod' || method.kind !== 'method') continue
       if (isStatic && !method.async) continue
       if (/^[_#]/.test(name) || name in Object.prototype) continue
-      // The methods of a package are not written for the clients of this class.
-      if (!sources.isOwn(path) && !isTypeScript(path)) continue
+      // The methods of a package are not written for the clients of this class. Those of Halley's own base classes are.
+      if (!sources.isOwn(path) && !isTypeScript(path) && packageOf(path) !== 'halley-dht') continue
       const visibility = level.visibilityOf(name)
       if (visibility === 'unknown') unknown.push(name)
       if (

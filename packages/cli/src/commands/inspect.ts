@@ -9,7 +9,9 @@ import {
   type VersionSummary
 } from '@halley/model'
 import type { Command } from 'commander'
+import type { ConnectionsPage } from 'halley'
 import { keyArgument } from '../arguments.ts'
+import { connectionsOf, showConnections } from '../connections.ts'
 import { askObject } from '../objects.ts'
 import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { aligned, columns, grouped, nearestLimit, plural, printableLine } from '../print.ts'
@@ -26,6 +28,8 @@ export interface Inspected {
   readonly quorum: Quorum
   readonly spent: BudgetUsage
   readonly outbox?: OutboxSummary
+  /** Added by the command, if clients have joined the instance. */
+  readonly room?: ConnectionsPage
   /** Only for an ordered object. */
   readonly revision?: number
   readonly coordinator: string
@@ -40,9 +44,9 @@ export function addInspect(program: Command, terminal: Terminal): void {
     .argument('<key>', 'name of the object', keyArgument)
     .action(async (key: string, options: ObjectOptions) => {
       const { body, context } = await askObject(options, key, { method: 'GET', path: '/inspect' })
-      terminal.out(
-        options.json ? JSON.stringify({ ...body, context }) : show(key, body as unknown as Inspected)
-      )
+      const room = options.ordered ? await connectionsOf(options, key) : undefined
+      const all = { ...body, context, ...(room && { room }) }
+      terminal.out(options.json ? JSON.stringify(all) : show(key, all as unknown as Inspected))
     })
   example(withNode(withOrdered(command)), 'halley inspect greeting')
 }
@@ -56,7 +60,7 @@ function sizeLimit(
 
 function show(
   key: string,
-  { versions, replicas, quorum, spent, coordinator, limits, revision, outbox }: Inspected
+  { versions, replicas, quorum, spent, coordinator, limits, revision, outbox, room }: Inspected
 ): string {
   const blocks = versions.map(
     ({ version, kind, codeHash, owner, handlers, stateBytes, rows, timers = [], writtenAt, expiresAt }) =>
@@ -81,6 +85,7 @@ function show(
       : `${key}: ${versions.length} of at most ${limits.siblings} concurrent versions, N=${quorum.n} R=${quorum.r} W=${quorum.w}`,
     blocks.join('\n\n'),
     ...(outbox === undefined ? [] : showOutbox(outbox)),
+    ...(room === undefined ? [] : showConnections(room)),
     revision === undefined ? 'replicas' : 'members of its group',
     columns(replicas.map((replica) => [replica.node, replica.role, showVersions(replica)])),
     aligned([

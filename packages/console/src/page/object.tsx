@@ -8,6 +8,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
 import { type Access, ApiError, ask, exportOf, type Json, may, objectPath, watch } from './api.ts'
 import type { Instance } from './class.tsx'
+import { Connections } from './connections.tsx'
 import { type Difference, differences } from './differences.ts'
 import { Editor } from './editor.tsx'
 import { linkTo, linkToClass, useLoaded } from './hooks.ts'
@@ -95,6 +96,9 @@ export function ObjectView(props: {
           <div>
             {instance !== undefined && may(access, 'write') && (
               <Methods instance={instance} onCalled={reload} />
+            )}
+            {instance !== undefined && isOrdered(name) && shown !== undefined && may(access, 'operate') && (
+              <Connections instance={instance} />
             )}
             {shown !== undefined && <Contents {...part} shown={shown} isInstance={instance !== undefined} />}
           </div>

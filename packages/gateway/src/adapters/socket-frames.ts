@@ -56,13 +56,22 @@ export class Outbox {
     return this.#socket.protocol === PIECES_PROTOCOL
   }
 
+  /** What the client has yet to receive, beyond the buffers of the kernel. */
+  get unreadBytes(): number {
+    return this.#queuedCharacters + this.#socket.bufferedAmount
+  }
+
   send(answer: object): void {
+    this.sendText(JSON.stringify(answer))
+  }
+
+  /** @param text an answer as JSON */
+  sendText(text: string): void {
     if (!this.isOpen) return
-    const text = JSON.stringify(answer)
     if (this.#queued.push(text) === 1) setImmediate(() => this.#flush())
     this.#queuedCharacters += text.length
     this.#connections.hold(this.#connection, text.length)
-    if (this.#queuedCharacters + this.#socket.bufferedAmount > GATEWAY_LIMITS.socketBufferBytes)
+    if (this.unreadBytes > GATEWAY_LIMITS.socketBufferBytes)
       this.#connections.drop(this.#connection, 'it sends requests, but does not read the answers')
   }
 

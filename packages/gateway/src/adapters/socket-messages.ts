@@ -9,6 +9,8 @@ import type { RouteDescription } from '../routes/description.ts'
 export interface Message {
   readonly token?: string
   readonly cancel?: number
+  /** The request that has joined the room which the body is for. */
+  readonly to?: number
   readonly id?: number
   readonly method?: string
   readonly path?: string
@@ -24,6 +26,7 @@ type Property = Exclude<keyof Message, 'envelope'>
 const IS_VALID: Readonly<Record<Property, (thing: unknown) => boolean>> = {
   token: (thing) => typeof thing === 'string',
   cancel: Number.isSafeInteger,
+  to: Number.isSafeInteger,
   id: Number.isSafeInteger,
   method: (thing) => typeof thing === 'string',
   path: (thing) => typeof thing === 'string',

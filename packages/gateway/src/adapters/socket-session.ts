@@ -9,6 +9,8 @@
 //   ← {"id": 3, "status": 200, "headers": {"last-event-id": …}, "body": {"found": true, "value": "red", …}, "more": true}
 //   → {"cancel": 3}                                                    the client stops waiting
 //
+// socket-rooms.ts shows the messages of rooms.
+//
 // An answer without an id carries the error that ends the connection. It is no verdict on the requests in flight.
 //
 // If tokens are required, a connection lasts only while it has a valid one. It has a few seconds and kilobytes to send the first.
@@ -18,10 +20,11 @@ import { ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { WebSocket } from 'ws'
 import { admit, checkPublic } from '../admission/admit.ts'
+import { SocketLimits } from '../admission/room-limits.ts'
 import { bodyLimitOf, bodyTooLarge, largestBodyOf } from '../admission/sizes.ts'
 import { Credential, type Need } from '../admission/tokens.ts'
 import { type Answer, type Call, type Route, type State, splitUrl } from '../call.ts'
-import type { Connection } from '../connections/connections.ts'
+import { type Connection, sourceAt } from '../connections/connections.ts'
 import { withUnknownOutcome } from '../errors/error-answers.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { pendingDisconnects } from '../event-loop.ts'
@@ -33,6 +36,7 @@ import { decodeParams, type Match } from '../routes/table.ts'
 import type { Endpoint } from './endpoint.ts'
 import { Outbox } from './socket-frames.ts'
 import { type Message, readHeaders, readMessage } from './socket-messages.ts'
+import { type Rooms, SocketRooms } from './socket-rooms.ts'
 
 const PING_PATH = '/healthz'
 
@@ -77,6 +81,7 @@ export class Session {
   readonly #connection: Connection
   readonly #outbox: Outbox
   readonly #inFlight = new Map<number, Pending>()
+  readonly #rooms: SocketRooms
   #credential = new Credential(undefined)
   /** Bytes received of the current message. Until there is a valid token: of all messages. */
   #arrivingBytes = 0
@@ -88,11 +93,13 @@ export class Session {
   #revoked: GatewayError | undefined
   /** Whether anything arrived since the last check. */
   #isAlive = true
+  /** Checks of the rooms since anything arrived. */
+  #silentSeconds = 0
   /** Requests that keep the socket from being read. */
   #pauses = 0
 
   /** @param transport the TCP or TLS socket under the WebSocket */
-  constructor(socket: WebSocket, transport: Socket, opening: Opening, endpoint: Endpoint) {
+  constructor(socket: WebSocket, transport: Socket, opening: Opening, endpoint: Endpoint, rooms: Rooms) {
     const { connections } = endpoint
     const connection = connections.of(transport)
     this.#socket = socket
@@ -100,6 +107,14 @@ export class Session {
     this.#endpoint = endpoint
     this.#connection = connection
     this.#outbox = new Outbox(socket, transport, connections)
+    this.#rooms = new SocketRooms({
+      rooms,
+      outbox: this.#outbox,
+      limits: new SocketLimits(rooms.addresses, sourceAt(opening.address), this.#isVisitor),
+      takesTypes: opening.takesTypes,
+      failed: endpoint.failed,
+      pauseReading: this.#pauseReading
+    })
     socket.on('message', (data) => {
       this.#isAlive = true
       this.#hasMessage = true
@@ -128,7 +143,7 @@ export class Session {
     const { connections } = this.#endpoint
     try {
       const message = readMessage(text)
-      const { token, cancel, id } = message
+      const { token, cancel, to, id } = message
       const earlier = id === undefined ? undefined : this.#inFlight.get(id)
       // Older clients give all their pings one id, and a link that stalls delivers two at once.
       if (earlier !== undefined && !(earlier.isPing && message.path === PING_PATH))
@@ -138,6 +153,7 @@ export class Session {
         )
       if (token !== undefined) this.#useToken(token)
       if (cancel !== undefined) this.#inFlight.get(cancel)?.cancel()
+      if (to !== undefined) this.#rooms.receive(to, message.body)
       if (id !== undefined)
         this.#serve(id, message, text).catch((error) => connections.fail(this.#connection, error))
     } catch (error) {
@@ -155,7 +171,11 @@ export class Session {
     const match = routes.find(method, path)
     // The name of a class never needs percent-encoding.
     const need = needOf(match?.route.about, query, match?.encoded ?? [])
-    const pending = new Pending(id, method === 'GET' || need.isWaiting ? need : { right: 'none' })
+    const isLasting = match?.route.about.isEndless || match?.route.isJoin
+    const pending = new Pending(
+      id,
+      method === 'GET' || need.isWaiting || isLasting ? need : { right: 'none' }
+    )
     pending.isPing = path === PING_PATH
     this.#inFlight.set(id, pending)
     this.#connection.requests = this.#inFlight.size
@@ -170,11 +190,12 @@ export class Session {
       }
       if (match !== undefined && !pending.isCancelled) {
         const call = this.#toCall(pending, match, query, message)
-        pending.mayHaveActed = !match.route.about.isEndless
+        pending.mayHaveActed = !isLasting
         answer = await match.route.answer(call)
         if (answer.content !== undefined)
           throw new GatewayError('ROUTE_UNKNOWN', 'a WebSocket carries no files; ask for this one by HTTP')
         if (answer.changes !== undefined) await this.#stream(pending, answer.changes, call)
+        else if (answer.rest !== undefined) answer = await answer.rest
       }
     } catch (error) {
       answer = failed(error)
@@ -184,8 +205,8 @@ export class Session {
     if (answer !== undefined && !pending.isCancelled) {
       const { status, headers, body } = answer
       const seconds = (this.#connection.lastMs - startMs) / 1_000
-      // A watch lasts as long as its client wants, so its duration means nothing.
-      if (!match?.route.about.isEndless)
+      // A watch or a join lasts as long as its client wants, so its duration means nothing.
+      if (!isLasting)
         metrics.answered(match?.route.path ?? 'unknown', match ? method : 'unknown', status, seconds)
       this.#outbox.send({ id, status, headers, body })
     }
@@ -235,13 +256,16 @@ export class Session {
       address: this.#opening.address,
       connection: this,
       pauseReading: this.#pauseReading,
-      isVisitor: () => this.#credential.isVisitor(this.#endpoint.tokens?.()),
+      socket: { request: id, rooms: this.#rooms },
+      isVisitor: this.#isVisitor,
       signal,
       onWaiting: this.#outbox.sendsPieces
         ? () => this.#outbox.send({ id, status: 202, more: true })
         : undefined
     }
   }
+
+  readonly #isVisitor = (): boolean => this.#credential.isVisitor(this.#endpoint.tokens?.())
 
   readonly #pauseReading = (): (() => void) => {
     if (this.#pauses++ === 0) this.#socket.pause()
@@ -303,6 +327,7 @@ export class Session {
       if (refusal === undefined) continue
       const { status, body } = pending.mayHaveActed ? withUnknownOutcome(failed(refusal)) : failed(refusal)
       this.#outbox.send({ id: pending.id, status, body })
+      this.#rooms.expire(pending.id)
       pending.cancel()
       // A get can wait for minutes, and must not keep the connection open meanwhile.
       this.#forget(pending)
@@ -324,6 +349,7 @@ export class Session {
       this.#outbox.showProgress()
     }
     this.#hasMessage = false
+    this.#silentSeconds = 0
     this.#arrivingBytes += change
     connections.hold(this.#connection, change)
     if (!isTrusted && this.#arrivingBytes > GATEWAY_LIMITS.strangerBytes)
@@ -341,6 +367,19 @@ export class Session {
       this.#isAlive = false
       this.#socket.ping()
     } else this.#socket.terminate()
+  }
+
+  /** The others in a room notice a client that is gone, so it has only seconds. Checks are counted, because this node may have been paused. */
+  checkRooms(): void {
+    if (this.#rooms.isEmpty) return
+    if (++this.#silentSeconds > GATEWAY_LIMITS.roomSilentSeconds) this.#socket.terminate()
+    else if (this.#silentSeconds > GATEWAY_LIMITS.roomPingSeconds) this.#socket.ping()
+  }
+
+  /** The gateway is stopping. */
+  finish(): void {
+    this.#rooms.stop()
+    this.closeIfDue()
   }
 
   /** Closes the connection if nothing is in flight, and either its token was revoked or the gateway is stopping. */

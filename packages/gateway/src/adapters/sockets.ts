@@ -12,6 +12,7 @@ import { GATEWAY_LIMITS } from '../limits.ts'
 import { offersTypes } from '../routes/json-forms.ts'
 import type { Endpoint } from './endpoint.ts'
 import { closeWithError } from './socket-frames.ts'
+import { Rooms } from './socket-rooms.ts'
 import { Session } from './socket-session.ts'
 
 // The types of `ws` lack `closeTimeout`.
@@ -25,7 +26,11 @@ const OPTIONS: ServerOptions & { readonly closeTimeout: number } = {
 export class Sockets {
   readonly #endpoint: Endpoint
   readonly #sessions = new Set<Session>()
+  readonly #rooms = new Rooms()
   readonly #checking: NodeJS.Timeout
+  readonly #checkingRooms = setInterval(() => {
+    for (const session of this.#sessions) session.checkRooms()
+  }, 1_000).unref()
   /** The bytes that arrived after the headers of each opening request. */
   readonly #heads = new WeakMap<IncomingMessage, Buffer>()
   readonly #server = new WebSocketServer(OPTIONS)
@@ -56,7 +61,7 @@ export class Sockets {
   open(reply: FastifyReply, call: Call): void {
     const opening = { id: call.id, address: call.address, takesTypes: offersTypes(call) }
     this.#upgrade(reply, (socket, transport) => {
-      const session = new Session(socket, transport, opening, this.#endpoint)
+      const session = new Session(socket, transport, opening, this.#endpoint, this.#rooms)
       this.#sessions.add(session)
       socket.once('close', () => this.#sessions.delete(session))
     })
@@ -70,7 +75,8 @@ export class Sockets {
   /** Closes each WebSocket as soon as its requests are answered. */
   finish(): void {
     clearInterval(this.#checking)
-    for (const session of this.#sessions) session.closeIfDue()
+    clearInterval(this.#checkingRooms)
+    for (const session of this.#sessions) session.finish()
   }
 
   #upgrade(reply: FastifyReply, use: (socket: WebSocket, transport: Socket) => void): void {

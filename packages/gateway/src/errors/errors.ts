@@ -48,6 +48,11 @@ export const GATEWAY_ERRORS = {
     advice: 'Reuse connections, use other nodes, or start the node with `--http-connections`.',
     retry: true
   },
+  ROOMS_EXCEEDED: {
+    means: 'the client has joined as many rooms as one WebSocket may; details: allowed',
+    advice: 'Leave the rooms that you no longer need, or use a second client.',
+    retry: false
+  },
   METHOD_NOT_ALLOWED: {
     means: 'the path takes other methods; details: allowed',
     advice: 'Use one of the methods in `allowed`.',

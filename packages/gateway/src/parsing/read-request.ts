@@ -168,7 +168,7 @@ export function readProperties(call: Call, wanted: string): Record<string, unkno
   return checkProperties(call, body)
 }
 
-function checkProperties(call: Call, body: Body, advice = ''): Record<string, unknown> {
+export function checkProperties(call: Call, body: Body, advice = ''): Record<string, unknown> {
   const json = jsonOf(body)
   if (typeof json !== 'object' || json === null || Array.isArray(json))
     throw invalid(`the body is JSON, but not an object${advice}`)

@@ -17,6 +17,7 @@ import { ownedRoutes } from './owned.ts'
 import { queryRoutes } from './queries.ts'
 import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
+import { roomRoutes } from './rooms.ts'
 import { rowsRoute } from './rows.ts'
 import { SOCKET_ROUTE } from './socket.ts'
 import { type TrackerControl, trackerRoutes } from './tracker.ts'
@@ -36,6 +37,7 @@ export function allRoutes(
     ...outboxRoutes(node.ordered),
     ...methodRoutes(node.classes, stopping),
     ...queryRoutes(node.classes, stopping),
+    ...roomRoutes(node.classes),
     ...classRoutes(node.classes),
     ...activityRoutes(node.activity),
     SOCKET_ROUTE,

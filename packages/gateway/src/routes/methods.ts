@@ -2,7 +2,7 @@
 // have the same token because it is part of a web page.
 import { fromJson, type Mutable, PAYLOAD_BYTES, sha256, type Value, WAIT_MS } from '@halley/model'
 import { type CallOptions, type Classes, HalleyError, type QueryOptions } from 'halley'
-import type { Answer, Call, Route, State } from '../call.ts'
+import type { Answer, Call, JoinedRooms, Route, State } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, invalid, jsonOf, parseStrictJson, readQuery } from '../parsing/read-request.ts'
 import { requestIdOptions } from '../parsing/request-ids.ts'
@@ -41,6 +41,8 @@ const CALL: RouteDescription = {
     'Idempotency-Key': `${RETRY_HEADERS['Idempotency-Key']}. With the right \`call\` and no user, it has to be a UUID or 32 hex digits`,
     'Halley-After':
       'with `Idempotency-Key`: that of an earlier call. This call [runs after it](../build/client.md#the-order-of-calls), or fails with `PRECONDITION_FAILED`',
+    'Halley-Connection':
+      'on a WebSocket: the id of its connection to the [room](#rooms-on-a-websocket) of this instance, for `this.room.connection`',
     'If-Match': 'refused: let the method check its condition',
     'If-None-Match': 'refused as well'
   },
@@ -118,8 +120,11 @@ async function callMethod(classes: Classes, call: Call): Promise<Answer> {
   const query = readQuery(call)
   const options = readCall(call, query)
   const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
+  const joined = call.headers['halley-connection']
   try {
-    const { value, revision, usage, coordinator } = await classes.call(name, id, method, args, options)
+    const { value, revision, usage, coordinator } = await (joined === undefined
+      ? classes.call(name, id, method, args, options)
+      : roomsOf(call).find(`${name}/${id}`, String(joined)).call(method, args, options))
     const body = { value: jsonWriterFor(call)(value), revision, usage, coordinator }
     const mayNumber =
       options.idempotencyKey !== undefined && revision !== undefined && classes.hasSessions?.()
@@ -127,6 +132,11 @@ async function callMethod(classes: Classes, call: Call): Promise<Answer> {
   } catch (error) {
     throw shown(error, call)
   }
+}
+
+function roomsOf({ socket }: Call): JoinedRooms {
+  if (socket === undefined) throw invalid('Halley-Connection is for the WebSocket that has joined the room')
+  return socket.rooms
 }
 
 /** Begins the watch of a method or a query function. */

@@ -1,0 +1,143 @@
+// Users who move their cursors, and see those of all others: on Halley, and on a Durable Object with WebSockets.
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { WebSocket } from 'ws'
+import { startWorkerd } from '../counters/workerd.ts'
+import { figure, quantile, sum } from '../figures.ts'
+import { watch } from '../network/usage.ts'
+import type { Cluster } from './cluster.ts'
+
+export const USERS = 50
+export const MOVES_PER_SECOND = 20
+
+const DRAIN_MS = 15_000
+
+/** The usual relay, with the API for WebSockets that Cloudflare recommends. */
+const WORKER = `
+import { DurableObject } from 'cloudflare:workers'
+export class Counter extends DurableObject {
+  fetch() {
+    const [client, server] = Object.values(new WebSocketPair())
+    this.ctx.acceptWebSocket(server)
+    return new Response(null, { status: 101, webSocket: client })
+  }
+  webSocketMessage(from, message) {
+    for (const socket of this.ctx.getWebSockets()) if (socket !== from) socket.send(message)
+  }
+}
+export default { fetch: (request, { COUNTERS }) => COUNTERS.getByName('room').fetch(request) }`
+
+export interface Moves {
+  readonly system: 'Halley' | 'workerd'
+  readonly nodes: number
+  readonly p50Ms: number
+  readonly p99Ms: number
+  /** The share of the moves that the others saw. Halley may skip a value when it has the next. */
+  readonly shown: number
+  readonly cores: number
+  readonly diskBytes: number
+}
+
+interface Seconds {
+  readonly warm: number
+  readonly measured: number
+}
+
+interface Cursor {
+  readonly x: number
+  readonly y: number
+  /** When the user moved. */
+  readonly at: number
+}
+
+/** Connects a user, and returns the function that moves it. */
+type Connect = (user: number, see: (cursor: Cursor) => void) => Promise<(cursor: Cursor) => void>
+
+export async function movesOnHalley(cluster: Cluster, seconds: Seconds): Promise<Moves> {
+  await using rooms = new AsyncDisposableStack()
+  const connect: Connect = async (user, see) => {
+    const room = rooms.use(cluster.connect(user, 'visitor').room('cursors', 'board'))
+    room.onPeers((peers, { updated }) => {
+      for (const { id, presence } of peers)
+        if (presence !== null && updated.includes(id)) see(presence as Cursor)
+    })
+    await room.ready
+    return (cursor) => room.setPresence(cursor)
+  }
+  return { system: 'Halley', ...(await measure(cluster.pids, connect, seconds)) }
+}
+
+export async function movesOnWorkerd(seconds: Seconds): Promise<Moves> {
+  await using cleanups = new AsyncDisposableStack()
+  const folder = await mkdtemp(join(tmpdir(), 'halley-workerd-'))
+  cleanups.defer(() => rm(folder, { recursive: true }))
+  const { urls, pids } = cleanups.adopt(await startWorkerd(folder, WORKER), ({ stop }) => stop())
+  const connect: Connect = async (user, see) => {
+    const socket = cleanups.adopt(new WebSocket(String(urls[0]).replace('http', 'ws')), (open) =>
+      open.terminate()
+    )
+    socket.on('message', (data) => see(JSON.parse(String(data)).cursor))
+    await once(socket, 'open')
+    return (cursor) => socket.send(JSON.stringify({ user, cursor }))
+  }
+  return { system: 'workerd', ...(await measure(pids, connect, seconds)) }
+}
+
+async function measure(
+  pids: readonly number[],
+  connect: Connect,
+  seconds: Seconds
+): Promise<Omit<Moves, 'system'>> {
+  const delays: number[] = []
+  let [fromMs, untilMs, moved] = [Infinity, Infinity, 0]
+  const counts = (at: number) => at >= fromMs && at < untilMs
+  let seenMs = 0
+  const see = ({ at }: Cursor): void => {
+    seenMs = performance.now()
+    if (counts(at)) delays.push(seenMs - at)
+  }
+  const users = await Promise.all(Array.from({ length: USERS }, (_, user) => connect(user, see)))
+  const begunMs = performance.now()
+  let sent = 0
+  // The users take turns. A timer that is late makes up for the moves that were due, one for each user at most.
+  const moving = setInterval(() => {
+    const due = Math.floor(((performance.now() - begunMs) * USERS * MOVES_PER_SECOND) / 1_000)
+    for (sent = Math.max(sent, due - USERS); sent < due; sent++) {
+      const at = performance.now()
+      users[sent % USERS]?.({ x: sent % 1_920, y: sent % 1_080, at })
+      if (counts(at)) moved++
+    }
+  }, 1)
+  try {
+    await setTimeout(1_000 * seconds.warm)
+    const written = diskBytesOf(pids)
+    fromMs = performance.now()
+    const used = await watch(pids, () => setTimeout(1_000 * seconds.measured))
+    untilMs = performance.now()
+    const diskBytes = diskBytesOf(pids) - written
+    clearInterval(moving)
+    // A system that has fallen behind gets time to deliver the rest.
+    while (performance.now() < Math.min(seenMs + 1_000, untilMs + DRAIN_MS)) await setTimeout(100)
+    return {
+      nodes: pids.length,
+      p50Ms: figure(quantile(delays, 0.5)),
+      p99Ms: figure(quantile(delays, 0.99)),
+      shown: figure(delays.length / (moved * (USERS - 1))),
+      cores: figure(used.cpuSeconds / used.seconds),
+      diskBytes
+    }
+  } finally {
+    clearInterval(moving)
+  }
+}
+
+/** `watch` subtracts the traffic from all that was written, which cannot show an exact zero. */
+function diskBytesOf(pids: readonly number[]): number {
+  return sum(
+    pids.map((pid) => Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]))
+  )
+}

@@ -1,0 +1,90 @@
+// Measures rooms through real gateways and clients: the cursors of 50 users beside a Durable Object on workerd, one broadcast to 10,000
+// listeners, and a keystroke in Yjs documents of several sizes.
+import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
+import { count, percent, table } from '../figures.ts'
+import { type Broadcast, measureBroadcast } from '../rooms/broadcast.ts'
+import { Cluster } from '../rooms/cluster.ts'
+import { type Keystrokes, measureKeystrokes } from '../rooms/keystrokes.ts'
+import { MOVES_PER_SECOND, type Moves, movesOnHalley, movesOnWorkerd, USERS } from '../rooms/moves.ts'
+
+const PARTS = ['moves', 'broadcast', 'keystrokes']
+
+export interface RoomsResult {
+  readonly workerd: string
+  readonly moves: readonly Moves[]
+  readonly broadcast?: Broadcast
+  readonly keystrokes: readonly Keystrokes[]
+}
+
+export async function bench(input?: string, isShort = false): Promise<RoomsResult> {
+  const parts = input?.toLowerCase().split(',') ?? PARTS
+  if (!parts.every((part) => PARTS.includes(part)))
+    throw new RangeError(`${input} is not a list of parts (${PARTS.join(', ')}).`)
+  const seconds = isShort ? { warm: 2, measured: 3 } : { warm: 8, measured: 10 }
+  const moves: Moves[] = []
+  const keystrokes: Keystrokes[] = []
+  if (parts.includes('moves')) {
+    await installWorkerd()
+    moves.push(await movesOnWorkerd(seconds))
+  }
+  if (parts.includes('moves') || parts.includes('keystrokes')) {
+    await using cluster = await Cluster.start(1)
+    if (parts.includes('moves')) moves.push(await movesOnHalley(cluster, seconds))
+    if (parts.includes('keystrokes')) keystrokes.push(...(await measureKeystrokes(cluster, isShort)))
+  }
+  const result = { workerd: WORKERD_VERSION, moves, keystrokes }
+  if (!parts.includes('moves') && !parts.includes('broadcast')) return result
+  await using cluster = await Cluster.start(3)
+  if (parts.includes('moves')) moves.push(await movesOnHalley(cluster, seconds))
+  return parts.includes('broadcast')
+    ? { ...result, broadcast: await measureBroadcast(cluster, isShort) }
+    : result
+}
+
+export function show({ workerd, moves, broadcast, keystrokes }: RoomsResult): string {
+  const cursors = [
+    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${workerd}, one Durable Object sends each move to the other WebSockets. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core.`,
+    table(
+      ['', 'nodes', 'p50, ms', 'p99, ms', 'moves shown', 'CPU', 'bytes written to disk'],
+      moves.map(({ system, nodes, p50Ms, p99Ms, shown, cores, diskBytes }) => [
+        ...[system, nodes, p50Ms, p99Ms],
+        ...[percent(shown), percent(cores), diskBytes]
+      ])
+    )
+  ]
+  const typing = [
+    'Users type in a Yjs document on one node, and each waits until its keystroke is stored. A lone writer has one reader. The CPU time is the node’s, and includes the broadcasts and the compactions.',
+    table(
+      ['characters of the document', 'writers', 'CPU for a keystroke, ms'],
+      keystrokes.map(({ characters, writers, cpuMs }) => [count(characters), writers, cpuMs])
+    )
+  ]
+  return [
+    ...(moves.length === 0 ? [] : cursors),
+    ...(broadcast === undefined ? [] : showBroadcast(broadcast)),
+    ...(keystrokes.length === 0 ? [] : typing)
+  ].join('\n\n')
+}
+
+function showBroadcast({
+  listeners,
+  gateways,
+  messages,
+  lastMs,
+  cpuMs,
+  joinsPerSecond
+}: Broadcast): string[] {
+  return [
+    `A method broadcasts to ${count(listeners)} listeners, which share 30 WebSockets at three nodes. The leader’s messages are those beyond what the same call costs in an empty room.`,
+    table(
+      [
+        'gateways besides the leader',
+        'messages of the leader',
+        'ms until the last listener has it',
+        'CPU of all nodes, ms',
+        'joins a second'
+      ],
+      [[gateways, messages, lastMs, cpuMs, joinsPerSecond]]
+    )
+  ]
+}

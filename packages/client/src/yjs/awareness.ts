@@ -1,0 +1,65 @@
+// Carries the awareness of Yjs as the presence of a room. The room knows who is there, so a cursor goes when its connection does.
+import type { Peer } from '@halley/aso/room'
+import {
+  type Awareness,
+  applyAwarenessUpdate,
+  encodeAwarenessUpdate,
+  removeAwarenessStates
+} from 'y-protocols/awareness'
+import type { AwarenessPresence } from './protocol.ts'
+
+/** The state is JSON, as in the protocol of y-protocols. Editors put instances of classes into it. */
+export function presenceOf(awareness: Awareness): AwarenessPresence {
+  const { clientID: client, meta } = awareness
+  const state = JSON.parse(JSON.stringify(awareness.getLocalState()))
+  return { client, clock: meta.get(client)?.clock ?? 0, state }
+}
+
+export class RemoteStates {
+  readonly #awareness: Awareness
+  readonly #origin: unknown
+  /** The clock of each client whose state came from the room. */
+  #clocks = new Map<number, number>()
+
+  constructor(awareness: Awareness, origin: unknown) {
+    this.#awareness = awareness
+    this.#origin = origin
+  }
+
+  /** Makes the awareness show these peers. A client that has joined again is listed twice until its old connection has ended. */
+  show(peers: readonly Peer[]): void {
+    const awareness = this.#awareness
+    const latest = new Map<number, AwarenessPresence>()
+    for (const { presence } of peers)
+      if (isPresence(presence) && presence.clock >= (latest.get(presence.client)?.clock ?? 0))
+        latest.set(presence.client, presence)
+    latest.delete(awareness.clientID)
+    const changed = [...latest.values()].filter(({ client, clock }) => this.#clocks.get(client) !== clock)
+    const gone = [...this.#clocks.keys()].filter((client) => !latest.has(client))
+    this.#clocks = new Map([...latest].map(([client, { clock }]) => [client, clock]))
+    removeAwarenessStates(awareness, gone, this.#origin)
+    // Otherwise the awareness would ignore a client that returns with the same clock.
+    for (const client of gone) awareness.meta.delete(client)
+    if (changed.length > 0) applyAwarenessUpdate(awareness, updateOf(changed), this.#origin)
+  }
+}
+
+function updateOf(presences: readonly AwarenessPresence[]): Uint8Array {
+  // The clock of a new awareness is 0, which others do not take for news.
+  const meta = new Map(presences.map(({ client, clock }) => [client, { clock: clock + 1, lastUpdated: 0 }]))
+  const states = new Map(presences.map(({ client, state }) => [client, state as object]))
+  return encodeAwarenessUpdate({ meta } as Awareness, [...states.keys()], states)
+}
+
+/** Peers can send any value. */
+function isPresence(value: unknown): value is AwarenessPresence {
+  const { client, clock, state } = Object(value)
+  const isCount = (number: number) => Number.isSafeInteger(number + 1) && number >= 0
+  const areCounts = [client, clock].every((one) => typeof one === 'number' && isCount(one))
+  return areCounts && typeof state === 'object' && isJson(state)
+}
+
+function isJson(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return typeof value !== 'bigint'
+  return Object.values(value).every(isJson)
+}

@@ -1,0 +1,103 @@
+// `halley-dht/yjs/object`: the base class of a Yjs document (docs/build/yjs.md). It is a room whose methods serve provider.ts, and log.ts
+// stores it. The methods need a connection, so a subclass's `onJoin` alone decides who may read.
+import { type Connection, Refusal, Room, type Tick } from '@halley/aso'
+import type * as Y from 'yjs'
+import { COMPACT_TIMER, emptyLog, Log, type LogState, UPLOADS_TIMER } from './log.ts'
+import type { Appended, AwarenessPresence, Entry, Page } from './protocol.ts'
+
+/** @typeParam Events further events that the subclass broadcasts */
+export class YDocument<Events extends object = Record<never, never>> extends Room<
+  Events & { yjs: Appended },
+  AwarenessPresence | null
+> {
+  #yjs: LogState = emptyLog()
+
+  /** Whether this connection may change the document. It is asked for each update. Default: all who have joined may. */
+  protected canWrite(_connection: Connection): boolean {
+    return true
+  }
+
+  /** Runs before an update of a client is committed. If it throws, the update is refused. */
+  protected onEdit?(update: Uint8Array, connection: Connection): void
+
+  /** The bytes of all stored updates. */
+  protected get documentBytes(): number {
+    return this.#yjs.bytes
+  }
+
+  /** Builds a copy of the document, which takes time in proportion to its size. @throws Refusal DOCUMENT_TOO_LARGE */
+  protected loadDocument(): Y.Doc {
+    return new Log(this.#yjs).document()
+  }
+
+  /** Stores and broadcasts what `change` does to the document. @throws Refusal DOCUMENT_TOO_LARGE */
+  protected editDocument(change: (doc: Y.Doc) => void): void {
+    const doc = this.loadDocument()
+    const updates: Uint8Array[] = []
+    doc.on('update', (update: Uint8Array) => updates.push(update))
+    doc.transact(() => change(doc))
+    for (const update of updates) this.#broadcast(this.#yjs.head, new Log(this.#yjs).append(update))
+  }
+
+  /** A subclass that has timers of its own passes the others on with `super.onTimer(tick)`. */
+  onTimer({ name }: Tick): void {
+    if (name === COMPACT_TIMER) new Log(this.#yjs).compact()
+    else if (name === UPLOADS_TIMER) new Log(this.#yjs).sweepUploads()
+  }
+
+  /** The entries after a key. @param isChecked returns null unless that key is in the log */
+  yjsRead(after: string, isChecked: boolean): Page | null {
+    this.#reader()
+    const log = new Log(this.#yjs)
+    return isChecked && !log.has(after) ? null : log.page(after)
+  }
+
+  /** Null if its entry has been compacted. */
+  yjsPart(id: string, index: number): Uint8Array | null {
+    this.#reader()
+    return new Log(this.#yjs).part(id, index) ?? null
+  }
+
+  yjsWrite(update: Uint8Array): void {
+    const connection = this.#writer()
+    this.onEdit?.(bytesIn(update), connection)
+    this.#broadcast(this.#yjs.head, new Log(this.#yjs).append(bytesIn(update)))
+  }
+
+  yjsUpload(id: string, index: number, part: Uint8Array): void {
+    this.#writer()
+    new Log(this.#yjs).upload(id, index, bytesIn(part))
+  }
+
+  yjsFinish(id: string): void {
+    const connection = this.#writer()
+    const log = new Log(this.#yjs)
+    const check = this.onEdit && ((update: Uint8Array) => this.onEdit?.(update, connection))
+    this.#broadcast(this.#yjs.head, log.finish(id, check))
+  }
+
+  #broadcast(previous: string, entry: Entry): void {
+    const { room } = this as YDocument
+    room.broadcast('yjs', { ...entry, previous })
+  }
+
+  #reader(): Connection {
+    const { connection } = this.room
+    if (connection === undefined)
+      throw new Refusal('JOIN_FIRST', 'only those who have joined can use the document')
+    return connection
+  }
+
+  #writer(): Connection {
+    const connection = this.#reader()
+    // A promise must not count as consent.
+    if (this.canWrite(connection) !== true) throw new Refusal('READ_ONLY', 'you may not change this document')
+    return connection
+  }
+}
+
+/** The installed package is JavaScript, so a deploy does not check the arguments of its methods. */
+function bytesIn(argument: unknown): Uint8Array {
+  if (argument instanceof Uint8Array) return argument
+  throw new Refusal('UPDATE_INVALID', 'an update is a Uint8Array')
+}

@@ -1,0 +1,46 @@
+// What a provider (provider.ts) and its document (document.ts) exchange.
+//
+// The document is a log of Yjs updates. Each entry has a key, which sorts after all earlier ones and ends with random digits. So a client
+// can name its position, and the document can tell whether that position is part of its history, even after a restore from a backup.
+
+/** A larger update is cut into parts. A call could carry twice as much, but would then count as a heavy request of a visitor. */
+export const PART_BYTES = 32_000
+
+/** An update in parts, which are read one by one. */
+export interface Parts {
+  readonly id: string
+  readonly count: number
+}
+
+export interface Entry {
+  readonly key: string
+  readonly update: Uint8Array | Parts
+}
+
+export interface Page {
+  readonly entries: readonly Entry[]
+  readonly isLast: boolean
+}
+
+/** The broadcast of a new entry. A client whose position is not `previous` has a gap. */
+export interface Appended extends Entry {
+  readonly previous: string
+}
+
+/** The presence of a provider: its state in the awareness of Yjs. */
+export interface AwarenessPresence {
+  readonly client: number
+  readonly clock: number
+  readonly state: Readonly<Record<string, unknown>> | null
+}
+
+export function cut(update: Uint8Array): Uint8Array[] {
+  const length = Math.ceil(update.length / PART_BYTES)
+  return Array.from({ length }, (_, at) => update.slice(at * PART_BYTES, (at + 1) * PART_BYTES))
+}
+
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const update = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
+  for (const [at, part] of parts.entries()) update.set(part, at * PART_BYTES)
+  return update
+}

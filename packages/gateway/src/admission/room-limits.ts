@@ -1,0 +1,94 @@
+// Limits what clients do in rooms. A presence or an emit is not a request: it has no answer that could refuse it, and is too cheap for the
+// accounts of shares.ts. So a client that sends too many is slowed, because its socket is not read for a while.
+//
+// Each connection has its own rate. Visitors also share one for each address, which is much higher, so that one of them cannot use it up.
+import { steadyMs } from '@halley/clock'
+import { LruMap, type Rate, type Source, TokenBucket } from '@halley/model'
+import { HalleyError } from 'halley'
+import { GatewayError } from '../errors/errors.ts'
+
+const ROOM_RATES = {
+  /** The messages of one connection: a presence and an emit for each frame of a display with 120 Hz. */
+  connection: { size: 500, gain: 250, everyMs: 1_000 },
+  /** Those of all visitors at an address: 50 users who do that at 60 Hz. */
+  address: { size: 12_000, gain: 6_000, everyMs: 1_000 },
+  /** The joins on a visitor's socket. The node limits those of an address, which one socket must not use up. */
+  joins: { size: 100, gain: 10, everyMs: 1_000 }
+} as const satisfies Record<string, Rate>
+
+/** Open connections. The limit of a socket leaves room for calls among its requests in flight. */
+const CONNECTIONS = { socket: 1_000, visitorSocket: 100 }
+
+/** A message counts once more for each time that it has this many characters. */
+const MESSAGE_CHARACTERS = 2_000
+
+/** No pause is longer, because a client leaves a node that is silent for a few seconds. A flood then gets one read of 64 KiB a second. */
+const PAUSE_MS = 1_000
+
+/** The addresses whose rates are remembered. */
+const ADDRESSES = 10_000
+
+/** The rates of the addresses at one gateway. */
+export class AddressLimits {
+  readonly #buckets = new LruMap<Source, TokenBucket>(ADDRESSES)
+
+  of(source: Source): TokenBucket {
+    const known = this.#buckets.get(source)
+    if (known !== undefined) return known
+    const bucket = bucketOf('address')
+    this.#buckets.set(source, bucket)
+    return bucket
+  }
+}
+
+/** The limits of one socket. */
+export class SocketLimits {
+  readonly #addresses: AddressLimits
+  readonly #source: Source
+  readonly #isVisitor: () => boolean
+  readonly #joins = bucketOf('joins')
+  /** For the messages that belong to no open connection. */
+  readonly #strays = bucketOf('connection')
+  readonly #open = new Map<number, TokenBucket>()
+
+  constructor(addresses: AddressLimits, source: Source, isVisitor: () => boolean) {
+    this.#addresses = addresses
+    this.#source = source
+    this.#isVisitor = isVisitor
+  }
+
+  /** Admits a join, which counts until `release`. @throws GatewayError ROOMS_EXCEEDED, HalleyError BUSY */
+  admit(request: number): void {
+    const isVisitor = this.#isVisitor()
+    const allowed = isVisitor ? CONNECTIONS.visitorSocket : CONNECTIONS.socket
+    if (this.#open.size >= allowed)
+      throw new GatewayError('ROOMS_EXCEEDED', `this client is in ${allowed} rooms already`, { allowed })
+    if (isVisitor && !this.#joins.take(steadyMs()))
+      throw new HalleyError('BUSY', 'this visitor joins rooms too often', { retryAfterMs: 1_000 })
+    this.#open.set(request, bucketOf('connection'))
+  }
+
+  release(request: number): void {
+    this.#open.delete(request)
+  }
+
+  /** Returns for how many milliseconds the socket should not be read. @param request the join that the message belongs to */
+  charge(request: number | undefined, characters: number): number {
+    const count = 1 + characters / MESSAGE_CHARACTERS
+    const ownMs = overdraw(this.#open.get(request ?? Number.NaN) ?? this.#strays, 'connection', count)
+    // What one connection sends beyond its own rate must not slow its neighbours.
+    if (ownMs > 0 || !this.#isVisitor()) return ownMs
+    return overdraw(this.#addresses.of(this.#source), 'address', count)
+  }
+}
+
+function bucketOf(rate: keyof typeof ROOM_RATES): TokenBucket {
+  return new TokenBucket(ROOM_RATES[rate], steadyMs())
+}
+
+/** Returns the milliseconds until the bucket is no longer overdrawn. A debt beyond the longest pause is forgiven. */
+function overdraw(bucket: TokenBucket, rate: keyof typeof ROOM_RATES, count: number): number {
+  const tokensPerMs = ROOM_RATES[rate].gain / ROOM_RATES[rate].everyMs
+  const left = bucket.charge(Math.min(count, bucket.refill(steadyMs()) + PAUSE_MS * tokensPerMs))
+  return Math.max(0, -left / tokensPerMs)
+}

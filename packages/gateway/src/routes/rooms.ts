@@ -1,0 +1,92 @@
+// The routes of rooms: a client joins one over its WebSocket (adapters/socket-rooms.ts), and an operator lists the connections.
+import { fromJson } from '@halley/model'
+import type { Classes } from 'halley'
+import type { Answer, Call, Route } from '../call.ts'
+import { BODY_LIMITS } from '../limits.ts'
+import { callerOptions, checkProperties, invalid, readQuery } from '../parsing/read-request.ts'
+import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
+import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { argumentsOf, shown, UNDEFINED_QUERY } from './methods.ts'
+
+const ROOM_PATH = '/v1/rooms/:class/:id'
+
+const PATH = { class: 'name of a class that extends `Room`', id: 'name of the instance' }
+
+const JOIN: RouteDescription = {
+  does: 'Joins a [room](../build/rooms.md). Only a WebSocket carries this request, which stays in flight until the client has left: see [Rooms on a WebSocket](#rooms-on-a-websocket).',
+  right: 'write',
+  isForVisitors: true,
+  path: PATH,
+  query: { ...UNDEFINED_QUERY, ...ACTING_QUERY },
+  headers: {
+    'Halley-Proof': 'as for a call of the method `#onJoin` with the `args`',
+    'Halley-JWT': `${JWT_HEADER['Halley-JWT']}. The connection ends when it expires, unless it is renewed`
+  },
+  body: {
+    args: 'an array of the arguments of `onJoin`, after the connection. Default: none',
+    presence: 'the first value of this client. Default: `null`'
+  },
+  assumedType: 'application/json',
+  statuses: { 200: 'the class has admitted the client', 400: 'the request is not on a WebSocket, as here' },
+  answer: { updates: 'what has happened in the room, in order' },
+  errors: ['a body', 'a key', 'a class', 'a method', 'a handler', 'a user who signs in', 'ROOMS_EXCEEDED'],
+  example: "http://127.0.0.1:7070/v1/rooms/board/plans -d '{}'"
+}
+
+const CONNECTIONS: RouteDescription = {
+  does: 'Lists the connections of a [room](../build/rooms.md), at all gateways.',
+  right: 'operate',
+  path: PATH,
+  headers: TYPES_HEADER,
+  statuses: { 200: 'the connections', 404: 'there is no such class, as here' },
+  answer: {
+    count: 'of all connections',
+    connections:
+      'the first 100. Each has its `id`, `gateway` and `joinedAt`, and may have `user`, `address`, `info` and `presence`'
+  },
+  errors: ['a key', 'a class'],
+  example: 'http://127.0.0.1:7070/v1/rooms/board/plans'
+}
+
+export function roomRoutes(classes: Classes): Route[] {
+  const list = async (call: Call): Promise<Answer> => {
+    const [name = '', id = ''] = call.params
+    readQuery(call)
+    const { count, connections } = await classes.connections(name, id)
+    return {
+      status: 200,
+      body: { count, connections: connections.map((one) => jsonWriterFor(call)({ ...one })) }
+    }
+  }
+  return [
+    {
+      method: 'POST',
+      path: ROOM_PATH,
+      about: JOIN,
+      bodyLimit: BODY_LIMITS.call,
+      isOnSockets: true,
+      isJoin: true,
+      answer: (call) => join(classes, call)
+    },
+    { method: 'GET', path: ROOM_PATH, about: CONNECTIONS, answer: list }
+  ]
+}
+
+function join(classes: Classes, call: Call): Promise<Answer> {
+  const [name = '', id = ''] = call.params
+  const query = readQuery(call)
+  const { args = [], presence = null } = call.body === undefined ? {} : checkProperties(call, call.body)
+  const options = {
+    ...callerOptions(call, query),
+    ...(call.isVisitor() && { isVisitor: true }),
+    args: argumentsOf(args, query),
+    presence: fromJson(presence)
+  }
+  if (call.socket === undefined) throw invalid('a room is joined over a WebSocket, at /v1/socket')
+  return call.socket.rooms.join(call.socket.request, {
+    key: `${name}/${id}`,
+    open: (listener) => classes.join(name, id, options, listener),
+    shown: (error) => shown(error, call),
+    signal: call.signal()
+  })
+}
