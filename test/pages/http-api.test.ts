@@ -37,6 +37,8 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   await node.classes.deploy('lot', {
     code: await readObject(new URL('../../examples/auction/lot.ts', import.meta.url))
   })
+  const approve = "export default async function approve(euros: number) { await comet.receive('yes') }"
+  await node.classes.deploy('approve', { code: await classCode(approve) })
   await writeFile(join(cwd, 'seats.compiled.js'), await seats(2))
 
   const { text, blocks } = pageOf('docs/reference/http-api.md')

@@ -210,7 +210,7 @@ async function trusting(file: string): Promise<SecureContext> {
 }
 
 const RUNS_HANDLERS =
-  /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2})(?:\?|$)/
+  /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2}|workflows(?:\/[^/?]+){2,4})(?:\?|$)/
 
 /** A file is read for each request, so that a watch resumes with a renewed token. */
 async function tokenIn(argument: string): Promise<string> {
@@ -289,6 +289,8 @@ async function bodyOf(
     )
   if (code === 'ROUTE_UNKNOWN' && /^\/v1\/(?:queries|indexes)\//.test(apiRequest.path))
     throw new CliError('CLASSES_ABSENT', `the node at ${node} runs a version without indexes; update it`)
+  if (code === 'ROUTE_UNKNOWN' && apiRequest.path.startsWith('/v1/workflows'))
+    throw new CliError('CLASSES_ABSENT', `the node at ${node} runs a version without workflows; update it`)
   if (lacksOrdered(apiRequest, code, message))
     throw new CliError(
       'ORDERED_ABSENT',

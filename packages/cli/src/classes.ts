@@ -48,11 +48,15 @@ export function latestVersion({ versions }: ClassView): number {
 /** `3`, or during a rollout `3 for 10 % of the instances, 2 for the others`. */
 export function showVersion(view: ClassView): string {
   const { percent, stable } = view
-  const share = percent === 100 ? '' : ` for ${percent} % of the instances, ${stable} for the others`
+  const share =
+    percent === 100
+      ? ''
+      : ` for ${percent} % of the ${view.isWorkflow ? 'new runs' : 'instances'}, ${stable} for the others`
   return `${latestVersion(view)}${share}`
 }
 
-export function showKind({ ordered }: Pick<ClassView, 'ordered'>): string {
+export function showKind({ ordered, isWorkflow }: Pick<ClassView, 'ordered' | 'isWorkflow'>): string {
+  if (isWorkflow) return 'workflow'
   return ordered ? 'ordered' : 'always-writable'
 }
 
@@ -108,6 +112,13 @@ export function checkComplete(silent: readonly string[]): void {
 }
 
 export function showClass(view: ClassView): string {
+  if (view.isWorkflow) {
+    const { parameters = [] } = view.methods.find(({ name }) => name === 'start') ?? {}
+    return aligned([
+      ['version', showVersion(view)],
+      ['arguments', printableLine(parameters.join(', ')) || 'none']
+    ])
+  }
   const methods = methodRows(view.methods, view.newMethods)
   const indexes = indexNames(view)
   const queries = view.queries === undefined ? [] : methodRows(view.queries, view.newMethods, 'queries')

@@ -43,7 +43,8 @@ export const CLI_ERRORS = {
     retry: true
   },
   COMMANDS_FAILED: {
-    means: 'commands that were sent to `halley dev` by a script failed; details: failed',
+    means:
+      'commands that were sent to `halley dev` by a script failed, or runs of `halley run resume --all` did not continue; details: failed',
     advice: 'The lines before this one say which, and why.',
     retry: false
   },
@@ -83,7 +84,7 @@ export const CLI_ERRORS = {
     retry: false
   },
   CLASSES_ABSENT: {
-    means: 'the node runs a version without classes',
+    means: 'the node runs a version without classes, or without their dry runs or workflows',
     advice: 'Update that node, or ask another one.',
     retry: false
   },

@@ -9,8 +9,8 @@ import { bytesOf, inputName, isStream } from './streams.ts'
 const FILE_BYTES = 16 * 1024 * 1024
 
 /** @throws CliError FILE_UNREADABLE, FILE_INVALID */
-export async function readText(file: string): Promise<string> {
-  const bytes = await readBytes(file)
+export async function readText(file: string, maxBytes = FILE_BYTES): Promise<string> {
+  const bytes = await readBytes(file, maxBytes)
   const text = decodeText(bytes)
   if (text !== undefined) return text
   const line = new TextDecoder().decode(bytes).split('\ufffd')[0]?.split('\n').length
@@ -62,23 +62,23 @@ export async function readCode(file: string, onImport: (path: string) => void = 
 /** The contents of pipes, which can be read only once. A token is needed for each request, for example. */
 const piped = new Map<string, Promise<Uint8Array>>()
 
-async function readBytes(file: string): Promise<Uint8Array> {
-  if (!(await isStream(file))) return readAll(file)
-  const bytes = piped.get(file) ?? readAll(file)
+async function readBytes(file: string, maxBytes: number): Promise<Uint8Array> {
+  if (!(await isStream(file))) return readAll(file, maxBytes)
+  const bytes = piped.get(file) ?? readAll(file, maxBytes)
   piped.set(file, bytes)
   return bytes
 }
 
-async function readAll(file: string): Promise<Uint8Array> {
+async function readAll(file: string, maxBytes: number): Promise<Uint8Array> {
   const parts: Buffer[] = []
   let size = 0
   for await (const part of bytesOf(file)) {
     parts.push(part)
     size += part.length
-    if (size > FILE_BYTES)
+    if (size > maxBytes)
       throw new CliError(
         'FILE_INVALID',
-        `${inputName(file)} is too large; at most ${FILE_BYTES} bytes are allowed`,
+        `${inputName(file)} is too large; at most ${maxBytes} bytes are allowed`,
         { file }
       )
   }

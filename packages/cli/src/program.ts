@@ -41,6 +41,7 @@ import { addRepair } from './commands/repair.ts'
 import { addRestore } from './commands/restore.ts'
 import { addRing } from './commands/ring.ts'
 import { addRows } from './commands/rows.ts'
+import { addRun } from './commands/run.ts'
 import { addServe } from './commands/serve.ts'
 import { addSet } from './commands/set.ts'
 import { addKeygen, addSign } from './commands/sign.ts'
@@ -114,6 +115,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addQuery(program, terminal)
   addClass(program, terminal)
   addIndex(program, terminal)
+  addRun(program, terminal)
   addGet(program, terminal)
   addWatch(program, terminal)
   addDelete(program, terminal)

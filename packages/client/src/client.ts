@@ -5,6 +5,7 @@
 //   await client.object<Seats>('seats', 'concert-7').book(12)
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
 import type { RoomHandle, RoomOptions } from '@halley/aso/room'
+import { type AnyWorkflow, type Run, type RunMethods, runOf, type Workflow } from '@halley/aso/run'
 import { Connection, type Transport } from './connection.ts'
 import { HalleyError } from './errors.ts'
 import { Hedging } from './hedging.ts'
@@ -96,6 +97,21 @@ export class Client extends KeySpace {
    */
   room<T = AnyClass>(name: string, id: string, options: RoomOptions<T> = {}): RoomHandle<T> {
     return this.#rooms.join(name, id, options)
+  }
+
+  /**
+   * A run of a [workflow](../build/runs.md), as in `await client.workflow<typeof fulfil>('fulfil', 'order-7').run(7)`. This sends nothing yet.
+   * Its `result` and `watch` continue through failures of nodes and of the network, until the `signal` aborts.
+   */
+  workflow<W extends Workflow = AnyWorkflow>(
+    name: string,
+    id: string,
+    { signal }: Pick<ObjectOptions, 'signal'> = {}
+  ): Run<W> {
+    return runOf(this.object<RunMethods>(name, id, signal && { signal }), {
+      error: ({ code, message, ...place }) => new HalleyError(code, message, place),
+      signal
+    })
   }
 
   /** Closes the connections. Requests in flight fail with STOPPING, and with `details.outcome` if they were sent. */

@@ -145,6 +145,8 @@ export class FakeNode implements HalleyNode {
   readonly classes: HalleyNode['classes'] = {
     deploy: noClass,
     tryUpgrade: noClass,
+    runs: noClass,
+    countRuns: noClass,
     rollback: noClass,
     remove: noClass,
     status: noClass,

@@ -36,11 +36,11 @@ test('a visitor reaches only the methods of its classes, over HTTP and WebSocket
   const routes = allRoutes(node, {} as Monitoring, t.signal).filter(({ about }) => about.right !== 'none')
   const allowed: string[] = []
   for (const { method, path } of routes) {
-    const at = path.replace(/:(class|key)/, 'seats').replaceAll(':', '')
+    const at = path.replace(/:(class|key|workflow)/, 'seats').replaceAll(':', '')
     const [http, ws] = await codesOf('page', method, at)
     if (http !== 'RIGHT_MISSING' || !/^(RIGHT_MISSING|ROUTE_UNKNOWN)$/.test(ws))
       allowed.push(`${method} ${at} ${http} ${ws}`)
-    if (method === 'GET' && !/watch|:method|:function|hello/.test(path))
+    if (method === 'GET' && !/watch|:method|:function|hello|:id$/.test(path))
       assert.equal((await ask('HEAD', at, { headers: bearer('page') })).status, 403, at)
   }
   // The fake node has no classes.
@@ -49,6 +49,11 @@ test('a visitor reaches only the methods of its classes, over HTTP and WebSocket
     'GET /v1/classes/seats/id/method CLASS_UNKNOWN CLASS_UNKNOWN',
     'POST /v1/queries/seats/function CLASS_UNKNOWN CLASS_UNKNOWN',
     'GET /v1/queries/seats/function CLASS_UNKNOWN CLASS_UNKNOWN',
+    'POST /v1/workflows/seats/id CLASS_UNKNOWN ROUTE_UNKNOWN',
+    'GET /v1/workflows/seats/id CLASS_UNKNOWN CLASS_UNKNOWN',
+    'GET /v1/workflows/seats/id/watch CLASS_UNKNOWN CLASS_UNKNOWN',
+    'POST /v1/workflows/seats/id/signals/signal CLASS_UNKNOWN ROUTE_UNKNOWN',
+    'POST /v1/workflows/seats/id/cancel CLASS_UNKNOWN ROUTE_UNKNOWN',
     'GET /v1/hello undefined undefined'
   ])
   assert.deepEqual(node.asked, [])

@@ -9,7 +9,7 @@ export type {
   RoomStatus,
   RoomUpdate
 } from '@halley/aso/room'
-export type { JournalEntry, Run, RunError, RunState, RunStatus } from '@halley/aso/run'
+export type { JournalEntry, JournalPage, Run, RunError, RunState, RunStatus } from '@halley/aso/run'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
 export type { GroupMember, GroupView } from '@halley/node'
@@ -99,6 +99,7 @@ export type {
 } from './rooms/api.ts'
 export { createNode } from './start/create-node.ts'
 export type { CreateNodeOptions } from './start/options.ts'
+export type { ListedRun, RunCounts, RunsOptions, RunsPage } from './workflows/listing.ts'
 
 // ── internal ──
 // The test network and the console assemble nodes from these parts. They are no part of the documented API, but they have been released,

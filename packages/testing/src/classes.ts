@@ -75,6 +75,8 @@ export function awaited(classes: Classes, time: Time): Classes {
   return {
     deploy: during(deploy),
     tryUpgrade: during(classes.tryUpgrade),
+    runs: during(classes.runs),
+    countRuns: during(classes.countRuns),
     rollback: during(rollback),
     remove: during(remove),
     list: during(list),

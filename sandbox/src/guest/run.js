@@ -34,6 +34,9 @@
   const LATE = { ms: 1_000, graceMs: 2_000 }
   const FURTHEST_MS = 365 * 86_400_000
 
+  /** For listings (packages/halley/src/workflows/listing.ts). It has no field that changes with each step. */
+  const INDEXES = { runs: { key: ['state', 'startedAt'], with: ['version', 'endedAt', 'error.code'] } }
+
   const refuse = (code, message) => {
     throw coded(code, message)
   }
@@ -475,7 +478,7 @@
           refuse('METHOD_UNKNOWN', 'the state of a run is not public; call its method status')
         if (payload.length > 0) return perform(this, caller, payload[0], payload.slice(1))
         const listed = Object.entries(PARAMETERS).map(([name, parameters]) => ({ name, parameters }))
-        return { name, ordered: true, isWorkflow: true, methods: listed }
+        return { name, ordered: true, isWorkflow: true, methods: listed, indexes: INDEXES }
       },
       onMessage({ from, class: sender, method, args }) {
         if (sender === undefined)

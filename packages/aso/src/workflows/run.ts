@@ -89,6 +89,8 @@ export interface JournalEntry {
   readonly began: readonly Step[]
   /** The steps that ended without an outcome of their own: sleeps, waits for signals, and what was aborted or cancelled. */
   readonly ended: readonly number[]
+  /** Of an outcome: an operator has discarded it, and the step was performed again. */
+  readonly isRetried?: true
   /** The function returned or threw. */
   readonly isEnd?: true
   /** The function has not seen the entry yet, or has failed on it. */
@@ -199,19 +201,6 @@ export function runOf<W extends Workflow = AnyWorkflow>(
     return status.result
   }
 
-  async function journal(): Promise<JournalEntry[]> {
-    const entries: JournalEntry[] = []
-    for (let from: Omit<JournalPage, 'entries'> = {}; ; ) {
-      const { entries: found, ...next } = await instance.journal(from)
-      const [first, ...others] = found
-      const cut = from.offset !== undefined && first?.index === from.next ? entries.pop() : undefined
-      if (first !== undefined)
-        entries.push(cut === undefined ? first : { ...cut, body: joined(cut, first) }, ...others)
-      if (next.next === undefined) return entries
-      from = next
-    }
-  }
-
   const run = {
     start: (...args: unknown[]) => instance.start(...args),
     result,
@@ -221,10 +210,26 @@ export function runOf<W extends Workflow = AnyWorkflow>(
     status: () => known(() => instance.status()),
     cancel: async (reason?: string) => void (await known(() => instance.cancel(reason ?? ''))),
     watch,
-    journal,
+    journal: () => wholeJournal(instance.journal),
     resume: () => instance.resume()
   }
   return run as Run<W>
+}
+
+/** Reads all pages, and joins the bodies that they have cut. */
+export async function wholeJournal(
+  read: (from: Omit<JournalPage, 'entries'>) => Promise<JournalPage>
+): Promise<JournalEntry[]> {
+  const entries: JournalEntry[] = []
+  for (let from: Omit<JournalPage, 'entries'> = {}; ; ) {
+    const { entries: found, ...next } = await read(from)
+    const [first, ...others] = found
+    const cut = from.offset !== undefined && first?.index === from.next ? entries.pop() : undefined
+    if (first !== undefined)
+      entries.push(cut === undefined ? first : { ...cut, body: joined(cut, first) }, ...others)
+    if (next.next === undefined) return entries
+    from = next
+  }
 }
 
 function joined(

@@ -25,6 +25,8 @@ import { CliError } from '../errors.ts'
 import { example, integerOption, type NodeOptions, withNode } from '../options.ts'
 import { columns, grouped, plural, printableLine } from '../print.ts'
 import { Retries } from '../retries.ts'
+import { countRuns } from '../runs/requests.ts'
+import { showCounts } from '../runs/show.ts'
 import { outputDrained, type Terminal } from '../terminal.ts'
 import { confirm } from '../undo/bring-back.ts'
 import { type SaveOptions, saveFirst, withSaveOptions } from '../undo/saves.ts'
@@ -77,6 +79,8 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       }
       const status = await statusOf(options, name)
       terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
+      for (const { runs } of status.isWorkflow && !options.json ? await countRuns(options, name) : [])
+        terminal.out(`\n${showCounts(runs)}. "halley run list ${name}" lists them.`)
       if (!options.json) warnOfStall(terminal, status)
       const { failures, outdated, silent } = status
       if (failures.length > 0) {
@@ -189,9 +193,10 @@ async function statusOf(target: Target, name: string): Promise<ClassStatus> {
 
 function showStatus(status: ClassStatus): string {
   const { name, instances, outdated, state, versions, failures } = status
+  const noun = status.isWorkflow ? 'run' : 'instance'
   const progress = {
     current: outdated === 0 ? '' : `, ${grouped(outdated)} outdated`,
-    upgrading: `, ${grouped(outdated)} yet to upgrade`,
+    upgrading: status.isWorkflow ? '' : `, ${grouped(outdated)} yet to upgrade`,
     removing: ', being removed'
   }[state]
   const rows = versions.map(({ version, instances, deployedAt, hash }) => [
@@ -202,10 +207,10 @@ function showStatus(status: ClassStatus): string {
   ])
   const failed = failures.map(({ id, code, message }) => [id, `${message} (${code})`].map(printableLine))
   return [
-    `${name} has ${plural(instances, 'instance')}${progress}`,
+    `${name} has ${plural(instances, noun)}${progress}`,
     showClass(status),
     '',
-    columns([['version', 'instances', 'deployed', 'code'], ...rows]),
+    columns([['version', `${noun}s`, 'deployed', 'code'], ...rows]),
     ...(failed.length === 0 ? [] : ['', 'These failed to upgrade, and keep working:', columns(failed)]),
     ...(failed.length > 0 && failed.length < outdated
       ? [`"halley class instances ${name} --outdated" lists all.`]
@@ -228,7 +233,7 @@ function showFailingTimers({ name, ordered, timersFailing, failingTimers = [] }:
   ]
 }
 
-function showRemoval({ name, instances, versions, silent }: ClassStatus): string {
-  const count = `${silent.length === 0 ? '' : 'at least '}${plural(instances, 'instance')}`
-  return `This deletes the class ${name}: ${plural(versions.length, 'version')} of its code, and ${count} with all state and timers.`
+function showRemoval({ name, instances, versions, silent, isWorkflow }: ClassStatus): string {
+  const count = `${silent.length === 0 ? '' : 'at least '}${plural(instances, isWorkflow ? 'run' : 'instance')}`
+  return `This deletes the ${isWorkflow ? 'workflow' : 'class'} ${name}: ${plural(versions.length, 'version')} of its code, and ${count} with all state and timers.`
 }

@@ -170,13 +170,14 @@ async function report(
 ): Promise<void> {
   const { percent = 100, json } = options
   for (const { file, name, view } of json ? [] : deployed) {
-    terminal.out(`the class ${name} runs ${file}\n${showClass(view)}`)
+    terminal.out(`the ${view.isWorkflow ? 'workflow' : 'class'} ${name} runs ${file}\n${showClass(view)}`)
     for (const line of showWarnings(view.warnings)) terminal.err(line)
     if (view.percent > percent)
       terminal.err(
         `note: the share is ${view.percent} %, because a first version goes to all instances, and a share never shrinks`
       )
-    if (view.state === 'upgrading')
+    if (view.isWorkflow && view.versions.length > 1) terminal.out('Runs that have begun keep their code.')
+    else if (view.state === 'upgrading')
       terminal.out(`"halley class status ${name}" follows the upgrade of its instances.`)
   }
   for (const view of await Promise.all(deployed.map(({ view }) => withStall(options, view))))

@@ -97,11 +97,11 @@ async function projectOf(
     if (more.length > 0) command.error('error: name either a folder or the files of classes')
     if ((await codeFilesOf({ folder: first, files: [] })).length > 0) return { folder: first, files: [] }
     command.error(
-      `error: no file in ${first === '.' ? 'this folder' : first} has "export default class"; name the files, or create an application with "halley init"`
+      `error: no file in ${first === '.' ? 'this folder' : first} has "export default class" or "export default async function"; name the files, or create an application with "halley init"`
     )
   }
   const files = [first, ...more]
-  const texts = await Promise.all(files.map(readText))
+  const texts = await Promise.all(files.map((file) => readText(file)))
   if (more.length === 0 && !texts.every(isDeployable)) return undefined
   const hasPage = ['index.html', 'public'].some((name) => existsSync(join(dirname(first), name)))
   return { folder: hasPage ? dirname(first) : '.', files }

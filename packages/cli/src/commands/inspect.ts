@@ -1,6 +1,7 @@
 // halley inspect KEY: shows the versions of an object and the nodes that hold them, but never its state or its code.
 import {
   type BudgetUsage,
+  hasRunHandlers,
   OBJECT_ROWS_BYTES,
   type OutboxSummary,
   type Quorum,
@@ -14,7 +15,7 @@ import { keyArgument } from '../arguments.ts'
 import { connectionsOf, showConnections } from '../connections.ts'
 import { askObject } from '../objects.ts'
 import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
-import { aligned, columns, grouped, nearestLimit, plural, printableLine } from '../print.ts'
+import { aligned, columns, grouped, nearestLimit, plural, printableLine, quoted } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 /** The gateway's answer. */
@@ -62,12 +63,13 @@ function show(
   key: string,
   { versions, replicas, quorum, spent, coordinator, limits, revision, outbox, room }: Inspected
 ): string {
+  const isRun = hasRunHandlers(versions[0]?.handlers)
   const blocks = versions.map(
     ({ version, kind, codeHash, owner, handlers, stateBytes, rows, timers = [], writtenAt, expiresAt }) =>
       aligned([
         ['version', `${version}${kind === 'tombstone' ? ' (deleted)' : ''}`],
         ['code', codeHash === undefined ? undefined : `sha256 ${codeHash}`],
-        ['handlers', handlers.length === 0 ? undefined : handlers.join(', ')],
+        ['handlers', handlers.length === 0 || isRun ? undefined : handlers.join(', ')],
         ['state', `${grouped(stateBytes)} of ${grouped(sizeLimit(codeHash, limits))} bytes`],
         [
           'rows',
@@ -83,6 +85,7 @@ function show(
     revision !== undefined
       ? `${key}: ordered, revision ${revision}`
       : `${key}: ${versions.length} of at most ${limits.siblings} concurrent versions, N=${quorum.n} R=${quorum.r} W=${quorum.w}`,
+    ...(isRun ? [showRun(key)] : []),
     blocks.join('\n\n'),
     ...(outbox === undefined ? [] : showOutbox(outbox)),
     ...(room === undefined ? [] : showConnections(room)),
@@ -99,6 +102,11 @@ function show(
       ['nearest limit', nearestLimit(sharesOf({ versions, spent, limits }))]
     ])
   ].join('\n')
+}
+
+function showRun(key: string): string {
+  const at = key.indexOf('/')
+  return `It is a run of a workflow, and its rows are its journal. "halley run show ${key.slice(0, at)} ${quoted(key.slice(at + 1))}" shows its steps.`
 }
 
 function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spent' | 'limits'>) {

@@ -47,11 +47,19 @@ export function addWatch(program: Command, terminal: Terminal): void {
 }
 
 /** Prints the events of a stream: the states of an object, or the results of a method. */
-export async function watch(
+export async function watch(path: string, options: WatchCommand, terminal: Terminal): Promise<void> {
+  for await (const change of changesAt(path, options, terminal)) {
+    terminal.out(show(change, options.json ?? false))
+    if (!(await outputDrained())) return
+  }
+}
+
+/** The events of a stream, which continues at the next node if one is lost. */
+export async function* changesAt(
   path: string,
   { node: named, pin, json = false, ...credentials }: WatchCommand,
   terminal: Terminal
-): Promise<void> {
+): AsyncGenerator<Change, never, void> {
   const nodes = nodesOf(named)
   let lastEvent: string | undefined
   let hasAnswered = false
@@ -71,8 +79,7 @@ export async function watch(
         if (data === undefined) continue
         lastEvent = id ?? lastEvent
         const change: Change = JSON.parse(data)
-        terminal.out(show(change, json))
-        if (!(await outputDrained())) return
+        yield change
         if (change.error?.code !== 'NO_MAJORITY' || nodes.length === 1) continue
         // Another node may be on the majority side of a partition. It has to send the state even if that is unchanged, to clear the error.
         lastEvent = undefined

@@ -41,7 +41,7 @@ export async function compileAll(files: readonly string[], chosenName?: string):
     const code = await readCode(file)
     if (classNameOf(code) === undefined)
       throw misnamed(
-        `${file} has no "export default class"; for a single object write: halley deploy KEY ${quoted(file)}`
+        `${file} has no "export default class" or "export default async function"; for a single object write: halley deploy KEY ${quoted(file)}`
       )
     const name = chosenName ?? nameOfFile(file)
     if (name === undefined)

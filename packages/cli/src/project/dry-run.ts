@@ -97,6 +97,8 @@ function merged<T extends Difference | UpgradeFailure>(all: readonly T[], kindOf
 function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample: boolean): string {
   if (change === 'unchanged') return `${name} has not changed`
   if (change === 'new') return `${name} would be created from ${file}`
+  if (view?.isWorkflow)
+    return `${name} would get version ${latestVersion(view)} from ${file}; runs that have begun keep their code`
   const { tried, changed, failed, differences, failures, skipped } = result
   const opened = view?.newMethods?.length ? `; clients could then call ${view.newMethods.join(', ')}` : ''
   const rows = [

@@ -8,6 +8,7 @@ import { linkTo, useLoaded } from './hooks.ts'
 import { Indexes } from './indexes.tsx'
 import { bareKey, isOrdered } from './keys.ts'
 import { Card, Dialog, Level, Name, NodeName, Problem } from './parts.tsx'
+import { Runs } from './runs.tsx'
 import { grouped, plural, printable, relative } from './text.ts'
 
 export interface Instance {
@@ -40,6 +41,7 @@ interface Props {
 }
 
 export function ClassPage({ view, access, reload }: Props) {
+  if (view.isWorkflow) return <WorkflowPage view={view} access={access} reload={reload} />
   return (
     <article>
       <header class="title">
@@ -100,6 +102,33 @@ function Signatures({ methods }: Pick<ClassView, 'methods'>) {
         </li>
       ))}
     </ul>
+  )
+}
+
+function WorkflowPage({ view, access, reload }: Props) {
+  const { parameters = [] } = view.methods.find(({ name }) => name === 'start') ?? {}
+  return (
+    <article>
+      <header class="title">
+        <a class="back" href={linkTo('objects')}>
+          Objects
+        </a>
+        <h2>
+          <Name text={view.name} />
+          <span class="badge">workflow</span>
+        </h2>
+        {may(access, 'operate') && view.versions.length > 1 && view.state !== 'removing' && (
+          <Rollback view={view} reload={reload} />
+        )}
+      </header>
+      <p class="lead">
+        <code>{printable(`${view.name}(${parameters.join(', ')})`)}</code> is at {summaryOf(view)}. A run
+        keeps the version with which it began.
+      </p>
+      <Level.Provider value="h3">
+        <Runs workflow={view.name} access={access} />
+      </Level.Provider>
+    </article>
   )
 }
 
@@ -237,7 +266,11 @@ function Rollback({ view, reload }: Omit<Props, 'access'>) {
                   ))}
               </select>
             </label>
-            <p class="quiet">All instances get that code as a new version. Their state is not rolled back.</p>
+            <p class="quiet">
+              {view.isWorkflow
+                ? 'New runs get that code as a new version.'
+                : 'All instances get that code as a new version. Their state is not rolled back.'}
+            </p>
             <Problem error={error} />
             <div class="row end">
               <button type="button" onClick={close}>

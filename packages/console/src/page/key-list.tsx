@@ -21,7 +21,7 @@ export function ClassList(props: {
         <li key={view.name}>
           <a href={linkToClass(view.name)} aria-current={view.name === props.chosen ? 'page' : undefined}>
             <Name text={view.name} />
-            <span class="badge">class</span>
+            <span class="badge">{view.isWorkflow ? 'workflow' : 'class'}</span>
             <small>{summaryOf(view)}</small>
           </a>
         </li>

@@ -10,6 +10,7 @@ import type { Listed } from './listing.ts'
 import { ObjectView } from './object.tsx'
 import { KeyName, Name, OrderedBox, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
+import { RunPage } from './runs.tsx'
 
 export function Objects(props: {
   readonly access: Access
@@ -60,7 +61,12 @@ export function Objects(props: {
         <Problem error={catalog.error} />
       </aside>
       <div class="detail">
-        {chosen !== '' && <ObjectView key={chosen} name={chosen} access={access} instance={instance} />}
+        {chosen !== '' && instance?.of.isWorkflow !== true && (
+          <ObjectView key={chosen} name={chosen} access={access} instance={instance} />
+        )}
+        {instance?.of.isWorkflow && (
+          <RunPage key={chosen} workflow={instance.of.name} id={instance.id} access={access} />
+        )}
         {view !== undefined && (
           <ClassPage key={view.name} view={view} access={access} reload={catalog.reload} />
         )}

@@ -81,7 +81,7 @@ export class Visits {
     const jwt = about.isForOwnedKeys ? undefined : call.headers[JWT_HEADER]?.toString()
     const source = sourceOf(address ?? 'unknown')
     const visitor = (jwt && this.#users.get(sha256(jwt))) || source
-    const kind = `${method} ${params[0]} ${about.isForVisitors ? params.at(-1) : ''}`
+    const kind = `${method} ${params[0]} ${about.calls ?? (about.isForVisitors ? params.at(-1) : '')}`
     const visit = { visitor, connection, kind, inputMs: priceOfInput(call, values) }
     this.#sampleIfDue()
     this.#shares.seen(visitor, this.#now())
@@ -190,7 +190,8 @@ export class Visits {
 
   /** Returns a function that removes the meter, which is idempotent. */
   #addMeter({ address, params, about }: Call, meter: Meter): () => void {
-    const name = `${about.isEndless === true} ${address} ${params.join('/')}`
+    const path = about.calls === undefined ? params : [...params.slice(0, 2), about.calls]
+    const name = `${about.isEndless === true} ${address} ${path.join('/')}`
     const meters = this.#meters.get(name) ?? new Set()
     this.#meters.set(name, meters.add(meter))
     return () => {

@@ -19,6 +19,7 @@ import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
 import { roomRoutes } from './rooms.ts'
 import { rowsRoute } from './rows.ts'
+import { runRoutes } from './runs.ts'
 import { SOCKET_ROUTE } from './socket.ts'
 import { type TrackerControl, trackerRoutes } from './tracker.ts'
 
@@ -40,6 +41,7 @@ export function allRoutes(
     ...roomRoutes(node.classes),
     ...classRoutes(node.classes),
     ...activityRoutes(node.activity),
+    ...runRoutes(node.classes, stopping),
     SOCKET_ROUTE,
     CLIENT_ROUTE,
     ...CONSOLE_ROUTES,

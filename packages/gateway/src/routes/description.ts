@@ -14,6 +14,8 @@ export interface RouteDescription extends Omit<Need, 'className'> {
   readonly isEndless?: true
   /** The route is the twin, for ordered objects, of one under /v1/objects. The manual describes both at once. */
   readonly isOrdered?: true
+  /** The method of the instance that the route calls, if its path does not name that. */
+  readonly calls?: string
   /** Pages of any origin may request it. */
   readonly isForAllPages?: true
   /** Parameters in the path, except `key`. */

@@ -167,7 +167,7 @@ async function* resultsOf(watch: Watch, call: Call, signal: AbortSignal): AsyncG
 /** A UUID, or as many hex digits. */
 const UNGUESSABLE = /^(?:[0-9a-f]-?){32,}$/i
 
-function readCall(call: Call, query: Record<string, string>): CallOptions {
+export function readCall(call: Call, query: Record<string, string>): CallOptions {
   if ((call.headers['if-match'] ?? call.headers['if-none-match']) !== undefined)
     throw invalid('a call has no If-Match or If-None-Match; let the method check its condition, and throw')
   const { wait } = query

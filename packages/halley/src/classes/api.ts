@@ -5,6 +5,7 @@ import type { IndexDefinitions, IndexReader, IndexStatus, Value } from '@halley/
 import type { WatchOptions } from '../api/requests.ts'
 import type { CallOptions, CallResult } from '../calls/api.ts'
 import type { RoomCommands } from '../rooms/api.ts'
+import type { RunCounts, RunsOptions, RunsPage } from '../workflows/listing.ts'
 
 export type { CallOptions, CallResult }
 
@@ -33,6 +34,10 @@ export interface Classes extends IndexReader, RoomCommands {
   status(name: string): Promise<ClassStatus>
   /** The instances of the whole cluster, a page at a time, in no particular order. */
   instances(name: string, options?: InstancesOptions): Promise<InstancesPage>
+  /** The runs of a [workflow](../build/runs.md) in the whole cluster, a page at a time. */
+  runs(name: string, options?: RunsOptions): Promise<RunsPage>
+  /** Counts the runs of a workflow by their state. */
+  countRuns(name: string): Promise<RunCounts>
   /** Whether all nodes keep answers by session. The gateway then lets clients number their calls. */
   hasSessions?(): boolean
   /**

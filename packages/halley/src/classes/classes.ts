@@ -23,6 +23,7 @@ import { Queries } from '../queries/queries.ts'
 import { answerStep } from '../queries/steps.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
 import { NodeRooms } from '../rooms/rooms.ts'
+import { countRuns, listRuns } from '../workflows/listing.ts'
 import type {
   Classes,
   ClassOptions,
@@ -98,6 +99,8 @@ export class NodeClasses {
       list: () => this.#list(),
       status: (name) => this.#status(name),
       instances: (name, options) => this.#instances(name, options),
+      runs: async (name, options) => listRuns(this.api, await this.#workflow(name), options),
+      countRuns: async (name) => countRuns(this.api, await this.#workflow(name)),
       hasSessions: () => this.#hasSessions(),
       callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
       watchQuery: this.#queries.watch,
@@ -358,6 +361,11 @@ export class NodeClasses {
       })
       yield { instances, objects, silent, next }
     }
+  }
+
+  async #workflow(name: string): Promise<string> {
+    if ((await this.#findRecord(name)).isWorkflow) return name
+    throw new HalleyError('CLASS_UNKNOWN', `${name} is a class, not a workflow`)
   }
 
   async #findRecord(name: string, mayBeRemoving = false): Promise<ClassRecord> {

@@ -3,6 +3,7 @@
 import { Counts } from '@halley/model'
 import { NODE_COUNTS } from '@halley/node'
 import { Timings } from '../health/timings.ts'
+import { RUN_COUNTS } from '../workflows/counts.ts'
 
 const DRIVER_COUNTS = {
   methodCalls: 'calls of methods asked of this node by its own clients',
@@ -56,7 +57,8 @@ const DRIVER_COUNTS = {
   corruptMemberships:
     'times that the stored membership of the ring was unreadable at the start. Replace the disk',
   protocolFaults:
-    'connections closed because a peer broke the protocol. The peer runs another version, or lies: `halley peers` lists the peers'
+    'connections closed because a peer broke the protocol. The peer runs another version, or lies: `halley peers` lists the peers',
+  ...RUN_COUNTS
 } as const
 
 type DriverCount = keyof typeof DRIVER_COUNTS

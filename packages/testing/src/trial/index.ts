@@ -1,5 +1,6 @@
 // @halley/testing/trial: runs one event of an object without a node, and lints its code, for `halley try` and the console.
 export type { AnsweredCall } from './network.ts'
+export { type Replayed, replayJournal } from './replay.ts'
 export {
   EVENTS,
   runEvent,

@@ -12,6 +12,7 @@ import {
   decodeValue,
   EXCHANGE_BYTES,
   FORMS,
+  hasRunHandlers,
   isPlainObject,
   isWorkflow,
   loweredSandboxLimits,
@@ -58,6 +59,7 @@ import type { Operators } from '../../auth/operators.ts'
 import { HeldLog } from '../../calls/held-log.ts'
 import { namedFailure } from '../../calls/method-names.ts'
 import { readByAll } from '../../health/versions.ts'
+import { countRunEvent } from '../../workflows/counts.ts'
 import { evaluateRun } from '../../workflows/events.ts'
 import type { GetCache } from '../caches/get-cache.ts'
 import { type Counters, countInvocation } from '../counters.ts'
@@ -168,6 +170,13 @@ function count(
   const code = outcome.ok || willBeRerun(invocation, outcome) ? undefined : outcome.failure.code
   countInvocation(counters, invocation.event, code)
   counters.add('instructions', outcome.usage.instructions)
+  if (
+    outcome.ok &&
+    outcome.stateChanged &&
+    hasRunHandlers(outcome.handlers) &&
+    invocation.event !== 'upgrade'
+  )
+    countRunEvent(counters, invocation.state, outcome.state)
   onRun?.(self, invocation, outcome)
 }
 

@@ -1,0 +1,409 @@
+// The console's view of workflows: the runs of one by their state, and a run as a timeline, with buttons to signal, cancel and resume it.
+import { wallMs } from '@halley/clock'
+import type { ListedRun, RunCounts, RunState, RunStatus, RunsPage } from 'halley'
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import { asUser } from './acting.tsx'
+import { type Access, type ApiError, ask, type Json, jsonOf, may, segmentOf } from './api.ts'
+import { linkTo, linkToClass, useLoaded } from './hooks.ts'
+import { keyIn } from './keys.ts'
+import { Card, Dialog, Level, Name, Problem } from './parts.tsx'
+import { duration, grouped, plural, printable, relative } from './text.ts'
+import { Value } from './value.tsx'
+import './runs.css'
+
+const REFRESH_MS = 2_000
+const PAGE = 25
+
+/** The order in which a state is chosen at first: what needs a person comes first. */
+const STATES: readonly RunState[] = ['failed', 'running', 'waiting', 'completed', 'cancelled']
+
+function linkToRun(workflow: string, id: string): string {
+  return linkTo('objects', keyIn(true, `${workflow}/${id}`))
+}
+
+function State({ state }: { readonly state: string }) {
+  return <span class={`badge ${state.replace(' ', '-')}`}>{state}</span>
+}
+
+export function Runs({ workflow, access }: { readonly workflow: string; readonly access: Access }) {
+  const mayList = may(access, 'operate')
+  const [chosen, setChosen] = useState<RunState>()
+  const { value: counts, error } = useLoaded(
+    async (): Promise<RunCounts | undefined> =>
+      mayList ? (await ask('GET', `/v1/workflows?name=${workflow}`)).body.workflows[0].runs : undefined,
+    [workflow, mayList],
+    REFRESH_MS,
+    { isCostly: true }
+  )
+  const state = chosen ?? STATES.find((one) => counts?.[one])
+  // The list would otherwise jump to another state while it is read.
+  if (chosen === undefined && state !== undefined) setChosen(state)
+  return (
+    <Card title="Runs">
+      <div class="stack">
+        <form
+          class="row"
+          onSubmit={(event) => {
+            event.preventDefault()
+            location.hash = linkToRun(workflow, String(new FormData(event.currentTarget).get('id')))
+          }}
+        >
+          <input
+            name="id"
+            aria-label="Id"
+            placeholder="Id of a run"
+            required
+            autocomplete="off"
+            spellcheck={false}
+          />
+          <button type="submit">Open</button>
+        </form>
+        <Problem error={error} />
+        {!mayList && <p class="quiet">Listing them needs the right “operate”.</p>}
+        {counts !== undefined && (
+          <div class="row">
+            {STATES.map((one) => (
+              <button
+                key={one}
+                type="button"
+                class={one === state ? 'primary' : ''}
+                aria-pressed={one === state}
+                onClick={() => setChosen(one)}
+              >
+                {grouped(counts[one])} {one}
+              </button>
+            ))}
+          </div>
+        )}
+        {state !== undefined && <RunList key={state} workflow={workflow} state={state} />}
+      </div>
+    </Card>
+  )
+}
+
+function RunList({ workflow, state }: { readonly workflow: string; readonly state: RunState }) {
+  // `cursors` has the `next` of each page before the current one.
+  const [cursors, setCursors] = useState<readonly string[]>([])
+  const next = cursors.at(-1)
+  const query = new URLSearchParams({ state, limit: String(PAGE), ...(next !== undefined && { next }) })
+  const { value: page, error } = useLoaded(
+    async (): Promise<RunsPage> => (await ask('GET', `/v1/workflows/${workflow}?${query}`)).body,
+    [workflow, String(query)],
+    REFRESH_MS,
+    { isCostly: true }
+  )
+  if (page === undefined) return <Problem error={error} />
+  const row = ({ id, startedAt, endedAt = wallMs(), version, code }: ListedRun) => (
+    <tr key={id}>
+      <th scope="row">
+        <a href={linkToRun(workflow, id)}>
+          <Name text={id} />
+        </a>
+      </th>
+      <td>{relative(startedAt)}</td>
+      <td>{duration(Math.max(0, endedAt - startedAt))}</td>
+      <td>{version}</td>
+      {state === 'failed' && (
+        <td>
+          <code>{printable(code ?? '')}</code>
+        </td>
+      )}
+    </tr>
+  )
+  return (
+    <>
+      {page.runs.length === 0 ? (
+        <p class="quiet">None.</p>
+      ) : (
+        <table class="runs">
+          <Heads
+            names={['Run', 'Started', 'Duration', 'Version', ...(state === 'failed' ? ['Error'] : [])]}
+          />
+          <tbody>{page.runs.map(row)}</tbody>
+        </table>
+      )}
+      {(next ?? page.next) !== undefined && (
+        <div class="row end">
+          <button
+            type="button"
+            disabled={next === undefined}
+            onClick={() => setCursors(cursors.slice(0, -1))}
+          >
+            Newer
+          </button>
+          <button
+            type="button"
+            disabled={page.next === undefined}
+            onClick={() => setCursors([...cursors, page.next as string])}
+          >
+            Older
+          </button>
+        </div>
+      )}
+    </>
+  )
+}
+
+function Heads({ names }: { readonly names: readonly string[] }) {
+  return (
+    <thead>
+      <tr>
+        {names.map((name) => (
+          <th key={name} scope="col">
+            {name}
+          </th>
+        ))}
+      </tr>
+    </thead>
+  )
+}
+
+interface RunProps {
+  readonly workflow: string
+  readonly id: string
+  readonly access: Access
+}
+
+export function RunPage({ workflow, id, access }: RunProps) {
+  const pathOf = (rest = '') => `/v1/workflows/${workflow}/${segmentOf(id)}${rest}`
+  const { value, error, reload } = useLoaded(
+    async (): Promise<RunStatus> => (await ask('GET', pathOf())).body,
+    [workflow, id],
+    REFRESH_MS
+  )
+  const status = error?.code === 'RUN_UNKNOWN' ? undefined : value
+  const post = async (rest: string, json: string) => {
+    await ask('POST', asUser(pathOf(rest)), { json })
+    await reload()
+  }
+  const mayAct = may(access, 'write')
+  const isOpen = status !== undefined && status.state !== 'completed' && status.state !== 'cancelled'
+  return (
+    <article>
+      <header class="title">
+        <a class="back" href={linkTo('objects')}>
+          Objects
+        </a>
+        <h2>
+          <Name text={`${workflow}/${id}`} />
+          {status !== undefined && <State state={status.state} />}
+        </h2>
+        {mayAct && error?.code === 'RUN_UNKNOWN' && (
+          <Action verb="Start" send={({ args }) => post('', jsonOf(`[${args}]`))}>
+            <Field name="args" label="Arguments" placeholder="JSON, with commas between them" />
+          </Action>
+        )}
+        {mayAct && isOpen && (
+          <>
+            {status.state === 'failed' && (
+              <Action
+                verb="Resume"
+                send={({ retry }) => post('/resume', JSON.stringify({ retry: retry !== undefined }))}
+              >
+                <p>
+                  The run continues with the latest code. If that does not repeat the steps below, the run
+                  stays as it is.
+                </p>
+                <label class="check">
+                  <input type="checkbox" name="retry" />
+                  Perform the step again on whose outcome it has failed
+                </label>
+              </Action>
+            )}
+            <Action
+              verb="Signal"
+              send={({ name = '', value }) => post(`/signals/${segmentOf(name)}`, jsonOf(value || 'null'))}
+            >
+              <Field
+                name="name"
+                label="Name"
+                required
+                defaultValue={status.waitsFor?.find(({ kind }) => kind === 'receive')?.name ?? ''}
+              />
+              <Field name="value" label="Value" placeholder="JSON or plain text" />
+            </Action>
+            <Action verb="Cancel" isDanger send={({ reason }) => post('/cancel', JSON.stringify({ reason }))}>
+              <p>The current await of the run throws. Nothing that it has done is undone.</p>
+              <Field name="reason" label="Reason" />
+            </Action>
+          </>
+        )}
+      </header>
+      <p class="lead">
+        A <strong>run</strong> of the workflow <a href={linkToClass(workflow)}>{workflow}</a>
+        {status === undefined ? '.' : `, version ${status.version}. It started ${relative(status.startedAt)}`}
+        {status &&
+          (status.endedAt === undefined ? '.' : `, and took ${duration(status.endedAt - status.startedAt)}.`)}
+      </p>
+      <Problem error={error} />
+      {status !== undefined && (
+        <Level.Provider value="h3">
+          <div class="stack">
+            <Outcome status={status} />
+            {mayAct ? (
+              <Timeline path={pathOf('/timeline')} status={status} />
+            ) : (
+              <p class="quiet">The timeline needs the right “write”.</p>
+            )}
+          </div>
+        </Level.Provider>
+      )}
+    </article>
+  )
+}
+
+function Outcome({ status: { error, result, progress } }: { readonly status: RunStatus }) {
+  return (
+    <>
+      {error !== undefined && (
+        <p class="problem">
+          <Name
+            text={`${error.message}${error.file === undefined ? '' : `, at ${error.file}:${error.line}:${error.column}`}`}
+          />{' '}
+          <code>{printable(error.code)}</code>
+        </p>
+      )}
+      {result !== undefined && (
+        <Card title="Result">
+          <Value value={result} />
+        </Card>
+      )}
+      {progress !== undefined && (
+        <Card title="Progress">
+          <Value value={progress} lines={12} />
+        </Card>
+      )}
+    </>
+  )
+}
+
+const SHOWN = 200
+
+/** Reading it takes the whole journal, so it is read again only when the run has changed, and not while the last reading is in flight. */
+function Timeline({ path, status }: { readonly path: string; readonly status: RunStatus }) {
+  const [limit, setLimit] = useState(SHOWN)
+  const stage = ({ updatedAt, state, steps }: RunStatus) => `${updatedAt} ${state} ${steps}`
+  const [wanted, setWanted] = useState(stage(status))
+  const { value, previous, error } = useLoaded(
+    async () => (await ask('GET', `${path}?limit=${limit}`)).body,
+    [path, limit, wanted]
+  )
+  if ((value ?? error) !== undefined && wanted !== stage(status)) setWanted(stage(status))
+  const end = status.endedAt ?? Math.max(wallMs(), status.updatedAt)
+  const share = (ms: number) => `${(100 * Math.max(0, ms)) / Math.max(1, end - status.startedAt)}%`
+  const row = ({ step, kind, name, at, state, endedAt, until, detail, by }: Json, index: number) => (
+    <tr key={index}>
+      <td>{step}</td>
+      <th scope="row">
+        <span class="quiet">{printable(kind)}</span> <Name text={name} />
+        {by !== undefined && <small> by {printable(by)}</small>}
+        {detail !== undefined && <code>{printable(detail)}</code>}
+      </th>
+      <td>
+        {state !== undefined && <State state={state} />}
+        {state === 'pending' && until !== undefined && <small> ends {relative(until)}</small>}
+      </td>
+      <td>+{duration(at - status.startedAt)}</td>
+      <td>{endedAt !== undefined && duration(endedAt - at)}</td>
+      <td class="span">
+        <div>
+          <i
+            class={state ?? 'input'}
+            style={{
+              left: share(at - status.startedAt),
+              width: share(state === undefined ? 0 : (endedAt ?? end) - at)
+            }}
+          />
+        </div>
+      </td>
+    </tr>
+  )
+  return (
+    <Card
+      title="Timeline"
+      aside={
+        previous?.omitted > 0 && (
+          <button type="button" onClick={() => setLimit(Math.min(5 * limit, 100_000))}>
+            Show more of {plural(previous.omitted, 'earlier item')}
+          </button>
+        )
+      }
+    >
+      <Problem error={error} />
+      <table class="runs timeline">
+        <Heads names={['Step', 'What', 'State', 'Began', 'Took', 'When']} />
+        <tbody>{previous?.items.map(row)}</tbody>
+      </table>
+    </Card>
+  )
+}
+
+function Field({
+  label,
+  ...input
+}: {
+  readonly label: string
+  readonly name: string
+  readonly placeholder?: string
+  readonly required?: boolean
+  readonly defaultValue?: string
+}) {
+  return (
+    <label>
+      {label}
+      <input {...input} autocomplete="off" spellcheck={false} />
+    </label>
+  )
+}
+
+/** A button that asks before it sends. */
+function Action(props: {
+  readonly verb: string
+  readonly isDanger?: boolean
+  readonly send: (fields: Record<string, string | undefined>) => Promise<void>
+  readonly children: ComponentChildren
+}) {
+  const { verb, isDanger, send, children } = props
+  const [dialog, setDialog] = useState<{ readonly error?: ApiError; readonly isSending?: true }>()
+  const close = () => setDialog(undefined)
+  const submit = async (form: HTMLFormElement) => {
+    const fields = Object.fromEntries(new FormData(form)) as Record<string, string>
+    setDialog({ isSending: true })
+    try {
+      await send(fields)
+      close()
+    } catch (error) {
+      setDialog({ error: error as ApiError })
+    }
+  }
+  return (
+    <>
+      <button type="button" onClick={() => setDialog({})}>
+        {verb}…
+      </button>
+      {dialog !== undefined && (
+        <Dialog title={`${verb} the run`} onClose={close}>
+          <form
+            class="stack"
+            onSubmit={(event) => {
+              event.preventDefault()
+              void submit(event.currentTarget)
+            }}
+          >
+            {children}
+            <Problem error={dialog.error} />
+            <div class="row end">
+              <button type="button" onClick={close}>
+                Close
+              </button>
+              <button type="submit" class={isDanger ? 'danger' : 'primary'} disabled={dialog.isSending}>
+                {verb} the run
+              </button>
+            </div>
+          </form>
+        </Dialog>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,418 @@
+// The routes for the runs of workflows (docs/build/runs.md). A run is an instance of a generated class, so each of these calls or watches one
+// of its methods, with the rights of a call (methods.ts). They add what plain HTTP clients expect: paths, statuses, and waiting for the end.
+import { fromJson, PAYLOAD_BYTES, parseDuration, type Value, WAIT_MS } from '@halley/model'
+import { type Classes, HalleyError, type JournalPage, type RunState, type RunStatus } from 'halley'
+import type { Answer, Call, Route } from '../call.ts'
+import { BODY_LIMITS } from '../limits.ts'
+import { callerOptions, invalid, jsonOf, readProperties, readQuery } from '../parsing/read-request.ts'
+import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
+import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { argumentsOf, readCall, shown, watchAnswer } from './methods.ts'
+import { RETRY_HEADERS } from './objects.ts'
+import { Timeline } from './timeline.ts'
+import { PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
+
+const WORKFLOW = { workflow: 'name of the workflow' }
+const PATH = { ...WORKFLOW, id: 'name of the run' }
+const EXAMPLE = 'http://127.0.0.1:7070/v1/workflows/approve'
+
+/** The HTTP statuses of a run's own refusals. */
+const REFUSALS: Readonly<Record<string, number>> = {
+  RUN_FORBIDDEN: 403,
+  RUN_UNKNOWN: 404,
+  RUN_ENDED: 409,
+  RUN_NOT_FAILED: 409,
+  REPLAY_DIFFERS: 409,
+  SIGNALS_FULL: 429
+}
+const FORBIDDEN = {
+  403: '`RUN_FORBIDDEN`: the workflow does not [allow](../build/runs.md#rights) it to this caller'
+}
+const UNKNOWN = { 404: '`RUN_UNKNOWN`: the run was never started, or has expired' }
+
+const WAIT = {
+  wait: `how long to wait for the end of the run, such as \`60s\`, at most ${WAIT_MS / 60_000} minutes. Default: not at all`
+}
+const STATUS = {
+  state: '`running`, `waiting`, `completed`, `failed` or `cancelled`',
+  progress: 'what the run has last given to `comet.progress`',
+  result: 'of a completed run',
+  error:
+    'of a failed or cancelled run: `code` and `message`, and except for visitors `file`, `line` and `column`',
+  waitsFor: 'of a waiting run, except for visitors: up to eight steps, with `kind`, `name` and `until`',
+  caller: 'except for visitors: the `user` and the `object` that have started it',
+  version: 'of the workflow, whose code the run has',
+  steps: 'number of the steps that it has begun',
+  startedAt: 'milliseconds since 1970',
+  updatedAt: 'the same for its last input',
+  endedAt: 'the same, if it has ended'
+}
+
+const HEADERS = {
+  ...JWT_HEADER,
+  ...TYPES_HEADER,
+  'Halley-Proof':
+    'refused: a signed request calls a method of the run, such as `/v1/classes/{workflow}/{id}/start`'
+}
+
+const COMMAND = {
+  right: 'write',
+  isForVisitors: true,
+  path: PATH,
+  query: ACTING_QUERY,
+  headers: {
+    ...HEADERS,
+    ...RETRY_HEADERS,
+    'Halley-After': 'as for a call',
+    'If-Match': 'refused',
+    'If-None-Match': 'refused'
+  },
+  assumedType: 'application/json',
+  errors: ['a body', 'a key', 'a class', 'a method', 'a handler', 'a user who signs in']
+} as const
+
+const START: RouteDescription = {
+  ...COMMAND,
+  calls: 'start',
+  does: `Starts a run of a [workflow](../build/runs.md), unless this id has one. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none.`,
+  query: { ...WAIT, ...ACTING_QUERY },
+  statuses: {
+    201: 'the run has started',
+    200: 'it had started before, and the arguments were ignored',
+    ...FORBIDDEN
+  },
+  answer: {
+    isNew: 'whether this request has started the run. With `wait`, the properties of its status follow'
+  },
+  errors: [...COMMAND.errors, 'TOO_MANY_INSTANCES', 'DURATION_INVALID'],
+  example: `${EXAMPLE}/invoice-7 -d '[120]'`
+}
+
+const READ_STATUS: RouteDescription = {
+  calls: 'status',
+  does: 'Reads the status of a run, which has its progress and its result.',
+  right: 'read',
+  isForVisitors: true,
+  path: PATH,
+  query: { ...WAIT, ...ACTING_QUERY },
+  headers: HEADERS,
+  statuses: { 200: 'there is such a run; `state` says whether it has ended', ...FORBIDDEN, ...UNKNOWN },
+  answer: STATUS,
+  errors: ['a key', 'a class', 'a user who signs in', 'METHOD_UNKNOWN', 'BUSY', 'DURATION_INVALID'],
+  example: `'${EXAMPLE}/invoice-7?wait=1s'`
+}
+
+const WATCH_STATUS: RouteDescription = {
+  ...WATCH,
+  calls: 'status',
+  does: 'Sends the status of a run, and then each different one, as server-sent events (`text/event-stream`). The stream stays open after the end of the run, because a browser would otherwise connect again.',
+  isForVisitors: true,
+  path: PATH,
+  query: ACTING_QUERY,
+  headers: WATCH_HEADERS,
+  answer: {
+    value: 'the status',
+    patch: PATCH,
+    error:
+      'in an event `error`: `RUN_UNKNOWN` until the run has started, `RUN_FORBIDDEN`, or why it does not answer right now'
+  },
+  errors: ['a key', 'a class', 'a user who signs in', 'METHOD_UNKNOWN', 'BUSY'],
+  example: `-N ${EXAMPLE}/invoice-7/watch`
+}
+
+const SIGNAL: RouteDescription = {
+  ...COMMAND,
+  calls: 'signal',
+  does: 'Gives a value to the `comet.receive` of a run. The body is that value as JSON; without a body it is `null`.',
+  path: { ...PATH, signal: 'name of the signal' },
+  statuses: {
+    200: 'the signal is durable, and waits until the run receives it',
+    ...FORBIDDEN,
+    ...UNKNOWN,
+    409: '`RUN_ENDED`: the run has completed, or was cancelled',
+    429: '`SIGNALS_FULL`: the run has not received its earlier signals'
+  },
+  example: `${EXAMPLE}/invoice-7/signals/comment -d '"looks right"'`
+}
+
+const CANCEL: RouteDescription = {
+  ...COMMAND,
+  calls: 'cancel',
+  does: 'Cancels a run: its current `await` throws. A second request ends it without waiting for its `finally` blocks. The body may be left out.',
+  body: { reason: 'text for the message of the run’s error' },
+  statuses: {
+    200: 'the cancellation is durable',
+    ...FORBIDDEN,
+    ...UNKNOWN,
+    409: '`RUN_ENDED`: the run has completed'
+  },
+  example: `-X POST ${EXAMPLE}/invoice-7/cancel`
+}
+
+const { isForVisitors: _, ...OWN_COMMAND } = COMMAND
+
+const RESUME: RouteDescription = {
+  ...OWN_COMMAND,
+  does: 'Continues a failed run with the latest code of its workflow. The body may be left out.',
+  body: { retry: '`true`: first perform the step again on whose outcome the run has failed' },
+  statuses: {
+    200: 'the run has continued; it may have ended or failed again',
+    ...UNKNOWN,
+    409: '`RUN_NOT_FAILED`, or `REPLAY_DIFFERS` if the code does not repeat the steps of the run; nothing was changed'
+  },
+  answer: STATUS,
+  example: `-X POST ${EXAMPLE}/invoice-7/resume`
+}
+
+const LOOK = {
+  right: 'write',
+  path: PATH,
+  headers: HEADERS,
+  statuses: { 200: 'there is such a run', ...UNKNOWN },
+  errors: ['a key', 'a class', 'METHOD_UNKNOWN']
+} as const
+
+const ITEMS = { usual: 1_000, most: 100_000 }
+
+const TIMELINE: RouteDescription = {
+  ...LOOK,
+  does: 'Shows a run as a timeline of its steps and signals.',
+  query: {
+    limit: `how many of the latest items, 1 to ${ITEMS.most}. Default: ${ITEMS.usual}. The start and the pending steps are always included`
+  },
+  answer: {
+    status: 'of the run',
+    items:
+      'of each: `kind`, `name`, `at`, and the beginning of its value as `detail`. A step also has its number as `step`, `state`, `endedAt` and `until`; the start, a signal and a cancellation have `by`',
+    omitted: 'number of the items that were left out'
+  },
+  example: `${EXAMPLE}/invoice-7/timeline`
+}
+
+const JOURNAL: RouteDescription = {
+  ...LOOK,
+  does: 'Reads the journal of a run, a page at a time, with all its values and responses.',
+  query: { next: 'that of the previous page', offset: 'that of the previous page, if it has one' },
+  answer: {
+    entries: 'each input of the run, and the steps that it `began` and `ended`',
+    next: 'present if there is another page',
+    offset: 'present if the next page begins with more of the last entry’s `body`'
+  },
+  example: `${EXAMPLE}/invoice-7/journal`
+}
+
+const LIST: RouteDescription = {
+  does: 'Lists the runs of a workflow across the cluster, a page at a time. Within a state, the latest start comes first.',
+  right: 'operate',
+  path: WORKFLOW,
+  query: {
+    state: 'only the runs in this state. Default: all, one state after the other',
+    limit: 'the most runs on the page, 1 to 1,000. Default: 100',
+    next: 'the `next` of the previous page'
+  },
+  statuses: { 200: 'there is such a workflow' },
+  answer: {
+    runs: 'of each: `id`, `state`, `version`, `startedAt`, and perhaps `endedAt` and the `code` of its error',
+    next: 'present if there is another page'
+  },
+  errors: ['a class'],
+  example: `'${EXAMPLE}?state=failed'`
+}
+
+const COUNT: RouteDescription = {
+  does: 'Lists the workflows, and counts their runs by state.',
+  right: 'operate',
+  query: { name: 'only this workflow' },
+  statuses: { 200: 'always' },
+  answer: { workflows: 'of each: `name`, and in `runs` the number for each state' },
+  errors: ['a class'],
+  example: 'http://127.0.0.1:7070/v1/workflows'
+}
+
+/** @param stopping ends all watches and waits */
+export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
+  const path = '/v1/workflows/:workflow/:id'
+  const route = (
+    method: Route['method'],
+    rest: string,
+    about: RouteDescription,
+    answer: (run: AskedRun) => Promise<Answer>
+  ): Route => ({
+    ...{ method, path: path + rest, about },
+    ...(method === 'POST' && { bodyLimit: BODY_LIMITS.call }),
+    answer: (call) =>
+      answer(new AskedRun(classes, call, stopping)).catch((error) => refusalOf(shown(error, call)))
+  })
+  return [
+    route('POST', '', START, start),
+    route('GET', '', READ_STATUS, async (run) => run.answer(await run.status())),
+    {
+      method: 'GET',
+      path: `${path}/watch`,
+      about: WATCH_STATUS,
+      answer: (call) => watch(classes, call, stopping)
+    },
+    route('POST', '/signals/:signal', SIGNAL, async (run) => {
+      const { params, body } = run.call
+      await run.invoke('signal', [params[2], body === undefined ? null : fromJson(jsonOf(body))])
+      return run.answer({})
+    }),
+    route('POST', '/cancel', CANCEL, async (run) => {
+      const wanted = 'the body is empty, or JSON such as {"reason": "a duplicate"}'
+      const { reason = '' } = run.call.body === undefined ? {} : readProperties(run.call, wanted)
+      if (typeof reason !== 'string') throw invalid(wanted)
+      await run.invoke('cancel', [reason])
+      return run.answer({})
+    }),
+    route('POST', '/resume', RESUME, async (run) => {
+      const wanted = 'the body is empty, or {"retry": true}'
+      const { retry = false } = run.call.body === undefined ? {} : readProperties(run.call, wanted)
+      if (typeof retry !== 'boolean') throw invalid(wanted)
+      return run.answer(await run.invoke('resume', [{ retry }]))
+    }),
+    route('GET', '/timeline', TIMELINE, timeline),
+    route('GET', '/journal', JOURNAL, async (run) => {
+      const { next, offset } = run.query
+      return run.answer(
+        await run.invoke('journal', [
+          { next: wholeNumber('next', next), offset: wholeNumber('offset', offset) }
+        ])
+      )
+    }),
+    { method: 'GET', path: '/v1/workflows/:workflow', about: LIST, answer: (call) => list(classes, call) },
+    { method: 'GET', path: '/v1/workflows', about: COUNT, answer: (call) => count(classes, call) }
+  ]
+}
+
+/** A method starts a run by a message, which may arrive after the method's caller has its answer. */
+const UNKNOWN_RUN_MS = 10_000
+
+/** One request for one run. */
+class AskedRun {
+  readonly call: Call
+  readonly query: Record<string, string>
+  readonly #waitMs: number
+  readonly #classes: Classes
+  readonly #stopping: AbortSignal
+
+  constructor(classes: Classes, call: Call, stopping: AbortSignal) {
+    const { wait, ...query } = readQuery(call)
+    this.call = call
+    this.query = query
+    this.#waitMs = wait === undefined ? 0 : parseDuration(wait)
+    this.#classes = classes
+    this.#stopping = stopping
+    if (this.#waitMs > WAIT_MS) throw invalid(`"wait" is at most ${WAIT_MS / 60_000} minutes`)
+    // A signature covers one call, and these routes make several.
+    if (call.headers['halley-proof'] !== undefined)
+      throw invalid('a signed request goes to a method of the run: /v1/classes/{workflow}/{id}/{method}')
+  }
+
+  get isWaiting(): boolean {
+    return this.#waitMs > 0
+  }
+
+  async invoke<T extends object>(method: string, args: readonly (Value | undefined)[] = []): Promise<T> {
+    const [name = '', id = ''] = this.call.params
+    const options = this.call.method === 'POST' ? readCall(this.call, this.query) : {}
+    return (await this.#classes.call(name, id, method, args, options)).value as T
+  }
+
+  /** The status when the run has ended, or when the wait is over. It comes from a watch, which can change nothing, whatever the class. */
+  async status(): Promise<RunStatus> {
+    const { call } = this
+    const [name = '', id = ''] = call.params
+    const over = new AbortController()
+    const signal = AbortSignal.any([over.signal, this.#stopping, call.signal()])
+    const options = { ...callerOptions(call, this.query), isVisitor: call.isVisitor(), signal }
+    let [status, error]: [RunStatus?, Error?] = []
+    let timer: NodeJS.Timeout | undefined
+    try {
+      for await (const seen of this.#classes.watch(name, id, 'status', [], options)) {
+        const isUnknown = seen.error?.code === 'RUN_UNKNOWN'
+        if (seen.error?.code === 'RUN_FORBIDDEN' || (isUnknown && status !== undefined)) throw seen.error
+        if (status === undefined && (seen.value !== undefined || timer === undefined)) {
+          clearTimeout(timer)
+          timer = setTimeout(
+            () => over.abort(),
+            Math.min(this.#waitMs, isUnknown ? UNKNOWN_RUN_MS : Infinity)
+          )
+        }
+        ;[status, error] = [seen.value as RunStatus | undefined, seen.error]
+        if (status?.endedAt !== undefined || !this.isWaiting) break
+      }
+    } finally {
+      clearTimeout(timer)
+    }
+    if (status === undefined) throw error ?? new HalleyError('STOPPING', 'this node is shutting down')
+    return status
+  }
+
+  answer(value: object, status = 200): Answer {
+    return { status, body: jsonWriterFor(this.call)(value as Value) as object }
+  }
+}
+
+async function start(run: AskedRun): Promise<Answer> {
+  const { body } = run.call
+  const { isNew } = await run.invoke<{ isNew: boolean }>(
+    'start',
+    argumentsOf(body === undefined ? [] : jsonOf(body), {})
+  )
+  return run.answer({ isNew, ...(run.isWaiting && (await run.status())) }, isNew ? 201 : 200)
+}
+
+function watch(classes: Classes, call: Call, stopping: AbortSignal): Answer {
+  const [name = '', id = ''] = call.params
+  return watchAnswer(call, stopping, (args, options) => classes.watch(name, id, 'status', args, options))
+}
+
+async function timeline(run: AskedRun): Promise<Answer> {
+  const limit = wholeNumber('limit', run.query.limit ?? `${ITEMS.usual}`)
+  if (limit < 1 || limit > ITEMS.most) throw invalid(`"limit" is from 1 to ${ITEMS.most}`)
+  // The status is read first, so that the journal of a run that has ended is complete.
+  const status = await run.status()
+  const items = new Timeline(limit)
+  for (let next: number | undefined = 0; next !== undefined; ) {
+    const page: JournalPage = await run.invoke('journal', [{ next }])
+    for (const entry of page.entries) items.add(entry)
+    // The rest of a long body is not shown.
+    next = page.offset === undefined ? page.next : Number(page.next) + 1
+  }
+  const isOver = status.state === 'completed' || status.state === 'cancelled'
+  return run.answer({
+    status,
+    items: items.finish(isOver ? status.endedAt : undefined),
+    omitted: items.omitted
+  })
+}
+
+async function list(classes: Classes, call: Call): Promise<Answer> {
+  const { state, limit, next } = readQuery(call)
+  const options = { state: state as RunState | undefined, limit: wholeNumber('limit', limit ?? '100'), next }
+  return { status: 200, body: await classes.runs(call.params[0] ?? '', options) }
+}
+
+async function count(classes: Classes, call: Call): Promise<Answer> {
+  const { name: only } = readQuery(call)
+  const all = async () =>
+    (await classes.list()).flatMap(({ name, isWorkflow, state }) =>
+      isWorkflow && state !== 'removing' ? name : []
+    )
+  const workflows = []
+  for (const name of only === undefined ? await all() : [only])
+    workflows.push({ name, runs: await classes.countRuns(name) })
+  return { status: 200, body: { workflows } }
+}
+
+function wholeNumber(name: string, text = '0'): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text)
+  throw invalid(`"${name}" has to be a whole number`)
+}
+
+/** @throws any other error */
+function refusalOf(error: unknown): Answer {
+  if (!(error instanceof HalleyError) || !Object.hasOwn(REFUSALS, error.code)) throw error
+  const { code, message, details } = error
+  return { status: REFUSALS[code] as number, body: { error: { code, message, method: details.method } } }
+}

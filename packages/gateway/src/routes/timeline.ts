@@ -1,0 +1,128 @@
+// Turns the journal of a run into its timeline. The journal has an entry for each input, and a step begins in one entry and ends in another.
+// The timeline has one item for each step, with its duration and the beginning of its outcome, which is what a person wants to read.
+import { toPlainJson, type Value } from '@halley/model'
+import type { JournalEntry } from 'halley'
+
+export interface TimelineItem {
+  /** That of a step, or `start`, `signal` or `cancel` for an input from outside. */
+  readonly kind: string
+  readonly name: string
+  /** Milliseconds since 1970. */
+  readonly at: number
+  /** The number of a step. Inputs have none, and no `state`. */
+  readonly step?: number
+  /** `aborted`: the run has stopped waiting for it. */
+  readonly state?: 'pending' | 'done' | 'failed' | 'timed out' | 'aborted'
+  readonly endedAt?: number
+  /** When a sleep ends, or a wait for a signal times out. */
+  readonly until?: number
+  /** The beginning of the arguments, the value, the response or the error. */
+  readonly detail?: string
+  /** The user, or the key of the instance, that an input came from. */
+  readonly by?: string
+}
+
+const DETAIL_CHARACTERS = 200
+
+export class Timeline {
+  /** Items that were left out at the beginning. */
+  omitted = 0
+  readonly #limit: number
+  readonly #items: TimelineItem[] = []
+  readonly #pending = new Map<number, TimelineItem>()
+
+  /** @param limit the most items to keep. The start and the steps that are pending are always kept */
+  constructor(limit: number) {
+    this.#limit = limit
+  }
+
+  add(entry: JournalEntry): void {
+    const { type, at, name = '', value, caller, began = [], ended = [] } = entry
+    const by = caller?.user ?? caller?.object
+    if (type === 'outcome') this.#takeOutcome(entry)
+    else if (type !== 'timer')
+      this.#items.push({ kind: type, name, at, ...detailOf(value), ...(by !== undefined && { by }) })
+    for (const step of began) this.#begin(step, at)
+    for (const step of ended) this.#end(step, at, (item) => ({ state: stateAfter(item, entry) }))
+  }
+
+  /** @param endedAt when the run has completed or was cancelled, which ends the steps that it no longer waits for */
+  finish(endedAt: number | undefined): TimelineItem[] {
+    if (endedAt !== undefined)
+      for (const step of this.#pending.keys()) this.#end(step, endedAt, () => ({ state: 'aborted' }))
+    const from = this.#items.length - this.#limit
+    const kept = this.#items.filter(
+      ({ kind, state }, at) => at >= from || kind === 'start' || state === 'pending'
+    )
+    this.omitted = this.#items.length - kept.length
+    return kept
+  }
+
+  #takeOutcome({ step = 0, at, value, body, error, more, isRetried }: JournalEntry): void {
+    const item = this.#pending.get(step)
+    if (item === undefined) return
+    // A streamed response has its head in the first of several outcomes.
+    if (item.kind !== 'fetch') Object.assign(item, detailOf(value))
+    else if (value !== undefined) Object.assign(item, { detail: showResponse(value as Head, body) })
+    if (error !== undefined) Object.assign(item, { detail: shortened(`${error.message} (${error.code})`) })
+    const isRefused = item.kind === 'fetch' && /^[45]/.test(item.detail ?? '')
+    if (isRetried) return this.#retry(item, at)
+    if (!more) this.#end(step, at, () => ({ state: error !== undefined || isRefused ? 'failed' : 'done' }))
+  }
+
+  /** An operator has discarded the outcome. The attempt keeps its line, and the step gets another. */
+  #retry({ step = 0, kind, name }: TimelineItem, at: number): void {
+    this.#end(step, at, () => ({ state: 'failed' }))
+    this.#begin({ step, kind, name }, at)
+  }
+
+  #begin({ step, kind, name, until }: Omit<JournalEntry['began'][number], 'digest'>, at: number): void {
+    const item: TimelineItem = {
+      step,
+      kind,
+      name,
+      at,
+      state: 'pending',
+      ...(until !== undefined && { until })
+    }
+    this.#items.push(item)
+    this.#pending.set(step, item)
+  }
+
+  #end(step: number, endedAt: number, change: (item: TimelineItem) => Partial<TimelineItem>): void {
+    const item = this.#pending.get(step)
+    if (item !== undefined) Object.assign(item, { endedAt }, change(item))
+    this.#pending.delete(step)
+  }
+}
+
+/** For a step that has ended without an outcome of its own. */
+function stateAfter(
+  { kind, until = Infinity }: TimelineItem,
+  { type, at }: JournalEntry
+): NonNullable<TimelineItem['state']> {
+  const isDue = type === 'timer' && until <= at
+  if (kind === 'sleep') return isDue ? 'done' : 'aborted'
+  if (kind !== 'receive' || type === 'cancel') return 'aborted'
+  return isDue ? 'timed out' : 'done'
+}
+
+interface Head {
+  readonly status: number
+  readonly statusText: string
+}
+
+function showResponse({ status, statusText }: Head, body: Uint8Array | undefined): string {
+  const text = new TextDecoder().decode(body?.subarray(0, 4 * DETAIL_CHARACTERS)).replace(/\s+/g, ' ')
+  return shortened([status, statusText, text].filter(Boolean).join(' ').trim())
+}
+
+function detailOf(value: unknown): Pick<TimelineItem, 'detail'> {
+  return value === undefined || value === null
+    ? {}
+    : { detail: shortened(JSON.stringify(toPlainJson(value as Value))) }
+}
+
+function shortened(text: string): string {
+  return text.length > DETAIL_CHARACTERS ? `${text.slice(0, DETAIL_CHARACTERS).toWellFormed()}…` : text
+}

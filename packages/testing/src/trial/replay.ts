@@ -1,0 +1,66 @@
+// Replays the journal of a run against a workflow's code, without a node, for `halley run replay`. The runtime that the nodes use shows the
+// function one entry after the other, and compares its steps with the recorded ones (sandbox/src/guest/run.js). Nothing is sent.
+import { decodeValue, encodeValue, HIGHEST_OBJECT_LIMITS, PLAIN_VALUE_BYTES, type Value } from '@halley/model'
+import type { Failed, Sandbox, StoredOutcome } from '@halley/sandbox'
+import type { JournalEntry } from 'halley'
+import { NODE } from './network.ts'
+import { trialLimits } from './run-event.ts'
+
+type Step = JournalEntry['began'][number]
+
+/** What the code did when it saw one entry. */
+export interface Replayed {
+  readonly entry: JournalEntry
+  readonly logs: readonly string[]
+  /** The code has thrown, or differs from the journal (`thrown` is REPLAY_DIFFERS). No further entry follows. */
+  readonly failed?: Failed
+  /** Steps that the journal lacks. The code may begin these where the run has failed, or has not arrived yet. */
+  readonly added: readonly Step[]
+  /** Present once the function has ended. */
+  readonly end?: { readonly state: 'completed' | 'cancelled'; readonly result?: Value }
+}
+
+/** @param sandbox with the options TRIAL_SANDBOX @param key of the run: `WORKFLOW/ID` */
+export async function* replayJournal(
+  sandbox: Sandbox,
+  code: string,
+  key: string,
+  entries: Iterable<JournalEntry>
+): AsyncGenerator<Replayed, void, void> {
+  const common = {
+    code,
+    key,
+    isDeployed: true,
+    limits: trialLimits(code, HIGHEST_OBJECT_LIMITS, true),
+    node: { id: NODE }
+  }
+  let stamp: number | undefined
+  let stored: Uint8Array = encodeValue({})
+  for (const entry of entries) {
+    const incoming = { kind: 'replay', entry } as unknown as Value
+    const event = { type: 'answer', incoming, time: entry.at, seed: 'replay' } as const
+    let outcome = undefined as StoredOutcome | undefined
+    const take = (found: StoredOutcome): boolean => {
+      outcome = found
+      return true
+    }
+    await sandbox.run({ ...common, state: stored, cache: { name: key, stamp }, events: [{ event }], take })
+    if (outcome === undefined || (outcome.ok && outcome.chain !== undefined))
+      throw new Error('a workflow has waited for its host')
+    if (!outcome.ok) return yield { entry, logs: outcome.logs ?? [], failed: outcome, added: [] }
+    ;[stored, stamp] = [outcome.stored, outcome.cacheStamp]
+    const {
+      began = [],
+      state,
+      result
+    } = decodeValue(stored, 'the state', PLAIN_VALUE_BYTES) as Partial<Replayed['end']> & { began?: Step[] }
+    const logs = outcome.actions.flatMap((action) => (action.type === 'log' ? action.text : []))
+    yield {
+      entry,
+      logs,
+      added: began,
+      ...(state !== undefined && { end: { state, ...(result !== undefined && { result }) } })
+    }
+    if (state !== undefined) return
+  }
+}
