@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode } from 'halley'
 import { classCode } from '../../../test/support/class-code.ts'
+import { freePort } from '../../../test/support/program.ts'
 import { captured, running } from './captured.ts'
 
 const CODE = `export default class Till {
@@ -47,6 +48,9 @@ test('any node shows what all instances do at all nodes', async (t) => {
       await follower.matches(new RegExp(` t${at} refund failed: .*no order ${at}`))
     assert.equal(follower.lines.filter((line) => / t\d+ sell +sold item\d+$/.test(line)).length, count)
     const one = await captured('logs', `till/${idsByNode.get(last.id)}`, '--node', gateway.url)
+    const down = ['--node', `http://127.0.0.1:${await freePort()}`]
+    const second = await captured('logs', `till/${idsByNode.get(last.id)}`, ...down, '--node', gateway.url)
+    assert.equal(second.out.split('\n').length, 2, second.err)
     assert.match(one.out, /^\S+ sell +sold item\d+\n\S+ refund failed: /)
   })
 

@@ -48,7 +48,9 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   const targets = nodesOf(node).map((url) => ({ node: url, ...token }))
   const warn = (warning: string) =>
     terminal.err(json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
-  const ofClass = new ClassLog(targets, key, warn)
+  // This is how the log of an instance is read from nodes that are too old to tell each other.
+  const isAskedSingly = ordered && targets.length > 1
+  const ofClass = new ClassLog(isAskedSingly ? [] : targets, key, warn)
   const ofObject = targets.map((target) => new NodeLog(target, objectPath(key, '/logs', ordered)))
   const print = (lines: readonly (readonly NodeLine[])[]): number => {
     for (const line of inOrderOfTime(lines)) {
@@ -117,8 +119,7 @@ class ClassLog {
   /** @throws CliError if no node answers */
   async read(): Promise<NodeLine[]> {
     const lines: NodeLine[] = []
-    // With several nodes, an instance is read at each of them like any object, which also works with older ones.
-    if (!isClassName(this.#name) || (!this.isWhole && this.#targets.length > 1)) return lines
+    if (!isClassName(this.#name) || this.#targets.length === 0) return lines
     const before = this.#query.get('next')
     try {
       for (let page = 0; page < PAGES; page++) {
