@@ -43,6 +43,11 @@ export function limits(lowered: {
   return lowered
 }
 
+/** Lets a class answer HTTP requests from anybody, with its method `onRequest`: `static http = http()`. */
+export function http(): true {
+  return true
+}
+
 const CODE = /^[A-Z][A-Z0-9_]{0,63}$/
 const WRONG_CODE = 'the first argument of Refusal is a code in capitals, such as SEAT_TAKEN'
 
@@ -50,6 +55,7 @@ const WRONG_CODE = 'the first argument of Refusal is a code in capitals, such as
 export const IN_BUNDLE = `
 export const comet = globalThis.comet
 export const limits = (lowered) => lowered
+export const http = () => true
 export { count, indexes, query } from 'halley:queries'
 export { Room } from 'halley:room'
 export class Refusal extends Error {

@@ -15,7 +15,7 @@ export type {
   WebhookOptions
 } from './comet.ts'
 export { SourceError, type SourceErrorCode } from './errors.ts'
-export { comet, limits, Refusal } from './global.ts'
+export { comet, http, limits, Refusal } from './global.ts'
 export type { ActiveObject, Caller, Local, Sibling } from './object.ts'
 export { count, type IndexDeclaration, indexes, type Query, type QueryPage, query } from './queries.ts'
 export {

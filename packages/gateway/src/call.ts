@@ -47,6 +47,8 @@ export interface Call {
   readonly headers: Readonly<IncomingHttpHeaders>
   /** Undefined if the body is empty. */
   readonly body: Body | undefined
+  /** For a class that answers HTTP: the whole URL, the instance's part of its path, and the headers as they came. */
+  readonly original?: { readonly url: string; readonly path: string; readonly headers: [string, string][] }
   /** The client's IP address, if it is known. */
   readonly address: string | undefined
   /** Is the same for all requests on one connection. */
@@ -80,7 +82,8 @@ export interface Joining {
 }
 
 export interface Body {
-  readonly type: 'code' | 'json'
+  /** The text of `bytes` has one character for each. */
+  readonly type: 'code' | 'json' | 'bytes'
   readonly text: string
   /** How many values the text has as JSON. */
   readonly values: number

@@ -152,6 +152,7 @@ export class FakeNode implements HalleyNode {
     status: noClass,
     instances: noClass,
     call: noClass,
+    fetch: noClass,
     watch: noClass,
     query: noClass,
     count: noClass,

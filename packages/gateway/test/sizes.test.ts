@@ -19,7 +19,8 @@ test('every route refuses a body by its own limits, over HTTP and WebSockets', a
   const { node, gateway, ask } = await served(t)
   const socket = await opened(gateway.url)
   for (const route of allRoutes(node, {} as Monitoring, t.signal)) {
-    if (route.method === 'GET' && !route.isOnSockets) continue
+    // The body for a class is not JSON (incoming.test.ts).
+    if (route.about.isForClass || (route.method === 'GET' && !route.isOnSockets)) continue
     const [{ method }, { bytes, values }] = [route, bodyLimitOf(route)]
     const path = route.path.replaceAll(':', '')
     const refusals = []

@@ -60,6 +60,9 @@ export const EXCHANGE_BYTES = BODY_BYTES + 256 * 1024
 /** How long an attempt may take, unless its destination has a `timeout`. */
 export const REQUEST_TIMEOUT_MS = 600_000
 
+/** The generated method of a class that answers HTTP (docs/build/http.md). Its call may have EXCHANGE_BYTES, by FORMS.requests. */
+export const HTTP_METHOD = 'http.onRequest'
+
 /** For each destination, the URL below which `fetch` reaches it. */
 export type DestinationUrls = ReadonlyMap<string, string>
 

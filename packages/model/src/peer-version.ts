@@ -75,7 +75,7 @@ export const FORMS = {
   largeClasses: 29,
   /** Dates, maps and sets in values (values/value.ts). */
   valueTypes: 30,
-  /** Sends that are the requests of a workflow's `fetch`, and their responses. */
+  /** Sends that are the requests of a workflow's `fetch`, and their responses. Calls that carry a large HTTP request. */
   requests: 31,
   /** Workflows, and the runs that they store. */
   workflows: 32,

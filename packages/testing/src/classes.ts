@@ -83,6 +83,7 @@ export function awaited(classes: Classes, time: Time): Classes {
     status: during(status),
     instances: during(instances),
     call: during(call),
+    fetch: during(classes.fetch),
     query: during(classes.query),
     count: during(classes.count),
     indexes: during(classes.indexes),

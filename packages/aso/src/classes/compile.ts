@@ -10,6 +10,7 @@ import { IS_GENERATED } from '../bundle/typescript.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { checkFieldTypes } from './field-types.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
+import { answersHttp, WITH_HTTP } from './http.ts'
 import { declaredIndexes } from './indexes.ts'
 import { checkInitialValues } from './initial-values.ts'
 import { declaredLimits } from './limits.ts'
@@ -56,7 +57,8 @@ export async function compileClass(
   const adapted = (methods: string) =>
     `adapt(Class, ${JSON.stringify(name)}, ${methods}, ${JSON.stringify(declaredFields(chain))})`
   const isRoom = chain.some(extendsRoom)
-  const methods = await tableOf(false)
+  const table = await tableOf(false)
+  const methods = answersHttp(chain) ? `(${WITH_HTTP})(Class, ${table})` : table
   let object = isRoom ? `withRoom(Class, ${methods}, (methods) => ${adapted('methods')})` : adapted(methods)
   if (indexes !== undefined)
     object = `withQueries(adapt, ${object}, Class, ${JSON.stringify(name)}, ${JSON.stringify(indexes)}, ${await tableOf(true)})`

@@ -2,7 +2,13 @@
 // route, and turns the Answer into fastify's reply. ../call.ts defines both types.
 //
 // The hooks take `done` instead of being `async`, which saves a promise for each hook and request.
-import { errorCodes, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
+import {
+  errorCodes,
+  type FastifyInstance,
+  type FastifyReply,
+  type FastifyRequest,
+  type RouteOptions
+} from 'fastify'
 import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
 import { bodyLimitOf, bodyTooLarge } from '../admission/sizes.ts'
@@ -18,6 +24,7 @@ import { needOf, type RouteDescription } from '../routes/description.ts'
 import { decodeBodies } from './bodies.ts'
 import { defaultRetryAfter, disconnectSignal, type Endpoint } from './endpoint.ts'
 import { asEventStream, EVENT_STREAM } from './event-stream.ts'
+import { serveIncoming, withOriginal } from './incoming.ts'
 import type { Sockets } from './sockets.ts'
 
 export function serveHttp(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
@@ -62,7 +69,8 @@ function dropAbandonedWrites(app: FastifyInstance): void {
 function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
   const { connections } = endpoint
   const serve = async ({ about, answer }: Route, request: FastifyRequest, reply: FastifyReply) => {
-    const call = toCall(request, reply, about, endpoint)
+    const usual = toCall(request, reply, about, endpoint)
+    const call = about.isForClass ? withOriginal(usual, request, endpoint.tokens?.()) : usual
     if (opensSocket(request.raw)) {
       readQuery(call)
       return sockets.open(reply, call)
@@ -73,7 +81,7 @@ function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets)
   }
   for (const route of endpoint.routes.all) {
     const { method, path, about, handlesHead } = route
-    app.route({
+    const options: RouteOptions = {
       method: handlesHead ? [method, 'HEAD'] : method,
       url: path,
       config: { about },
@@ -86,7 +94,9 @@ function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets)
           .catch((error) => fail(reply, error, endpoint, sockets))
           .catch((error) => connections.fail(connections.of(request.socket), error))
       }
-    })
+    }
+    if (about.isForClass) serveIncoming(app, options)
+    else app.route(options)
   }
 }
 

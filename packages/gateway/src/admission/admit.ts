@@ -55,7 +55,7 @@ export function admit(
     if (refusal !== undefined) throw refusal
   }
   // This comes after the token, so that a client without one cannot take another client's slot.
-  if (http) requireSlot(connections, http, need.right)
+  if (http) requireSlot(connections, http, need.isForClass ? 'write' : need.right)
   checkPublic(gate, need.right)
   return undefined
 }
@@ -77,7 +77,8 @@ function bindToToken(
   const before = tokens()
   const connection = connections.of(request.socket)
   if (credential.grant(before) === undefined) setHeader('connection', 'close')
-  else connections.trust(connection)
+  // A class may take longer to answer than a client has to show a token.
+  if (credential.grant(before) !== undefined || need.isForClass) connections.trust(connection)
   connection.recheck = () => {
     // A write that has started cannot be undone, so its client is told the outcome.
     const isWriting =

@@ -45,7 +45,7 @@ export type SetHeader = (name: string, value: string) => void
  */
 export type CheckPage = (
   request: IncomingMessage,
-  about: Pick<RouteDescription, 'isForAllPages'>,
+  about: Pick<RouteDescription, 'isForAllPages' | 'isForClass'>,
   setHeader: SetHeader
 ) => Answer | undefined
 
@@ -73,6 +73,7 @@ export function pageChecker({ names, origins, hasTokens, isProxy }: TrustedSites
     if (isProxied)
       for (const forwarded of String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g) ?? [])
         checkHost(forwarded)
+    if (about.isForClass) return undefined
     if (origin !== undefined && (allowed.has(origin) || allowed.has('*') || isForAllPages))
       return allowOrigin(request, origin, setHeader)
     if (origin !== undefined && hostOfOrigin(origin) !== host?.toLowerCase()) {

@@ -69,8 +69,8 @@ export class Visits {
 
   /** @param values in the request's body and query */
   serve(call: Call, values: number, run: Run): Answer | Promise<Answer> {
-    const { right } = call.about
-    if (right !== 'read' && right !== 'write') return run(call)
+    const { right, isForClass } = call.about
+    if (right !== 'read' && right !== 'write' && !isForClass) return run(call)
     if (call.isVisitor()) return this.#visit(call, values, run)
     this.#shares.seen(undefined, this.#now())
     return run(call)
@@ -78,7 +78,7 @@ export class Visits {
 
   async #visit(call: Call, values: number, run: Run): Promise<Answer> {
     const { about, params, connection, address, method } = call
-    const jwt = about.isForOwnedKeys ? undefined : call.headers[JWT_HEADER]?.toString()
+    const jwt = about.isForOwnedKeys || about.isForClass ? undefined : call.headers[JWT_HEADER]?.toString()
     const source = sourceOf(address ?? 'unknown')
     const visitor = (jwt && this.#users.get(sha256(jwt))) || source
     const kind = `${method} ${params[0]} ${about.calls ?? (about.isForVisitors ? params.at(-1) : '')}`

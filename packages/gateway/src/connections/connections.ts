@@ -212,7 +212,7 @@ export class Connections {
    * @returns what to send. A long text is encoded here, because Node.js would keep both the text and its bytes until the client has read
    * them.
    */
-  holdFor(response: ServerResponse, text: string): string | Buffer {
+  holdFor(response: ServerResponse, text: string | Buffer): string | Buffer {
     if (text.length < GATEWAY_LIMITS.unchargedBytes) return text
     const [connection, body] = [this.of(response.req.socket), Buffer.from(text)]
     const { length } = body

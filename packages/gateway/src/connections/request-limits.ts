@@ -25,8 +25,11 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
     })
     done()
   })
-  app.addHook('onSend', (_, reply, payload, done) => {
-    done(null, typeof payload === 'string' ? connections.holdFor(reply.raw, payload) : payload)
+  app.addHook('onSend', ({ routeOptions }, reply, payload, done) => {
+    // Other bytes are files, which all responses share.
+    const isOwn =
+      typeof payload === 'string' || (Buffer.isBuffer(payload) && routeOptions.config.about?.isForClass)
+    done(null, isOwn ? connections.holdFor(reply.raw, payload) : payload)
   })
 }
 

@@ -8,6 +8,7 @@ import { CONSOLE_ROUTES } from './console.ts'
 import { exportRoutes } from './exports.ts'
 import { groupRoutes } from './groups.ts'
 import { healthRoutes } from './health.ts'
+import { incomingRoute } from './incoming.ts'
 import { keySpaceRoutes } from './key-spaces.ts'
 import { keysRoutes } from './keys.ts'
 import { methodRoutes } from './methods.ts'
@@ -42,6 +43,7 @@ export function allRoutes(
     ...classRoutes(node.classes),
     ...activityRoutes(node.activity),
     ...runRoutes(node.classes, stopping),
+    incomingRoute(node.classes),
     SOCKET_ROUTE,
     CLIENT_ROUTE,
     ...CONSOLE_ROUTES,

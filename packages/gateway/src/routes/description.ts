@@ -18,6 +18,8 @@ export interface RouteDescription extends Omit<Need, 'className'> {
   readonly calls?: string
   /** Pages of any origin may request it. */
   readonly isForAllPages?: true
+  /** A class answers the request. It may come from anybody and from any page, and the class decides about CORS. */
+  readonly isForClass?: true
   /** Parameters in the path, except `key`. */
   readonly path?: Texts
   /** Query parameters. */
@@ -49,7 +51,7 @@ export const ACTING_QUERY = {
 }
 
 /** What one request needs from its token. */
-export interface RequestNeed extends Need, Pick<RouteDescription, 'isForAllPages'> {
+export interface RequestNeed extends Need, Pick<RouteDescription, 'isForAllPages' | 'isForClass'> {
   /** The request may wait for minutes for a later reply. */
   readonly isWaiting?: boolean
 }
@@ -64,6 +66,7 @@ export function needOf(
   params: readonly string[]
 ): RequestNeed {
   if (about === undefined) return { right: 'none' }
+  if (about.isForClass) return about
   const has = (name: string) =>
     query !== '' && about.query?.[name] !== undefined && new URLSearchParams(query).has(name)
   // The trackers' keys and policy are objects, which a program's token must neither read nor change.

@@ -6,8 +6,10 @@ import {
   type ConnectionTerms,
   decodeValue,
   type EncodedValue,
+  EXCHANGE_BYTES,
   encodeValue,
   FORMS,
+  HTTP_METHOD,
   type InstanceTerms,
   instanceKey,
   LruMap,
@@ -166,6 +168,8 @@ export class Calls {
         'REQUEST_INVALID',
         'a signed call cannot have "undefined" arguments until all nodes are upgraded'
       )
+    if (method === HTTP_METHOD && (this.#parts.readByAll?.() ?? Infinity) >= FORMS.requests)
+      return encodeCall(method, markUndefined(args), EXCHANGE_BYTES)
     return encodeCall(method, isTooNew ? withoutUndefined(args) : markUndefined(args))
   }
 

@@ -23,10 +23,10 @@ export interface MethodCall {
 }
 
 /** `[method, ...arguments]`, encoded. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
-export function encodeCall(method: string, args: readonly Value[]): EncodedValue {
+export function encodeCall(method: string, args: readonly Value[], limit = PAYLOAD_BYTES): EncodedValue {
   return checked(() => {
     try {
-      return encodeValue([method, ...args], 'the call', PAYLOAD_BYTES)
+      return encodeValue([method, ...args], 'the call', limit)
     } catch (error) {
       // This names a wrong argument by its own index.
       encodeValue(args, 'the arguments', Infinity)

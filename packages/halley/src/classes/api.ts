@@ -52,6 +52,11 @@ export interface Classes extends IndexReader, RoomCommands {
     options?: CallOptions
   ): Promise<CallResult>
   /**
+   * Hands an HTTP request to `onRequest` of an instance, whose class has `static http = http()`.
+   * @throws HalleyError CLASS_UNKNOWN, VALUE_TOO_LARGE, …; what `onRequest` throws, with `details.method`
+   */
+  fetch(name: string, id: string, request: Request, options?: CallOptions): Promise<Response>
+  /**
    * Watches a method that reads.
    * @throws HalleyError METHOD_WRITES, CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …, in the loop
    */

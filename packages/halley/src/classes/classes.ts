@@ -21,6 +21,7 @@ import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import { Queries } from '../queries/queries.ts'
 import { answerStep } from '../queries/steps.ts'
+import { httpCalls } from '../calls/http.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
 import { NodeRooms } from '../rooms/rooms.ts'
 import { countRuns, listRuns } from '../workflows/listing.ts'
@@ -104,6 +105,7 @@ export class NodeClasses {
       hasSessions: () => this.#hasSessions(),
       callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
       watchQuery: this.#queries.watch,
+      fetch: httpCalls(this.catalog, call),
       call,
       watch
     }

@@ -1,6 +1,7 @@
 // Wire encoding of requests and their callers. The comment above each write function lists the fields in order. Optional fields are
 // preceded by a byte of flags, with a bit for each.
 
+import { EXCHANGE_BYTES } from '../http.ts'
 import { INSTANCE_MODES, type InstanceTerms } from '../instance.ts'
 import type { Key } from '../key.ts'
 import {
@@ -207,7 +208,9 @@ function readInstance(from: Reader): InstanceTerms {
 
 function readGet(from: Reader, get: Mutable<GetRequest>): RequestWithWay {
   const flags = from.byte()
-  if (flags & GET.payload) get.payload = from.bytes('the payload', PAYLOAD_BYTES)
+  // The call may carry an HTTP request.
+  if (flags & GET.payload)
+    get.payload = from.bytes('the payload', flags & GET.instance ? EXCHANGE_BYTES : PAYLOAD_BYTES)
   if (flags & GET.alone) get.alone = true
   if (flags & GET.pin) get.pin = from.hex(PIN_DIGITS / 2)
   if (flags & GET.instance) get.instance = readInstance(from)

@@ -19,7 +19,6 @@ import {
   type Mutable,
   markUndefined,
   NO_USAGE,
-  PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
   RowTransaction,
   RUN_ROW_BYTES,
@@ -411,7 +410,7 @@ function eventOf(
 
 /** The payload of an instance is `[method, ...arguments]`. */
 function payloadOf(payload: Uint8Array, source: string): Value {
-  const value = decodeValue(payload, 'the payload', PAYLOAD_BYTES)
+  const value = decodeValue(payload, 'the payload', EXCHANGE_BYTES)
   return Array.isArray(value) && classNameOf(source) !== undefined ? unmarkUndefined(value, UNDEFINED) : value
 }
 
