@@ -39,6 +39,10 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   })
   const approve = "export default async function approve(euros: number) { await comet.receive('yes') }"
   await node.classes.deploy('approve', { code: await classCode(approve) })
+  await node.classes.deploy('billing', {
+    code: await classCode(`import { http } from 'halley-dht/object'
+      export default class { static http = http(); onRequest() { return new Response() } }`)
+  })
   await writeFile(join(cwd, 'seats.compiled.js'), await seats(2))
 
   const { text, blocks } = pageOf('docs/reference/http-api.md')

@@ -1,12 +1,13 @@
 // Compiles the text of a class, as `halley deploy` does with a file.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readObject } from '@halley/aso'
 
-export async function classCode(text: string): Promise<string> {
+export async function classCode(text: string, packages?: string): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'halley-class-'))
   try {
+    if (packages !== undefined) await symlink(packages, join(folder, 'node_modules'), 'junction')
     await writeFile(join(folder, 'class.ts'), text)
     return await readObject(join(folder, 'class.ts'))
   } finally {
@@ -34,3 +35,8 @@ export interface Counter {
   read(): number
   edition(): number
 }
+
+/** The same as `classCode`, for a text that imports the packages of this repository. */
+export const codeWithPackages = (text: string): Promise<string> => classCode(text, PACKAGES)
+
+const PACKAGES = join(import.meta.dirname, '../../node_modules')

@@ -10,11 +10,10 @@ import { test } from 'node:test'
 import { BODY_BYTES } from '@halley/model'
 import { createNode } from 'halley'
 import Stripe from 'stripe'
-import { classCode } from '../../../test/support/class-code.ts'
+import { codeWithPackages } from '../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { startGateway } from '../src/start.ts'
 
-const STRIPE = JSON.stringify(new URL('stripe.esm.worker.js', import.meta.resolve('stripe')).pathname)
 const [SECRET, KEY] = ['whsec_test', 'sk_test_0123456789abcdef']
 
 const ECHO = `import { http, Refusal } from 'halley-dht/object'
@@ -35,7 +34,7 @@ export default class Echo {
 }`
 
 const BILLING = `import { comet, http } from 'halley-dht/object'
-import Stripe from ${STRIPE}
+import Stripe from 'stripe'
 const stripe = new Stripe('unused')
 export default class Billing {
   static http = http()
@@ -46,7 +45,7 @@ export default class Billing {
   }
 }`
 
-const PAY = `import Stripe from ${STRIPE}
+const PAY = `import Stripe from 'stripe'
 const stripe = new Stripe('at the node')
 export default async function pay() {
   const intent = await stripe.paymentIntents.create({ amount: 1250, currency: 'eur' })
@@ -73,10 +72,10 @@ test('HTTP that comes in', async (t) => {
   const tokens = join(temporaryFolder(t), 'tokens')
   await writeFile(tokens, 'operate halleys-own')
   const node = await createNode({ listen: [], n: 1, workers: 1, webhooks: { stripe } })
-  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens, onNotice: () => {} })
   t.after(() => gateway.stop().then(() => node.stop()))
   const deploy = async (name: string, source: string) =>
-    node.classes.deploy(name, { code: await classCode(source) })
+    node.classes.deploy(name, { code: await codeWithPackages(source) })
   const ask = async (method: string, path: string, headers = {}, body?: Buffer | string) => {
     const [response] = await once(
       request(gateway.url, { method, path: `/v1/http/${path}`, headers }).end(body),
@@ -178,5 +177,12 @@ test('HTTP that comes in', async (t) => {
       'amount=1250&currency=eur'
     ])
     assert.deepEqual(asked, [asked[0], asked[0]])
+  })
+
+  await t.test('strangers create instances only at the rate of visitors', async () => {
+    const codes = new Set<unknown>()
+    for (let id = 0; id < 2_000 && !codes.has('TOO_MANY_INSTANCES'); id++)
+      codes.add((await ask('GET', `echo/new-${id}`)).json().error?.code)
+    assert.ok(codes.has('TOO_MANY_INSTANCES'))
   })
 })

@@ -158,6 +158,26 @@ for (const [cause, error] of [
     )
   })
 
+test('an export has the requests that wait, and an import continues them', async () => {
+  const stream = events()
+  await using it = await start((_, attempt) => (attempt === 1 ? stream.respond() : never()))
+  await it.call('send', 1)
+  await it.seen(1)
+  await it.call('send', 2, 'https://api.test/v1/large', BODY_BYTES)
+  await it.network.until(() => it.requests.length === 2)
+  await using other = await start(async (request) => new Response(`${(await request.bytes()).length}`))
+  const { ordered } = other.node
+  const { id } = await ordered.cut({ isImport: true, leaseMs: 60_000 })
+  for (let page = await it.node.ordered.export(); ; page = await it.node.ordered.export(page.next)) {
+    for (const entry of page.objects) await ordered.import(entry.key, entry.versions, entry)
+    await ordered.importSends(JSON.parse(JSON.stringify(page.sends ?? [])))
+    if (page.next === undefined) break
+  }
+  await ordered.cut({ id, isImport: true, leaseMs: 0 })
+  assert.deepEqual(await other.seen(3), ['200 more', 'FETCH_FAILED', `200 ${BODY_BYTES}`])
+  assert.deepEqual([...other.keys()], [...it.keys()].slice(1))
+})
+
 test('an abort closes its request, and no answer follows', async () => {
   await using it = await start(never)
   await it.call('sendAndAbort')

@@ -13,7 +13,7 @@ export function answersHttp(chain: readonly Declared[]): boolean {
     node.body.body.some((member) => {
       const value = 'value' in member ? member.value : undefined
       if (value?.type !== 'CallExpression' || !isOurs(module, value.callee, 'http')) return false
-      if ('static' in member && member.static && keyOf(member) === 'http') return true
+      if (member.type === 'ClassProperty' && member.static && keyOf(member) === 'http') return true
       throw module.mistake(member, 'http() has no effect here; write: static http = http()')
     })
   )
