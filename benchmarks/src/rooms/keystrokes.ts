@@ -23,7 +23,7 @@ const WRITERS = 10
 const COMPACTED_MS = 1_500
 
 export async function measureKeystrokes(cluster: Cluster, isShort: boolean): Promise<Keystrokes[]> {
-  const typed = isShort ? 500 : 2_000
+  const typed = isShort ? 500 : 1_500
   // V8 compiles the node's code meanwhile.
   await measure(cluster, 0, 4 * typed, WRITERS)
   const rows: Keystrokes[] = []

@@ -39,6 +39,8 @@ export interface Moves {
   /** The share of the moves that the others saw. Halley may skip a value when it has the next. */
   readonly shown: number
   readonly cores: number
+  /** For each move that all others got while it was measured. This still compares if a system falls behind. */
+  readonly cpuUs: number
   readonly diskBytes: number
 }
 
@@ -95,9 +97,10 @@ async function measure(
   const delays: number[] = []
   let [fromMs, untilMs, moved] = [Infinity, Infinity, 0]
   const counts = (at: number) => at >= fromMs && at < untilMs
-  let seenMs = 0
+  let [seenMs, seen] = [0, 0]
   const see = ({ at }: Cursor): void => {
     seenMs = performance.now()
+    if (counts(seenMs)) seen++
     if (counts(at)) delays.push(seenMs - at)
   }
   const users = await Promise.all(Array.from({ length: USERS }, (_, user) => connect(user, see)))
@@ -128,6 +131,7 @@ async function measure(
       p99Ms: figure(quantile(delays, 0.99)),
       shown: figure(delays.length / (moved * (USERS - 1))),
       cores: figure(used.cpuSeconds / used.seconds),
+      cpuUs: figure((1e6 * used.cpuSeconds * (USERS - 1)) / seen),
       diskBytes
     }
   } finally {

@@ -20,7 +20,7 @@ export async function bench(input?: string, isShort = false): Promise<RoomsResul
   const parts = input?.toLowerCase().split(',') ?? PARTS
   if (!parts.every((part) => PARTS.includes(part)))
     throw new RangeError(`${input} is not a list of parts (${PARTS.join(', ')}).`)
-  const seconds = isShort ? { warm: 2, measured: 3 } : { warm: 8, measured: 10 }
+  const seconds = isShort ? { warm: 2, measured: 3 } : { warm: 6, measured: 8 }
   const moves: Moves[] = []
   const keystrokes: Keystrokes[] = []
   if (parts.includes('moves')) {
@@ -43,12 +43,12 @@ export async function bench(input?: string, isShort = false): Promise<RoomsResul
 
 export function show({ workerd, moves, broadcast, keystrokes }: RoomsResult): string {
   const cursors = [
-    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${workerd}, one Durable Object sends each move to the other WebSockets. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core.`,
+    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${workerd}, one Durable Object sends each move to the other WebSockets. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core, and for each move that was delivered.`,
     table(
-      ['', 'nodes', 'p50, ms', 'p99, ms', 'moves shown', 'CPU', 'bytes written to disk'],
-      moves.map(({ system, nodes, p50Ms, p99Ms, shown, cores, diskBytes }) => [
+      ['', 'nodes', 'p50, ms', 'p99, ms', 'moves shown', 'CPU', 'for a move, µs', 'bytes written to disk'],
+      moves.map(({ system, nodes, p50Ms, p99Ms, shown, cores, cpuUs, diskBytes }) => [
         ...[system, nodes, p50Ms, p99Ms],
-        ...[percent(shown), percent(cores), diskBytes]
+        ...[percent(shown), percent(cores), cpuUs, diskBytes]
       ])
     )
   ]
