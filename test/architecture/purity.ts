@@ -57,8 +57,8 @@ const MODULES: Readonly<Record<string, readonly string[] | 'all'>> = {
 /** The command line of the simulator. */
 const STARTERS = /^packages\/simulator\/src\/(main\.ts|cli\/.*)$/
 
-/** The codecs of values convert dates. They may name the type, but not read the clock with it. */
-const CODECS = /^packages\/model\/src\/values\//
+/** The codecs of values and of index keys convert dates. They may name the type, but not read the clock with it. */
+const CODECS = /^packages\/model\/src\/(values|indexes)\//
 
 export function checkPurity(sources: readonly Source[]): Complaint[] {
   const held = sources.filter(({ home, isTest, path }) => home.pure && !isTest && !STARTERS.test(path))

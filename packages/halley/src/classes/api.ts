@@ -1,11 +1,12 @@
 // The public types of `node.classes`, which deploys and manages classes, and of `node.object`, which calls their instances
 // (docs/build/classes.md).
 import type { Watched } from '@halley/aso/remote'
-import type { IndexDefinitions, IndexReader, IndexStatus, Value } from '@halley/model'
+import type { IndexDefinitions, IndexStatus, Value } from '@halley/model'
 import type { WatchOptions } from '../api/requests.ts'
 import type { CallOptions, CallResult } from '../calls/api.ts'
 import type { RoomCommands } from '../rooms/api.ts'
 import type { RunCounts, RunsOptions, RunsPage } from '../workflows/listing.ts'
+import type { IndexReader } from './index-reader.ts'
 
 export type { CallOptions, CallResult }
 

@@ -11,7 +11,6 @@ import {
   type IndexPage,
   type IndexQuery,
   type IndexRange,
-  type IndexReader,
   type IndexStatus,
   indexId,
   isPlainObject,
@@ -30,6 +29,7 @@ import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import { usable } from '../calls/calls.ts'
 import type { VersionView } from './api.ts'
 import type { Catalog } from './catalog.ts'
+import type { IndexReader } from './index-reader.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, latestOf, takesCalls } from './record.ts'
 

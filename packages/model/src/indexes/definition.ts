@@ -115,19 +115,6 @@ export interface IndexStatus {
   readonly failures: readonly { readonly id: string; readonly reason: string }[]
 }
 
-/** What the library offers, as a part of `node.classes`. */
-export interface IndexReader {
-  /** Sees every change that was answered before it began. It fails if a group does not answer, or while the index is first built. */
-  query(className: string, index: string, query?: IndexQuery): Promise<IndexPage>
-  count(className: string, index: string, range?: IndexRange): Promise<number>
-  indexes(className: string): Promise<IndexStatus[]>
-  /**
-   * Calls `changed` whenever the index may have changed since this call, a few times a second at most. Returns a function that stops it.
-   * All watchers of an index at a node share one long poll for each leading node.
-   */
-  watchIndex(className: string, index: string, changed: () => void): () => void
-}
-
 /** Checks definitions from an untrusted source. @throws ModelError REQUEST_INVALID */
 export function parseIndexDefinitions(value: unknown): IndexDefinitions {
   if (!isPlainObject(value)) throw new ModelError('REQUEST_INVALID', 'the indexes must be an object')

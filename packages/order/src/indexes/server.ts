@@ -124,7 +124,7 @@ export class IndexServer {
     const led: Led[] = []
     for (const group of request.groups) {
       const { raft, service } = local?.groupOf(group) ?? {}
-      if (!raft?.leader || !service?.isServing || !mayRead(group)) continue
+      if (!raft?.leader || !service?.servesIndex(request.question.id) || !mayRead(group)) continue
       const { epoch, term, nonce } = terms.get(group) ?? {}
       const witness = term === raft.term && epoch === local?.epochOf(group) ? nonce + from : undefined
       const isConfirmed = isMajority(
@@ -222,7 +222,8 @@ export class IndexServer {
     for (const { leader } of open.values()) leader.unquiesce()
     for (const asker of askers) {
       asker.led = asker.led.filter(
-        ({ group, service, isConfirmed }) => (isConfirmed || !open.has(group)) && service.isServing
+        ({ group, service, isConfirmed }) =>
+          (isConfirmed || !open.has(group)) && service.servesIndex(asker.request.question.id)
       )
       this.#serve(asker)
     }
@@ -284,7 +285,7 @@ export class IndexServer {
     this.#watches.delete(asker)
     this.#watchesById.get(id)?.delete(asker)
     if (this.#watchesById.get(id)?.size === 0) this.#watchesById.delete(id)
-    asker.led = asker.led.filter(({ service }) => service.isServing)
+    asker.led = asker.led.filter(({ service }) => service.servesIndex(id))
     if (asker.led[0]?.group !== asker.request.groups[0]) return asker.reply(ELSEWHERE)
     asker.reply({
       kind: 'indexed',
@@ -327,7 +328,9 @@ function stampsOf({ request, led }: Asker): number[] {
   const services = new Map(led.map(({ group, service }) => [group, service]))
   return request.groups.map((group) => {
     const service = services.get(group)
-    return service?.isServing ? (service.indexes.slotOf(request.question.id)?.stamp ?? 1) : 0
+    return service?.servesIndex(request.question.id)
+      ? (service.indexes.slotOf(request.question.id)?.stamp ?? 1)
+      : 0
   })
 }
 

@@ -227,8 +227,17 @@ export class Service {
   }
 
   get isServing(): boolean {
+    return this.#isLeading && this.#store.clock.isKnown
+  }
+
+  /** Like `isServing`, but it looks at the clocks only if the index has instances with lifetimes. A query asks this of every group. */
+  servesIndex(id: string): boolean {
+    return this.indexes.slotOf(id)?.totals.expiring ? this.isServing : this.#isLeading
+  }
+
+  get #isLeading(): boolean {
     const { members, isHandingOver } = this.#init.leader
-    return !this.#isOver && !isHandingOver && members.isForming !== true && this.#store.clock.isKnown
+    return !this.#isOver && !isHandingOver && members.isForming !== true
   }
 
   /** When `tick` is due. */

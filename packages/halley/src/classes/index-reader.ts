@@ -1,0 +1,15 @@
+// The part of `node.classes` that reads indexes (docs/build/indexes.md). indexes.ts implements it.
+import type { IndexPage, IndexQuery, IndexRange, IndexStatus } from '@halley/model'
+
+/** Reads the indexes of classes, without running their code. */
+export interface IndexReader {
+  /** Sees every change that was answered before it began. It fails if a group does not answer, or while the index is first built. */
+  query(className: string, index: string, query?: IndexQuery): Promise<IndexPage>
+  count(className: string, index: string, range?: IndexRange): Promise<number>
+  indexes(className: string): Promise<IndexStatus[]>
+  /**
+   * Calls `changed` whenever the index may have changed since this call, a few times a second at most. Returns a function that stops it.
+   * All watchers of an index at a node share one long poll for each leading node.
+   */
+  watchIndex(className: string, index: string, changed: () => void): () => void
+}
