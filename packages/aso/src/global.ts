@@ -58,6 +58,7 @@ export const limits = (lowered) => lowered
 export const http = () => true
 export { count, indexes, query } from 'halley:queries'
 export { Room } from 'halley:room'
+export { migrations } from 'halley:migrations'
 export class Refusal extends Error {
   name = 'Refusal'
   constructor(code, message = code) {

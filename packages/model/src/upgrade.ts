@@ -10,6 +10,9 @@ import { decodeValue, type EncodedValue, encodeValue } from './values/value.ts'
 /** The payload of an upgrade that only runs the constructor. Its reply is the ClassFields. */
 export const TRIAL_PAYLOAD = 'halley.construct'
 
+/** The timer that takes the next step of an instance's migrations (aso/src/migrations.ts). */
+export const MIGRATION_TIMER = 'halley:migration'
+
 export interface ClassFields {
   /** The fields that get an initial value. */
   readonly valued: readonly string[]
@@ -19,7 +22,7 @@ export interface ClassFields {
   readonly optional: readonly string[]
   /** The accessors that have a setter. They keep a value somewhere else, such as in a row. */
   readonly setters?: readonly string[]
-  /** Whether the author has written an onUpgrade. */
+  /** Whether the author has written an onUpgrade or a migration. */
   readonly hasOnUpgrade?: boolean
   /** Why there are no initial values. */
   readonly failure?: string

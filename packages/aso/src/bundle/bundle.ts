@@ -21,6 +21,7 @@ import { QUERY_ADAPTER } from '../classes/query-adapter.ts'
 import { mistakeAt, SourceError } from '../errors.ts'
 import { isTypeScript, packageOf } from '../files.ts'
 import { IN_BUNDLE } from '../global.ts'
+import { MIGRATIONS_IN_BUNDLE } from '../migrations.ts'
 import { ROOM_IN_BUNDLE } from '../rooms/in-bundle.ts'
 import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
 import { groupsIn } from './globals.ts'
@@ -169,7 +170,7 @@ function fileName(source: string): string {
 }
 
 function generate(bundler: PluginBuild, api: () => string, entry: () => Promise<string>): void {
-  bundler.onResolve({ filter: /^halley:(entry|queries|room|adapter)$/ }, ({ path }) => ({
+  bundler.onResolve({ filter: /^halley:(entry|queries|room|migrations|adapter)$/ }, ({ path }) => ({
     path: path.slice('halley:'.length),
     namespace: GENERATED
   }))
@@ -179,6 +180,7 @@ function generate(bundler: PluginBuild, api: () => string, entry: () => Promise<
   }))
   bundler.onLoad({ filter: /^entry$/, namespace: GENERATED }, async () => ({ contents: await entry() }))
   bundler.onLoad({ filter: /^adapter$/, namespace: GENERATED }, () => ({ contents: ADAPTER }))
+  bundler.onLoad({ filter: /^migrations$/, namespace: GENERATED }, () => ({ contents: MIGRATIONS_IN_BUNDLE }))
   bundler.onLoad({ filter: /^room$/, namespace: GENERATED }, () => ({ contents: ROOM_IN_BUNDLE }))
   bundler.onLoad({ filter: /^queries$/, namespace: GENERATED }, () => ({ contents: QUERY_ADAPTER }))
   bundler.onLoad({ filter: /^halley-dht/, namespace: GENERATED }, () => ({

@@ -102,6 +102,7 @@ export function adapt(Class, name, methods, fields) {
   if (Object.keys(received).length === 0 && !own.onMessage) delete object.onMessage
   if (!ordered) object.onMerge = (siblings) => siblings.reduce((a, b) => (b.writtenAt < a.writtenAt ? a : b)).state
   for (const handler of ['onDelete', 'onTimer', 'onMerge', 'onAnswer', 'selectReplicas']) if (own[handler]) object[handler] = own[handler]
+  Class.migrations?.[Symbol.for('halley.migrations')]?.adapt(object, own, ordered)
   return object
 }
 `

@@ -8,6 +8,7 @@
 // Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
 // absent fields are not new.
 import { classNameOf, TRIAL_PAYLOAD } from '@halley/model'
+import { MIGRATION_HOOKS } from '../migrations.ts'
 
 // The function takes its globals from `globalThis`, because it is also added to finished bundles, whose own names may hide them.
 export const CONSTRUCTION = `
@@ -17,6 +18,7 @@ function construction(Class, { optional, initialised }) {
   const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
   const invalid = (message) => Object.assign(new Error(message), { code: 'VALUE_INVALID' })
   const define = (state, field, value) => Object.defineProperty(state, field, { value, enumerable: true, writable: true, configurable: true })
+${MIGRATION_HOOKS}
 
   const replace = (state, fields) => {
     for (const field of Object.keys(state)) delete state[field]
@@ -74,7 +76,7 @@ function construction(Class, { optional, initialised }) {
     const setters = []
     for (let at = own; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
       for (const name of Object.getOwnPropertyNames(at)) if (memberOf(name)?.set) setters.push(name)
-    globalThis.comet.answer({ valued, empty, optional, setters, hasOnUpgrade: !!own.onUpgrade, failure })
+    globalThis.comet.answer({ valued, empty, optional, setters, hasOnUpgrade: !!(own.onUpgrade ?? migrating.adapt), failure })
   }
 
   const memberOf = (name) => {
@@ -121,6 +123,7 @@ function construction(Class, { optional, initialised }) {
       for (const field of converted)
         if (!Object.hasOwn(next, field))
           throw invalid('the field ' + field + ' was an accessor, whose value would be lost; deploy this code with an onUpgrade that sets it')
+      migrating.upgraded(next, previous)
       return next
     }
     return after(own.onUpgrade?.call(state, given, caller), finish)
@@ -129,8 +132,9 @@ function construction(Class, { optional, initialised }) {
   return {
     onPut(caller) {
       replace(this, construct())
-      if (!own.onPut) return
       const fields = Object.keys(this)
+      migrating.created(this)
+      if (!own.onPut) return
       return after(own.onPut.call(this, caller), (result) => checked('onPut', result, this, fields))
     },
     onUpdate(incoming, caller) {
