@@ -3,13 +3,14 @@
 //   halley.js                 the command
 //   index.js, object.js,      what programs import: `halley-dht`, `halley-dht/object` …
 //   sandbox.js, testing.js,
+//   react.js, vite.js,
 //   yjs.js, yjs-object.js
 //   lab.js                    the same, but a part of `program`, whose threads and processes it starts
 //   client.js                 the same, and all in one file, so that a web page can load it
 //   packages, sandbox         their modules, in the folders of their sources
 //   program                   all that the command runs, its dependencies included, in few files (packages/cli/bin/cached-bundle.js says why)
 //
-// In a checkout the first nine re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
+// In a checkout all these entries re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
 // (`prepare`) after installing a checkout, and when it builds a package, by `npm pack` or from a git URL. A checkout also gets a Node that
 // can run it (packages/cli/bin/recent-node.js). `npm test` calls this script too, for checkouts that were installed with
 // `--ignore-scripts`.
@@ -39,8 +40,10 @@ const ENTRIES = {
   index: 'packages/halley/src/index',
   lab: 'packages/lab/src/library',
   object: 'packages/aso/src/index',
+  react: 'packages/client/src/react/index',
   sandbox: 'sandbox/src/index',
   testing: 'packages/testing/src/index',
+  vite: 'packages/cli/src/vite/plugin',
   yjs: 'packages/client/src/yjs/provider',
   'yjs-object': 'packages/client/src/yjs/document'
 }
@@ -139,8 +142,11 @@ function writeEntries(folder, ending) {
   const command = `#!/usr/bin/env node\nimport '${folder}/${COMMAND}'\n`
   writeFileSync(join(DIST, 'halley.js'), command, { mode: 0o755 })
   for (const [name, source] of Object.entries(ENTRIES))
-    for (const kind of ['js', 'd.ts'])
-      writeFileSync(join(DIST, `${name}.${kind}`), `export * from '${folder}/${source}.${ending}'\n`)
+    for (const kind of ['js', 'd.ts']) {
+      const exported = name === 'vite' ? '{ default, type HalleyOptions }' : '*'
+      const names = kind === 'js' ? exported.replace(', type HalleyOptions', '') : exported
+      writeFileSync(join(DIST, `${name}.${kind}`), `export ${names} from '${folder}/${source}.${ending}'\n`)
+    }
 }
 
 /** Nobody can install the packages of this repository, so their names become paths. @param {string} file below `dist` */

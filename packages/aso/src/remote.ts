@@ -67,12 +67,21 @@ export interface Transport {
   watch(method: string, args: readonly unknown[]): AsyncGenerator<Watched<unknown>, void, void>
 }
 
-export function remote<T>({ call, watch }: Transport): Remote<T> {
+/** A method is a new function each time that it is looked up. Under this key it says which one it is, so that React's hooks can tell. */
+export const ORIGIN = Symbol.for('halley.origin')
+
+export interface Origin {
+  readonly client: object
+  readonly names: readonly string[]
+}
+
+export function remote<T>({ call, watch }: Transport, origin?: Origin): Remote<T> {
   const get = (target: object, name: string | symbol): unknown => {
     if (typeof name !== 'string' || name in target || NOT_METHODS.some((one) => one === name))
       return Reflect.get(target, name)
     return Object.assign((...args: unknown[]) => call(name, args), {
-      watch: (...args: unknown[]) => watch(name, args)
+      watch: (...args: unknown[]) => watch(name, args),
+      [ORIGIN]: origin && { client: origin.client, names: [...origin.names, name] }
     })
   }
   return new Proxy({}, { get }) as Remote<T>

@@ -42,6 +42,12 @@ export const CLI_ERRORS = {
     advice: 'Run `npm install` there: it says why.',
     retry: true
   },
+  BUILD_FAILED: {
+    means:
+      'the command that builds the page of a project has failed, and nothing was deployed; details: command',
+    advice: 'Its output says why.',
+    retry: false
+  },
   COMMANDS_FAILED: {
     means:
       'commands that were sent to `halley dev` by a script failed, or runs of `halley run resume --all` did not continue; details: failed',

@@ -113,7 +113,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
 
 function announce(
   node: HalleyNode,
-  { url, adminUrl }: Gateway,
+  { url, adminUrl, pageUrl }: Gateway,
   torrents: Bittorrent | undefined,
   application: string | undefined,
   options: NodeProcess,
@@ -133,6 +133,7 @@ function announce(
         addresses,
         http: url,
         httpAdmin: adminUrl,
+        httpPage: pageUrl,
         application,
         data,
         ...bittorrent
@@ -150,6 +151,7 @@ function announce(
       [options.application?.name ?? '', application],
       ['HTTP', url],
       ['operators', adminUrl],
+      ['page', pageUrl],
       ['console', `${adminUrl ?? url}/console`],
       ['Mainline', torrents?.mainline.join(', ') || undefined],
       ['tracker', torrents?.trackers.map(trackerUrls).join(', ') || undefined],

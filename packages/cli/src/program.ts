@@ -40,6 +40,7 @@ import { addRecover } from './commands/recover.ts'
 import { addRepair } from './commands/repair.ts'
 import { addRestore } from './commands/restore.ts'
 import { addRing } from './commands/ring.ts'
+import { addRollback } from './commands/rollback.ts'
 import { addRows } from './commands/rows.ts'
 import { addRun } from './commands/run.ts'
 import { addServe } from './commands/serve.ts'
@@ -111,6 +112,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addSet(program, terminal)
   addPut(program, terminal)
   addDeploy(program, terminal)
+  addRollback(program, terminal)
   addCall(program, terminal)
   addQuery(program, terminal)
   addClass(program, terminal)

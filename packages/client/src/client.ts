@@ -6,11 +6,12 @@
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
 import type { RoomHandle, RoomOptions } from '@halley/aso/room'
 import { type AnyWorkflow, type Run, type RunMethods, runOf, type Workflow } from '@halley/aso/run'
+import { Caller } from './caller.ts'
 import { Connection, type Transport } from './connection.ts'
-import { HalleyError } from './errors.ts'
+import { checked, HalleyError } from './errors.ts'
 import { Hedging } from './hedging.ts'
 import { Instances } from './instances.ts'
-import type { JwtSource } from './jwt.ts'
+import { type JwtSource, Jwts } from './jwt.ts'
 import { KeySpace } from './key-space.ts'
 import type { Memory } from './owned/memory.ts'
 import { OwnedKeys } from './owned/owned-keys.ts'
@@ -18,6 +19,7 @@ import { gatewaySource } from './owned/source.ts'
 import { Rooms } from './rooms.ts'
 import type { ObjectOptions, QueryOptions } from './types.ts'
 import type { User } from './user.ts'
+import { fromJson, type Value } from './values.ts'
 
 export interface ClientOptions {
   /**
@@ -44,6 +46,12 @@ export function createClient(options: ClientOptions = {}): Client {
   return new Client(options)
 }
 
+export interface Identity {
+  readonly user?: string
+  /** Of a user who has [signed in](../build/sign-in.md). */
+  readonly claims?: Readonly<Record<string, Value>>
+}
+
 export class Client extends KeySpace {
   /** The same methods for [ordered objects](../build/ordered.md). Each call takes effect once, and is retried after any failure of a node. */
   readonly ordered: KeySpace
@@ -53,6 +61,10 @@ export class Client extends KeySpace {
   readonly #instances: Instances
   readonly #rooms: Rooms
   readonly #connections: readonly Transport[]
+  readonly #caller: Caller
+  readonly #jwts: Jwts | undefined
+  readonly #userId: string | undefined
+  readonly #timeoutMs: number
 
   constructor({ nodes = ownServer(), token, user, jwt, cluster, memory, timeoutMs = 10_000 }: ClientOptions) {
     const addresses = [nodes].flat().map(addressOf)
@@ -71,6 +83,10 @@ export class Client extends KeySpace {
     this.#rooms = new Rooms(hedging, common)
     this.#connections = [connection, hedging]
     this.#closing = closing
+    this.#caller = new Caller({ ...common, connection })
+    this.#jwts = Jwts.of(jwt)
+    this.#userId = user?.id
+    this.#timeoutMs = timeoutMs
   }
 
   /**
@@ -112,6 +128,25 @@ export class Client extends KeySpace {
       error: ({ code, message, ...place }) => new HalleyError(code, message, place),
       signal
     })
+  }
+
+  /**
+   * Who the client's requests come from, as methods see it in `comet.caller`. Without a user, the result is empty.
+   * @throws HalleyError JWT_INVALID, JWT_EXPIRED
+   */
+  async whoami(): Promise<Identity> {
+    if (this.#userId !== undefined) return { user: this.#userId }
+    const signed = { op: 'get', key: '' } as const
+    const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal: undefined }
+    const { user, claims } = checked(
+      await this.#caller.ask({ method: 'GET', path: '/v1/user' }, signed, terms)
+    ).body
+    return typeof user === 'string' ? { user, claims: fromJson(claims) as Record<string, Value> } : {}
+  }
+
+  /** Calls the listener when the function `jwt` begins to name another user, or none. Returns a function that removes it. */
+  onUser(listener: () => void): () => void {
+    return this.#jwts?.follow(listener) ?? (() => {})
   }
 
   /** Closes the connections. Requests in flight fail with STOPPING, and with `details.outcome` if they were sent. */

@@ -30,28 +30,34 @@ export class Instances {
 
   object<T>(name: string, id: string, options: ObjectOptions): Remote<T> {
     checkGuards(options, 'call')
-    return remote({
-      call: async (method, args) => this.#call(name, requestsOf(name, id, method, args), options),
-      watch: (method, args) => this.#watch(() => requestsOf(name, id, method, args), options.signal)
-    })
+    return remote(
+      {
+        call: async (method, args) => this.#call(name, requestsOf(name, id, method, args), options),
+        watch: (method, args) => this.#watch(() => requestsOf(name, id, method, args), options.signal)
+      },
+      { client: this, names: ['object', name, id] }
+    )
   }
 
   queries<Class>(name: string, options: QueryOptions): RemoteQueries<Class> {
     checkGuards(options, 'call')
     const { signal } = options
-    return remote({
-      call: async (called, args) => {
-        const { path, query, body, signed } = requestOf(name, QUERIES, called, args)
-        const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal }
-        const reply = await this.#caller.ask(
-          { method: 'POST', path: withQuery(path, query), body },
-          signed,
-          terms
-        )
-        return decoded(() => resultOf(reply.status === 200 ? reply.body.value : undefined))
+    return remote(
+      {
+        call: async (called, args) => {
+          const { path, query, body, signed } = requestOf(name, QUERIES, called, args)
+          const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal }
+          const reply = await this.#caller.ask(
+            { method: 'POST', path: withQuery(path, query), body },
+            signed,
+            terms
+          )
+          return decoded(() => resultOf(reply.status === 200 ? reply.body.value : undefined))
+        },
+        watch: (called, args) => this.#watch(() => [requestOf(name, QUERIES, called, args)], signal)
       },
-      watch: (called, args) => this.#watch(() => [requestOf(name, QUERIES, called, args)], signal)
-    }) as unknown as RemoteQueries<Class>
+      { client: this, names: ['queries', name] }
+    ) as unknown as RemoteQueries<Class>
   }
 
   #watch(requests: () => ReturnType<typeof requestsOf>, signal: AbortSignal | undefined) {

@@ -32,6 +32,7 @@ import { GATEWAY_LIMITS } from './limits.ts'
 import { LastHour } from './monitoring/last-hour.ts'
 import { createMetrics, type ExternalMetric } from './monitoring/metrics.ts'
 import { type BackupState, backupMetrics, expiryMetric, Warnings } from './monitoring/warnings.ts'
+import { parsePageOptions, servePage } from './page/serve.ts'
 import { requestIds } from './parsing/request-ids.ts'
 import { allRoutes } from './routes/all.ts'
 import { decodeParams, RouteTable } from './routes/table.ts'
@@ -46,6 +47,10 @@ export interface GatewayOptions extends Address {
   readonly tls?: { readonly cert: string; readonly key: string }
   /** An address for operators, which serves everything. The main address then serves only objects and health checks. Default: none. */
   readonly admin?: Address
+  /** An address that serves the application's page, and nothing else. Default: none. */
+  readonly page?: Address
+  /** A JSON file with the options of the page's client, which that address serves as `/halley.json`. Default: none. */
+  readonly pageOptions?: string
   /** Addresses, or ranges such as 10.0.0.0/8, of proxies whose `X-Forwarded-For` is trusted. Default: none. */
   readonly proxies?: readonly string[]
   /** Origins of the web pages that may send requests, such as `https://app.example`; `*` for all. Default: none but the gateway itself. */
@@ -63,6 +68,8 @@ export interface Gateway {
   readonly url: string
   /** The URL of the `admin` address. */
   readonly adminUrl?: string
+  /** The URL of the `page` address. */
+  readonly pageUrl?: string
   /** Present if other machines can use the gateway without a token: the URL at which they can. */
   readonly openUrl?: string
   /** Reads the tokens and the certificate again. This also happens every few seconds. */
@@ -79,14 +86,14 @@ export interface Gateway {
   stop(): Promise<void>
 }
 
-/** @throws GatewayError PORT_IN_USE, LISTEN_FAILED, TOKENS_INVALID, CERTIFICATE_INVALID */
+/** @throws GatewayError PORT_IN_USE, LISTEN_FAILED, TOKENS_INVALID, CERTIFICATE_INVALID, PAGE_OPTIONS_INVALID */
 export async function startGateway(node: HalleyNode, options: GatewayOptions): Promise<Gateway> {
-  const { admin, names = [], connections: allowed = GATEWAY_LIMITS.connections } = options
+  const { admin, page, names = [], connections: allowed = GATEWAY_LIMITS.connections } = options
   const {
     onFault = (fault) => console.error('halley gateway:', fault),
     onNotice = (line) => console.error('halley gateway:', line)
   } = options
-  const { tokens, certificate } = await readFiles(options, onNotice)
+  const { tokens, certificate, pageOptions } = await readFiles(options, onNotice)
   const isProxy = namedProxies(options.proxies ?? [])
   const hour = new LastHour(node)
   const metrics = createMetrics(node, hour)
@@ -124,23 +131,43 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     return Promise.all(apps.map((app) => app.close()))
   }
 
-  const create = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
+  const createApp = (counts: ConnectionCounts, needsToken: boolean) => {
     const app = createServer(isProxy, onFault, certificate?.current.context)
     const connections = new Connections(app.server, {
       ...incidents,
       counts,
-      needsToken: tokens !== undefined,
+      needsToken,
       isProxy,
       memory: new Quota(GATEWAY_LIMITS.memoryBytes),
       notice: onNotice
     })
     connected.push(connections)
     answerClientErrors(app, connections, onFault)
+    return { app, connections }
+  }
+  const createPage = () => {
+    const { app, connections } = createApp({ ...http }, false)
+    servePage(app, {
+      releases: node.releases,
+      connections,
+      options: () => pageOptions?.current,
+      port: () => boundAddress(main).port,
+      answered: (status, seconds) => metrics.answered('page', 'GET', status, seconds),
+      onFault
+    })
+    serveInOrder(app, connections, app.routing)
+    return app
+  }
+  let pagePort: number | undefined
+  const create = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
+    const { app, connections } = createApp(counts, tokens !== undefined)
     const endpoint: Endpoint = {
       isStopping: () => isStopping,
       checkPage: pageChecker({
         names: [host, ...names],
         origins: options.origins ?? [],
+        // The page must not reach the operators' address.
+        pagePort: () => (app === main ? pagePort : undefined),
         hasTokens: tokens !== undefined,
         isProxy
       }),
@@ -160,21 +187,25 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     return app
   }
   const main = create(options.host, http, admin !== undefined)
-  const apps = [main]
+  const adminApp = admin && create(admin.host, { ...http }, false)
+  const pageApp = page && createPage()
+  const apps = [main, adminApp, pageApp].filter((app) => app !== undefined)
   try {
-    if (admin !== undefined) {
-      const app = create(admin.host, { ...http }, false)
-      apps.push(app)
-      await listen(app, admin)
-    }
+    if (adminApp) await listen(adminApp, admin)
     await listen(main, options)
+    if (pageApp) await listen(pageApp, page)
+    pagePort = pageApp && boundAddress(pageApp).port
   } catch (error) {
     await close()
     throw error
   }
   const protocol = certificate === undefined ? 'http' : 'https'
-  const [url = '', adminUrl] = apps.map((app) => toUrl(protocol, boundAddress(app)))
-  const openApp = tokens === undefined ? apps.find((app) => !isLoopback(boundAddress(app))) : undefined
+  const [url = '', adminUrl, pageUrl] = [main, adminApp, pageApp].map(
+    (app) => app && toUrl(protocol, boundAddress(app))
+  )
+  const openApp = apps.find(
+    (app) => tokens === undefined && app !== pageApp && !isLoopback(boundAddress(app))
+  )
   http.open = openApp !== undefined
 
   const endHour = hour.begin()
@@ -183,10 +214,11 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     if (await tokens?.reload()) for (const connections of connected) connections.recheck()
     if (certificate !== undefined && (await certificate.reload()))
       for (const { server } of apps) (server as HttpsServer).setSecureContext(certificate.current.context)
+    await pageOptions?.reload()
     warnings.log(onNotice)
   }
   warnings.log(onNotice)
-  const isReloading = tokens !== undefined || certificate !== undefined
+  const isReloading = (tokens ?? certificate ?? pageOptions) !== undefined
   const reloading = isReloading ? setInterval(reload, GATEWAY_LIMITS.reloadMs).unref() : undefined
   const stop = async () => {
     endHour()
@@ -202,6 +234,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   return {
     url,
     ...(adminUrl === undefined ? {} : { adminUrl }),
+    ...(pageUrl === undefined ? {} : { pageUrl }),
     ...(openApp === undefined ? {} : { openUrl: toUrl(protocol, boundAddress(openApp)) }),
     reload,
     show: metrics.show,
@@ -231,10 +264,16 @@ async function answerOwn(routes: RouteTable, url: string, signal: AbortSignal): 
   })
 }
 
-async function readFiles({ tokens, tls }: GatewayOptions, notice: (line: string) => void) {
+async function readFiles({ tokens: file, tls, pageOptions }: GatewayOptions, notice: (line: string) => void) {
+  const tokens =
+    file === undefined ? undefined : await readReloaded('TOKENS_INVALID', [file], parseTokens, notice)
+  const parse = (text: string) => parsePageOptions(text, tokens?.current)
   return {
-    tokens:
-      tokens === undefined ? undefined : await readReloaded('TOKENS_INVALID', [tokens], parseTokens, notice),
+    tokens,
+    pageOptions:
+      pageOptions === undefined
+        ? undefined
+        : await readReloaded('PAGE_OPTIONS_INVALID', [pageOptions], parse, notice),
     certificate:
       tls === undefined
         ? undefined

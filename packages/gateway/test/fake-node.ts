@@ -172,6 +172,16 @@ export class FakeNode implements HalleyNode {
   readonly queries: HalleyNode['queries'] = noClass
   readonly activity: HalleyNode['activity'] = { logs: noClass, summary: noClass }
 
+  readonly identify: HalleyNode['identify'] = noClass
+  readonly releases: HalleyNode['releases'] = {
+    list: async () => [],
+    add: noRelease,
+    rollback: noRelease,
+    missing: noRelease,
+    upload: noRelease,
+    files: noRelease,
+    read: noRelease
+  }
   readonly object: HalleyNode['object'] = () => {
     throw new Error('a fake node has no classes')
   }
@@ -377,4 +387,8 @@ export class FakeNode implements HalleyNode {
 
 function noClass(name: string): never {
   throw new HalleyError('CLASS_UNKNOWN', `there is no class ${name}`)
+}
+
+function noRelease(): never {
+  throw new HalleyError('RELEASE_UNKNOWN', 'a fake node has no releases')
 }

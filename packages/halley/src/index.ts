@@ -89,6 +89,7 @@ export { COUNTERS, type CounterName, TROUBLE } from './driver/counters.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
 export type { LogEvent } from './health/event-monitor.ts'
 export { TIMING_BOUNDS, type Timing } from './health/timings.ts'
+export type * from './releases/api.ts'
 export type {
   ConnectionsPage,
   ConnectionView,

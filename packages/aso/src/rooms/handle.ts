@@ -3,6 +3,8 @@
 import { type AnyClass, type Remote, remote } from '../remote.ts'
 import type { EventsOf, InfoOf, JoinArgumentsOf, LeaveReason, PresenceOf } from './room.ts'
 
+export type { EventsOf }
+
 /** Another connection of the room. */
 export interface Peer<Presence = unknown, Info = unknown> {
   readonly id: string

@@ -1,6 +1,6 @@
 // A run of a workflow as its clients see it. It is a thin layer over the methods of the run's instance (sandbox/src/guest/run.js). The
 // library, the test network and the client share this file, so it runs in browsers, too.
-import type { Remote, Watched } from '../remote.ts'
+import { ORIGIN, type Remote, type Watched } from '../remote.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: stands for any async function
 export type Workflow = (...args: any[]) => Promise<unknown>
@@ -211,7 +211,8 @@ export function runOf<W extends Workflow = AnyWorkflow>(
     cancel: async (reason?: string) => void (await known(() => instance.cancel(reason ?? ''))),
     watch,
     journal: () => wholeJournal(instance.journal),
-    resume: () => instance.resume()
+    resume: () => instance.resume(),
+    [ORIGIN]: instance.status
   }
   return run as Run<W>
 }

@@ -9,8 +9,9 @@ import { codeFilesOf, type Project, placesOf } from '../project/files.ts'
 import { Saves, savedCode } from '../trial/saved-code.ts'
 
 interface Reports {
-  onDeployed(line: string): void
-  onError(error: unknown): void
+  onDeployed(line: string, file: string): void
+  /** @param file absent if the error concerns the project */
+  onError(error: unknown, file?: string): void
 }
 
 /** Resolves when each class has been deployed once, or its error has been reported. */
@@ -38,19 +39,20 @@ export async function keepDeployed(
     onDeployed(
       printableLine(
         `deployed ${file} as ${view.isWorkflow ? 'the workflow ' : ''}${name}, version ${latestVersion(view)}${opened}`
-      )
+      ),
+      file
     )
     if (view.queries !== undefined && !view.isWorkflow) {
       const queries = view.queries.map((one) => one.name).join(', ') || 'none'
-      onDeployed(printableLine(`  indexes: ${indexNames(view) ?? 'none'}; query functions: ${queries}`))
+      onDeployed(printableLine(`  indexes: ${indexNames(view) ?? 'none'}; query functions: ${queries}`), file)
     }
-    for (const line of showWarnings(view.warnings)) onDeployed(line)
+    for (const line of showWarnings(view.warnings)) onDeployed(line, file)
   }
   const follow = (file: string): Promise<void> => {
     const first = Promise.withResolvers<void>()
     const redeploy = async (): Promise<void> => {
       for await (const code of savedCode(file, end.signal)) {
-        await deploy(file, code).catch(onError)
+        await deploy(file, code).catch((error) => onError(error, file))
         first.resolve()
       }
     }

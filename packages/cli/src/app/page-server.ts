@@ -12,32 +12,13 @@ import { readFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { extname, join, resolve } from 'node:path'
+import { mediaTypeOf } from '@halley/gateway'
 import { type BuildFailure, build } from 'esbuild'
 import { WebSocketServer } from 'ws'
 import { CliError } from '../errors.ts'
 import { readText } from '../files.ts'
 import { Saves } from '../trial/saved-code.ts'
 import { KEYS_PATH, type SignIn } from './sign-in.ts'
-
-const TYPES: Readonly<Record<string, string>> = {
-  '.html': 'text/html; charset=utf-8',
-  '.js': 'text/javascript; charset=utf-8',
-  '.css': 'text/css; charset=utf-8',
-  '.json': 'application/json',
-  '.txt': 'text/plain; charset=utf-8',
-  '.wasm': 'application/wasm',
-  '.svg': 'image/svg+xml',
-  '.png': 'image/png',
-  '.jpg': 'image/jpeg',
-  '.jpeg': 'image/jpeg',
-  '.gif': 'image/gif',
-  '.webp': 'image/webp',
-  '.avif': 'image/avif',
-  '.ico': 'image/x-icon',
-  '.woff2': 'font/woff2',
-  '.mp3': 'audio/mpeg',
-  '.mp4': 'video/mp4'
-}
 
 const SCRIPT = /\.(?:m?[jt]s|[jt]sx)$/i
 
@@ -57,7 +38,7 @@ connect()
 
 interface Content {
   readonly status?: number
-  /** A key of TYPES. */
+  /** The extension that stands for its media type. */
   readonly type: string
   readonly body: string | Uint8Array
 }
@@ -135,7 +116,7 @@ export class PageServer {
       return refusal(500, error.message)
     })
     const headers = {
-      'content-type': TYPES[content.type],
+      'content-type': mediaTypeOf(`file${content.type}`),
       'cache-control': 'no-store',
       'x-content-type-options': 'nosniff'
     }
@@ -156,8 +137,9 @@ export class PageServer {
     const source = SCRIPT.test(path) ? this.#sourceOf(path) : undefined
     if (source !== undefined) return { type: '.js', body: await this.#bundle(source) }
     const file = join(this.#site, path)
-    const type = extname(file).toLowerCase().replace('.mjs', '.js')
-    if (!(type in TYPES) || !isFile(file)) return refusal(404, `there is no ${path} in ${this.#site}`)
+    const type = extname(file).toLowerCase()
+    if (mediaTypeOf(file) === undefined || !isFile(file))
+      return refusal(404, `there is no ${path} in ${this.#site}`)
     this.#saves.watch(file)
     const script = reloader(this.#buildId)
     return { type, body: type === '.html' ? (await readText(file)) + script : await readFile(file) }

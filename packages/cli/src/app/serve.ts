@@ -5,15 +5,15 @@
 import { type Gateway, startGateway } from '@halley/gateway'
 import type { ObjectLimits } from '@halley/model'
 import type { CreateNodeOptions, HalleyNode } from 'halley'
-import { showLogged } from '../commands/logs.ts'
-import { explain } from '../explain.ts'
-import { aligned, printableLine } from '../print.ts'
+import { aligned } from '../print.ts'
 import type { Project } from '../project/files.ts'
 import type { Terminal } from '../terminal.ts'
 import { readWebhooks } from '../webhooks.ts'
 import { keepDeployed } from './classes.ts'
+import type { DevEvent } from './events.ts'
 import { startLocalNetwork } from './local-network.ts'
 import { PageServer } from './page-server.ts'
+import { DevEvents } from './reports.ts'
 import { SignIn } from './sign-in.ts'
 
 export interface AppOptions {
@@ -30,6 +30,7 @@ export interface AppOptions {
   /** An identity provider in place of the built-in one. */
   readonly provider?: Pick<CreateNodeOptions, 'jwtKeys' | 'jwtIssuer' | 'jwtAudience'>
   readonly limits: Partial<ObjectLimits>
+  readonly json?: boolean
 }
 
 const HOST = '127.0.0.1'
@@ -45,7 +46,12 @@ export async function serveApp(
   terminal: Terminal
 ): Promise<void> {
   const { data, limits, provider = {} } = options
-  const onError = (error: unknown): void => terminal.err(explain(error, false))
+  const report = (event: DevEvent): void => {
+    if (options.json) terminal.out(JSON.stringify(event))
+    else terminal[event.event === 'failed' ? 'err' : 'out'](event.text)
+  }
+  const events = new DevEvents(report)
+  const onError = (error: unknown, file?: string): void => events.failed(error, file)
   const signIn = new SignIn(options)
   const pages = new PageServer(project.folder, signIn, onError)
   const closers: (() => Promise<void>)[] = [() => pages.close()]
@@ -58,22 +64,26 @@ export async function serveApp(
       ...(data === undefined ? {} : { data }),
       ...(await readWebhooks(options.webhooks)),
       ...(Object.keys(provider).length > 0 ? provider : signIn.nodeOptions(`http://${HOST}:${port}`)),
-      onObjectLog: (key, line) => terminal.out(showLogged(line, printableLine(key)))
+      onObjectLog: (key, line) => events.logged(key, line)
     })
     closers.unshift(() => node.stop())
     const gateway = await openGateway(node, options, port)
     closers.unshift(() => gateway.stop())
-    const classes = await keepDeployed(project, node.classes, { onDeployed: terminal.out, onError })
+    const classes = await keepDeployed(project, node.classes, {
+      onDeployed: (text, file) => events.deployed(text, file),
+      onError
+    })
     closers.unshift(classes.stop)
     pages.open(gateway.url)
-    terminal.out(
-      aligned([
-        ['page', pages.hasIndex ? `http://localhost:${port}` : 'none: there is no public/index.html yet'],
-        ['node', gateway.url],
-        ['console', `${gateway.url}/console`]
-      ])
-    )
-    terminal.out(`Each save takes effect at once. Ctrl-C stops${data ? '' : ', and forgets the state'}.`)
+    const page = `http://localhost:${port}`
+    const shown = pages.hasIndex ? page : 'none: there is no public/index.html yet'
+    const addresses = aligned([
+      ['page', options.json ? undefined : shown],
+      ['node', gateway.url],
+      ['console', `${gateway.url}/console`]
+    ])
+    const text = `${addresses}\nEach save takes effect at once. Ctrl-C stops${data ? '' : ', and forgets the state'}.`
+    report({ event: 'started', text, node: gateway.url, page: `http://${HOST}:${port}` })
     await stopped
   } finally {
     for (const close of closers) await close()
@@ -83,7 +93,11 @@ export async function serveApp(
 function openGateway(node: HalleyNode, options: AppOptions, pagePort: number): Promise<Gateway> {
   const own = ['localhost', HOST].map((host) => new URL(`http://${host}:${pagePort}`).origin)
   const origins = [...own, ...(options.allowOrigin ?? [])]
-  return onPort(options.nodePort, NODE_PORT, (port) => startGateway(node, { host: HOST, port, origins }))
+  // A development server such as Vite's passes on the requests of a phone, whose Host is an address of this machine.
+  const proxies = [HOST]
+  return onPort(options.nodePort, NODE_PORT, (port) =>
+    startGateway(node, { host: HOST, port, origins, proxies })
+  )
 }
 
 /** Listens on the port that the user has chosen. Without one, a free port replaces the usual one if that is taken. */

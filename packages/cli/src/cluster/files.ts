@@ -10,7 +10,11 @@ export interface ClusterPlan {
   readonly hosts: readonly string[]
   readonly port: number
   readonly peerPort: number
+  /** Absent if the nodes serve no page. */
+  readonly pagePort: number | undefined
   readonly tls: boolean
+  /** Of pages that are served elsewhere. */
+  readonly origins: readonly string[]
   /** The classes that the token of the page may call. */
   readonly classes: readonly string[]
   /** Further settings of all nodes. */
@@ -21,7 +25,7 @@ export interface ClusterPlan {
 
 /** The text of each file, by its path in the cluster's folder. */
 export function clusterFiles(plan: ClusterPlan): Map<string, string> {
-  const { name, hosts, tls, classes } = plan
+  const { name, hosts, tls, classes, pagePort } = plan
   const nodes = hosts.map((host, at) => {
     const offset = hosts.slice(0, at).filter((other) => other === host).length
     const [port, peerPort] = [plan.port + offset, plan.peerPort + offset]
@@ -33,6 +37,10 @@ export function clusterFiles(plan: ClusterPlan): Map<string, string> {
       dialled: `${dialled}/tcp/${peerPort}`,
       http: `${http}:${port}`,
       url: `${url}:${port}`,
+      page:
+        pagePort === undefined
+          ? undefined
+          : { at: `${http}:${pagePort + offset}`, origins: originsOf(`${url}:${pagePort + offset}`) },
       certificate: tls ? selfSigned(`${name} ${folder}`, host, plan.now) : undefined
     }
   })
@@ -43,14 +51,15 @@ export function clusterFiles(plan: ClusterPlan): Map<string, string> {
     `${classes.length === 0 ? '# call:CLASS,CLASS' : `call:${classes}`} ${call}    # for the page`
   ]
   const urls = nodes.map(({ url }) => url)
+  const pageOptions = json({ nodes: urls, token: call })
   const files = new Map([
     ['.gitignore', '*\n'],
     ['settings.schema.json', plan.schema],
     ['client.json', json({ node: urls, token: operate, ...(tls && { ca: 'certificates.pem' }) })],
-    ['halley.json', json({ nodes: urls, token: call })]
+    ['halley.json', pageOptions]
   ])
   if (tls) files.set('certificates.pem', nodes.map(({ certificate }) => certificate?.cert).join(''))
-  for (const { folder, listen, dialled, http, certificate } of nodes) {
+  for (const { folder, listen, dialled, http, page, certificate } of nodes) {
     const settings = {
       $schema: '../settings.schema.json',
       cluster: name,
@@ -66,11 +75,15 @@ export function clusterFiles(plan: ClusterPlan): Map<string, string> {
       ...(tls && { 'tls-cert': 'cert.pem', 'tls-key': 'key.pem' }),
       'backup-every': '6h',
       'backup-folder': 'backups',
+      ...(page && { 'http-page': page.at, 'page-options': 'halley.json' }),
+      // The page of any node uses all of them.
+      'allow-origin': [...plan.origins, ...nodes.flatMap((node) => node.page?.origins ?? [])],
       ...plan.settings
     }
     files.set(`${folder}/node.json`, json(settings))
     files.set(`${folder}/secret`, `${secret}\n`)
     files.set(`${folder}/tokens`, `${tokens.join('\n')}\n`)
+    if (page) files.set(`${folder}/halley.json`, pageOptions)
     if (certificate)
       files.set(`${folder}/cert.pem`, certificate.cert).set(`${folder}/key.pem`, certificate.key)
   }
@@ -93,6 +106,10 @@ function addressesOf(host: string, tls: boolean) {
     http,
     url: tls ? `https://${bracketed(host)}` : `http://${http}`
   }
+}
+
+function originsOf(url: string): string[] {
+  return [...new Set([url, url.replace('//127.0.0.1:', '//localhost:')].map((one) => new URL(one).origin))]
 }
 
 function json(value: object): string {

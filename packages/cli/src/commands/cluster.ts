@@ -16,7 +16,7 @@ import { readText } from '../files.ts'
 import { withFlags } from '../flags.ts'
 import { example, integerOption } from '../options.ts'
 import { columns, plural, quoted } from '../print.ts'
-import { codeFilesOf } from '../project/files.ts'
+import { codeFilesOf, settingsOf } from '../project/files.ts'
 import { settingsSchema } from '../settings/settings.ts'
 import { unwritable } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
@@ -26,6 +26,7 @@ interface InitCommand {
   readonly out: string
   readonly port?: number
   readonly peerPort?: number
+  readonly pagePort?: number
   readonly tls: boolean
   readonly allowOrigin?: readonly string[]
   readonly jwtKeys?: string
@@ -65,6 +66,9 @@ export function addCluster(program: Command, terminal: Terminal): void {
         4001
       )
     )
+    .addOption(
+      integerOption('--page-port <port>', 'the same for the page, if the project has one', [1, 65_000], 7080)
+    )
     .option('--no-tls', 'serve HTTP on loopback, for a proxy that has TLS')
     .action((hosts: readonly string[], options: InitCommand) => {
       const provider = [options.jwtKeys, options.jwtIssuer, options.jwtAudience]
@@ -98,18 +102,30 @@ function hostsArgument(text: string, before: readonly string[] = []): string[] {
 async function init(hosts: readonly string[], options: InitCommand, terminal: Terminal): Promise<void> {
   const { out, port = 7070, peerPort = 4001, tls, jwtKeys } = options
   const classes = (await codeFilesOf({ folder: '.', files: [] })).flatMap((file) => nameOfFile(file) ?? [])
+  const pagePort = (await settingsOf('.')).page === undefined ? undefined : (options.pagePort ?? 7080)
   const hasKeysFile = jwtKeys !== undefined && !/^\w+:\/\//.test(jwtKeys)
   const settings = {
     placement: options.placement,
     ...(!tls && { 'http-proxy': [LOOPBACK] }),
-    'allow-origin': options.allowOrigin ?? [],
     'jwt-keys': hasKeysFile ? 'jwks.json' : jwtKeys,
     'jwt-issuer': options.jwtIssuer,
     'jwt-audience': options.jwtAudience
   }
   const name = `halley-${randomBytes(4).toString('hex')}`
   const schema = settingsSchema(withStartFlags(new Command()))
-  const files = clusterFiles({ name, hosts, port, peerPort, tls, classes, settings, schema, now: wallMs() })
+  const files = clusterFiles({
+    name,
+    hosts,
+    port,
+    peerPort,
+    pagePort,
+    origins: options.allowOrigin ?? [],
+    tls,
+    classes,
+    settings,
+    schema,
+    now: wallMs()
+  })
   const folders = hosts.map((_, at) => `node-${at + 1}`)
   if (hasKeysFile) for (const folder of folders) files.set(`${folder}/jwks.json`, await readText(jwtKeys))
   await writeAll(out, files)
@@ -126,7 +142,8 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
       `wrote the files of ${plural(hosts.length, 'node')} to ${out}. They hold secrets, so keep them private.`,
       "Copy each node's folder to its machine, start the nodes in any order, and deploy:",
       columns([...starts, ['  here', `npx halley deploy --config ${path('client.json')}`]]),
-      `${path('halley.json')} has the addresses and the token of your page, ${page}.`
+      `${path('halley.json')} has the addresses and the token of your page, ${page}.`,
+      ...(pagePort === undefined ? [] : [`Each node serves the page, the first one on port ${pagePort}.`])
     ].join('\n')
   )
 }

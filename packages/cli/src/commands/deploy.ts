@@ -10,10 +10,12 @@ import { CliError } from '../errors.ts'
 import { readCode } from '../files.ts'
 import { askObject } from '../objects.ts'
 import { example, integerOption, type ObjectOptions, refuseFlags, withNode, withOrdered } from '../options.ts'
-import { printable, quoted } from '../print.ts'
+import { plural, printable, quoted } from '../print.ts'
 import { apply, compileAll, type Deployed, plan } from '../project/deploy.ts'
 import { dryRun, SAMPLE } from '../project/dry-run.ts'
-import { codeFilesOf } from '../project/files.ts'
+import { codeFilesOf, settingsOf } from '../project/files.ts'
+import { buildPage } from '../project/page.ts'
+import { addRelease, currentOf, releasesAt, showPage, upload } from '../project/release.ts'
 import { messagesIn, remoteClasses } from '../project/remote.ts'
 import type { Terminal } from '../terminal.ts'
 import { check, showWarning } from '../trial/warnings.ts'
@@ -38,7 +40,7 @@ export function addDeploy(program: Command, terminal: Terminal): void {
     .command('deploy')
     .usage('[options] [key] [file] [more...]')
     .description(
-      'Deploy the classes and workflows of the project in this folder that have changed, or those in the named files. If one is faulty, none is deployed. With a key, give that single object new code, or create it. The state is kept.'
+      'Deploy the classes, workflows and page of the project in this folder that have changed, or the classes in the named files. If one is faulty, none is deployed. With a key, give that single object new code, or create it. The state is kept.'
     )
     // Commander fills arguments from the left, so a lone file arrives as the key.
     .argument('[key]', 'name of a single object, or folder of a project; left out for a class', keyArgument)
@@ -99,7 +101,7 @@ export function addDeploy(program: Command, terminal: Terminal): void {
   )
 }
 
-/** Deploys the classes and workflows of the project in a folder. */
+/** Deploys the classes, the workflows and the page of the project in a folder. */
 async function deployProject(
   command: Command,
   folder: string,
@@ -115,19 +117,52 @@ async function deployProject(
     )
   const classes = remoteClasses(options)
   const plans = await plan(await compileAll(files), classes, options.percent)
-  if (options.dryRun) return dryRun(plans, classes, options, terminal)
+  const releases = await releasesAt(options)
+  // A page may need the new methods, so it waits until all instances have them.
+  const isWhole = (options.percent ?? 100) === 100
+  const page = isWhole ? await buildPage(folder) : undefined
+  if (page !== undefined && releases === undefined)
+    throw new CliError(
+      'CLASSES_ABSENT',
+      'the node runs a version that serves no pages, so nothing was deployed; update it'
+    )
+  const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
+  if (options.dryRun) {
+    if (page !== undefined && !options.json)
+      terminal.out(
+        isNewPage
+          ? `the page would be replaced: ${plural(page.files.length, 'file')}`
+          : 'the page has not changed'
+      )
+    return dryRun(plans, classes, options, terminal)
+  }
+  if (page !== undefined) await upload(options, page, terminal)
   // Nothing calls a new class yet, while the new version of another one may need it at once.
   const ordered = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
   const changed = ordered.filter(({ change }) => change !== 'unchanged')
   const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
+  const release =
+    releases && isWhole
+      ? await addRelease(
+          options,
+          plans.map(({ name }) => name),
+          page
+        )
+      : undefined
   const unchanged = plans.filter(({ change }) => change === 'unchanged').map(({ name }) => name)
   if (options.json) {
     const views = await Promise.all(deployed.map(({ view }) => withStall(options, view)))
-    return terminal.out(JSON.stringify({ deployed: views, unchanged }))
+    return terminal.out(JSON.stringify({ deployed: views, unchanged, release }))
   }
   await report(deployed, options, terminal)
+  if (isNewPage && release?.page) terminal.out(`the nodes serve the new page: ${showPage(release.page)}`)
+  else if (page !== undefined) unchanged.push('the page')
   if (unchanged.length > 0)
-    terminal.out(`${deployed.length > 0 ? 'unchanged' : 'nothing has changed'}: ${unchanged.join(', ')}`)
+    terminal.out(
+      `${deployed.length > 0 || isNewPage ? 'unchanged' : 'nothing has changed'}: ${unchanged.join(', ')}`
+    )
+  if (!isWhole && (await settingsOf(folder)).page !== undefined)
+    terminal.err('note: the page stays as it is until a deploy without --percent')
 }
 
 async function deployFiles(
@@ -154,6 +189,8 @@ async function deployFiles(
   const deployed = await undoably(compiled, options, terminal, () =>
     apply(compiled, classes, options.percent)
   )
+  // Otherwise `halley rollback` would also take back the deploy before this one.
+  if ((await releasesAt(options))?.length) await addRelease(options, [])
   await report(deployed, options, terminal)
 }
 

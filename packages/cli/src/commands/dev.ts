@@ -8,7 +8,7 @@ import { basename, dirname, join } from 'node:path'
 import { clearLine, createInterface, cursorTo, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
 import { LIMIT_OPTIONS } from '@halley/model'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { AppOptions } from '../app/serve.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
@@ -33,6 +33,7 @@ const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
 interface DevCommand extends Omit<AppOptions, 'limits' | 'provider'> {
   readonly signed?: boolean
   readonly ordered?: boolean
+  readonly lifeline?: boolean
 }
 
 export function addDev(program: Command, terminal: Terminal): void {
@@ -59,6 +60,8 @@ export function addDev(program: Command, terminal: Terminal): void {
     )
     .option('--data <folder>', 'folder that keeps the state of an application between runs (default: none)')
     .addOption(webhooksOption())
+    .option('--json', 'for an application: print each event as a line of JSON')
+    .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
     .action(async (file = '.', more: string[], options: DevCommand) => {
       const project = await projectOf(command, file, more)
@@ -72,7 +75,7 @@ export function addDev(program: Command, terminal: Terminal): void {
       }
       refuseFlags(
         command,
-        ['port', 'nodePort', 'data', 'webhooks', 'allowOrigin', ...Object.keys(SIGN_IN_OPTIONS)],
+        ['port', 'nodePort', 'data', 'webhooks', 'json', 'allowOrigin', ...Object.keys(SIGN_IN_OPTIONS)],
         `is for an application, and ${file} exports no class`
       )
       return develop(file, options, terminal)
@@ -108,7 +111,7 @@ async function projectOf(
 }
 
 async function serve(project: Project, options: DevCommand, terminal: Terminal): Promise<void> {
-  const stop = stopRequest()
+  const stop = stopRequest(options.lifeline ? process.stdin : undefined)
   try {
     // The node and the bundler are loaded only here, so that the other commands start faster.
     const { serveApp } = await import('../app/serve.ts')

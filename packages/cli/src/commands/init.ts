@@ -22,7 +22,10 @@ const APP = 'halley-app'
 /** The same for the lab. */
 const LAB = 'halley-lab'
 
-type Kind = 'app' | 'object' | 'lab'
+/** The template with React has the class of the plain one. */
+const SHARED = ['board.test.ts', 'board.ts']
+
+type Kind = 'app' | 'react' | 'object' | 'lab'
 
 export function addInit(program: Command, terminal: Terminal): void {
   const command = program
@@ -36,11 +39,12 @@ export function addInit(program: Command, terminal: Terminal): void {
       folderArgument
     )
     .option('--app', 'create an application in the named folder')
-    .action(async (path: string | undefined, { json = false, app }: { json?: boolean; app?: boolean }) => {
-      await init(path ?? APP, app || path === undefined ? 'app' : 'object', json, terminal)
+    .option('--react', 'create an application whose page uses React and Vite')
+    .action(async (path: string | undefined, { json = false, app, react }: Record<string, boolean>) => {
+      await init(path ?? APP, react ? 'react' : app || path === undefined ? 'app' : 'object', json, terminal)
     })
   withJson(command)
-  example(command, 'halley init', 'halley init shop --app', 'halley init counter')
+  example(command, 'halley init', 'halley init shop --react', 'halley init shop --app', 'halley init counter')
 }
 
 export function addLabInit(lab: Command, terminal: Terminal): void {
@@ -80,7 +84,9 @@ function show({ folder, files }: Scaffold): string {
 }
 
 function nextSteps({ folder }: Scaffold, kind: Kind): string {
-  const start = `try it:\n  cd ${quoted(shortPath(folder))}\n  npx halley`
+  const enter = `try it:\n  cd ${quoted(shortPath(folder))}`
+  if (kind === 'react') return `${enter}\n  npm run dev\n  npm test`
+  const start = `${enter}\n  npx halley`
   if (kind === 'app') return `${start} dev\n  npm test`
   if (kind === 'lab') return `${start} lab run experiment.yaml`
   const other = 'For an application with a class and a page, add --app.'
@@ -96,6 +102,10 @@ function shortPath(path: string): string {
 const ABOUT: Readonly<Record<string, string>> = {
   'board.ts': 'the class',
   'board.test.ts': 'its test',
+  'index.html': 'the page',
+  'src/app.tsx': 'its component',
+  'src/client.ts': 'connects it to the nodes',
+  'vite.config.ts': 'starts the nodes with Vite',
   'page.ts': 'the script of the page',
   'public/index.html': 'the page',
   'public/halley.json': 'the nodes and the token of the page in production',
@@ -138,8 +148,9 @@ async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
   const template = join(TEMPLATE, kind)
   const entries = await readdir(template, { recursive: true, withFileTypes: true })
   const sources = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name))
-  for (const source of sources.sort()) {
-    const file = relative(template, source).split(sep).join('/')
+  const shared = kind === 'react' ? SHARED.map((file) => join(TEMPLATE, 'app', file)) : []
+  for (const source of [...shared, ...sources.sort()]) {
+    const file = relative(TEMPLATE, source).split(sep).slice(1).join('/')
     // The template has no dot in the name, because npm leaves .gitignore out of packages.
     files.push(file.replace('tally', name).replace('gitignore', '.gitignore'))
     // The name of the template's object is replaced in keys, file names and commands, and that of its type in the code.

@@ -34,6 +34,8 @@ export interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly http: HostPort
   readonly httpHost?: string[]
   readonly httpAdmin?: HostPort
+  readonly httpPage?: HostPort
+  readonly pageOptions?: string
   readonly httpProxy?: string[]
   readonly allowOrigin?: string[]
   readonly tokens?: string
@@ -112,6 +114,15 @@ export function withStartFlags(command: Command): Command {
       hostPortArgument
     )
     .option(
+      '--http-page <host:port>',
+      'separate address that serves the page of the application, with the certificate of --http (default: none)',
+      hostPortArgument
+    )
+    .option(
+      '--page-options <file>',
+      'with --http-page: JSON with the "nodes" and the "token" for the page, which gets it as /halley.json (default: none)'
+    )
+    .option(
       '--http-proxy <address>',
       'proxy in front of the HTTP interface or the application of halley serve, or a range such as 10.0.0.0/8, whose X-Forwarded-For is trusted; repeatable (default: none)',
       proxiesArgument
@@ -182,6 +193,7 @@ export async function start(
     quorumFault(options) ??
     bittorrentFault(options) ??
     tlsFault(options) ??
+    pageFault(options) ??
     originFault(options) ??
     secretFault(options)
   if (fault !== undefined) command.error(`error: ${fault}`)
@@ -231,6 +243,10 @@ function tlsFault({ tlsCert, tlsKey }: StartCommand): string | undefined {
   return tlsKey !== undefined && tlsCert === undefined ? '--tls-key needs --tls-cert' : undefined
 }
 
+function pageFault({ httpPage, pageOptions }: StartCommand): string | undefined {
+  return pageOptions !== undefined && httpPage === undefined ? '--page-options needs --http-page' : undefined
+}
+
 export function originFault({
   allowOrigin = [],
   tokens
@@ -248,6 +264,8 @@ function gatewayOptions(options: StartCommand) {
   return definedOnly({
     names: options.httpHost,
     admin: options.httpAdmin,
+    page: options.httpPage,
+    pageOptions: options.pageOptions,
     proxies: options.httpProxy,
     ...readFlags(HTTP_OPTIONS, options),
     origins: options.allowOrigin,

@@ -42,22 +42,46 @@ export async function codeFilesOf(project: Project): Promise<string[]> {
 /** The files to deploy, and the folders in which to look for more. */
 export async function placesOf({ folder, files }: Project): Promise<{ path: string; isFolder: boolean }[]> {
   if (files.length > 0) return files.map((path) => ({ path, isFolder: false }))
+  return (await settingsOf(folder)).deploy.map((path) => ({ path, isFolder: statSync(path).isDirectory() }))
+}
+
+interface Settings {
+  /** Folders and files that exist. */
+  readonly deploy: readonly string[]
+  /** The folder of the built page, from the project's. */
+  readonly page: string | undefined
+  /** The command that builds it. */
+  readonly build: string | undefined
+}
+
+/** What the package.json has under "halley". @throws CliError FILE_INVALID, FILE_UNREADABLE */
+export async function settingsOf(folder: string): Promise<Settings> {
   const manifest = join(folder, 'package.json')
   const invalid = (why: string) => new CliError('FILE_INVALID', `${manifest} ${why}`, { file: manifest })
-  const { deploy = ['.'], ...others } = existsSync(manifest)
-    ? settingsIn(await readText(manifest), invalid)
-    : {}
+  const {
+    deploy = ['.'],
+    page,
+    build,
+    ...others
+  } = existsSync(manifest) ? settingsIn(await readText(manifest), invalid) : {}
   const [unknown] = Object.keys(others)
   if (unknown !== undefined)
-    throw invalid(`has an unknown setting "halley.${unknown}"; there is only "deploy"`)
-  return [deploy].flat().map((entry) => {
+    throw invalid(`has an unknown setting "halley.${unknown}"; there are "deploy", "page" and "build"`)
+  if (page !== undefined && typeof page !== 'string')
+    throw invalid('has to name a folder in "halley.page", such as "dist"')
+  if (build !== undefined && (typeof build !== 'string' || page === undefined))
+    throw invalid(
+      'has to have a command in "halley.build", such as "vite build", and its output in "halley.page"'
+    )
+  const places = [deploy].flat().map((entry) => {
     if (typeof entry !== 'string')
       throw invalid('has to list folders and files in "halley.deploy", such as ["src/server"]')
     const path = join(folder, entry.replaceAll('\\', '/'))
     if (!existsSync(path))
       throw invalid(`lists ${entry} in "halley.deploy", but there is no such folder or file`)
-    return { path, isFolder: statSync(path).isDirectory() }
+    return path
   })
+  return { deploy: places, page: page?.replaceAll('\\', '/'), build }
 }
 
 function settingsIn(text: string, invalid: (why: string) => CliError): Record<string, unknown> {

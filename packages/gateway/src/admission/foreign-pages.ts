@@ -16,7 +16,7 @@
 //   X-Forwarded-Host is checked in the same way.
 // - In both cases the Origin may differ from the Host. The gateway then recognizes its own pages by Sec-Fetch-Site, or by a name given by
 //   the operator.
-// - Pages from the origins that the operator allows are served, with CORS headers.
+// - Pages from the origins that the operator allows are served, with CORS headers. So is the page that this node serves itself.
 // - Any page may link to the console.
 //
 // None of this keeps out other programs, which can send any header. Tokens do (tokens.ts).
@@ -33,6 +33,8 @@ interface TrustedSites {
   readonly names: readonly string[]
   /** The origins whose pages are served, such as https://app.example; `*` for all. */
   readonly origins: readonly string[]
+  /** The port at which this node serves the application's page, if it does. */
+  readonly pagePort?: () => number | undefined
   readonly hasTokens: boolean
   readonly isProxy: IsProxy
 }
@@ -49,7 +51,7 @@ export type CheckPage = (
   setHeader: SetHeader
 ) => Answer | undefined
 
-export function pageChecker({ names, origins, hasTokens, isProxy }: TrustedSites): CheckPage {
+export function pageChecker({ names, origins, pagePort, hasTokens, isProxy }: TrustedSites): CheckPage {
   const allowed = new Set(origins)
   const known = new Set(['localhost', ...names.map(nameInOption)])
   // A name that cannot be parsed, such as an empty one, allows nothing.
@@ -74,7 +76,10 @@ export function pageChecker({ names, origins, hasTokens, isProxy }: TrustedSites
       for (const forwarded of String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g) ?? [])
         checkHost(forwarded)
     if (about.isForClass) return undefined
-    if (origin !== undefined && (allowed.has(origin) || allowed.has('*') || isForAllPages))
+    if (
+      origin !== undefined &&
+      (allowed.has(origin) || allowed.has('*') || isForAllPages || isAtPort(origin, host, pagePort?.()))
+    )
       return allowOrigin(request, origin, setHeader)
     if (origin !== undefined && hostOfOrigin(origin) !== host?.toLowerCase()) {
       const name = normalizeHost(hostOfOrigin(origin) ?? '')
@@ -89,6 +94,13 @@ export function pageChecker({ names, origins, hasTokens, isProxy }: TrustedSites
       throw foreignPage(String(site))
     return undefined
   }
+}
+
+/** Whether the origin is the host of the request, at this port. */
+function isAtPort(origin: string, host = '', port?: number): boolean {
+  const url = port === undefined ? null : URL.parse(origin)
+  if (url === null || normalizeHost(url.host) !== normalizeHost(host)) return false
+  return Number(url.port || (url.protocol === 'https:' ? 443 : 80)) === port
 }
 
 /** Whether it is impossible for an attacker to register the name in the DNS. */

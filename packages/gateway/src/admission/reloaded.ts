@@ -14,7 +14,7 @@ export interface Reloaded<T> {
   reload(): Promise<boolean>
 }
 
-type Code = 'TOKENS_INVALID' | 'CERTIFICATE_INVALID'
+type Code = 'TOKENS_INVALID' | 'CERTIFICATE_INVALID' | 'PAGE_OPTIONS_INVALID'
 
 /**
  * @param code the error code if the files cannot be read, or if `parse` throws

@@ -114,6 +114,12 @@ export const GATEWAY_ERRORS = {
     advice: 'Write a right and a token on each line, such as `read 2c26b46b68ffc68f`.',
     retry: false
   },
+  PAGE_OPTIONS_INVALID: {
+    means:
+      'the file of `--page-options` cannot be read, names no `nodes`, or has a token that is not for visitors; details: file',
+    advice: 'Write `{"nodes": ["https://a.example.org:7070"], "token": "…"}`, with a `call:` token.',
+    retry: false
+  },
   CERTIFICATE_INVALID: {
     means:
       'the files of `--tls-cert` and `--tls-key` cannot be read, or do not contain a certificate and its private key; details: file',

@@ -8,12 +8,18 @@ type LibraryCode =
   | 'CODE_TOO_LARGE'
   | 'COMPACTION_REFUSED'
   | 'CLASS_UNKNOWN'
+  | 'RELEASE_UNKNOWN'
   | 'METHOD_UNKNOWN'
   | 'ARGUMENTS_INVALID'
   | 'METHOD_THREW'
 
 /** Codes for a gateway that fails to start. They never appear in an HTTP answer. */
-type StartCode = 'PORT_IN_USE' | 'LISTEN_FAILED' | 'TOKENS_INVALID' | 'CERTIFICATE_INVALID'
+type StartCode =
+  | 'PORT_IN_USE'
+  | 'LISTEN_FAILED'
+  | 'TOKENS_INVALID'
+  | 'CERTIFICATE_INVALID'
+  | 'PAGE_OPTIONS_INVALID'
 
 export const STATUSES = {
   // The request is malformed.
@@ -48,6 +54,7 @@ export const STATUSES = {
   ROUTE_UNKNOWN: 404,
   MEMBER_UNKNOWN: 404,
   CLASS_UNKNOWN: 404,
+  RELEASE_UNKNOWN: 404,
   METHOD_UNKNOWN: 404,
   INDEX_UNKNOWN: 404,
   METHOD_NOT_ALLOWED: 405,

@@ -16,6 +16,7 @@ import { type Monitoring, operatorRoutes } from './operators.ts'
 import { outboxRoutes } from './outbox.ts'
 import { ownedRoutes } from './owned.ts'
 import { queryRoutes } from './queries.ts'
+import { releaseRoutes } from './releases.ts'
 import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
 import { roomRoutes } from './rooms.ts'
@@ -23,6 +24,7 @@ import { rowsRoute } from './rows.ts'
 import { runRoutes } from './runs.ts'
 import { SOCKET_ROUTE } from './socket.ts'
 import { type TrackerControl, trackerRoutes } from './tracker.ts'
+import { userRoute } from './user.ts'
 
 /** @param stopping ends all watches */
 export function allRoutes(
@@ -44,6 +46,8 @@ export function allRoutes(
     ...activityRoutes(node.activity),
     ...runRoutes(node.classes, stopping),
     incomingRoute(node.classes),
+    ...releaseRoutes(node.releases),
+    userRoute(node),
     SOCKET_ROUTE,
     CLIENT_ROUTE,
     ...CONSOLE_ROUTES,

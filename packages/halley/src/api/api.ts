@@ -15,6 +15,7 @@ import type { Cut, CutOptions } from '../backup/snapshot.ts'
 import type { CallOptions, Classes, QueryOptions, RunOptions } from '../classes/api.ts'
 import type { RepairReport } from '../driver/adapters/operator-requests.ts'
 import type { Timing } from '../health/timings.ts'
+import type { Releases } from '../releases/api.ts'
 import type { NodeRoomOptions } from '../rooms/api.ts'
 import type { FailedSends } from './failed-sends.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
@@ -48,6 +49,13 @@ export interface HalleyNode {
   readonly owned: OwnedEntries
   /** Deploys and manages [classes](../build/classes.md). */
   readonly classes: Classes
+  /** The deploys of the whole application, and its [page](../build/pages.md). */
+  readonly releases: Releases
+  /**
+   * Verifies a JWT of the [identity provider](../build/sign-in.md), and returns what methods get as `comet.caller.user` and `claims`.
+   * @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE
+   */
+  identify(jwt: string): Promise<{ readonly user: string; readonly claims?: Value }>
   /**
    * An instance of a class, whose methods are called as in `await node.object<Seats>('seats', 'concert').book(12)`. This sends nothing yet.
    * @param options for each call. An `idempotencyKey` names one call, so use such an object only once

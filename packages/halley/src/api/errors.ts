@@ -54,6 +54,11 @@ export const LIBRARY_ERRORS = {
     advice: '`halley class list` names the classes, and `halley deploy FILE` adds one.',
     retry: false
   },
+  RELEASE_UNKNOWN: {
+    means: 'there is no earlier release, or the cluster has lost a file of a page',
+    advice: '`halley rollback --list` shows the releases. `halley deploy` uploads what is missing.',
+    retry: false
+  },
   METHOD_UNKNOWN: {
     means: 'the class has no public method of this name',
     advice: '`halley class status NAME` lists its methods.',

@@ -5,6 +5,7 @@ import type { Run, Workflow } from '@halley/aso/run'
 import { steadyMs, wallMs } from '@halley/clock'
 import {
   type Coordinate,
+  decodeValue,
   type ObjectLimits,
   parseKey,
   type Quorum,
@@ -33,6 +34,7 @@ import type { Counters } from '../driver/counters.ts'
 import type { Health } from '../health/health.ts'
 import type { Timing } from '../health/timings.ts'
 import { programsView, versionOf } from '../health/versions.ts'
+import type { Releases } from '../releases/api.ts'
 import type { NodeRooms } from '../rooms/rooms.ts'
 import { workflowOf } from '../workflows/handle.ts'
 import type {
@@ -46,7 +48,7 @@ import type {
   RingView,
   Status
 } from './api.ts'
-import type { Client } from './client.ts'
+import { type Client, NO_PROVIDER, type SignIn } from './client.ts'
 import { HalleyError, publicError } from './errors.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
 import type { Logs } from './logs.ts'
@@ -73,6 +75,8 @@ export interface Parts {
   readonly classes: Classes
   readonly rooms: Pick<NodeRooms, 'room' | 'size'>
   readonly activity: Activity
+  readonly releases: Releases
+  readonly signIn: SignIn | undefined
   readonly arrivals: Arrivals
   /** The names of this cluster that users put into signed requests (the claim `aud`). */
   readonly audience: Audience
@@ -99,6 +103,7 @@ export class RunningNode implements HalleyNode {
   readonly classes: Classes
   readonly room: HalleyNode['room']
   readonly activity: Activity
+  readonly releases: Releases
   readonly #parts: Parts
   readonly #startedAt = steadyMs()
   #stopping: Promise<void> | undefined
@@ -111,6 +116,7 @@ export class RunningNode implements HalleyNode {
     this.classes = parts.classes
     this.room = parts.rooms.room
     this.activity = parts.activity
+    this.releases = parts.releases
   }
 
   object<T>(name: string, id: string, options?: CallOptions): Remote<T> {
@@ -123,6 +129,11 @@ export class RunningNode implements HalleyNode {
 
   workflow<W extends Workflow>(name: string, id: string, options?: RunOptions): Run<W> {
     return workflowOf(this.classes, name, id, options)
+  }
+
+  async identify(jwt: string): ReturnType<HalleyNode['identify']> {
+    const { user, claims } = (await (this.#parts.signIn ?? NO_PROVIDER).verify(jwt)).login
+    return claims === undefined ? { user } : { user, claims: decodeValue(claims) }
   }
 
   addresses(): string[] {

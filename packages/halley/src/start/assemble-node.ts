@@ -39,6 +39,7 @@ import { Operators } from '../auth/operators.ts'
 import type { Provider } from '../auth/sign-in/provider.ts'
 import { publishPrice, publishRun } from '../calls/method-runs.ts'
 import { NodeClasses } from '../classes/classes.ts'
+import type { ClassParts } from '../classes/parts.ts'
 import { AddressBook, byNode } from '../driver/adapters/address-book.ts'
 import { randomDrops } from '../driver/adapters/cached.ts'
 import { classPartsOf } from '../driver/adapters/class-parts.ts'
@@ -66,6 +67,7 @@ import { Copies } from '../health/copies.ts'
 import { DiskHealth } from '../health/disk-health.ts'
 import { Health } from '../health/health.ts'
 import { OWN_VERSION } from '../health/versions.ts'
+import { releasesOf } from '../releases/releases.ts'
 import { type CreateNodeOptions, nodeOptions, trustOf, withAddressLists } from './options.ts'
 
 /** Functions that close what was opened. They are called in reverse order. */
@@ -203,7 +205,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   // Each background task of classes may listen while it sleeps.
   setMaxListeners(0, stopping.signal)
   const proofs = new Proofs(settings.quorum, wallMs, verifier)
-  const classes: NodeClasses = new NodeClasses({
+  const classParts: ClassParts = {
     ...classPartsOf({
       storage,
       log: health.log,
@@ -233,7 +235,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     },
     tally: activity.tally,
     announce: () => driver.announce()
-  })
+  }
+  const classes: NodeClasses = new NodeClasses(classParts)
   const stopClasses = async (): Promise<void> => stopping.abort()
   closers.push(stopClasses)
   const lastPorts = addressBook.ports ?? portsInRing(identity.id, storedRing)
@@ -282,6 +285,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     classes: classes.api,
     rooms: classes.rooms,
     activity,
+    signIn: provider,
+    releases: releasesOf(classParts, classes.api),
     arrivals: classes.arrivals,
     audience,
     network,

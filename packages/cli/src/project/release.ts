@@ -1,0 +1,62 @@
+// The steps of `halley deploy` that make a release (docs/build/pages.md). The page is uploaded before any class gets new code, and goes live
+// after all have it. So a full disk changes nothing, and a new page never meets an old class.
+import type { Release } from 'halley'
+import { ask, type Target } from '../ask.ts'
+import { CliError } from '../errors.ts'
+import { grouped, plural } from '../print.ts'
+import type { Terminal } from '../terminal.ts'
+import type { Page } from './page.ts'
+
+export const RELEASES_PATH = '/v1/releases'
+
+/** Uploads in flight. */
+const WIDTH = 4
+
+/** Undefined if the node runs a version without releases. */
+export async function releasesAt(target: Target): Promise<readonly Release[] | undefined> {
+  try {
+    return (await ask(target, { method: 'GET', path: RELEASES_PATH })).body.releases as Release[]
+  } catch (error) {
+    if (error instanceof CliError && error.code === 'ROUTE_UNKNOWN') return undefined
+    throw error
+  }
+}
+
+export function currentOf(releases: readonly Release[] = []): Release | undefined {
+  return releases.findLast(({ isRolledBack }) => !isRolledBack)
+}
+
+export async function upload(target: Target, { files, pieces }: Page, terminal: Terminal): Promise<void> {
+  const post = (step: string, body: object) =>
+    ask(target, { method: 'POST', path: `${RELEASES_PATH}/${step}`, body, isOneOfMany: true })
+  const missing = (await post('missing', { page: files })).body.missing as string[]
+  const { length } = missing
+  const work = async (): Promise<void> => {
+    for (let hash = missing.pop(); hash !== undefined; hash = missing.pop()) {
+      terminal.status?.(
+        `uploading the page: ${grouped(length - missing.length)} of ${plural(length, 'piece')}`
+      )
+      await post('pieces', { piece: pieces.get(hash)?.toString('base64') })
+    }
+  }
+  try {
+    await Promise.all(Array.from({ length: WIDTH }, work))
+  } catch (error) {
+    missing.length = 0
+    if (!(error instanceof CliError)) throw error
+    const message = `the page could not be uploaded, so nothing was deployed: ${error.message}`
+    throw new CliError(error.code, message, error.details, error)
+  } finally {
+    terminal.status?.('')
+  }
+}
+
+/** @param page undefined to keep the current one */
+export async function addRelease(target: Target, classes: readonly string[], page?: Page): Promise<Release> {
+  const body = { classes, page: page?.files }
+  return (await ask(target, { method: 'POST', path: RELEASES_PATH, body })).body as unknown as Release
+}
+
+export function showPage({ files, bytes }: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {
+  return `${plural(files, 'file')}, ${grouped(Math.ceil(bytes / 1_000))} KB`
+}

@@ -1,0 +1,212 @@
+// halley-dht/react: hooks for a watched method, a query, a run, a room and the user (docs/build/react.md).
+'use client'
+import { type AnyClass, ORIGIN, type Origin, type Watched } from '@halley/aso/remote'
+import type { EventsOf, RoomHandle, RoomOptions } from '@halley/aso/room'
+import type { Run, RunStatus, Workflow } from '@halley/aso/run'
+import { useEffect, useMemo, useRef } from 'react'
+import type { Client, Identity } from '../client.ts'
+import { toJson } from '../values.ts'
+import { handleOf, type Subscription, useShared } from './shared.ts'
+
+export type LiveError = Error & { readonly code?: string }
+
+export interface Live<T> {
+  /** The latest result. It stays while there is an error. */
+  readonly value?: T
+  /** What the method has thrown, or why it cannot be reached. The hook keeps trying. */
+  readonly error?: LiveError
+  /** There is neither a result nor an error yet. */
+  readonly isLoading: boolean
+}
+
+interface Watchable<Args extends unknown[], T> {
+  watch(...args: Args): AsyncGenerator<Watched<T>, void, void>
+}
+
+/** Stands for a hook that has nothing to follow at the moment. */
+type Skipped = false | null | undefined
+
+const LOADING = { isLoading: true } as const
+const IDLE = { isLoading: false } as const
+
+/** The result of a method, which follows each change: `useWatch(client.object<Board>('board', id).cards, { limit: 30 })`. */
+export function useWatch<Args extends unknown[], T>(
+  method: Watchable<Args, T> | Skipped,
+  ...args: Args
+): Live<T> {
+  return useShared(method ? watchOf(method, args) : undefined, method ? LOADING : IDLE)
+}
+
+/** The same for a query function: `useQuery(client.queries<typeof Lot>('lot').endingSoon)`. */
+export const useQuery = useWatch
+
+/** The status of a run: `useRun(client.workflow<typeof fulfil>('fulfil', id))`. A run that has not started has neither a value nor an error. */
+export function useRun<W extends Workflow, Progress = unknown>(
+  run: Run<W> | Skipped
+): Live<RunStatus<Awaited<ReturnType<W>>, Progress>> {
+  type Status = RunStatus<Awaited<ReturnType<W>>, Progress>
+  const live = useWatch(run && (Reflect.get(run, ORIGIN) as Watchable<[], Status>))
+  return live.error?.code === 'RUN_UNKNOWN' ? IDLE : live
+}
+
+/** Who the client's user is, as methods see it. It follows a sign-in and a sign-out. */
+export function useUser(client: Client): Live<Identity> {
+  const start: Subscription<Live<Identity>>['start'] = (show) => {
+    let stopAsking = () => {}
+    const ask = (): void => {
+      stopAsking()
+      stopAsking = persistently(
+        async (isStopped) => {
+          const value = await client.whoami()
+          if (!isStopped()) show({ value, isLoading: false })
+        },
+        (error) => show({ error, isLoading: false })
+      )
+    }
+    const unfollow = client.onUser(ask)
+    ask()
+    return {
+      handle: undefined,
+      stop() {
+        unfollow()
+        stopAsking()
+      }
+    }
+  }
+  return useShared({ client, key: 'user', start }, LOADING)
+}
+
+export interface UseRoomOptions<T> extends RoomOptions<T> {
+  /** A listener for each event. They may change with each render. */
+  readonly on?: { readonly [Name in keyof EventsOf<T>]?: (value: EventsOf<T>[Name]) => void }
+  /** Events may have been lost, as after a reconnect. */
+  readonly onMissed?: () => void
+}
+
+type Functions = Partial<Record<string, (...args: unknown[]) => unknown>>
+
+type RoomState<T> = Pick<RoomHandle<T>, 'status' | 'error' | 'id' | 'peers'>
+
+export type LiveRoom<T> = RoomState<T> & Pick<RoomHandle<T>, 'setPresence' | 'call' | 'emit'>
+
+const JOINING = { status: 'joining', error: undefined, id: undefined, peers: [] } as const
+
+/** Joins a room for as long as the component is mounted. Components that name the same room and `args` share one connection. */
+export function useRoom<T = AnyClass>(
+  client: Client,
+  name: string,
+  id: string,
+  { on = {}, onMissed, ...options }: UseRoomOptions<T> = {}
+): LiveRoom<T> {
+  const key = keyOf(['room', name, id], options.args ?? [])
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for the room, and `presence` is only the first value
+  const subscription = useMemo(
+    () => ({ client, key, start: joining(() => client.room<T>(name, id, options)) }),
+    [client, key]
+  )
+  const state = useShared<RoomState<T>>(subscription, JOINING)
+
+  const listeners = useRef({ on, onMissed })
+  useEffect(() => {
+    listeners.current = { on, onMissed }
+  })
+  const events = JSON.stringify(Object.keys(on))
+  useEffect(() => {
+    const room = handleOf(subscription) as unknown as RoomHandle
+    const removers = (JSON.parse(events) as string[]).map((event) =>
+      room.on(event, (value) => (listeners.current.on as Functions)[event]?.(value))
+    )
+    removers.push(room.onMissed(() => listeners.current.onMissed?.()))
+    return () => {
+      for (const remove of removers) remove()
+    }
+  }, [subscription, events])
+
+  const actions = useMemo(() => {
+    const room = () => handleOf(subscription)
+    const methods = <Kind extends 'call' | 'emit'>(kind: Kind) =>
+      new Proxy({} as RoomHandle<T>[Kind], {
+        get: (_, method) =>
+          typeof method === 'string' && method !== 'then'
+            ? (...args: unknown[]) => (room()[kind] as Functions)[method]?.(...args)
+            : undefined
+      })
+    const setPresence: RoomHandle<T>['setPresence'] = (presence) => room().setPresence(presence)
+    return { setPresence, call: methods('call'), emit: methods('emit') }
+  }, [subscription])
+  return useMemo(() => ({ ...state, ...actions }), [state, actions])
+}
+
+function joining<T>(join: () => RoomHandle<T>): Subscription<RoomState<T>, RoomHandle<T>>['start'] {
+  return (show) => {
+    const room = join()
+    const changed = (): void =>
+      show({ status: room.status, error: room.error, id: room.id, peers: room.peers })
+    room.onStatus(changed)
+    room.onPeers(changed)
+    return { handle: room, stop: () => void room.leave() }
+  }
+}
+
+function watchOf<Args extends unknown[], T>(method: Watchable<Args, T>, args: Args): Subscription<Live<T>> {
+  const origin: Origin | undefined = Reflect.get(method, ORIGIN)
+  if (origin === undefined)
+    throw new TypeError(
+      'the hook needs a method of client.object() or client.queries(), such as board.list, and its arguments behind it'
+    )
+  const start: Subscription<Live<T>>['start'] = (show) => {
+    let states: ReturnType<typeof method.watch> | undefined
+    let last: Pick<Live<T>, 'value'> = {}
+    const stopWatching = persistently(
+      async () => {
+        states = method.watch(...args)
+        for await (const { value, error } of states) {
+          last = value === undefined ? {} : { value }
+          show({ ...last, ...(error && { error }), isLoading: false })
+        }
+      },
+      (error) => show({ ...last, error, isLoading: false })
+    )
+    return {
+      handle: undefined,
+      stop() {
+        stopWatching()
+        void states?.return()
+      }
+    }
+  }
+  return { client: origin.client, key: keyOf(origin.names, args), start }
+}
+
+/** @throws HalleyError VALUE_INVALID */
+function keyOf(names: readonly string[], args: readonly unknown[]): string {
+  return JSON.stringify([
+    names,
+    args.map((arg) => (arg === undefined ? [] : [toJson(arg, 'the arguments', 'payload')]))
+  ])
+}
+
+const RETRY = { firstMs: 500, lastMs: 15_000 }
+
+/**
+ * Repeats work that has failed, until the returned function is called. A loop over a watch ends at an error such as CLASS_UNKNOWN, but a
+ * component stays on the screen until the deploy that cures it.
+ */
+function persistently(
+  work: (isStopped: () => boolean) => Promise<void>,
+  failed: (error: LiveError) => void
+): () => void {
+  let isStopped = false
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const attempt = (pauseMs: number): void =>
+    void work(() => isStopped).catch((error: LiveError) => {
+      if (isStopped) return
+      failed(error)
+      timer = setTimeout(() => attempt(Math.min(2 * pauseMs, RETRY.lastMs)), pauseMs)
+    })
+  attempt(RETRY.firstMs)
+  return () => {
+    isStopped = true
+    clearTimeout(timer)
+  }
+}

@@ -1,0 +1,75 @@
+// Serves the application's page at an address of its own (`--http-page`). Its scripts then have another origin than the console, and cannot
+// read an operator's token. The address needs no token, and has none of the gateway's routes.
+import { CodedError, isPlainObject, parseJson } from '@halley/model'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Releases } from 'halley'
+import type { Tokens } from '../admission/tokens.ts'
+import type { Answer } from '../call.ts'
+import { type Connections, sourceAt } from '../connections/connections.ts'
+import { answerPage, plain } from './answer.ts'
+import { Site } from './site.ts'
+
+export interface PageParts {
+  readonly releases: Releases
+  readonly connections: Connections
+  /** The text of `--page-options`. */
+  readonly options: () => string | undefined
+  /** Of the gateway's main address. */
+  readonly port: () => number
+  readonly answered: (status: number, seconds: number) => void
+  readonly onFault: (fault: unknown) => void
+}
+
+export function servePage(app: FastifyInstance, parts: PageParts): void {
+  const { connections, options, port, answered, onFault } = parts
+  const site = new Site(parts.releases)
+  const answer = async ({
+    method,
+    url,
+    headers,
+    socket,
+    ip,
+    protocol,
+    hostname
+  }: FastifyRequest): Promise<Answer> => {
+    if (method !== 'GET' && method !== 'HEAD')
+      return plain(405, 'This address only serves the page.', { allow: 'GET, HEAD', connection: 'close' })
+    try {
+      const connection = connections.of(socket)
+      if (connection.isProxied) connections.move(connection, sourceAt(ip))
+      connections.takeSlot(connection)
+      const assumed = JSON.stringify({ nodes: [`${protocol}://${hostname}:${port()}`] })
+      return await answerPage(site, { url, headers }, { given: options(), assumed })
+    } catch (error) {
+      if (!(error instanceof CodedError)) onFault(error)
+      const why = error instanceof CodedError ? error.code : 'INTERNAL'
+      return plain(503, `The page is not available at the moment (${why}).`, { 'retry-after': '1' })
+    }
+  }
+  // A hook, so that no router decodes the path, and no body is read.
+  app.addHook('onRequest', async (request, reply) => {
+    const { status, headers, content } = await answer(request)
+    return reply
+      .code(status)
+      .headers({ ...headers, 'x-content-type-options': 'nosniff' })
+      .send(content)
+  })
+  app.addHook('onResponse', (_, { statusCode, elapsedTime }, done) => {
+    answered(statusCode, elapsedTime / 1_000)
+    done()
+  })
+}
+
+/**
+ * Checks the file of `--page-options`, which every visitor is going to read.
+ * @throws Error with the reason
+ */
+export function parsePageOptions(text: string, tokens: Tokens | undefined): string {
+  const options = parseJson(text, 'it')
+  if (!isPlainObject(options) || options.nodes === undefined)
+    throw new Error('it has to be JSON such as {"nodes": ["https://a.example.org:7070"], "token": "…"}')
+  const right = typeof options.token === 'string' ? tokens?.(options.token)?.right : undefined
+  if (right !== undefined && right !== 'call' && right !== 'owned')
+    throw new Error(`its token has the right "${right}", and every visitor could read it; use a call: token`)
+  return text
+}

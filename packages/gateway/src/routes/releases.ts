@@ -1,0 +1,111 @@
+// The routes with which `halley deploy` publishes a page, and `halley rollback` takes a deploy back (docs/build/pages.md).
+import { PAGE_LIMITS, type PageFile } from '@halley/model'
+import type { Releases } from 'halley'
+import type { Call, Route } from '../call.ts'
+import { BODY_LIMITS } from '../limits.ts'
+import { invalid, readProperties, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const RELEASE = {
+  number: 'counts the releases',
+  at: 'when it was made, in milliseconds since 1970',
+  classes: 'of each class and workflow: its `name`, and the `hash` of its code',
+  page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`'
+}
+const FILES = `of each file: its \`path\`, such as \`assets/index.js\`, its \`bytes\`, and the SHA-256 of its \`pieces\`, which have ${PAGE_LIMITS.pieceBytes} bytes, apart from the last`
+const JSON_BODY = "-H 'content-type: application/json' -d"
+
+const LIST: RouteDescription = {
+  does: 'Lists the last ten [releases](../build/pages.md#releases) of the application.',
+  right: 'read',
+  statuses: { 200: 'always' },
+  answer: { releases: 'the latest last: what its deploy answered, and perhaps `isRolledBack`' },
+  errors: ['NO_MAJORITY'],
+  example: 'http://127.0.0.1:7070/v1/releases'
+}
+
+const MISSING: RouteDescription = {
+  does: 'Checks the files of a page, and says which of their pieces have to be uploaded.',
+  right: 'operate',
+  body: { page: FILES },
+  statuses: { 200: 'the page is within the limits' },
+  answer: { missing: 'the hashes of those pieces' },
+  errors: ['a body', 'VALUE_TOO_LARGE', 'NO_MAJORITY'],
+  example: `http://127.0.0.1:7070/v1/releases/missing ${JSON_BODY} '{"page": []}'`
+}
+
+const UPLOAD: RouteDescription = {
+  does: 'Stores a piece of a file of a page.',
+  right: 'operate',
+  body: { piece: 'its bytes in base64' },
+  statuses: { 200: 'it is durable' },
+  answer: { hash: 'its SHA-256' },
+  errors: ['a body', 'VALUE_TOO_LARGE', 'STORAGE_EXCEEDED', 'NO_MAJORITY'],
+  example: `http://127.0.0.1:7070/v1/releases/pieces ${JSON_BODY} '{"piece": "SGVsbG8="}'`
+}
+
+const ADD: RouteDescription = {
+  does: 'Makes a page the current one, and records which code goes with it.',
+  right: 'operate',
+  body: {
+    classes: 'names of classes and workflows that are deployed already, besides those of the current release',
+    page: `${FILES}. \`null\` for no page. Default: the current one`
+  },
+  statuses: { 200: 'all nodes serve it from now on' },
+  answer: RELEASE,
+  errors: ['a body', 'a class', 'VALUE_TOO_LARGE'],
+  example: `http://127.0.0.1:7070/v1/releases ${JSON_BODY} '{"classes": ["seats"]}'`
+}
+
+const ROLLBACK: RouteDescription = {
+  does: 'Returns to the release before the current one, with its code and its page.',
+  right: 'operate',
+  statuses: { 200: 'it is the current one' },
+  answer: { release: 'that release', classes: 'of each class that got other code: what a deploy answers' },
+  errors: ['a class', 'RELEASE_UNKNOWN'],
+  example: '-X POST http://127.0.0.1:7070/v1/releases/rollback'
+}
+
+export function releaseRoutes(releases: Releases): Route[] {
+  const path = '/v1/releases'
+  return [
+    route('GET', path, LIST, async () => ({ releases: await releases.list() })),
+    route('POST', `${path}/missing`, MISSING, async (call) => {
+      const { page } = readProperties(call, 'the body is JSON such as {"page": […]}')
+      return { missing: await releases.missing(page as PageFile[]) }
+    }),
+    route('POST', `${path}/pieces`, UPLOAD, async (call) => ({
+      hash: await releases.upload(readPiece(call))
+    })),
+    route('POST', path, ADD, (call) => {
+      const { classes = [], page } = readProperties(call, 'the body is JSON such as {"classes": ["seats"]}')
+      if (!Array.isArray(classes) || classes.some((name) => typeof name !== 'string'))
+        throw invalid('"classes" has to be a list of names')
+      if (page !== undefined && page !== null && !Array.isArray(page))
+        throw invalid('"page" has to be a list of files, or null')
+      return releases.add({ classes, ...(page !== undefined && { page }) })
+    }),
+    route('POST', `${path}/rollback`, ROLLBACK, () => releases.rollback())
+  ]
+}
+
+function route(
+  method: Route['method'],
+  path: string,
+  about: RouteDescription,
+  bodyOf: (call: Call) => Promise<object>
+): Route {
+  const answer = async (call: Call) => {
+    readQuery(call)
+    return { status: 200, body: await bodyOf(call) }
+  }
+  return { method, path, about, answer, ...(about.body && { bodyLimit: BODY_LIMITS.object }) }
+}
+
+function readPiece(call: Call): Uint8Array {
+  const wanted = 'the body is JSON with the bytes in base64, such as {"piece": "SGVsbG8="}'
+  const { piece } = readProperties(call, wanted)
+  const bytes = Buffer.from(String(piece), 'base64')
+  if (bytes.toString('base64') === piece) return bytes
+  throw invalid(wanted)
+}
