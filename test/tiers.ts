@@ -26,6 +26,7 @@ const SLOW: readonly string[] = [
   'packages/testing/test/{migrations,requests,sdks}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
   'test/differential/many.test.ts',
+  'packages/testing/test/workflow-faults.test.ts',
   'test/pages/classes.test.ts'
 ]
 

@@ -116,6 +116,18 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Classes',
     load: () => import('./suites/classes.ts')
   },
+  workflows: {
+    what: 'steps a second of workflows beside Temporal, and the cost of the last step of a long run; needs temporal',
+    takes: '2 min',
+    heading: 'Workflows',
+    load: () => import('./suites/workflows.ts')
+  },
+  sleeping: {
+    what: 'the memory and CPU of three nodes with 100,000 sleeping runs of a workflow',
+    takes: '3 min',
+    heading: 'Sleeping runs',
+    load: () => import('./suites/sleeping.ts')
+  },
   heavy: {
     what: 'a call that sorts 50,000 records, short calls beside long ones, and keystrokes on a cached Yjs document; needs Linux',
     takes: '1 min',

@@ -71,7 +71,7 @@ const ADVICE: readonly Advice[] = [
     "use comet.setTimer('name', { after: '10s' }), which runs onTimer later, also after a restart"
   ),
   missing(
-    'fetch|XMLHttpRequest|WebSocket|EventSource',
+    'XMLHttpRequest|WebSocket|EventSource',
     'handlers can reach other objects with comet.get and comet.put, but nothing else on the network'
   ),
   missing('module|exports', 'write the object as an ES module: export default { … }'),
@@ -79,7 +79,7 @@ const ADVICE: readonly Advice[] = [
   missing('Buffer', 'use Uint8Array for bytes, TextEncoder for text, and btoa for base64'),
   missing(
     'Intl|crypto',
-    'only bundles have it; put or deploy the file again with this version of the command, or with readObject'
+    'only bundles have it; put or deploy the file again with this version of the command, or with readObject. A workflow has no Intl'
   ),
   missing(
     'localStorage|sessionStorage',

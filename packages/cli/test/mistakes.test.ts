@@ -47,7 +47,7 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
   require: [get(`return require('fs')`), /:2:\d+: .*; write `import .* so that it is bundled/],
   fetch: [
     get(`return fetch('http://example.org')`),
-    /:2:\d+: .*'fetch' is not defined; .* comet\.get and comet\.put/
+    /:2:\d+: .*'fetch' is not defined; .* Fetch in a workflow/
   ],
   setTimeout: [
     get('setTimeout(() => {}, 10)'),

@@ -30,6 +30,7 @@ export {
   membersOn,
   NO_ROOMS,
   nextElectorate,
+  nextWorkOnDisk,
   type OrderChange,
   type OrderDisk,
   type OutboxQuery,

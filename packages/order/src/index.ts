@@ -20,7 +20,13 @@ export { groupOf } from './groups/group-of.ts'
 export { membersOn, withoutMembers } from './groups/local-groups.ts'
 export type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from './indexes/format.ts'
 export { stagingToken } from './objects/imports.ts'
-export { groupsOnDisk, outboxesOnDisks, recordOnDisk, recordsOnDisks } from './objects/on-disk.ts'
+export {
+  groupsOnDisk,
+  nextWorkOnDisk,
+  outboxesOnDisks,
+  recordOnDisk,
+  recordsOnDisks
+} from './objects/on-disk.ts'
 export type { OrderedEvent } from './objects/service.ts'
 export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from './options.ts'
 export { Order, type OrderEffect } from './order.ts'

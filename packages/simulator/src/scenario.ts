@@ -25,7 +25,14 @@ import {
   type PutRequest,
   SHARED_CODE_CHARACTERS
 } from '@halley/model'
-import { NODE_DEFAULTS, Node, type NodeOptions, recordOnDisk, type WatchCursor } from '@halley/node'
+import {
+  NODE_DEFAULTS,
+  Node,
+  type NodeOptions,
+  nextWorkOnDisk,
+  recordOnDisk,
+  type WatchCursor
+} from '@halley/node'
 import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
 import type { Build } from './world/host.ts'
@@ -125,6 +132,11 @@ export interface Simulation {
   groups(node: NodeId): number | undefined
   /** Lets time pass, or ends earlier if `stop` returns true. */
   advance(ms: Millis, stop?: () => boolean): void
+  /**
+   * Sets all wall clocks forward, and counts that in `now`: by `ms`, or to shortly before the next timer. It does nothing while a send waits,
+   * or soon after a fault. Unlike `advance` it costs nothing, because the nodes do no background work meanwhile.
+   */
+  skip(ms: Millis): void
   /** The node's wall clock, in milliseconds since the epoch. */
   clock(node: NodeId): Millis
   /** The node's network coordinates, once it has measured a round trip. */
@@ -235,6 +247,28 @@ export function createSimulation({
     if (!taken) call.broken = true
     return call
   }
+  let [skippedMs, faultAt] = [0, -Infinity]
+  const fault =
+    <Args extends unknown[]>(cause: (...args: Args) => void) =>
+    (...args: Args): void => {
+      faultAt = world.agenda.now
+      cause(...args)
+    }
+  const skip = (ms: Millis): void => {
+    const hosts = names.map((name) => world.host(name))
+    if (world.agenda.now - faultAt < SKIP.afterFaultMs || hosts.some(({ isStalled }) => isStalled)) return
+    const idle = hosts.map(({ isUp, disk, reading }) => {
+      const since = reading - SKIP.overdueMs
+      return isUp
+        ? Math.min(nextWorkOnDisk(disk.order, since), disk.timers.firstAfter(since)) - reading
+        : Infinity
+    })
+    const byMs = Math.floor(Math.min(ms, ...idle) - SKIP.leadMs)
+    if (!(byMs >= SKIP.leastMs && byMs < Infinity)) return
+    skippedMs += byMs
+    for (const host of hosts) host.stepClock(byMs)
+    for (const host of hosts) host.take({ type: 'time.reached' })
+  }
   const across = (group: readonly NodeId[], act: (from: NodeId, to: NodeId) => void): void => {
     for (const here of group)
       for (const there of names.filter((name) => !group.includes(name))) {
@@ -245,7 +279,7 @@ export function createSimulation({
   return {
     nodes: names,
     get now() {
-      return world.agenda.now
+      return world.agenda.now + skippedMs
     },
     events: world.trace.events,
     lines: () => world.trace.events.map(line),
@@ -287,6 +321,7 @@ export function createSimulation({
     },
     groups: (node) => world.host(node).groups,
     advance: (ms, stop) => world.agenda.run(world.agenda.now + ms, stop),
+    skip,
     clock: (node) => world.host(node).reading,
     coordinates: (node) => world.host(node).coordinates,
     isReachable: (node) => {
@@ -298,17 +333,17 @@ export function createSimulation({
       if (call.response !== undefined) return call.response
       throw new Error(call.broken ? 'the node crashed before it answered' : 'no answer within a minute')
     },
-    crash: (node, { forGood = false } = {}) => world.crash(node, forGood),
-    restart: (node) => world.start(node),
+    crash: fault((node, { forGood = false } = {}) => world.crash(node, forGood)),
+    restart: fault((node) => world.start(node)),
     stall: (node, ms) => world.host(node).stall(ms),
-    partition: (group) => across(group, (from, to) => world.cut(from, to)),
-    cut: (one, other) => {
+    partition: fault((group) => across(group, (from, to) => world.cut(from, to))),
+    cut: fault((one, other) => {
       world.cut(one, other)
       world.cut(other, one)
-    },
-    heal: () => {
+    }),
+    heal: fault(() => {
       for (const from of names) for (const to of names) if (world.links.isCut(from, to)) world.heal(from, to)
-    },
+    }),
     lose: (group, share) => {
       for (const node of group) world.links.lose(node, share)
     },
@@ -319,6 +354,16 @@ export function createSimulation({
       return isOrdered(key) ? { record: recordOnDisk(disk.order, key), local: null } : disk.copy(key)
     }
   }
+}
+
+const SKIP = {
+  /** Groups replace their lost members, and copies are repaired, within this time. */
+  afterFaultMs: 600_000,
+  /** A timer that is due for longer belongs to a member that is cut off. */
+  overdueMs: 60_000,
+  /** The groups agree on the new time within this, before the next timer is due. */
+  leadMs: 15_000,
+  leastMs: 120_000
 }
 
 /** The longest latency between any two nodes. */

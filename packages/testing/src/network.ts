@@ -224,6 +224,10 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
       return [id, testNode({ ...parts, evaluate: (invocation) => evaluate(sandbox, invocation, facts) })]
     })
   )
+  time.maySkip = () =>
+    [...made.values()].some(({ classes }) =>
+      classes.catalog.records.values().some(({ isWorkflow }) => isWorkflow)
+    )
   const close = (): Promise<void> => {
     time.end()
     return sandbox.close()
@@ -246,9 +250,11 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     },
     advance: async (duration) => time.wait(() => false, simulation.now + millisOf(duration)),
     until: async (condition, timeout = '1h') => {
-      const end = simulation.now + millisOf(timeout)
+      const [begun, end] = [simulation.now, simulation.now + millisOf(timeout)]
       while (!(await condition())) {
         if (simulation.now >= end) throw new Error(`the condition did not hold within ${show(timeout)}`)
+        // The condition may depend on the time itself, so a skip is no longer than the wait so far.
+        time.skip(Math.min(end, 2 * simulation.now - begun))
         await time.wait(() => false, Math.min(end, simulation.now + CHECK_MS))
       }
     },

@@ -82,8 +82,12 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   let signed = 0
   let connections = 0
   const now = (): number => simulation.clock(id)
-  const answered = (wait: Wait, isOver: () => boolean, waitMs = 0): Promise<void> =>
-    time[wait](isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
+  const answered = (wait: Wait, isOver: () => boolean, waitMs = 0): Promise<void> => {
+    time.requests++
+    const answer = time[wait](isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
+    void answer.then(() => time.requests--)
+    return answer
+  }
 
   const prove = (request: ClientRequest, caller: Caller, signer: string | undefined): Caller => {
     const user = caller.proof?.startsWith(UNSIGNED) ? caller.proof.slice(UNSIGNED.length) : signer

@@ -4,6 +4,7 @@
 //   the test sends requests ──► handlers run ──► time passes until an answer, another handler, or the end of a wait
 //            ▲                                                            │
 //            └───────── the test continues with the result ◄──────────────┘
+import { hasSideEffects } from '@halley/objects'
 import type { Handle, Simulation } from '@halley/simulator'
 
 type Parameters = globalThis.Parameters<Handle>
@@ -27,13 +28,22 @@ export type Run = (
 /** Largest step in which time advances if nobody waits for a certain moment, in milliseconds. */
 const STEP_MS = 60_000
 
+/** By then, what a handler has done is on the disks. */
+const SETTLED_MS = 5_000
+
 export class Time {
+  /** Whether time in which nothing is due may be skipped. */
+  maySkip = (): boolean => false
+  /** The requests in flight. No time is skipped while there are any. */
+  requests = 0
   readonly #run: Run
   #simulation: Simulation | undefined
   #waiting: Waiting[] = []
   #invoked: Parameters[] = []
   readonly #tasks: (() => void)[] = []
   #isAdvancing = false
+  /** When a handler has last run for anything but a read, or time was last skipped. */
+  #busyAt = 0
 
   constructor(run: Run) {
     this.#run = run
@@ -76,6 +86,14 @@ export class Time {
     })
   }
 
+  /** Skips idle time, at most until then. A workflow may sleep for weeks, and simulating an idle hour takes half a second. */
+  skip(until: number): void {
+    const simulation = this.#simulation as Simulation
+    if (this.requests > 0 || simulation.now < this.#busyAt + SETTLED_MS || !this.maySkip()) return
+    simulation.skip(until - simulation.now)
+    this.#busyAt = simulation.now
+  }
+
   /** Ends the waits of the test, since a watch may wait forever. */
   end(): void {
     for (const { resolve, isBackground } of this.#waiting.splice(0)) if (!isBackground) resolve()
@@ -89,9 +107,15 @@ export class Time {
       if (this.#waiting.every(({ isBackground }) => isBackground)) break
       if (this.#release(simulation.now) || this.#tasks.length > 0) continue
       await this.#runHandlers()
-      const until = Math.min(simulation.now + STEP_MS, ...this.#waiting.map((waiting) => waiting.until))
+      this.skip(
+        Math.min(...this.#waiting.map(({ until, isBackground }) => (isBackground ? Infinity : until)))
+      )
+      const until = Math.min(
+        simulation.now + (this.maySkip() ? SETTLED_MS : STEP_MS),
+        ...this.#waiting.map((waiting) => waiting.until)
+      )
       simulation.advance(
-        until - simulation.now,
+        Math.max(0, until - simulation.now),
         () => this.#invoked.length + this.#tasks.length > 0 || this.#waiting.some(({ isOver }) => isOver())
       )
     }
@@ -114,6 +138,10 @@ export class Time {
     const outcomes = await Promise.all(
       invoked.map(([node, invocation, , behind]) => this.#run(node, invocation, behind))
     )
+    const hasEffects = outcomes.some(
+      ([outcome]) => outcome.ok && !('chain' in outcome) && hasSideEffects(outcome)
+    )
+    if (hasEffects) this.#busyAt = (this.#simulation as Simulation).now
     for (const [at, [, , yielded]] of invoked.entries())
       yielded(...(outcomes[at] as (typeof outcomes)[number]))
   }

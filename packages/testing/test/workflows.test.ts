@@ -93,6 +93,17 @@ test('a run awaits calls, sleeps and signals, and three days pass in a moment', 
   await assert.rejects(run.signal('go'), { code: 'RUN_ENDED' })
 })
 
+test('a short sleep is short, and a loop of restarts is slow', async (t) => {
+  const { network, run } = await start(
+    t,
+    'const began = Date.now()\nawait comet.sleep(20)\ncomet.progress([input, Date.now() - began])\nreturn comet.restart(input + 1)'
+  )
+  await run.start(0)
+  await network.advance('10s')
+  const [restarts = 0, slept = 0] = (await run.status<number[]>()).progress ?? []
+  assert.ok(restarts >= 8 && restarts <= 12 && slept >= 20 && slept < 30, `${restarts} restarts, ${slept} ms`)
+})
+
 test('time and chance repeat in every replay, and log lines do not', async (t) => {
   const { network, run, ledger } = await start(
     t,
@@ -163,6 +174,64 @@ test('a receive that has lost a race takes no signal, unless it is awaited again
   await run.signal('b', 2)
   await network.advance('1h')
   assert.deepEqual(await run.result(), ['undefined', '1', '2'])
+})
+
+test('a race of two receives takes one of two waiting signals', async (t) => {
+  const { run } = await start(
+    t,
+    `await comet.receive('go')
+    const next = () => Promise.race([comet.receive('a'), comet.receive('b')])
+    return [await Promise.race(['ready', comet.receive('a')]), await next(), await next()]`
+  )
+  await run.start(null)
+  for (const name of ['b', 'a', 'go']) await run.signal(name, name)
+  assert.deepEqual(await run.result(), ['ready', 'b', 'a'])
+})
+
+test('a signal that an outage has held up goes before the timeout', async (t) => {
+  const { network, run, ledger } = await start(t, "return comet.receive('go', { timeout: '1m' })")
+  await run.start(null)
+  await ledger.poke('one')
+  for (const node of network.nodes) node.crash()
+  await network.advance('5m')
+  for (const node of network.nodes) node.restart()
+  await network.advance('1m')
+  assert.equal(await run.result(), 'from a method')
+  assert.ok((await run.journal())[1]!.at > network.time - 120_000)
+})
+
+test('a failed run can retry its last step, which the fixed code may change', async (t) => {
+  const { network, run, ledger, deploy } = await start(t, "await ledger.add('a')\nawait ledger.refuse()")
+  await assert.rejects(run.run(null), { code: 'NO' })
+  await deploy(
+    "await ledger.add('a')\nconst count = await ledger.add('b')\nawait comet.sleep('1m')\nthrow new Error(count)"
+  )
+  await assert.rejects(run.resume(), { code: 'REPLAY_DIFFERS' })
+  await run.resume({ retry: true })
+  await network.advance('2m')
+  await assert.rejects(run.result(), { message: '2' })
+  await assert.rejects(run.resume({ retry: true }), { message: /no step to retry/ })
+  assert.deepEqual(await ledger.all(), ['a', 'b'])
+})
+
+test('a method that waits is pointed to workflows', async (t) => {
+  const method = (body: string) => classCode(`${IMPORT}export default class A { async m() { ${body} } }`)
+  const pointer = { message: /docs\/build\/workflows\.md/ }
+  for (const body of [
+    "await comet.webhook('pay')",
+    "await comet.send('a/b').m()",
+    "const to = comet.send('a/b'); await to.m()"
+  ])
+    await assert.rejects(method(body), { code: 'CODE_INVALID', ...pointer })
+  const { node } = await start(t, '')
+  for (const body of [
+    "await fetch('https://pay.example')",
+    "await comet.sleep('1s')",
+    "comet.object('a', 'b')"
+  ]) {
+    await node.classes.deploy('a', { code: await method(body) })
+    await assert.rejects(node.classes.call('a', 'b', 'm'), pointer)
+  }
 })
 
 test('a thousand parallel calls each take effect once, while leaders die', async (t) => {
@@ -305,12 +374,42 @@ test('bad code fails its own run with a clear error, and other runs continue', a
 })
 
 test('a journal past its limit fails the run', async (t) => {
-  const { run } = await start(t, "const text = 'x'.repeat(64_000)\nfor (;;) await ledger.echo(text)", '', {
-    cacheLoss: 0,
-    nodes: 1,
-    n: 1
-  })
+  const servers = { 'https://api.test': () => new Response(new Uint8Array(2 ** 20).fill(7)) }
+  const options = { cacheLoss: 0, nodes: 1, n: 1, servers }
+  const { run } = await start(
+    t,
+    "for (;;) await (await fetch('https://api.test')).arrayBuffer()",
+    '',
+    options
+  )
   await assert.rejects(run.run(null), { code: 'JOURNAL_FULL', message: /comet\.restart/ })
+  const journal = await run.journal()
+  assert.equal(
+    journal.reduce((sum, { body }) => sum + (body?.length ?? 0), 0),
+    64 * 2 ** 20
+  )
+})
+
+test('cancelling ends the retries of a request, but not the requests that clean up', async (t) => {
+  const paths: string[] = []
+  const fetch = ({ url }: Request) =>
+    paths.push(new URL(url).pathname) === 1 ? new Promise<Response>(() => {}) : new Response('')
+  const { network, run } = await start(
+    t,
+    `try {
+      for (let attempt = 0; attempt < 3; attempt++)
+        await fetch('https://api.test/work').catch(() => new Promise((resolve) => setTimeout(resolve, 500)))
+    } finally {
+      await fetch('https://api.test/undo')
+    }`,
+    '',
+    { servers: { 'https://api.test': fetch } }
+  )
+  await run.start(null)
+  await network.advance('1s')
+  await run.cancel()
+  await assert.rejects(run.result(), { code: 'RUN_CANCELLED' })
+  assert.deepEqual(paths, ['/work', '/undo'])
 })
 
 test('visitors may only do what the workflow allows', async (t) => {

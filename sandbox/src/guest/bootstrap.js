@@ -293,6 +293,12 @@
     hasUsedCache = true
   }
 
+  const onlyInWorkflow = () => {
+    throw new Failure(
+      'comet.sleep, receive, object, progress and restart exist only in a workflow (docs/build/workflows.md); a method is a transaction, and cannot wait'
+    )
+  }
+
   // Runs work that has an allowance of its own (`exempt`, in ../machine/meter.ts).
   const uncounted = (work, isLoad) => {
     exempt(isLoad === true ? 2 : 1)
@@ -444,6 +450,11 @@
         const start = (...args) => run.startAs(caller === undefined ? undefined : caller.user, ...args)
         return { start, signal: run.signal, cancel: run.cancel, result: waits, run: waits, status: waits }
       },
+      sleep: onlyInWorkflow,
+      receive: onlyInWorkflow,
+      object: onlyInWorkflow,
+      progress: onlyInWorkflow,
+      restart: onlyInWorkflow,
       webhook(to, options) {
         if (pure) impure('comet.webhook()')
         if (typeof to !== 'string')

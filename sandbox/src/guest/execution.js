@@ -101,7 +101,19 @@
         'STEPS_PENDING',
         `a run may wait for ${PENDING_STEPS} steps at once; await some of them first`
       )
-    const step = { id: ++execution.lastStep, kind, name, digest, bytes, send, abort, until, isWait, take }
+    const step = {
+      id: ++execution.lastStep,
+      kind,
+      name,
+      digest,
+      bytes,
+      send,
+      abort,
+      until,
+      isWait,
+      take,
+      retries: 0
+    }
     // What is left of the code after the function's end has no effect.
     if (execution.end) return step
     pending.set(step.id, step)
@@ -121,7 +133,8 @@
     if (!pending.delete(step.id)) return
     timers.delete(step.timer)
     effects.ended.push(step.id)
-    if (!unsent.delete(step) && step.abort && !isSilent) execution.aborted.push(step)
+    unsent.delete(step)
+    if (step.abort && !isSilent) execution.aborted.push(step)
   }
 
   const conclude = (step, outcome) => {
@@ -200,33 +213,39 @@
   }
 
   const attend = (step, change) => {
-    if (step === undefined) return
-    step.waiters = (step.waiters ?? 0) + change
-    if (change > 0 && step.kind === 'receive' && pending.has(step.id)) match(step)
+    if (step !== undefined) step.waiters = (step.waiters ?? 0) + change
   }
 
   const isAttended = (step) => step.waiters !== 0
 
-  const { race } = Promise
-  Object.defineProperty(Promise, 'race', {
-    value(items) {
+  for (const name of ['race', 'any']) {
+    const native = Promise[name]
+    function value(items) {
       const all = [...items]
       const steps = all.map((item) => waits.get(item))
-      const plain = all.map((item, index) => (steps[index] ? item.then() : item))
-      const result = race.call(this, plain)
+      const result = native.call(
+        this,
+        all.map((item, index) => (steps[index] ? item.then() : item))
+      )
       const leave = () => {
         for (const step of steps) attend(step, -1)
       }
       if (steps.some(Boolean)) then.call(result, leave, leave)
       return result
     }
-  })
+    Object.defineProperty(Promise, name, { value })
+  }
 
-  const match = (step) => {
-    for (const signal of signals) {
-      if (signal.name !== step.name) continue
+  /** Hands over waiting signals, the oldest first. The function runs after each, which may decide a race. */
+  const deliverSignals = (turn) => {
+    while (signals.size > 0 && !execution.end) {
+      const byName = new Map()
+      for (const step of pending.values())
+        if (step.kind === 'receive' && isAttended(step) && !byName.has(step.name)) byName.set(step.name, step)
+      const signal = byName.size > 0 && signals.values().find(({ name }) => byName.has(name))
+      if (!signal) return
       signals.delete(signal)
-      return conclude(step, { value: signal.value })
+      turn(() => conclude(byName.get(signal.name), { value: signal.value }))
     }
   }
 
@@ -252,11 +271,7 @@
         return { kind: 'receive', name, until, isWait: true }
       },
       Wait,
-      (step) => {
-        endAt(step)
-        // The code may be about to race it against a signal that is there already.
-        then.call(resolved, () => step.waiters === undefined && pending.has(step.id) && match(step))
-      }
+      endAt
     )
 
   // ── instances and other runs ──
@@ -419,15 +434,14 @@
     outcome(entry, turn) {
       const step = pending.get(entry.step)
       if (step === undefined) return
+      unsent.delete(step)
+      // An operator has discarded this outcome, and the step was sent again.
+      if (entry.isRetried) return void step.retries++
+      step.hasOutcome = true
       if (!entry.more) pending.delete(step.id)
       turn(() => step.take(entry))
     },
-    signal(entry, turn) {
-      signals.add(entry)
-      for (const step of pending.values())
-        if (step.kind === 'receive' && step.name === entry.name && isAttended(step))
-          return turn(() => match(step))
-    },
+    signal: (entry) => signals.add(entry),
     timer: (_, turn) => fireTimers(now, turn),
     cancel: (entry, turn) => cancel(entry.value, turn)
   }
@@ -454,6 +468,7 @@
     isRunning = true
     isSilent = isRepeated
     INPUTS[entry.type](entry, turn, main)
+    deliverSignals(turn)
     isRunning = isSilent = false
     if (pending.size + timers.size === 0)
       finish({
@@ -470,7 +485,7 @@
   }
 
   /** The key by which a destination recognises the repetition of a step. A restore keeps it. */
-  execution.keyOf = ({ id }) => real.hash(`key ${start.seed} ${id}`).slice(0, 32)
+  execution.keyOf = ({ id, retries }) => real.hash(`key ${start.seed} ${id} ${retries}`).slice(0, 32)
 
   return {
     setTimeout,

@@ -1,4 +1,4 @@
-// Stores the journal of a run (run.js) in its rows. An entry is written when it arrives, and never changes. What the function did when it
+// Stores the journal of a run (run.js) in its rows. An entry is written when it arrives. What the function did when it
 // saw the entry follows in rows of their own, because that may happen in a later event.
 //
 //   000000012            the entry, without its large parts
@@ -49,8 +49,10 @@
     return entry
   }
 
+  const markRetried = (index) => rows.put(keyOf(index), { ...rows.get(keyOf(index)), isRetried: true })
+
   const writeSteps = (index, { began, ended, isEnd }) => {
-    const count = Math.max(Math.ceil(began.length / STEPS_IN_ROW), ended.length > 0 || isEnd ? 1 : 0)
+    const count = Math.max(Math.ceil(began.length / STEPS_IN_ROW), 1)
     for (let at = 0; at < count; at++)
       rows.put(`${keyOf(index)}.steps${at}`, {
         began: began.slice(at * STEPS_IN_ROW, (at + 1) * STEPS_IN_ROW),
@@ -76,5 +78,5 @@
     return keys.length
   }
 
-  return { [Symbol.for('halley.journal')]: { write, read, writeSteps, readSteps, remove } }
+  return { [Symbol.for('halley.journal')]: { write, read, markRetried, writeSteps, readSteps, remove } }
 }

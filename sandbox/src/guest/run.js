@@ -22,7 +22,7 @@
   /** Steps that are in the outbox at once. Further ones wait in the heap. */
   const IN_FLIGHT = { count: 256, bytes: 4 * 2 ** 20 }
   /** Of the 64 actions of an event. */
-  const ACTIONS = { sends: 40, aborts: 6, subscribers: 16 }
+  const ACTIONS = { sends: 39, aborts: 6, subscribers: 16 }
   const SUBSCRIBERS = 1_000
   const MESSAGE_BYTES = 60_000
   /** An event stops replaying after this much. A new entry counts as ten, because it writes rows. */
@@ -30,8 +30,10 @@
   const PAGE = { entries: 500, bytes: 512 * 1024 }
   /** A run that waits keeps its heap only if a replay would be long, and only for a while. */
   const WARM = { entries: 32, ms: 60_000 }
-  /** A timer that is this late has seen an outage, so the answers that arrived meanwhile get some time to go first. */
+  /** A timer that is this late has seen an outage, so the outcomes and signals that were held up get some time to go first. */
   const LATE = { ms: 1_000, graceMs: 2_000 }
+  /** No journal bounds a loop of restarts, so it must not run at full speed. */
+  const RESTART_MS = 1_000
   const FURTHEST_MS = 365 * 86_400_000
 
   /** For listings (packages/halley/src/workflows/listing.ts). It has no field that changes with each step. */
@@ -110,6 +112,26 @@
     if (isEnd !== recorded.isEnd) differs(isEnd ? 'the function ends earlier' : 'the function had ended')
   }
 
+  /** The step that is retried may have other content than it had. */
+  const amend = (index, recorded, { began }, retry) => {
+    const at = recorded?.began.findIndex(({ step }) => step === retry) ?? -1
+    if (at < 0 || began[at]?.kind !== recorded.began[at].kind) return
+    recorded.began[at] = began[at]
+    journal.writeSteps(index, recorded)
+  }
+
+  /** Discards the outcome on which the run has failed. */
+  const retryStep = (run) => {
+    const { type, step, more } = run.done < run.entries ? journal.read(run.done) : {}
+    if (type !== 'outcome' || more || journal.readSteps(run.done).began.length > 0)
+      refuse(
+        'REPLAY_DIFFERS',
+        'there is no step to retry: the run did not fail directly on the whole outcome of one'
+      )
+    journal.markRetried(run.done)
+    run.retry = step
+  }
+
   const apply = (main, entry, isRepeated) => {
     const hadEnded = execution.end !== undefined
     const effects = execution.apply(main, entry, isRepeated)
@@ -135,13 +157,17 @@
         )
       const entry = index === fresh?.index ? fresh : journal.read(index)
       const recorded = entry === fresh ? undefined : journal.readSteps(index)
+      if (entry.isRetried && execution.pending.get(entry.step)?.hasOutcome)
+        differs(`step ${entry.step} cannot be retried, because the code has read a part of its response`)
       const effects = apply(main, entry, isReplay || run.stopped !== undefined)
+      if (run.retry !== undefined) amend(index, recorded, effects, run.retry)
       if (recorded) compare(recorded, effects, isReplay)
       entries += isReplay ? 1 : 10
       bytes += entry.bytes + 256 * effects.began.length
       if (steps === undefined && execution.stepsLeft > 0) steps = execution.stepsLeft
       if (isReplay) continue
-      journal.writeSteps(index, effects)
+      if (effects.began.length + effects.ended.length > 0 || effects.isEnd || recorded?.isEnd)
+        journal.writeSteps(index, effects)
       run.steps = execution.lastStep
       if (!hasThrown()) run.done = index + 1
     }
@@ -151,7 +177,13 @@
   /** Hands new steps to the outbox, in order. Returns the number of steps in flight, and whether another event can send more at once. */
   const dispatch = (run) => {
     const { pending, unsent, aborted } = execution
-    for (const step of unsent) if (step.id <= run.sent) unsent.delete(step)
+    for (const step of unsent) {
+      if (step.id > run.sent) break
+      unsent.delete(step)
+    }
+    const retried = pending.get(run.retry)
+    retried?.send(retried.id, execution.keyOf(retried))
+    delete run.retry
     let [count, bytes, sends] = [0, 0, 0]
     const add = (step) => {
       if (step.isWait) return
@@ -159,7 +191,7 @@
       bytes += step.bytes
     }
     for (const step of pending.values()) if (step.id <= run.sent) add(step)
-    for (const step of aborted.splice(0, ACTIONS.aborts)) step.abort(step.id)
+    for (const step of aborted.splice(0, ACTIONS.aborts)) if (step.id <= run.sent) step.abort(step.id)
     const before = bytes
     for (const step of unsent) {
       if (count >= IN_FLIGHT.count || bytes >= IN_FLIGHT.bytes) break
@@ -174,12 +206,13 @@
 
   const restart = (run, args) => {
     const signals = [...execution.signals]
+    run.restartedAt = run.updatedAt = Math.max(Date.now(), run.restartedAt + RESTART_MS || 0)
     begin(run, args)
     for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
     // The next event gives the run the latest code (packages/objects/src/events/runs.ts), and a fresh heap.
     Object.assign(run, { state: 'running', isRestarting: true, isBehind: true, due: undefined })
     real.dropCached('run')
-    schedule(run)
+    wake(run, run.restartedAt)
   }
 
   const outcomeOf = ({ state, result, error }) => {
@@ -404,9 +437,10 @@
         }
         return { entries, next: index < run.entries ? index : undefined }
       }),
-      resume: forOperators((run) => {
+      resume: forOperators((run, options) => {
         if (run.state !== 'failed')
           refuse('RUN_NOT_FAILED', `only a run that has failed can be resumed, and this one is ${run.state}`)
+        if (options?.retry === true) retryStep(run)
         for (const field of ['endedAt', 'error', 'wakeAt']) delete run[field]
         run.updatedAt = Date.now()
         advance(run, undefined, true)
@@ -503,7 +537,8 @@
             ? real.deleteSelf()
             : linger(this)
         for (let rows = 0; this.removed < this.first && rows < 100; ) rows += journal.remove(this.removed++)
-        if (this.state === 'running' && now - this.due > LATE.ms && !(this.graceUntil > this.due))
+        const expectsInput = this.state === 'running' || this.waitsFor?.some(({ kind }) => kind !== 'sleep')
+        if (expectsInput && now - this.due > LATE.ms && !(this.graceUntil > this.due))
           this.graceUntil = now + LATE.graceMs
         if (this.isBehind) return advance(this)
         if (this.due <= now && !(this.graceUntil > now)) return take(this, { type: 'timer' })

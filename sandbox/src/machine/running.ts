@@ -144,7 +144,8 @@ export function thrownError(
   how = 'threw'
 ): InvocationError {
   meter.beginDescription()
-  const { name, message, stack, code } = describe(interpreter, value)
+  const { name, message: own, stack, code } = describe(interpreter, value)
+  const message = own === NO_FETCH ? `${own}; ${FETCH_ADVICE}` : own
   const kind = code === '' ? name : `${name} [${code}]`
   const text = name === '' ? message : `${kind}: ${message}`
   const thrown = code === '' ? {} : { thrown: code }
@@ -158,6 +159,11 @@ export function thrownError(
     ...position(stack)
   }
 }
+
+// Defining a `fetch` that throws would change what packages do that look for one.
+const NO_FETCH = "'fetch' is not defined"
+const FETCH_ADVICE =
+  'a method is a transaction, and cannot wait for a response. Fetch in a workflow (docs/build/workflows.md)'
 
 /** Adds the source position to the error of a handler that exhausted a budget. The meters must be unchanged since the trap. */
 export function withPosition(

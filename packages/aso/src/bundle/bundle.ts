@@ -115,7 +115,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   }).catch((error: BuildFailure) => explained(error, sources))
   const portable = withNodeDefaults(outputFiles[0]?.text ?? '').replace(WRAPPER_NAME, '$1"')
   const program = parseOutput(portable)
-  checkOutput(portable, program, sources, ownName)
+  checkOutput(portable, program, sources, ownName, className !== undefined && !isWorkflow)
   const sections = sectionsOf(portable, program)
   for (const message of sloppyWarnings(portable, program, sections, fileName))
     sources.warnings.push({ kind: 'warning', message })

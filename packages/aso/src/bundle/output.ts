@@ -3,6 +3,7 @@
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
 import { mistakeAt } from '../errors.ts'
+import { AWAITED_SEND, awaitedSends } from './awaited-sends.ts'
 import { walk } from './module.ts'
 import type { Sources } from './sources.ts'
 
@@ -18,14 +19,16 @@ export function checkOutput(
   code: string,
   program: Node,
   sources: Sources,
-  ownName: (source: string) => string | undefined
+  ownName: (source: string) => string | undefined,
+  isClass: boolean
 ): void {
   if (
     sources.lacksMetadata !== undefined &&
     /\b(?:design:\w|Reflect\.metadata|get(?:Own)?Metadata)/.test(code)
   )
     throw sources.lacksMetadata
-  if (!/import\.meta|(?:constructor|new\.target)\.name/.test(code)) return
+  const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
+  if (sends.length === 0 && !/import\.meta|(?:constructor|new\.target)\.name/.test(code)) return
   const map = new SourceMap(
     JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString())
   )
@@ -34,6 +37,8 @@ export function checkOutput(
     const file = 'fileName' in origin ? ownName(origin.fileName) : undefined
     return file && 'fileName' in origin && { file, line: origin.lineNumber, column: origin.columnNumber }
   }
+  const sendPlace = sends.map(ownPlace).find(Boolean)
+  if (sendPlace) throw mistakeAt(sendPlace, AWAITED_SEND)
   let [readsName, hasRenamed] = [false, false]
   walk(program, (node, parent) => {
     const property = propertyOf(node, parent)

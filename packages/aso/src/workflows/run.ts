@@ -129,7 +129,12 @@ export interface Run<W extends Workflow = AnyWorkflow> extends RunCommands<W> {
   /** For operators: the whole journal. */
   journal(): Promise<JournalEntry[]>
   /** For operators: continues a failed run with the latest code. Rejects with REPLAY_DIFFERS if that does not repeat the run's steps. */
-  resume(): Promise<RunStatus<Awaited<ReturnType<W>>>>
+  resume(options?: ResumeOptions): Promise<RunStatus<Awaited<ReturnType<W>>>>
+}
+
+export interface ResumeOptions {
+  /** Discards the outcome on which the run has failed, and performs that step again, as the latest code makes it. Default: false. */
+  readonly retry?: boolean
 }
 
 /** The methods of a run's instance. */
@@ -139,7 +144,7 @@ export interface RunMethods {
   status(): RunStatus
   cancel(reason?: string): void
   journal(page?: Omit<JournalPage, 'entries'>): JournalPage
-  resume(): RunStatus
+  resume(options?: ResumeOptions): RunStatus
 }
 
 export interface RunParts {
@@ -211,7 +216,7 @@ export function runOf<W extends Workflow = AnyWorkflow>(
     cancel: async (reason?: string) => void (await known(() => instance.cancel(reason ?? ''))),
     watch,
     journal: () => wholeJournal(instance.journal),
-    resume: () => instance.resume(),
+    resume: (options: ResumeOptions = {}) => instance.resume(options),
     [ORIGIN]: instance.status
   }
   return run as Run<W>

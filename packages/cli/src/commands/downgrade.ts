@@ -20,7 +20,7 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
       // Loaded only here, because other commands need no database.
       const { downgradeFolder, findOversized, findValueTypes, surveyCopies } = await import('halley')
-      const { objects, values, classes = [] } = await findOversized(folder)
+      const { objects, values, classes = [], workflows = [] } = await findOversized(folder)
       const warn = (keys: readonly string[], heading: string): void => {
         if (keys.length > 0)
           terminal.err([heading, ...keys.map((key) => `  ${printableLine(key)}`)].join('\n'))
@@ -33,6 +33,11 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       warn(classes, 'Earlier versions cannot run these classes, whose code is over 1 MiB:')
       if (classes.length > 0 && !force) {
         const message = `earlier versions would fail all calls of what is listed, so nothing was changed; start the node and deploy smaller code, or continue with --force`
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: [] })
+      }
+      warn(workflows, 'Earlier versions cannot run these workflows:')
+      if (workflows.length > 0 && !force) {
+        const message = `all runs would pause until the next upgrade, so nothing was changed; start the node and remove what is listed, or continue with --force`
         throw new CliError('DOWNGRADE_UNSAFE', message, { keys: [] })
       }
       const typed = await findValueTypes(folder)

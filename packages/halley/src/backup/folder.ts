@@ -7,6 +7,7 @@ import {
   hasLargeValue,
   hasValueTypes,
   isLargeObject,
+  isWorkflow,
   type Key,
   keyBytes,
   keyFromBytes,
@@ -207,6 +208,8 @@ export interface Oversized {
   readonly values: readonly string[]
   /** The names, as in their source, of classes over 1 MiB, whose calls earlier versions fail. */
   readonly classes?: readonly string[]
+  /** The names of workflows, which earlier versions cannot run. */
+  readonly workflows?: readonly string[]
 }
 
 /**
@@ -223,8 +226,14 @@ export async function findOversized(folder: string): Promise<Oversized> {
       if (record.siblings.some(({ code, state }) => isLargeObject(code?.source, state))) objects.push(key)
       else if (hasLargeValue(record)) values.push(key)
     }
-    const classes = largeClassesIn(storage)
-    return { objects, values, ...(classes.length > 0 && { classes }) }
+    const classes = classesIn(storage, (source) => Buffer.byteLength(source) > CLASS_BYTES)
+    const workflows = classesIn(storage, isWorkflow)
+    return {
+      objects,
+      values,
+      ...(classes.length > 0 && { classes }),
+      ...(workflows.length > 0 && { workflows })
+    }
   } catch (error) {
     throw publicError(error)
   } finally {
@@ -233,11 +242,13 @@ export async function findOversized(folder: string): Promise<Oversized> {
 }
 
 /** Each node keeps a copy of the sources of all classes that are in use. */
-function largeClassesIn(storage: Storage): string[] {
+function classesIn(storage: Storage, isWanted: (source: string) => boolean): string[] {
   const span = { after: Buffer.from('class '), before: Buffer.from('class!'), onCorrupt: () => {} }
   const names = new Set<string | undefined>()
-  for (const { value } of storage.scan('meta', span))
-    if (value.length > CLASS_BYTES) names.add(classNameOf(Buffer.from(value).toString()))
+  for (const { value } of storage.scan('meta', span)) {
+    const source = Buffer.from(value).toString()
+    if (isWanted(source)) names.add(classNameOf(source))
+  }
   return [...names].filter((name) => name !== undefined)
 }
 

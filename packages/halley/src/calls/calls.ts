@@ -24,12 +24,13 @@ import {
 import type { ClassResult } from '@halley/node'
 import { abortable } from '../api/abortable.ts'
 import type { Client } from '../api/client.ts'
-import { checked, HalleyError } from '../api/errors.ts'
+import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import type { Change } from '../api/requests.ts'
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import type { Catalog, Records } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
+import { RUNS_PAUSED } from '../workflows/events.ts'
 import { encodeCall, methodError } from './request.ts'
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
@@ -176,6 +177,8 @@ export class Calls {
   /** The client for the class's kind of object, and the version that the instance should have. */
   #route(name: string, key: string, found: ClassRecord | undefined) {
     const record = usable(name, found, this.#catalog.records)
+    if (record.isWorkflow && (this.#parts.readByAll?.() ?? Infinity) < FORMS.workflows)
+      throw errorOf(RUNS_PAUSED)
     return {
       client: clientOf(this.#parts, record),
       terms: targetOf(record, key),

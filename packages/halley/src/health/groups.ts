@@ -83,6 +83,15 @@ export function loweredRevisions(
   return `an import has raised the revisions, and a version before 0.3.0 hands out lower ones as a leader, which breaks fencing tokens${named('update', [...older])}`
 }
 
+/** The warning if there are workflows, and a member runs a version without them. */
+export function pausedRuns(groups: readonly GroupView[], isOlder: (node: string) => boolean): string[] {
+  const older = new Set(groups.flatMap(({ members }) => members.map(({ node }) => node)).filter(isOlder))
+  if (older.size === 0) return []
+  return [
+    `all runs of workflows pause, because a version before 0.3.0 cannot run them${named('update', [...older])}`
+  ]
+}
+
 /** No node can tell whether another one will return, so the operator has to. */
 const LOST_REMEDY =
   'Bring the missing nodes back, and the groups continue by themselves. Only if their data is gone for good, see "halley recover", which can lose acknowledged writes'

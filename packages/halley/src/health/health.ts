@@ -20,7 +20,7 @@ import {
   type Snapshot,
   type UntimedEvent
 } from './event-monitor.ts'
-import { judgeGroups, loweredRevisions } from './groups.ts'
+import { judgeGroups, loweredRevisions, pausedRuns } from './groups.ts'
 import { GroupsMonitor } from './groups-monitor.ts'
 import { Refusals } from './refusals.ts'
 
@@ -46,6 +46,7 @@ interface MonitoredNode {
   readonly groups: () => Promise<readonly GroupView[]>
   /** Whether an import has raised the revisions. This reads the logs of all groups. */
   readonly hasRaisedRevisions: () => boolean
+  readonly hasWorkflows?: () => boolean
   readonly groupsInBackground: () => Promise<readonly GroupView[]>
 }
 
@@ -180,6 +181,9 @@ export class Health {
         ...warnings,
         ...(verdict?.warning === undefined ? [] : [verdict.warning]),
         ...(lowering === undefined ? [] : [lowering]),
+        ...(monitored.hasWorkflows?.()
+          ? pausedRuns(groups, (id) => node.peers.versions.lacks(id, FORMS.workflows))
+          : []),
         ...this.#otherWarnings()
       ]
     }

@@ -275,6 +275,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       copies: new Copies(requests, health.refusals, feed),
       groups: () => requests.survey('order.survey', feed),
       hasRaisedRevisions: () => groupsOnDisk([orderDisk(storage)])?.isRaised === true,
+      hasWorkflows: () =>
+        classes.catalog.records.values().some(({ isWorkflow, state }) => isWorkflow && state !== 'removed'),
       groupsInBackground: () => requests.surveyInBackground(feed)
     })
   )

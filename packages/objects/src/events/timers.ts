@@ -196,12 +196,12 @@ export function sorted(timers: readonly Timer[]): Pick<Content, 'timers'> {
 
 // A timer with on: 'replica' gets no jitter here: each replica adds its own.
 function timerOf(
-  { name, after, at, every, on }: TimerAction & { type: 'set' },
+  { name, after, at, every, on, isExact }: TimerAction & { type: 'set' },
   { key, now, options }: TimerContext
 ): Timer {
   const span = on === 'replica' && every !== undefined ? 0 : (every ?? after ?? 0)
   const wanted = (at ?? now + (after ?? every ?? 0)) + jitterOf(`${name}\n${key}`, span)
-  const due = Math.round(Math.max(wanted, now + options.timerLeastMs))
+  const due = Math.round(Math.max(wanted, now + (isExact ? 1 : options.timerLeastMs)))
   return { name, due, ...(every === undefined ? {} : { every }), on }
 }
 

@@ -5,6 +5,7 @@ import {
   EMPTY_RECORD,
   type Key,
   keyText,
+  type Millis,
   type ObjectRecord,
   revisionAt,
   type Sibling,
@@ -12,13 +13,13 @@ import {
   textKey,
   under
 } from '@halley/model'
-import { type Disk, Journal } from '../disk/journal.ts'
+import { type Disk, Journal, keyNumber, numberKey } from '../disk/journal.ts'
 import { GROUP_SET, GROUP_SET_KEY, groupKeys, MAX_GROUPS, MEMBER, unlessDamaged } from '../disk/layout.ts'
 import { PAGE_ROWS } from '../group-messages.ts'
 import { groupOf } from '../groups/group-of.ts'
 import { ORDER_DEFAULTS } from '../options.ts'
 import { pageOfDeadLetters } from '../outbox/dead-letters.ts'
-import type { Recorded, Serial } from '../outbox/format.ts'
+import { OUTBOX_KEYS, type Recorded, type Serial } from '../outbox/format.ts'
 import { recordedIn } from '../outbox/inbox.ts'
 import { pageOfSends } from '../outbox/saved.ts'
 import { Log } from '../raft/log.ts'
@@ -56,6 +57,17 @@ export function* recordsOnDisks(
       yield [keyText(name), record, rowPages(view, record?.siblings[0])]
     }
   }
+}
+
+/** The earliest timer or end of a lifetime after `since`, in any group on the disk; `since` itself if a send waits. For the test network. */
+export function nextWorkOnDisk(disk: Disk, since: Millis): Millis {
+  if (disk.read(GROUP_SET_KEY) === undefined) return Infinity
+  const timers = { ...under(KEYS.timer), after: KEYS.timer + numberKey(Math.max(0, Math.floor(since))) }
+  const times = groupsOn([disk], undefined).views.map((view = EMPTY) => {
+    const [[send], [timer]] = [view.scan(under(OUTBOX_KEYS.envelope)), view.scan(timers)]
+    return send ? since : timer ? keyNumber(timer[0], KEYS.timer.length) : Infinity
+  })
+  return Math.min(...times)
 }
 
 /** The outboxes and inboxes on the disks, with the same calls as those of a running cluster. */

@@ -103,6 +103,12 @@ export class TimerIndex {
     this.#entries.delete(nameOf(entry))
   }
 
+  firstAfter(time: number): number {
+    return this.#entries
+      .values()
+      .reduce((first, { due }) => (due > time ? Math.min(first, due) : first), Infinity)
+  }
+
   copy(): TimerIndex {
     const copy = new TimerIndex()
     for (const [name, entry] of this.#entries) copy.#entries.set(name, entry)

@@ -1,0 +1,24 @@
+// Measures what the sleeping runs of a workflow take of their nodes.
+import { percent, table } from '../figures.ts'
+import { measure } from './workflows.ts'
+
+export interface SleepingResult {
+  readonly rows: readonly { readonly runs: number; readonly perSecond: number; readonly megabytes: number }[]
+  /** Of a core, for one node. */
+  readonly idleShare: number
+}
+
+export function bench(_input?: string, isShort = false): Promise<SleepingResult> {
+  return measure('sleeping', isShort)
+}
+
+export function show({ rows, idleShare }: SleepingResult): string {
+  return [
+    'Clients start runs that sleep for three days, on three nodes with default flags. The memory is that of one node while the load lasts, without the pages of its database, which the kernel can take back.',
+    table(
+      ['sleeping runs', 'starts a second', 'memory, MB'],
+      rows.map(({ runs, perSecond, megabytes }) => [runs, perSecond, megabytes])
+    ),
+    `Afterwards a node uses ${percent(idleShare)} of a core.`
+  ].join('\n\n')
+}

@@ -1,0 +1,78 @@
+// Runs of workflows under faults: a leader that dies at every step, a restore at every step, and a journal that this release must replay.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Worker } from 'node:worker_threads'
+import type { ExportedObject, ExportedSend } from 'halley'
+import { classCode } from '../../../test/support/class-code.ts'
+import { createTestNetwork, type TestNode } from '../src/index.ts'
+import { killAtEveryStep, LEDGER, SAMPLES } from './workflow-samples.ts'
+
+for (const name of Object.keys(SAMPLES) as (keyof typeof SAMPLES)[])
+  test(`the sample "${name}" has the same result and effects, at whichever step its leader dies`, async (t) => {
+    t.diagnostic(`${await killAtEveryStep(name)} kills`)
+  })
+
+/** Texts of the sandbox's scripts, and what replaces them. */
+const PLANTED = {
+  'sends the steps of a replay again': ['run.sent = step.id', ''],
+  'draws other random numbers in a replay': ["'continue', ", "'continue', Date.now() + "]
+}
+
+const WITH_FAULT = `
+  import { registerHooks } from 'node:module'
+  import { workerData } from 'node:worker_threads'
+  const replacing = '.replace(...' + JSON.stringify(workerData.fault) + ')'
+  registerHooks({
+    load(url, context, next) {
+      const loaded = next(url, context)
+      if (!url.endsWith('/guest/scripts.ts')) return loaded
+      return { ...loaded, source: String(loaded.source).replace("'utf8')", (text) => text + replacing) }
+    }
+  })
+  await (await import(workerData.samples)).killAtEveryStep('calls')`
+
+for (const [name, fault] of Object.entries(PLANTED))
+  test(`the kills reveal a runtime that ${name}`, async () => {
+    const workerData = { fault, samples: import.meta.resolve('./workflow-samples.ts') }
+    const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(WITH_FAULT)}`), {
+      workerData
+    })
+    const ended = new Promise((resolve, reject) => worker.once('error', reject).once('exit', resolve))
+    await assert.rejects(ended, { message: /^killed after \d+ ms/ })
+  })
+
+async function exported(node: TestNode) {
+  const [objects, sends]: [ExportedObject[], ExportedSend[]] = [[], []]
+  for (let page = await node.ordered.export(); ; page = await node.ordered.export(page.next)) {
+    objects.push(...page.objects)
+    sends.push(...(page.sends ?? []))
+    if (page.next === undefined) return { objects, sends }
+  }
+}
+
+test('runs that were exported at different steps continue after an import, here and in another cluster', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  await using other = await createTestNetwork({ nodes: 3, story: false, seed: 'other' })
+  const [node] = network.nodes as [TestNode]
+  await node.classes.deploy('ledger', { code: await classCode(LEDGER) })
+  await node.classes.deploy('sample', { code: await classCode(SAMPLES.calls) })
+  const expected = await node.workflow('sample', 'undisturbed').run()
+  const ids = Array.from({ length: 20 }, (_, at) => `run ${at}`)
+  // The ledgers exist in the export, so that the import turns them back too.
+  for (const id of ids) await Promise.all([id, `${id} drawn`].map((of) => node.object('ledger', of).clear!()))
+  for (const id of ids) await node.workflow('sample', id).start()
+  const { objects, sends } = await exported(node)
+  assert.ok(sends.length > 0)
+  await network.advance('1m')
+  for (const target of [other, network]) {
+    const { ordered, workflow, object } = target.nodes[0] as TestNode
+    const { id: cut } = await ordered.cut({ isImport: true, leaseMs: 60_000 })
+    for (const entry of objects) await ordered.import(entry.key, entry.versions, entry)
+    await ordered.importSends(sends)
+    await ordered.cut({ id: cut, isImport: true, leaseMs: 0 })
+    for (const id of ids) {
+      assert.deepEqual(await workflow('sample', id).result(), expected, id)
+      assert.deepEqual(await object('ledger', id).all!(), ['a', 'b'], id)
+    }
+  }
+})
