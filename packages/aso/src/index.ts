@@ -16,7 +16,6 @@ export type {
 } from './comet.ts'
 export { SourceError, type SourceErrorCode } from './errors.ts'
 export { comet, http, limits, Refusal } from './global.ts'
-export { comet, limits, Refusal } from './global.ts'
 export { type Migration, type Migrations, migrations } from './migrations.ts'
 export type { ActiveObject, Caller, Local, Sibling } from './object.ts'
 export { count, type IndexDeclaration, indexes, type Query, type QueryPage, query } from './queries.ts'
