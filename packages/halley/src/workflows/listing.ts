@@ -1,8 +1,9 @@
 // Lists the runs of a workflow by their state. Each workflow has an index for that (sandbox/src/guest/run.js), so a page costs the same
 // among ten runs and among a million.
 import { RUN_STATES, type RunState } from '@halley/aso/run'
-import type { IndexItem, IndexReader } from '@halley/model'
+import type { IndexItem } from '@halley/model'
 import { HalleyError } from '../api/errors.ts'
+import type { IndexReader } from '../classes/index-reader.ts'
 
 export interface RunsOptions {
   /** Default: all runs, one state after the other. */
