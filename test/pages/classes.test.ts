@@ -56,6 +56,16 @@ test('the notebook of the page on caches keeps the edits that it accepts and no 
 const classOn = (path: string) =>
   classCode(pageOf(path).blocks.find(({ language }) => language === 'ts')!.text)
 
+test('the leaderboard of the page on indexes stays current', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const { classes } = network.nodes[0]!
+  await classes.deploy('player', { code: await classOn('docs/build/indexes.md') })
+  await using top = classes.watchQuery('player', 'top')
+  assert.deepEqual((await top.next()).value, { value: [] })
+  await classes.call('player', 'p1', 'win', ['Ann', 9])
+  assert.deepEqual((await top.next()).value, { value: [{ name: 'Ann', score: 9 }] })
+})
+
 test('the auction of the page on timers closes ten minutes after the last bid', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   const { classes } = network.nodes[0]!

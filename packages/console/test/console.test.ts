@@ -615,6 +615,55 @@ test('the console and `halley inspect` show who has joined', {
   await card.getByText('<img src=x').waitFor({ state: 'detached' })
 })
 
+test('the console queries the indexes of a class', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
+  const [node = ''] = await startNodes(t, 1, '--n', '1', '--r', '1', '--w', '1')
+  const code = await readObject(new URL('../../../examples/auction/lot.ts', import.meta.url))
+  await fetch(`${node}/v1/classes/lot`, {
+    method: 'PUT',
+    body: code,
+    headers: { 'content-type': 'text/javascript' }
+  })
+  const call = async (path: string, ...args: unknown[]) => {
+    const headers = { 'content-type': 'application/json' }
+    const answer = await fetch(`${node}/v1/classes/lot/${path}`, {
+      method: 'POST',
+      body: JSON.stringify(args),
+      headers
+    })
+    assert.equal(answer.status, 200, await answer.text())
+  }
+  const start = Date.now()
+  const endOf = (hours: number) => new Date(start + hours * 3_600_000).toISOString()
+  for (let at = 1; at <= 22; at++)
+    await call(`lot-${at}/offer?user=sam`, at === 2 ? EVIL : `Vase ${at}`, 1, endOf(at))
+  for (const [at, user] of ['ann', 'anton', '12'].entries()) await call(`lot-${at + 1}/bid?user=${user}`, 5)
+  const page = await openConsole(t, node)
+  await page.goto(`${node}/console#objects.class/lot`)
+  const button = (name: string) => page.getByRole('button', { name, exact: true })
+  const instances = page.getByRole('table', { name: 'Entries' }).getByRole('rowheader')
+  const shows = (...lots: number[]) =>
+    until(async () => String(await instances.allInnerTexts()) === String(lots.map((at) => `lot-${at}`)))
+  const ask = async (field: string, text: string) => {
+    await page.getByLabel(field).fill(text)
+    await button('Query').click()
+  }
+  await page.getByRole('row', { name: /ending endsAt ready 22/ }).waitFor()
+  await shows(...Array.from({ length: 20 }, (_, at) => at + 1))
+  await button('Next').click()
+  await shows(21, 22)
+  await page.getByLabel('Highest first').check()
+  await ask('endsAt', `>= ${endOf(2)} < ${endOf(5)}`)
+  await shows(4, 3, 2)
+  await shoot(page, 'indexes')
+  await ask('endsAt', 'soon')
+  await page.getByText('"soon" is not a date').waitFor()
+  await page.getByRole('group', { name: 'Index' }).getByText('bids').click()
+  await ask('bids.user', 'an*')
+  await shows(1, 2)
+  await ask('bids.user', '12')
+  await shows(3)
+})
+
 test('the console pages through the rows of an object, and follows them', {
   skip: NO_BROWSER,
   timeout: 500_000

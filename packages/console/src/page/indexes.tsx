@@ -30,59 +30,65 @@ export function Indexes(props: Props) {
   const index = serving.find(({ name }) => name === chosen) ?? serving[0]
   return (
     <Card title="Indexes">
-      <Problem error={error} />
-      <div class="scroll">
-        <table>
-          <thead>
-            <tr>
-              {['Index', 'Key', 'State', 'Entries', 'Size'].map((title) => (
-                <th key={title} scope="col">
-                  {title}
-                </th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {all.map(({ name, definition, state, groups, scanned, stalled, entries, bytes: size }) => (
-              <tr key={`${name} ${state}`}>
-                <th scope="row">
-                  <Name text={name} />
-                </th>
-                <td>
-                  <Name text={definition.key.join(', ')} />
-                </td>
-                <td>
-                  {state}
-                  {state === 'building' &&
-                    `: ${groups.ready} of ${plural(groups.all, 'group')}, ${plural(scanned, 'instance')} read`}
-                  {stalled !== undefined && <Name text={`; stalled: ${stalled}`} />}
-                </td>
-                <td>{grouped(entries)}</td>
-                <td>{bytes(size)}</td>
+      <div class="indexes">
+        <Problem error={error} />
+        <div class="scroll">
+          <table>
+            <thead>
+              <tr>
+                {['Index', 'Key', 'State', 'Entries', 'Size'].map((title) => (
+                  <th key={title} scope="col">
+                    {title}
+                  </th>
+                ))}
               </tr>
-            ))}
-          </tbody>
-        </table>
+            </thead>
+            <tbody>
+              {all.map(({ name, definition, state, groups, scanned, stalled, entries, bytes: size }) => (
+                <tr key={`${name} ${state}`}>
+                  <th scope="row">
+                    <Name text={name} />
+                  </th>
+                  <td>
+                    <Name text={definition.key.join(', ')} />
+                  </td>
+                  <td>
+                    {state}
+                    {state === 'building' &&
+                      `: ${groups.ready} of ${plural(groups.all, 'group')}, ${plural(scanned, 'instance')} read`}
+                    {stalled !== undefined && <Name text={`; stalled: ${stalled}`} />}
+                  </td>
+                  <td>{grouped(entries)}</td>
+                  <td>{bytes(size)}</td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </div>
+        {index !== undefined && (
+          <>
+            <fieldset class="events">
+              <legend>Index</legend>
+              {serving.map(({ name }) => (
+                <label key={name} class="has">
+                  <input
+                    type="radio"
+                    name="index"
+                    checked={name === index.name}
+                    onChange={() => setChosen(name)}
+                  />
+                  <Name text={name} />
+                </label>
+              ))}
+            </fieldset>
+            <Entries
+              key={JSON.stringify([className, index.name, index.definition])}
+              {...props}
+              index={index}
+            />
+          </>
+        )}
       </div>
-      {index !== undefined && (
-        <>
-          <fieldset class="events">
-            <legend>Index</legend>
-            {serving.map(({ name }) => (
-              <label key={name} class="has">
-                <input
-                  type="radio"
-                  name="index"
-                  checked={name === index.name}
-                  onChange={() => setChosen(name)}
-                />
-                <Name text={name} />
-              </label>
-            ))}
-          </fieldset>
-          <Entries key={JSON.stringify([className, index.name, index.definition])} {...props} index={index} />
-        </>
-      )}
     </Card>
   )
 }
