@@ -2,6 +2,7 @@
 //
 // halley index CLASS [INDEX [VALUE…]]: for operators. It lists the indexes of a class, or reads one without running any code.
 import {
+  fromJson,
   type IndexDefinition,
   type IndexPage,
   type IndexStatus,
@@ -168,10 +169,16 @@ function printPage(terminal: Terminal, { items }: IndexPage, isJson: boolean): v
     return
   }
   const names = [...new Set(items.flatMap(({ fields }) => Object.keys(fields)))]
-  const rows = items.map(({ id, fields }) => [id, ...names.map((name) => JSON.stringify(fields[name]) ?? '')])
+  const rows = items.map(({ id, fields }) => [id, ...names.map((name) => cellOf(fields[name]))])
   terminal.out(
     items.length === 0
       ? 'no entries'
       : columns([['id', ...names], ...rows].map((row) => row.map(printableLine)))
   )
+}
+
+/** A date is shown as the command takes it. */
+function cellOf(json: Value | undefined): string {
+  const value = json === undefined ? undefined : fromJson(json)
+  return value instanceof Date ? value.toISOString() : (JSON.stringify(json) ?? '')
 }

@@ -7,7 +7,7 @@
 //    which depend on it stay equal.
 //
 // A watch is due when an index that it has read may have changed. It first repeats its queries, and runs the function only if an answer
-// differs. A function that reads the clock, or has failed, also runs once a second.
+// differs. A function that reads the clock, or has failed, also runs at intervals.
 import type { Caller, Millis } from '@halley/model'
 import type { Indexes } from '../classes/indexes.ts'
 import type { ClassParts } from '../classes/parts.ts'
@@ -24,6 +24,9 @@ import {
 
 const ROUND_MS = 250
 const REPEAT_MS = 1_000
+
+/** For a function that has thrown. It may have read the clock, but usually it refuses a caller for good, and each run is logged. */
+const REFUSED_MS = 10_000
 
 /** Of one round. A function that waits for its queries takes room in the sandbox. */
 const PARALLEL_RUNS = 32
@@ -193,7 +196,7 @@ export class Watches {
     })
     watch.asked = asked
     watch.result = result
-    if (!('value' in result) || result.isFleeting) watch.runAt = Math.min(watch.runAt, steady() + REPEAT_MS)
+    watch.runAt = Math.min(watch.runAt, steady() + repeatMs(result))
     return result
   }
 
@@ -244,6 +247,11 @@ export class Watches {
       round
     )
   }
+}
+
+function repeatMs(result: Result): Millis {
+  if ('value' in result) return result.isFleeting ? REPEAT_MS : Infinity
+  return 'error' in result && result.error.details.method !== undefined ? REFUSED_MS : REPEAT_MS
 }
 
 function withheld({ id, user, login, address }: Caller, hidden: readonly Personal[]): Caller {
