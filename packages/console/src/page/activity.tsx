@@ -73,9 +73,13 @@ function Failures({
                 </div>
               </th>
               <td>
-                <a href={linkToInstance(view, id)}>
-                  <Name text={id} />
-                </a>
+                {id === '' ? (
+                  'a query function'
+                ) : (
+                  <a href={linkToInstance(view, id)}>
+                    <Name text={id} />
+                  </a>
+                )}
                 <div class="quiet">{relative(lastAt)}</div>
               </td>
             </tr>

@@ -97,8 +97,9 @@ export class Logs {
   static readClass(logs: Logs, name: string, isOrdered: boolean, after: number, id?: string) {
     const prefix = isOrdered ? orderedKey(`${name}/`) : `${name}/`
     const lines: (LogLine & { readonly id: string })[] = []
+    // Query functions log under the key `CLASS/`, so their lines have an empty id.
     for (const key of id === undefined ? logs.#byKey.keys() : [prefix + id])
-      if (key.startsWith(prefix))
+      if (key.startsWith(prefix) || key === `${name}/`)
         for (const line of logs.read(key, after).lines) lines.push({ ...line, id: key.slice(prefix.length) })
     const lost =
       id === undefined ? (logs.#lostUpTo.peek(prefix) ?? 0) > after : logs.read(prefix + id, after).lost

@@ -60,6 +60,8 @@ export class Queries {
     const asked = askedOf(className, name, args)
     const caller = { ...this.#proven(asked, await this.#callerOf(options)), ...(object && { object }) }
     const charge = this.#chargerOf(asked, caller, false)
+    const { steady, tally } = this.#parts
+    const since = steady()
     const result = await this.#run(
       { ...asked, caller, hidden: [] },
       {
@@ -72,6 +74,9 @@ export class Queries {
         }
       }
     )
+    const functions = this.#catalog.records.get(className)?.queries
+    if (functions !== undefined)
+      tally?.called(className, functions, name, steady() - since, 'error' in result)
     if ('value' in result) return { value: decoded(result.value), usage: result.usage }
     throw (result as { error: HalleyError }).error
   }
