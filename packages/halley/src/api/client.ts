@@ -26,7 +26,6 @@ import {
   isPlainObject,
   type Key,
   type Login,
-  loginOf,
   type Millis,
   type Mutable,
   mayTakeEffect,
@@ -35,7 +34,6 @@ import {
   type ObjectLimits,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
-  PROOF_CHARACTERS,
   type PutRequest,
   parseKey,
   parsePin,
@@ -52,6 +50,7 @@ import {
   type WriteResponse
 } from '@halley/model'
 import type { WatchCursor } from '@halley/node'
+import { callerOf, NO_PROVIDER } from '../auth/callers.ts'
 import { type ExportedVersion, recordOf } from '../backup/format.ts'
 import { type MethodCall, resultOf } from '../calls/request.ts'
 import type { CallOptions, CallResult } from '../classes/api.ts'
@@ -143,7 +142,7 @@ export class Client {
     counters: Pick<Counters, 'add'>,
     limits: ObjectLimits = OBJECT_LIMITS,
     inSpace = (key: Key): Key => key,
-    signIn = NO_PROVIDER,
+    signIn: SignIn = NO_PROVIDER,
     instanceLimits?: (key: Key) => ObjectLimits | undefined
   ) {
     this.#instanceLimits = instanceLimits
@@ -404,31 +403,6 @@ export class Client {
   }
 }
 
-/** The caller, without the user of a JWT, which is verified asynchronously. */
-export function callerOf(id: string, { address, proof, jwt, actAs }: WatchOptions): Mutable<Caller> {
-  if (Number(proof !== undefined) + Number(jwt !== undefined) + Number(actAs !== undefined) > 1)
-    throw new HalleyError(
-      'REQUEST_INVALID',
-      'a request has one user: give a proof, a JWT, or a user to act as'
-    )
-  const caller: Mutable<Caller> = { id }
-  if (address !== undefined) caller.address = address
-  if (proof !== undefined) caller.proof = checkedProof(proof)
-  if (actAs !== undefined) caller.login = checked(() => loginOf(actAs.user, actAs.claims))
-  return caller
-}
-
-export const NO_PROVIDER: SignIn = { verify: refuseJwt, follow: refuseJwt }
-
-async function refuseJwt(): Promise<never> {
-  const message = 'this node has no identity provider, so it cannot verify a JWT; start it with --jwt-keys'
-  throw new HalleyError('SIGN_IN_UNSUPPORTED', message)
-}
-
-function checkedProof(proof: string): string {
-  if (proof.length <= PROOF_CHARACTERS) return proof
-  throw new HalleyError('PROOF_INVALID', `a proof has at most ${PROOF_CHARACTERS} characters`)
-}
 const ABSENT = { found: false, usage: NO_USAGE }
 
 function attemptOf(

@@ -11,9 +11,10 @@ import {
   type Value
 } from '@halley/model'
 import { abortable } from '../api/abortable.ts'
-import { callerOf, NO_PROVIDER, type SignIn } from '../api/client.ts'
+import type { SignIn } from '../api/client.ts'
 import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import { checkGuards } from '../api/guards.ts'
+import { callerOf, NO_PROVIDER } from '../auth/callers.ts'
 import { usable } from '../calls/calls.ts'
 import { encodeCall } from '../calls/request.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'

@@ -1,10 +1,10 @@
 // Query functions in the test network: calling and watching them, what they may do, and what watchers share.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { createTestNetwork, type TestNode } from '@halley/testing'
 import { HalleyError } from 'halley'
-import { classCode } from '../../../test/support/class-code.ts'
-import { Indexes } from '../../halley/src/classes/indexes.ts'
-import { createTestNetwork, type TestNode } from '../src/index.ts'
+import { Indexes } from '../../packages/halley/src/classes/indexes.ts'
+import { classCode } from '../support/class-code.ts'
 
 const SOURCE = `import { comet, count, indexes, query, Refusal } from 'halley-dht/object'
 const scores = async () => (await query(Player, 'best', { reverse: true, limit: 3 })).items.map(({ fields }) => fields.score)

@@ -5,18 +5,18 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { readObject } from '@halley/aso'
+import { type Client, type ClientOptions, createClient, createUser } from '@halley/client'
 import { startGateway } from '@halley/gateway'
 import { METHOD_RUNS, type MethodRun } from '@halley/model'
 import { build } from 'esbuild'
-import type Lot from '../../../examples/auction/lot.ts'
-import { LIMIT_MS } from '../../../test/support/wait.ts'
-import { captured } from '../../cli/test/captured.ts'
-import { ask, bearer, fileOf } from '../../gateway/test/served.ts'
-import { IdentityProvider, inSeconds } from '../../halley/test/identity-provider.ts'
-import { Nodes } from '../../halley/test/ordered-nodes.ts'
-import { type Client, type ClientOptions, createClient, createUser } from '../src/index.ts'
-import { prove } from '../src/user.ts'
-import { NO_BROWSER, servePage, startBrowser } from './browser.ts'
+import type Lot from '../../examples/auction/lot.ts'
+import { captured } from '../../packages/cli/test/captured.ts'
+import { prove } from '../../packages/client/src/user.ts'
+import { NO_BROWSER, servePage, startBrowser } from '../../packages/client/test/browser.ts'
+import { ask, bearer, fileOf } from '../../packages/gateway/test/served.ts'
+import { IdentityProvider, inSeconds } from '../../packages/halley/test/identity-provider.ts'
+import { Nodes } from '../../packages/halley/test/ordered-nodes.ts'
+import { LIMIT_MS } from '../support/wait.ts'
 
 /** What the page of the test has. */
 declare const client: Client
@@ -51,7 +51,7 @@ test('queries', async (t) => {
     const { status, json } = await ask(url, method, path, sent)
     return status === 200 ? json : `${status} ${json.error.code}`
   }
-  const code = await readObject(new URL('../../../examples/auction/lot.ts', import.meta.url))
+  const code = await readObject(new URL('../../examples/auction/lot.ts', import.meta.url))
   await node.classes.deploy('lot', { code })
   const lot = (user: string, id: string) => nodes.at('b').object<Lot>('lot', id, { actAs: { user } })
   const ends = [1, 2].map((days) => new Date(Date.now() + days * 86_400_000)) as [Date, Date]
@@ -179,7 +179,7 @@ test('queries', async (t) => {
   await t.test('a page in a browser watches a function', { skip: NO_BROWSER }, async (t) => {
     const page = await (await startBrowser(t)).newPage()
     await page.goto(origin)
-    const entryPoints = [fileURLToPath(new URL('../src/index.ts', import.meta.url))]
+    const entryPoints = [fileURLToPath(new URL('../../packages/client/src/index.ts', import.meta.url))]
     const { outputFiles } = await build({ entryPoints, bundle: true, format: 'esm', write: false })
     const content = `${outputFiles[0]?.text}\nwindow.client = createClient({ nodes: '${url}', token: 'page' })`
     await page.addScriptTag({ type: 'module', content })
