@@ -149,7 +149,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   indexes: {
     what: 'a page of an index beside an ordered read, what an index adds to a call, and a build under load; needs Linux',
     takes: '2 min',
-    input: 'a number of instances, by default 100000',
+    input: 'a number of instances, by default 50000',
     heading: 'Indexes',
     load: () => import('./suites/indexes.ts')
   },

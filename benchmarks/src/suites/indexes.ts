@@ -9,14 +9,14 @@ import { eventually } from '../../../test/support/wait.ts'
 import { count, figure, median, quantile, table } from '../figures.ts'
 import { watch } from '../network/usage.ts'
 
-const [FEW, MANY] = [1_000, 100_000]
+const [FEW, MANY] = [1_000, 50_000]
 const PAGE = 20
 const SCORES = 1_000_000
 /** Calls in flight while instances are created or costs are compared, and during the build. */
 const AT_ONCE = 96
 const LOAD = 4
 /** The things that are compared take turns, so that a disturbance hits them alike. */
-const ROUNDS = { count: 7, requests: 400, calls: 4_000 }
+const ROUNDS = { count: 7, requests: 300, calls: 3_000 }
 
 const player = (indexes?: string) => `import { indexes, query } from 'halley-dht/object'
 export default class Player {
