@@ -411,3 +411,17 @@ test('a room may have a cache, async hooks, a base class, and messages that broa
   await network.advance('1s')
   assert.deepEqual(told, [['hello', null]])
 })
+
+test('an import over a room brings its state back, and its clients join again', async () => {
+  await using world = await start(3)
+  const { network, a, b, join, board } = world
+  await board().say('kept')
+  const { objects } = await a.ordered.exportOne('board/b')
+  const ann = await join(b)
+  await ann.call.say('undone')
+  for (const entry of objects)
+    await a.ordered.import(entry.key, entry.versions, { ...entry, keepRevisions: true })
+  await network.advance('2s')
+  assert.deepEqual(ann.heard, ['welcome 1', 'undone', 'missed', 'welcome 1'])
+  assert.deepEqual([await board().history(), await board().texts()], [{ [ann.id!]: [] }, ['kept']])
+})
