@@ -66,6 +66,7 @@ export { createOperatorKey, type OperatorKey, signCode, signText } from './auth/
 export {
   downgradeFolder,
   findOversized,
+  findRooms,
   findValueTypes,
   type Oversized,
   readCopies,

@@ -50,6 +50,12 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
         const message = `earlier versions would remove ${plural(objects.length, 'object')} from ${folder}, so nothing was changed; start the node and delete or shrink what is listed, or accept the loss with --force`
         throw new CliError('DOWNGRADE_UNSAFE', message, { keys: objects })
       }
+      const rooms = await (await import('halley')).findRooms(folder)
+      warn(rooms, 'Earlier versions cannot run the rooms of these classes:')
+      if (rooms.length > 0 && !force) {
+        const message = `nobody could join what is listed, and calls that use this.room would fail, so nothing was changed; start the node and deploy other code, or continue with --force`
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: [] })
+      }
       for await (const { isRaised, hasManyGroups } of surveyCopies([folder])) {
         const accept = (harm: string, condition: string): void => {
           const message = `${harm}, so nothing was changed; if ${condition}, continue with --force`

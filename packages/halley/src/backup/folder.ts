@@ -275,6 +275,21 @@ export async function findValueTypes(folder: string): Promise<string[]> {
   return [...keys]
 }
 
+/**
+ * The names, as in their source, of the classes in the data folder of a stopped node that extend `Room`. Earlier versions have no rooms.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export async function findRooms(folder: string): Promise<string[]> {
+  const sources = { after: Buffer.from('class '), before: Buffer.from('class!'), onCorrupt: () => {} }
+  const found = withStorages([folder], function* ([storage]) {
+    for (const { value } of storage?.scan('meta', sources) ?? []) {
+      const source = Buffer.from(value).toString()
+      if (source.includes('Symbol.for("halley.room")')) yield classNameOf(source) ?? ''
+    }
+  })
+  return [...new Set(await Array.fromAsync(found))]
+}
+
 /** A downgrade writes this much at a time. */
 const BATCH = { copies: 1_000, bytes: 8 * 1024 * 1024 }
 
