@@ -287,7 +287,9 @@ export async function findRooms(folder: string): Promise<string[]> {
       if (source.includes('Symbol.for("halley.room")')) yield classNameOf(source) ?? ''
     }
   })
-  return [...new Set(await Array.fromAsync(found))]
+  const names = new Set<string>()
+  for await (const name of found) names.add(name)
+  return [...names]
 }
 
 /** A downgrade writes this much at a time. */

@@ -233,7 +233,7 @@ export class NodeClasses {
         'CODE_INVALID',
         'only an ordered class can have indexes, and this one is always-writable'
       )
-    if ((reply as { isRoom?: true } | null)?.isRoom && (this.#parts.readByAll?.() ?? Infinity) < FORMS.rooms)
+    if ((reply as { isRoom?: true } | null)?.isRoom && this.#parts.rooms?.hasOlderMember?.())
       throw errorOf(NO_ROOMS)
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))

@@ -74,6 +74,8 @@ export interface RoomServices {
   readonly groups: () => number | undefined
   /** Absent in a node without an identity provider. */
   readonly signIn?: SignIn | undefined
+  /** Whether a member is known to run a version without rooms. One that is only down must not keep clients out. Default: none is. */
+  readonly hasOlderMember?: () => boolean
   /** Random bytes, for the id of a connection. */
   readonly random: (length: number) => Uint8Array
   readonly count: (name: 'roomGaps' | 'roomEmitsDropped' | 'roomJoinsRefused') => void

@@ -43,7 +43,7 @@ import type { NodeClasses } from '../classes/classes.ts'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 import type { Refusals } from '../health/refusals.ts'
 import { isWaitedFor, type RequestName, RequestTracer } from '../health/request-tracer.ts'
-import { readByAll } from '../health/versions.ts'
+import { memberLacking, readByAll } from '../health/versions.ts'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './adapters/clock.ts'
 import { storeDebts } from './adapters/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './adapters/disk.ts'
@@ -228,6 +228,13 @@ export class Driver {
   /** The latest form that all members read. */
   readByAll(): number {
     return this.#network === undefined ? FIRST_RELEASE.forms : readByAll(this.#init.node, this.#network)
+  }
+
+  /** Whether a member is known not to read the form. */
+  hasMemberLacking(form: number): boolean {
+    const { node } = this.#init
+    if (this.#network === undefined || !node.peers.versions.hasMetOlder(form)) return false
+    return memberLacking(node, this.#network, form) !== undefined
   }
 
   /** Refuses dates, maps and sets while a member cannot decode them. */

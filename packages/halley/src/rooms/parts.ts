@@ -4,9 +4,7 @@ import { errorOf } from '../api/errors.ts'
 import type { Calls } from '../calls/calls.ts'
 import type { ClassParts, RoomServices } from '../classes/parts.ts'
 
-export interface RoomParts
-  extends RoomServices,
-    Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping' | 'readByAll'> {
+export interface RoomParts extends RoomServices, Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping'> {
   readonly call: Calls['call']
 }
 

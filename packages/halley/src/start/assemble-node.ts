@@ -230,6 +230,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       ask: (group, query) => requests.room(group, query, feed),
       groups: () => node.groups,
       signIn: provider,
+      hasOlderMember: () => driver.hasMemberLacking(FORMS.rooms),
       random: randomBytes,
       count: (name) => counters.add(name)
     },
