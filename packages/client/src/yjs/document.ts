@@ -2,7 +2,7 @@
 // stores it. The methods need a connection, so a subclass's `onJoin` alone decides who may read.
 import { type Connection, Refusal, Room, type Tick } from '@halley/aso'
 import type * as Y from 'yjs'
-import { COMPACT_TIMER, emptyLog, Log, type LogState, UPLOADS_TIMER } from './log.ts'
+import { COMPACT_TIMER, emptyLog, FALLBACK_TIMER, Log, type LogState, UPLOADS_TIMER } from './log.ts'
 import type { Appended, AwarenessPresence, Entry, Page } from './protocol.ts'
 
 /** @typeParam Events further events that the subclass broadcasts */
@@ -42,6 +42,7 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
   /** A subclass that has timers of its own passes the others on with `super.onTimer(tick)`. */
   onTimer({ name }: Tick): void {
     if (name === COMPACT_TIMER) new Log(this.#yjs).compact()
+    else if (name === FALLBACK_TIMER) new Log(this.#yjs).skipSnapshot()
     else if (name === UPLOADS_TIMER) new Log(this.#yjs).sweepUploads()
   }
 

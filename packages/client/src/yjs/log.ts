@@ -37,6 +37,7 @@ interface StoredParts extends Parts {
 type Stored = Uint8Array | StoredParts
 
 export const COMPACT_TIMER = 'yjs-compact'
+export const FALLBACK_TIMER = 'yjs-fallback'
 export const UPLOADS_TIMER = 'yjs-uploads'
 
 /** A larger update is stored as parts, so that a page of the log stays within what one event may read. */
@@ -50,8 +51,8 @@ const FRESH = 200
 const EVENT_BYTES = 950_000
 const EVENT_ROWS = 900
 
-/** Building a document of this many structs takes about half of the steps of an event. */
-const SNAPSHOT_STRUCTS = 50_000
+/** With twice as many structs, building and encoding the document can exceed the steps of an event. */
+const SNAPSHOT_STRUCTS = 25_000
 
 /** A snapshot is due when the log has this many times the bytes of the last one. */
 const GROWTH = 1.25
@@ -150,9 +151,17 @@ export class Log {
   compact(): void {
     const state = this.#state
     state.isDue = false
+    comet.clearTimer(FALLBACK_TIMER)
     if (this.#wantsSnapshot() && state.rows <= EVENT_ROWS) this.#snapshot()
     else this.#merge()
     this.#schedule()
+  }
+
+  /** A tick that exceeds a limit cannot catch that, and would be repeated forever. So the snapshot is put off until the log has grown again. */
+  skipSnapshot(): void {
+    comet.clearTimer(COMPACT_TIMER)
+    this.#state.snapshotBytes = this.#state.bytes
+    this.compact()
   }
 
   /** Marks the uploads, and later removes those that still have the mark. One may have most of the rows that an event can delete. */
@@ -186,6 +195,7 @@ export class Log {
     if (state.isDue || (state.fresh < FRESH && !hasGrown)) return
     state.isDue = true
     comet.setTimer(COMPACT_TIMER, { after: '1s' })
+    comet.setTimer(FALLBACK_TIMER, { after: '1m' })
   }
 
   #wantsSnapshot(): boolean {
