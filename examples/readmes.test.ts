@@ -1,6 +1,7 @@
 // Runs the script of each example on real nodes, and checks that it prints what the README shows.
 import { test } from 'node:test'
 import { runExample as accessLog } from './access-log/run.ts'
+import { runExample as agent } from './agent/run.ts'
 import { runExample as auction } from './auction/run.ts'
 import { checkReadme } from './check-readme.ts'
 import { runExample as counter } from './counter/run.ts'
@@ -22,6 +23,7 @@ import { runExample as tracker } from './tracker/run.ts'
 
 const EXAMPLES = {
   'access-log': accessLog,
+  agent,
   auction,
   counter,
   lease,

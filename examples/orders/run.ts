@@ -8,7 +8,7 @@ import { json } from 'node:stream/consumers'
 import type { HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { type Print, withNodes } from '../local-network.ts'
-import type Order from './order.ts'
+import type order from './order.ts'
 import type Stock from './stock.ts'
 
 export async function runExample(print: Print): Promise<void> {
@@ -24,7 +24,10 @@ export async function runExample(print: Print): Promise<void> {
   }).listen(0, '127.0.0.1')
   await once(provider, 'listening')
   const url = `http://127.0.0.1:${(provider.address() as AddressInfo).port}/`
-  const options = { n: 1, webhooks: { payments: { url, classes: ['order'] } } }
+  const options = {
+    n: 1,
+    webhooks: { payments: { url, alias: 'https://pay.example/v1/', classes: ['order'] } }
+  }
   await withNodes(1, ([node]) => shop(node!, print), options)
 }
 
@@ -35,13 +38,9 @@ async function shop(node: HalleyNode, print: Print): Promise<void> {
   await node.object<Stock>('stock', 'pot').restock(3, 3_000)
   for (const [id, counts] of [{ tea: 2, pot: 1 }, { tea: 1, pot: 3 }, { pot: 2 }].entries()) {
     print(`ann orders ${JSON.stringify(counts)}`)
-    const order = node.object<Order>('order', `ann-${id}`, { actAs: { user: 'ann' } })
-    await order.place(counts as Record<string, number>)
-    for await (const { value } of order.status.watch()) {
-      if (value?.state !== 'paid' && value?.state !== 'failed') continue
-      print(`  ${value.state}: ${value.problem || `${value.cents} cents`}`)
-      break
-    }
+    const run = node.workflow<typeof order>('order', `ann-${id}`, { actAs: { user: 'ann' } })
+    const { cents, problem } = await run.run(counts as Record<string, number>)
+    print(problem === undefined ? `  paid: ${cents} cents` : `  failed: ${problem}`)
   }
 }
 

@@ -1,5 +1,5 @@
 // The stock of one article. Only orders reserve and release it.
-import { Refusal } from 'halley-dht/object'
+import { comet, Refusal } from 'halley-dht/object'
 
 export default class Stock {
   static senders = { reserve: ['order'], release: ['order'] }
@@ -18,7 +18,7 @@ export default class Stock {
 
   /** Returns the price, so that no buyer chooses it. */
   reserve(count: number) {
-    if (count > this.count) throw new Refusal('SOLD_OUT', `${this.count} left`)
+    if (count > this.count) throw new Refusal('SOLD_OUT', `${comet.getASOKey()}: ${this.count} left`)
     this.count -= count
     return count * this.cents
   }

@@ -168,6 +168,17 @@ test('runs are started, followed and operated', async (t) => {
     )
   })
 
+  await t.test('a step that is retried has a line for each attempt', async () => {
+    await deploy({ first: '[euros]' })
+    assert.match((await run('start', 'again', '3', '--follow')).err, /ARGUMENTS_INVALID/)
+    await deploy()
+    assert.match((await run('resume', 'again')).err, /REPLAY_DIFFERS/)
+    await run('resume', 'again', '--retry')
+    await asks('again')
+    assert.match((await run('show', 'again')).out, / 1 +call .* failed .*\n.* 1 +call .* done /)
+    assert.match((await run('replay', 'again', file)).out, /repeats the 3 steps/)
+  })
+
   await t.test('plain HTTP has statuses, waits for the end, and has the rights of calls', async () => {
     assert.deepEqual(await http('page', 'POST', 'approve/web', '[1]'), [403, 'RUN_FORBIDDEN'])
     assert.deepEqual(await http('page', 'GET', 'approve/open'), [403, 'RUN_FORBIDDEN'])

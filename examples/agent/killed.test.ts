@@ -1,0 +1,109 @@
+// The agent on three real nodes. The leader of its run is killed while the model thinks, and the next one while the run waits for approval.
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { createClient } from 'halley-dht/client'
+import { captured, running } from '../../packages/cli/test/captured.ts'
+import { temporaryFolder } from '../../test/support/folder.ts'
+import { freePort } from '../../test/support/program.ts'
+import { until } from '../../test/support/wait.ts'
+import type Account from './account.ts'
+import type agent from './agent.ts'
+import { startModel } from './model.ts'
+
+const fileOf = (name: string) => fileURLToPath(new URL(`${name}.ts`, import.meta.url))
+
+test('the agent continues when leaders are killed, and refunds once', { timeout: 600_000 }, async (t) => {
+  const keys: string[][] = []
+  const thinking = Promise.withResolvers<void>()
+  using model = await startModel((messages, headers) => {
+    const turn = (messages.length - 1) / 2
+    keys[turn] = [...(keys[turn] ?? []), String(headers['idempotency-key'])]
+    if (turn !== 1 || keys[turn].length > 1) return undefined
+    thinking.resolve()
+    return new Promise(() => {})
+  })
+  const folder = temporaryFolder(t)
+  const [webhooks, secret] = [join(folder, 'webhooks.json'), join(folder, 'secret')]
+  await writeFile(webhooks, JSON.stringify({ model: model.destination }))
+  await writeFile(secret, 'a secret that only these three nodes have')
+
+  const urls: string[] = []
+  const bootstrap: string[] = []
+  const nodes = new Map<string, { kill(): Promise<unknown>; start(): Promise<void> }>()
+  for (let at = 0; at < 3; at++) {
+    const [http, listen] = [`127.0.0.1:${await freePort()}`, `/ip4/127.0.0.1/tcp/${await freePort()}`]
+    const words = ['--data', join(folder, `${at}`), '--http', http, '--listen', listen, ...bootstrap]
+    const start = async () => {
+      const program = running(t, [
+        'start',
+        '--json',
+        '--workers',
+        '1',
+        '--secret-file',
+        secret,
+        '--webhooks',
+        webhooks,
+        ...words
+      ])
+      const { id, addresses } = JSON.parse(await program.says('"started"'))
+      if (bootstrap.length === 0) bootstrap.push('--bootstrap', addresses[0])
+      nodes.set(id, { kill: () => program.stop('SIGKILL'), start })
+    }
+    await start()
+    urls.push(`http://${http}`)
+  }
+  const halley = async (...args: string[]) => {
+    const { code, out, err } = await captured(...args, '--node', urls[0]!)
+    assert.equal(code, 0, err)
+    return out
+  }
+  const inspect = async () => JSON.parse(await halley('inspect', 'agent/ticket', '--ordered', '--json'))
+  await halley('deploy', fileOf('account'), fileOf('agent'))
+  const client = createClient({ nodes: urls, timeoutMs: 120_000 })
+  t.after(() => client.close())
+  const account = client.object<Account>('account', 'ann')
+  for (const item of ['pot', 'pot']) await account.bill(item, 3_000)
+
+  await halley('run', 'start', 'agent', 'ticket', 'Why two pots?', '--user', 'ann')
+  const run = client.workflow<typeof agent>('agent', 'ticket')
+  const killLeaderDuring = async (act: () => Promise<unknown>) => {
+    await until(async () => (await captured('health', '--before-stop', '--node', urls[0]!)).code === 0)
+    const leader = nodes.get((await inspect()).coordinator)!
+    await leader.kill()
+    await act()
+    await leader.start()
+  }
+  const operate = async () => {
+    await thinking.promise
+    await killLeaderDuring(async () => {
+      for await (const { value } of run.watch<string>()) if (value?.progress?.endsWith('refund R-2')) return
+    })
+    await killLeaderDuring(() => run.signal('approve R-2', true))
+  }
+  const [result] = await Promise.all([run.result(), operate()])
+
+  assert.equal(result, 'You were billed twice. I have refunded 3000 cents.')
+  assert.deepEqual(
+    (await account.invoices()).map(({ isRefunded }) => isRefunded),
+    [false, true]
+  )
+  assert.ok(keys[1]!.length > 1, 'the request without a response was repeated')
+  assert.deepEqual(
+    keys.map((attempts) => new Set(attempts).size),
+    [1, 1, 1]
+  )
+  assert.match(
+    await halley('run', 'show', 'agent', 'ticket'),
+    /3 +fetch POST https:\/\/api\.openai\.com\/v1\/chat\/completions +done .* 200 OK \{/
+  )
+  assert.doesNotMatch(await halley('run', 'journal', 'agent', 'ticket'), /sk-example/)
+  const asked = keys.flat().length
+  assert.match(
+    await halley('run', 'replay', 'agent', 'ticket', fileOf('agent')),
+    /repeats the 6 steps .* refunded 3000 cents/
+  )
+  assert.equal(keys.flat().length, asked)
+})
