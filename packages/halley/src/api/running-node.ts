@@ -48,7 +48,7 @@ import type {
   RingView,
   Status
 } from './api.ts'
-import { type Client, NO_PROVIDER, type SignIn } from './client.ts'
+import type { Client, SignIn } from './client.ts'
 import { HalleyError, publicError } from './errors.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
 import type { Logs } from './logs.ts'
