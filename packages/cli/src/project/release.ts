@@ -6,6 +6,7 @@ import { CliError } from '../errors.ts'
 import { grouped, plural } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 import type { Page } from './page.ts'
+import { remoteClasses } from './remote.ts'
 
 export const RELEASES_PATH = '/v1/releases'
 
@@ -55,6 +56,20 @@ export async function upload(target: Target, { files, pieces }: Page, terminal: 
 export async function addRelease(target: Target, classes: readonly string[], page?: Page): Promise<Release> {
   const body = { classes, page: page?.files }
   return (await ask(target, { method: 'POST', path: RELEASES_PATH, body })).body as unknown as Release
+}
+
+/** Takes the current release back if the classes have returned to the code of the one before. Returns whether the page has changed. */
+export async function followCode(target: Target): Promise<boolean> {
+  const [current, earlier] = ((await releasesAt(target)) ?? []).filter((one) => !one.isRolledBack).reverse()
+  if (current === undefined || earlier === undefined) return false
+  const deployed = await remoteClasses(target).list()
+  const runs = ({ classes }: Release): boolean =>
+    classes.every(
+      ({ name, hash }) => deployed.find((view) => view.name === name)?.versions.at(-1)?.hash === hash
+    )
+  if (runs(current) || !runs(earlier)) return false
+  await ask(target, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
+  return current.page?.hash !== earlier.page?.hash
 }
 
 export function showPage({ files, bytes }: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {
