@@ -21,6 +21,8 @@ export interface Contender {
   change(className?: ClassName): Change
   /** Kills the node that orders the changes of this counter, and returns the URL of another. Absent for a single node. */
   killLeader?(counter: string): Promise<string>
+  /** The messages and the commits to disk of all nodes so far. Only Halley reports them. */
+  counts?(): Promise<{ readonly messages: number; readonly commits: number }>
   stop(): Promise<void>
 }
 

@@ -2,6 +2,7 @@
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import { freePort } from '../../../test/support/program.ts'
 import { eventually } from '../../../test/support/wait.ts'
+import { sum } from '../figures.ts'
 import { CLASSES, type ClassName } from './classes.ts'
 import { type Contender, type Layout, PEER_HOST, portForPeers, raise } from './contender.ts'
 
@@ -46,7 +47,20 @@ export async function startHalley(layout: Layout, classes: readonly ClassName[])
     pids,
     warmSeconds,
     change,
+    counts: () => countsOf(urls),
     ...(layout.nodes > 1 ? { killLeader } : {}),
     stop: () => processes.close()
+  }
+}
+
+async function countsOf(urls: readonly string[]): ReturnType<NonNullable<Contender['counts']>> {
+  const metrics = (await Promise.all(urls.map(async (url) => (await fetch(`${url}/metrics`)).text()))).join(
+    ''
+  )
+  const total = (name: string): number =>
+    sum(Array.from(metrics.matchAll(new RegExp(`^${name}\\S* (\\S+)$`, 'gm')), ([, value]) => Number(value)))
+  return {
+    messages: total('halley_messages_sent_total'),
+    commits: total('halley_part_duration_seconds_count\\{part="disk"')
   }
 }

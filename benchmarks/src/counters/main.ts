@@ -119,17 +119,30 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
 
 async function measure({ contender, load }: Trial, seconds: number, script: string): Promise<Figures> {
   const { urls, pids, change } = contender
-  const before = usageOf(pids).cpuSeconds
+  const counted = await contender.counts?.()
+  const before = usageOf(pids)
   const { succeeded, ...rate } = load.isSocket
     ? await callOverSockets(urls, load, seconds)
     : await callOverHttp(urls, change(load.className), load, seconds, script)
-  return { ...rate, cpuUs: (1e6 * (usageOf(pids).cpuSeconds - before)) / succeeded }
+  const after = usageOf(pids)
+  const { messages = 0, commits = 0 } = (await contender.counts?.()) ?? {}
+  const work = counted && {
+    messages: (messages - counted.messages) / succeeded,
+    commits: (commits - counted.commits) / succeeded,
+    writtenKb: (after.writtenBytes - before.writtenBytes) / 1_000 / succeeded
+  }
+  return { ...rate, cpuUs: (1e6 * (after.cpuSeconds - before.cpuSeconds)) / succeeded, ...work }
 }
 
 function summary({ rounds }: Trial): Figures {
-  const middle = (name: keyof Figures): number => figure(median(rounds.map((round) => round[name])))
+  const middle = (name: keyof Figures): number => figure(median(rounds.map((round) => round[name] ?? 0)))
   const failed = sum(rounds.map((round) => round.failed))
-  return { perSecond: middle('perSecond'), p99Ms: middle('p99Ms'), cpuUs: middle('cpuUs'), failed }
+  const work = rounds[0]?.commits !== undefined && {
+    messages: middle('messages'),
+    commits: middle('commits'),
+    writtenKb: middle('writtenKb')
+  }
+  return { perSecond: middle('perSecond'), p99Ms: middle('p99Ms'), cpuUs: middle('cpuUs'), failed, ...work }
 }
 
 /** From the leader's death until a change succeeds. */

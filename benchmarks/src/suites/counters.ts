@@ -24,6 +24,10 @@ export interface Figures {
   /** The CPU time of all nodes for one call. */
   readonly cpuUs: number
   readonly failed: number
+  /** Of Halley, for one call: messages between nodes, syncs of the disks, and what is written to sockets and files. */
+  readonly messages?: number
+  readonly commits?: number
+  readonly writtenKb?: number
 }
 
 export interface Cost {
@@ -82,7 +86,12 @@ function showCosts(costs: readonly Cost[]): string[] {
         ]
   )
   const alone = all.flatMap(({ title, halley, theirs }) =>
-    theirs === undefined ? [[title, ...cells(halley), halley.failed]] : []
+    theirs === undefined
+      ? [[title, ...cells(halley), figure((halley.cpuUs * halley.perSecond) / 1e6), halley.failed]]
+      : []
+  )
+  const work = all.flatMap(({ title, halley: { messages = 0, commits, writtenKb = 0 }, theirs }) =>
+    theirs === undefined || commits === undefined ? [] : [[title, messages, commits, writtenKb]]
   )
   return [
     ...(compared.length === 0
@@ -91,11 +100,17 @@ function showCosts(costs: readonly Cost[]): string[] {
           'The first table compares a counter that 64 clients call. The CPU time is that of all nodes for one call. The ratio is the peer’s CPU time divided by Halley’s, so above 1, Halley needs less. workerd has one object in each row, because it is slower with many. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
           table(['', ...heads, 'peer', ...heads, 'ratio', 'failed'], compared)
         ]),
+    ...(work.length === 0
+      ? []
+      : [
+          'This is what all nodes of Halley do for one of those calls:',
+          table(['', 'messages', 'syncs', 'KB written to sockets and files'], work)
+        ]),
     ...(alone.length === 0
       ? []
       : [
-          'A class with more state, or one that uses a package, costs more. These have one instance, one node and 16 clients:',
-          table(['', ...heads, 'failed'], alone)
+          'A class with more state, or one that uses a package, costs more. These have one node and 16 clients, and one instance unless the row says otherwise:',
+          table(['', ...heads, 'cores in use', 'failed'], alone)
         ])
   ]
 }
