@@ -2,9 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Worker } from 'node:worker_threads'
+import { createSandbox } from '@halley/sandbox'
 import type { ExportedObject, ExportedSend } from 'halley'
 import { classCode } from '../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
+import { replayJournal } from '../src/trial/replay.ts'
+import { TRIAL_SANDBOX } from '../src/trial/run-event.ts'
 import { killAtEveryStep, LEDGER, SAMPLES } from './workflow-samples.ts'
 
 for (const name of Object.keys(SAMPLES) as (keyof typeof SAMPLES)[])
@@ -75,4 +78,22 @@ test('runs that were exported at different steps continue after an import, here 
       assert.deepEqual(await object('ledger', id).all!(), ['a', 'b'], id)
     }
   }
+})
+
+test('a saved journal replays with the same digest and the same random numbers', async (t) => {
+  const sandbox = await createSandbox(TRIAL_SANDBOX)
+  t.after(() => sandbox.close())
+  const code = await classCode(`export default async function sample() {
+    comet.object('ledger', 'a').add(new Map([[1n, new Date(5)]]), undefined, new Uint8Array([1]))
+    return [Math.random(), crypto.randomUUID()]
+  }`)
+  const began = [{ step: 1, kind: 'call', name: 'ledger/a add', digest: 'Znz13EMx59mvWbBG' }]
+  const start = { index: 0, at: 1, value: [], seed: 'seed', lastStep: 0, bytes: 0, began, ended: [] }
+  const [replayed] = await Array.fromAsync(
+    replayJournal(sandbox, code, 'sample/a', [{ ...start, type: 'start', isEnd: true }])
+  )
+  assert.deepEqual(replayed?.failed ?? replayed?.end?.result, [
+    0.7244813371284942,
+    '7657832d-ce25-40f3-9cb5-627cd4ce11c9'
+  ])
 })

@@ -48,7 +48,7 @@ async function start(t: TestContext, body: string, more = '', options: TestNetwo
 }
 
 test('a run awaits calls, sleeps and signals, and three days pass in a moment', async (t) => {
-  const { network, run, ledger, reaches } = await start(
+  const { network, node, run, ledger, reaches } = await start(
     t,
     `const began = Date.now()
     const counts = await Promise.all([ledger.add(input), ledger.add('b')])
@@ -91,6 +91,7 @@ test('a run awaits calls, sleeps and signals, and three days pass in a moment', 
     ]
   )
   await assert.rejects(run.signal('go'), { code: 'RUN_ENDED' })
+  assert.deepEqual((await node.ordered.failed.list()).sends, [])
 })
 
 test('a short sleep is short, and a loop of restarts is slow', async (t) => {

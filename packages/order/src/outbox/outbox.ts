@@ -33,6 +33,7 @@ import {
   PLAIN_VALUE_BYTES,
   REQUEST_TIMEOUT_MS,
   type ResponsePart,
+  RUN_CALL,
   requestContentOf,
   route,
   SEND_ALLOWANCE,
@@ -496,11 +497,12 @@ export class Outbox {
       const { wantsAnswer, allowance } = entry.envelope
       const { error } = meaningOf(answer)
       // A workflow handles the failure of its request, so no operator has to.
-      const isKept = error !== undefined && entry.envelope.kind !== 'request'
-      const failure = [
-        ...(error ? this.#giveUp(entry, error) : []),
-        ...(isKept ? this.#keep(entry, error) : [])
-      ]
+      const isKept = entry.envelope.kind !== 'request'
+      // For a run, a method that throws is no failed send at all.
+      const failure =
+        error === undefined || entry.envelope.method.startsWith(RUN_CALL)
+          ? []
+          : [...this.#giveUp(entry, error), ...(isKept ? this.#keep(entry, error) : [])]
       const isNews = wantsAnswer && (error === undefined || !this.pending.isResent(entry))
       const left = answer.hasSent ? allowance - lent(entry.envelope) : allowance
       return [...failure, ...(isNews ? this.pending.answer(entry, answer, left) : this.pending.remove(entry))]
