@@ -7,7 +7,7 @@ const LIBRARY = 'packages/halley/src/'
 /** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
 const LEVELS = [
   ['auth'],
-  ['classes', 'calls', 'queries', 'rooms', 'releases'],
+  ['classes', 'calls', 'queries', 'rooms', 'releases', 'workflows'],
   ['driver', 'health'],
   ['backup'],
   ['api', 'activity'],
