@@ -15,7 +15,7 @@ import { type Services, settled } from '../web/services.ts'
 import { HOST } from './bootstrap.ts'
 import { InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
-import { seedStream } from './preparation.ts'
+import { seedStream } from './random.ts'
 
 /** The cost of copying the operands out and the result in: about 5 µs, or twice that until V8 has optimised the code. */
 const CALL_STEPS = 2_500

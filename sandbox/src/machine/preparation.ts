@@ -9,13 +9,13 @@
 import { HEAPS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { sameValue } from '../values/value.ts'
-import { markWritten } from '../wasm/marks.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
 import { call, deserialise, type Interpreter, type Pointer } from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
 import type { MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
+import { seedStream, streamState } from './random.ts'
 import type { States } from './states.ts'
 
 /** Pointers to what a handler is called with. */
@@ -94,15 +94,6 @@ export class Preparation {
   }
 }
 
-/** Seeds Math.random. */
-export function seedStream(
-  { instance, randomAt }: Interpreter,
-  { seed }: Pick<MachineRequest, 'seed'>
-): void {
-  instance.view.setBigUint64(randomAt, streamState(seed), true)
-  markWritten(instance.memory, randomAt, 8)
-}
-
 /**
  * Whether the run would have the same outcome at any time, with any seed, and with any coordinates. The host supplies the time and
  * coordinates, so it knows whether the handler read them. Each random number advances the generator's state, which no program can rewind
@@ -113,9 +104,4 @@ export function isRepeatable(
   { seed }: Pick<MachineRequest, 'seed'>
 ): boolean {
   return !host.clockRead && !host.coordinatesRead && view.getBigUint64(randomAt, true) === streamState(seed)
-}
-
-/** The generator's state must not be zero. */
-function streamState(seed: bigint): bigint {
-  return seed === 0n ? 1n : seed
 }
