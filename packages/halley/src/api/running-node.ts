@@ -17,6 +17,7 @@ import type { Input, Node } from '@halley/node'
 import type { Storage } from '@halley/storage'
 import type { Activity } from '../activity/api.ts'
 import type { Audience } from '../auth/audience.ts'
+import { NO_PROVIDER } from '../auth/callers.ts'
 import {
   discoverAllNodes,
   type ExportedVersion,
