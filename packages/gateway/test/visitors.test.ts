@@ -40,7 +40,7 @@ test('a visitor reaches only the methods of its classes, over HTTP and WebSocket
     const [http, ws] = await codesOf('page', method, at)
     if (http !== 'RIGHT_MISSING' || !/^(RIGHT_MISSING|ROUTE_UNKNOWN)$/.test(ws))
       allowed.push(`${method} ${at} ${http} ${ws}`)
-    if (method === 'GET' && !/watch|:method|:function|hello|:id$/.test(path))
+    if (method === 'GET' && !/watch|:method|:function|hello|user|:id$/.test(path))
       assert.equal((await ask('HEAD', at, { headers: bearer('page') })).status, 403, at)
   }
   // The fake node has no classes.
@@ -49,11 +49,13 @@ test('a visitor reaches only the methods of its classes, over HTTP and WebSocket
     'GET /v1/classes/seats/id/method CLASS_UNKNOWN CLASS_UNKNOWN',
     'POST /v1/queries/seats/function CLASS_UNKNOWN CLASS_UNKNOWN',
     'GET /v1/queries/seats/function CLASS_UNKNOWN CLASS_UNKNOWN',
+    'POST /v1/rooms/seats/id REQUEST_INVALID CLASS_UNKNOWN',
     'POST /v1/workflows/seats/id CLASS_UNKNOWN ROUTE_UNKNOWN',
     'GET /v1/workflows/seats/id CLASS_UNKNOWN CLASS_UNKNOWN',
     'GET /v1/workflows/seats/id/watch CLASS_UNKNOWN CLASS_UNKNOWN',
     'POST /v1/workflows/seats/id/signals/signal CLASS_UNKNOWN ROUTE_UNKNOWN',
     'POST /v1/workflows/seats/id/cancel CLASS_UNKNOWN ROUTE_UNKNOWN',
+    'GET /v1/user undefined undefined',
     'GET /v1/hello undefined undefined'
   ])
   assert.deepEqual(node.asked, [])
