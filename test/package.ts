@@ -31,7 +31,11 @@ const app = join(folder.path, 'app')
 run(CHECKOUT, process.execPath, 'packages/cli/bin/halley.js', 'init', '--app', app)
 run(app, 'npm', 'install', '--no-audit', '--no-fund', tarball)
 checkManual(join(app, 'node_modules', manifest.name))
-for (const entry of Object.keys(manifest.exports).filter((name) => !name.endsWith('.json')))
-  run(app, process.execPath, '--input-type=module', '--eval', `import '${manifest.name}${entry.slice(1)}'`)
 for (const script of ['types', 'test', 'build']) run(app, 'npm', 'run', script)
 run(app, process.execPath, 'node_modules/halley-dht/dist/halley.js', 'demo', '--once')
+
+// The optional peers come last, to show that everything above works without them.
+const peers = Object.entries(manifest.peerDependencies).map(([name, range]) => `${name}@${range}`)
+run(app, 'npm', 'install', '--no-audit', '--no-fund', ...peers)
+for (const entry of Object.keys(manifest.exports).filter((name) => !name.endsWith('.json')))
+  run(app, process.execPath, '--input-type=module', '--eval', `import '${manifest.name}${entry.slice(1)}'`)
