@@ -1,5 +1,5 @@
 // Consistency checkers for the fault tests. Each examines the clients' history for one kind of anomaly.
-import { type Call, type History, type Shown, shownTo, tagOf, useOf } from './history.ts'
+import { type Call, type History, type Shown, shownTo, tagOf, usageOf } from './history.ts'
 
 export interface Violation {
   readonly check: string
@@ -96,7 +96,7 @@ const kept: Checker = (story) => {
   for (const write of calls.toSorted((a, b) => b.startedAt - a.startedAt)) {
     const tag = tagOf(write)
     if (tag === undefined || write.op !== 'put') continue
-    const followers = useOf(key) === 'set' ? [] : (successors.get(tag) ?? [])
+    const followers = usageOf(key) === 'set' ? [] : (successors.get(tag) ?? [])
     if (followers.some((by) => by.op === 'delete' || safe.has(tagOf(by) as string))) safe.add(tag)
     if (safe.has(tag)) continue
     const reader = shown.get(tag)
@@ -153,7 +153,7 @@ const buried: Checker = (story) => {
 
 // While there are no faults, a get of a set returns every tag that was acknowledged before the get began.
 const fresh: Checker = ({ key, calls, history }) => {
-  if (useOf(key) !== 'set') return []
+  if (usageOf(key) !== 'set') return []
   return history.calm.flatMap(([from, to]) => {
     const during = calls.filter(({ startedAt, endedAt }) => startedAt >= from && endedAt < to)
     const writes = during.filter(({ op, answer }) => op === 'put' && answer?.ok === true)

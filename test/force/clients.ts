@@ -1,7 +1,7 @@
 // The workload of the fault tests: HTTP clients that pick a random node for each request, and record all requests and answers.
 import { setTimeout } from 'node:timers/promises'
 import type { Prng } from '@halley/model'
-import { type Answer, type Call, type Shown, shownTo, useOf } from './history.ts'
+import { type Answer, type Call, type Shown, shownTo, usageOf } from './history.ts'
 
 /** Longer than a node takes to answer that it has failed. */
 const PATIENT_MS = 25_000
@@ -78,7 +78,7 @@ export async function work(
     const { key } = basis
     // Mostly not the node that answered the read. A context is valid at every node.
     const node = prng.pick(names)
-    const use = useOf(key)
+    const use = usageOf(key)
     if (use === 'deleted' && shownTo(basis).length > 0 && prng.chance(0.4)) {
       await journal.ask({ client, node, op: 'delete', key, basis }, patienceMs)
     } else {

@@ -41,7 +41,7 @@ export type Use =
   /** Like a register, but clients also delete it. */
   | 'deleted'
 
-export function useOf(key: string): Use {
+export function usageOf(key: string): Use {
   const [use] = key.split('-')
   if (use !== 'set' && use !== 'register' && use !== 'deleted')
     throw new Error(`unknown use of a key: ${key}`)
