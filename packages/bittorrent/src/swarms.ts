@@ -44,6 +44,8 @@ export interface Report extends Pick<Announcement, 'event' | 'seed'> {
   readonly bytes: readonly [number | undefined, number | undefined]
   /** The client's address and port. Reports of the same channel arrive in order. */
   readonly channel: string
+  /** Whether the request has libtorrent's form. Its peer id has to agree. */
+  readonly isLibtorrent?: boolean | undefined
   /** When the peer expires, unless it reports again. */
   readonly lifetimeMs: number
 }

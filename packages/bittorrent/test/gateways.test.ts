@@ -259,6 +259,27 @@ test('gateways', async (t) => {
   })
 
   await t.test(
+    'a hybrid torrent of libtorrent counts once, even if its info-hashes never report together',
+    async () => {
+      const { key } = await here.admin.addKey({})
+      const hashes = [Buffer.alloc(20, 'v1'), Buffer.alloc(20, 'v2')]
+      for (const [at, total] of [0, 40, 100, 130, 200, 200].entries()) {
+        const event = at < 2 ? 'started' : ''
+        const query = `&peer_id=-qB4520-123456789012&corrupt=0&uploaded=${total}&event=${event}`
+        assert.equal(
+          reasonOf(await announce(at % 2 ? there : here, hashes[at % 2]!, 7001, query, `/${key}`)),
+          false
+        )
+      }
+      const { entries } = await here.admin.readFeed({ limit: 100 })
+      assert.deepEqual(
+        entries.flatMap((entry) => (entry.key === key ? entry.uploaded : [])).sort((a, b) => a - b),
+        [30, 40, 60, 70]
+      )
+    }
+  )
+
+  await t.test(
     'a key works at once, even where the list of keys lags, and its peers go when it is revoked',
     async (t) => {
       const hash = hashOf(10)

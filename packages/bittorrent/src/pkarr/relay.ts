@@ -159,7 +159,8 @@ class Requests {
       item,
       match === undefined ? undefined : seqOf(BigInt(match))
     )
-    if (result === 'sequenceOld') return { status: 409, body: 'there is a more recent packet' }
+    if (result === 'sequenceOld')
+      return { status: 409, body: 'the timestamp has to be later than that of the stored packet' }
     if (result === 'casMismatch')
       return { status: 412, body: 'the stored packet has another timestamp than If-Match' }
     if (result === 'refused') return { status: 500, body: 'another object has taken the key of this item' }

@@ -11,8 +11,9 @@
 // named without the key, so a client that gets a new key continues from its totals. Other users may know its peer id, but cannot report
 // from its address.
 //
-// A client reports a hybrid torrent (BEP 52) under both its info-hashes, with one peer id and the same totals. Nothing else shows that the
-// two belong together. So an increase is not credited if the client has just reported its twin: the same increase of another torrent.
+// A client reports a hybrid torrent (BEP 52) under both its info-hashes, with one peer id and the same totals. libtorrent has a peer id
+// for each torrent, so both info-hashes share one session. For other clients, nothing but the totals shows that the two belong together.
+// So an increase is not credited if the client has just reported its twin: the same increase of another torrent.
 import { crc32 } from 'node:zlib'
 import { BittorrentError } from '../errors.ts'
 import type { Feed } from '../feed/feed.ts'
@@ -121,7 +122,8 @@ export class Traffic {
     const { key, bytes: given, event } = report
     const { seconds } = this.#ledger
     const [torrent, id] = [textOf(report.infoHash), textOf(report.peerId)]
-    // If a peer id stands for one torrent, its first twin joins both info-hashes into one session. They may then report at different times.
+    // If a peer id stands for one torrent, both info-hashes share a session, and may report at different times. Others borrow such ids for
+    // all their torrents, so unless the request shows that it is libtorrent's, the sessions are joined only by their first twin.
     const jointName = HAS_ID_PER_TORRENT.test(id) ? Sessions.nameOf(key, id) : undefined
     const joint = jointName === undefined ? undefined : this.#sessions.read(jointName)
     const own = this.#sessions.read(channel)
@@ -151,11 +153,12 @@ export class Traffic {
     const to = each((index) => Math.max(from[index], reported[index]))
     this.#sessions.write(channel, { start, from: reported, to: reported, at })
     const session = { start, from, to, at }
-    if (joint === undefined && this.#isTwin(report, session)) {
+    const isJoined = jointName !== undefined && (joint !== undefined || report.isLibtorrent === true)
+    if (!isJoined && this.#isTwin(report, session)) {
       this.#sessions.write(jointName ?? name, { ...session, from: to })
       return NOTHING
     }
-    this.#sessions.raise(joint === undefined ? name : (jointName as string), key, session, torrent)
+    this.#sessions.raise(isJoined ? jointName : name, key, session, torrent)
     return increaseOf(session)
   }
 

@@ -8,7 +8,7 @@ import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError, refused } from '../errors.ts'
 import { OPEN, type Rules } from '../policy/rules.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
-import type { Announcement, Offer, SwarmCounts, TrackerSwarms } from '../swarms.ts'
+import type { Announcement, Offer, Report, SwarmCounts, TrackerSwarms } from '../swarms.ts'
 import type { Traffic } from '../table/traffic.ts'
 import {
   MAX_IN_FLIGHT,
@@ -32,6 +32,7 @@ export interface AnnounceRequest {
   /** Bytes since the client started the torrent. */
   readonly uploaded?: number | undefined
   readonly downloaded?: number | undefined
+  readonly isLibtorrent?: Report['isLibtorrent']
   /** Number of peers that the client wants; if absent or negative, PEERS_DEFAULT. */
   readonly max?: number | undefined
   /** Round-trip time to the client, if it was measured. */
@@ -152,6 +153,7 @@ export class TrackerCore {
       event,
       seed,
       lifetimeMs,
+      isLibtorrent: asked.isLibtorrent,
       channel: `${holderOf(ip)} ${port}`
     }
     const reported = this.#options.traffic?.report(report)
