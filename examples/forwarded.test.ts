@@ -17,7 +17,7 @@ import { certify, NO_OPENSSL } from '../test/support/certificate.ts'
 import { temporaryFolder } from '../test/support/folder.ts'
 import { LAUNCHER, Programs } from '../test/support/program.ts'
 import { serveAlone } from '../test/support/served.ts'
-import { clientOf, originOf, type Proxied, proxiesOf } from './forwarded.ts'
+import { clientOf, forwardedFor, originOf, type Proxied, proxiesOf } from './forwarded.ts'
 
 const LISTED = ['--http-proxy', '127.0.0.1']
 const PROXIED = {
@@ -109,11 +109,26 @@ test('rendezvous tells a listener who has sent a webhook, and never leads a name
   assert.equal((await listen(await serveAlone(t, 'rendezvous'))).status, 403)
   const url = await serveAlone(t, 'rendezvous', ...LISTED)
   assert.equal((await listen(url)).status, 200)
-  await ask(`${url}/hook`, 'POST', PROXIED)
+  // Web frameworks would combine these with the others into a URL that nobody has used.
+  const sent = { ...PROXIED, 'x-forwarded-port': '1', 'x-forwarded-ssl': 'off' }
+  await ask(`${url}/hook`, 'POST', sent)
   assert.deepEqual(
-    Object.keys(PROXIED).map((name) => got[0]?.[name]),
-    ['192.0.2.7', 'https', 'www.example']
+    Object.keys(sent).map((name) => got[0]?.[name]),
+    ['192.0.2.7', 'https', 'www.example', undefined, undefined]
   )
+})
+
+test('web-cache tells the site the client, in whichever header a listed proxy names it', async (t) => {
+  const port = await listening(t, ({ headers }, response) => response.end(headers['x-forwarded-for']))
+  const url = await serveAlone(t, 'web-cache', '--site', `www.example=http://127.0.0.1:${port}`, ...LISTED)
+  for (const named of [
+    { 'x-forwarded-for': '192.0.2.7' },
+    { 'x-real-ip': '192.0.2.7' },
+    { forwarded: 'for=192.0.2.7' }
+  ])
+    assert.equal((await ask(url, 'POST', { host: 'www.example', ...named })).text, '192.0.2.7, 127.0.0.1')
+  const stranger = { socket: { remoteAddress: '10.0.0.1' }, headers: { 'x-real-ip': '192.0.2.7' } }
+  assert.equal(forwardedFor(stranger as unknown as Proxied), '10.0.0.1')
 })
 
 test('web-cache keeps the redirect for HTTP apart from the page for HTTPS, and lets no stranger purge through a proxy', async (t) => {

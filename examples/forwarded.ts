@@ -39,6 +39,14 @@ export function isFromUnlistedProxy(request: Proxied): boolean {
   return hopsOf(request).length > 0 && !isListed(request, request.socket.remoteAddress)
 }
 
+/** The `X-Forwarded-For` with which a request is passed on. It names the client also if a listed proxy has used another header for it. */
+export function forwardedFor(request: Proxied): string {
+  const { headers, socket } = request
+  const before =
+    headers['x-forwarded-for'] || (isListed(request, socket.remoteAddress) ? hopsOf(request) : [])
+  return [before, unmapped(socket.remoteAddress)].flat().join(', ')
+}
+
 /** The protocol that the client has used. */
 export function protocolOf(request: Proxied): 'http' | 'https' {
   const said = saidBy(request, 'proto')

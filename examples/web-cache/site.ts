@@ -2,7 +2,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
 import { type Duplex, pipeline } from 'node:stream'
-import { protocolOf, unmapped } from '../forwarded.ts'
+import { forwardedFor, protocolOf } from '../forwarded.ts'
 import { endToEnd, type Fields, field, without } from './fields.ts'
 import type { Head } from './policy.ts'
 
@@ -39,11 +39,11 @@ export class Site {
 
   /** The fields with which a client's request goes to the site. `Host` loses its port, which is not part of a page's name here. */
   fieldsOf(incoming: IncomingMessage): string[] {
-    const { rawHeaders, socket } = incoming
-    const before = field(rawHeaders, 'x-forwarded-for')
-    const client = unmapped(socket.remoteAddress)
-    const own = without(withProtocol(incoming, endToEnd(rawHeaders)), /^(?:host|expect|x-forwarded-for)$/)
-    return ['Host', this.name, ...own, 'X-Forwarded-For', before ? `${before}, ${client}` : client]
+    const own = without(
+      withProtocol(incoming, endToEnd(incoming.rawHeaders)),
+      /^(?:host|expect|x-forwarded-for)$/
+    )
+    return ['Host', this.name, ...own, 'X-Forwarded-For', forwardedFor(incoming)]
   }
 
   /**

@@ -41,6 +41,7 @@ test('the help of an application lists its own options', async (t) => {
     const { code, out } = await running(t, ['serve', name, '--help']).result()
     assert.equal(code, 0)
     assert.match(out, options)
+    assert.equal(out.includes('--users <file>'), name !== 'web-cache')
   }
 })
 

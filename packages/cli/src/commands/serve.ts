@@ -49,7 +49,9 @@ export function addServe(program: Command, terminal: Terminal): void {
     const name = chosen === command ? args.find((word) => NAMES.includes(word)) : undefined
     if (name === undefined) return
     const { helpOf, loadApplication } = await import('@halley/examples')
-    const rows = helpOf(await loadApplication(name))
+    const application = await loadApplication(name)
+    command.options.find(({ long }) => long === '--users')?.hideHelp(application.lacks === 'users')
+    const rows = helpOf(application)
     own =
       rows.length === 0 ? `\n${name} has no options of its own.` : `\nOptions of ${name}:\n${columns(rows)}`
   })
