@@ -340,9 +340,21 @@ test('a wrong plot or label is refused, with what is allowed', () => {
     ['plots: [{ plot: latency, name: ../up }]', /allowed: a file name/],
     ['plots: [{ plot: latency, colour: red }]', /no field 'colour'/],
     ['plots: [{ plot: latency, yScale: square }]', /linear or log/],
-    ['labels: { k=5: five }', /no variant 'k=5'/]
+    ['labels: { k=5: five }', /no variant 'k=5'/],
+    ['labels: { k: Bucket }', /can also be for nat.share, overlay.k or a metric/]
   ] as const)
     assert.throws(() => figures(GRID + more), says)
+})
+
+test('a logarithmic axis names the values of a geometric sweep, and a label keeps a value with its field', () => {
+  const textsOf = (more: string) =>
+    [...draw(figures(more)[0] ?? assert.fail()).matchAll(/>([^<>]+)<\/text>/g)].map(([, text]) => text)
+  const sweep = 'sweep: { overlay.k: [3, 9, 27] }\n'
+  assert.match(`${textsOf(`${sweep}plots: [{ plot: success, xScale: log }]`)}`, /,3,9,27,/)
+  for (let length = 1; length < 30; length++) {
+    const rows = `labels: { overlay.k: ${'x'.repeat(length)} size }\nplots: [{ plot: success, x: variant }]`
+    assert.doesNotMatch(textsOf(sweep + rows).join('\n'), /=$/m)
+  }
 })
 
 test('twelve series have twelve styles, and their legend leaves most of the plot to them', () => {

@@ -49,8 +49,8 @@ export interface Source {
   /** The items of a list, each with the name of the list. A single value is a list of one. */
   items(entry: Entry, what: string): Entry[]
   text(entry: Entry | undefined): string | undefined
-  /** The variants whose names have all these words. */
-  select(words: string, line: number): string[]
+  /** The variants whose names have all these words. If there is none, `hint` ends the fault. */
+  select(words: string, line: number, hint?: string): string[]
   metricFault(name: string): string | undefined
   addFault(line: number, text: string): undefined
 }
@@ -108,7 +108,12 @@ export function readPlots(section: Entry, source: Source): Plot[] {
 }
 
 export function readLabels(section: Entry, source: Source): Labels {
-  return labelsOf(source.entries(section, ['a variant, swept field or metric, and its label']), source)
+  const entries = source.entries(section, ['a variant, swept field or metric, and its label'])
+  const swept = sweptPaths(source)
+  const hint = `. A label can also be for ${joinWithOr([...swept, 'a metric'])}`
+  for (const { name, line } of entries)
+    if (!swept.includes(name) && source.metricFault(name) !== undefined) source.select(name, line, hint)
+  return labelsOf(entries, source)
 }
 
 /** A list of variants, or a mapping from variants to their labels. */
@@ -128,9 +133,6 @@ function readSeries(entry: Entry, source: Source): Pick<Plot, 'variants' | 'labe
 }
 
 function labelsOf(entries: readonly Entry[], source: Source): Labels {
-  for (const { name, line } of entries)
-    if (!sweptPaths(source).includes(name) && source.metricFault(name) !== undefined)
-      source.select(name, line)
   return new Map(entries.map((entry) => [entry.name, source.text(entry) ?? '']))
 }
 

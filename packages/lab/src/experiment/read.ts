@@ -716,13 +716,13 @@ class Reader {
   }
 
   /** The variants whose names have all these words. Without words, all variants. */
-  #select(variants: readonly Variant[], words: string | undefined, line: number): string[] {
+  #select(variants: readonly Variant[], words: string | undefined, line: number, hint = ''): string[] {
     const names = variants.map(({ name }) => name)
     const found = names.filter(
       (name) => words?.split(/\s+/).every((word) => name.split(' ').includes(word)) ?? true
     )
     if (found.length === 0)
-      this.#addFault(line, `there is no variant '${words}'; there are ${joinWithOr(names)}`)
+      this.#addFault(line, `there is no variant '${words}'; there are ${joinWithOr(names)}${hint}`)
     return found
   }
 
@@ -739,7 +739,7 @@ class Reader {
               line: this.#lineOf(value) || entry.line
             })),
       text: (entry) => this.#text(entry),
-      select: (words, line) => this.#select(variants, words, line),
+      select: (words, line, hint) => this.#select(variants, words, line, hint),
       metricFault: this.#metricFault,
       addFault: (line, text) => this.#addFault(line, text)
     }

@@ -32,7 +32,10 @@ export function scaleOf(axis: Axis, values: readonly number[]): Scale {
   // An interval may reach down to zero, and then ends at the axis.
   const scaled =
     scale === 'log' ? (value: number) => Math.log(Math.max(from, value)) : (value: number) => value
-  const all = scale === 'log' ? logTicks(from, to) : linearTicks(from, to, stepOf(from, to, isWhole))
+  const all =
+    scale === 'log'
+      ? (geometricTicks(values) ?? logTicks(from, to))
+      : linearTicks(from, to, stepOf(from, to, isWhole))
   return {
     ticks: all.map((value) => ({
       value,
@@ -65,6 +68,16 @@ function linearTicks(from: number, to: number, step: number): number[] {
   const first = Math.ceil(from / step - 1e-9)
   const length = Math.floor(to / step + 1e-9) - first + 1
   return Array.from({ length }, (_, at) => Number(((first + at) * step).toPrecision(12)))
+}
+
+/** The values themselves, if they are a short geometric series of integers, as in a sweep over 2, 4, 8 and 16. */
+function geometricTicks(values: readonly number[]): number[] | undefined {
+  const sorted = [...new Set(values)].sort((a, b) => a - b)
+  const [first = 0, second = 0] = sorted
+  const isSeries = sorted.every(
+    (value, at) => Number.isInteger(value) && value === first * (second / first) ** at
+  )
+  return isSeries && sorted.length >= 3 && sorted.length <= MAX_STEPS + 1 ? sorted : undefined
 }
 
 function logTicks(from: number, to: number): number[] {

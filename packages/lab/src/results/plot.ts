@@ -300,7 +300,7 @@ function widthOf(words: string): number {
 
 function wrapped(label: string, width: number): string[] {
   const found: string[] = []
-  for (const word of label.split(/ (?![=%])/)) {
+  for (const word of label.split(/(?<!=) (?![=%])/)) {
     const longer = `${found.at(-1)} ${word}`
     if (found.length > 0 && widthOf(longer) <= width) found[found.length - 1] = longer
     else found.push(word)
