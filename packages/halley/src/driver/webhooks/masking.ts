@@ -14,7 +14,7 @@ const UNMISTAKABLE = 12
 const STEPS = 3
 
 const ESCAPE =
-  /%[0-9a-f]{2}|\\x[0-9a-f]{2}|\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}|\\u[0-9a-f]{4}|\\[\\/"'nrt]|&#x[0-9a-f]{1,5};|&#\d{1,6};|&(?:amp|lt|gt|quot|apos|sol|plus|equals);/gi
+  /%[0-9a-f]{2}|\\x[0-9a-f]{2}|\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}|\\u[0-9a-f]{4}|\\[\\/"'nrt]|&#x[0-9a-f]{1,5};|&#\d{1,6};|&(?:amp|lt|gt|quot|apos|sol|plus|equals);/iy
 
 /** The start of an escape, at the end of a text. */
 const OPEN_ESCAPE =
@@ -23,12 +23,16 @@ const OPEN_ESCAPE =
 /** A stream that stays in what may be one credential for this long is given up. */
 const HELD_BYTES = 64 * 1024
 
+const STARS = Buffer.from('***')
+
 const ENTITIES = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", sol: '/', plus: '+', equals: '=' }
 
 interface Decoded {
   readonly text: string
   /** For each character, and for the end: its position in the body. */
-  readonly origins: readonly number[]
+  readonly origins: Int32Array
+  /** The next step, once it is known. A text without escapes is its own. */
+  next?: Decoded
 }
 
 type Range = readonly [start: number, end: number]
@@ -41,7 +45,7 @@ export class Mask {
       .filter(({ length }) => length >= SHORTEST_CREDENTIAL)
       // A header is sent as Latin-1.
       .flatMap((credential) => [bytesOf(credential), credential])
-      .flatMap((credential) => decodings(credential).map(({ text }) => text))
+      .flatMap((credential) => decodings(undecoded(credential)).map(({ text }) => text))
       .flatMap((credential) => [...new Set(spellingsOf(credential))].flatMap(formsOf))
     this.#forms = [...new Set(forms.map(withPluses))]
   }
@@ -51,12 +55,12 @@ export class Mask {
   }
 
   apply(body: Buffer): Buffer {
-    return this.isEmpty ? body : hidden(body, this.#marks(decodings(body.toString('latin1'))))
+    return this.isEmpty ? body : hidden(body, this.#marks(decodings(undecoded(body.toString('latin1')))))
   }
 
   /** Splits the start of a body into what no further bytes can change, which is masked, and the rest. */
   applyToStart(start: Buffer): { readonly masked: Buffer; readonly rest: Buffer } {
-    const original = start.toString('latin1')
+    const original = undecoded(start.toString('latin1'))
     const steps = decodings(original)
     const isMasked = this.#marks(steps)
     let end = Math.min(
@@ -85,8 +89,7 @@ export class Mask {
 
   /** Where a credential may begin that the text does not get past, with or without line breaks. Otherwise the length of the text. */
   #openAt(text: string): number {
-    const { joined, positions } = unwrapped(text)
-    const searched = withPluses(joined)
+    const { joined: searched, positions } = unwrapped(text)
     let earliest = searched.length
     for (const form of this.#forms) {
       const first = form.charAt(0)
@@ -142,20 +145,28 @@ export class StreamMask {
 
 function hidden(body: Buffer, isMasked: Uint8Array): Buffer {
   if (!isMasked.includes(1)) return body
-  const original = body.toString('latin1')
-  const kept = Array.from(original, (byte, at) => (isMasked[at] ? (isMasked[at - 1] ? '' : '***') : byte))
-  return Buffer.from(kept.join(''), 'latin1')
+  const parts: Buffer[] = []
+  for (let at = 0; at >= 0; ) {
+    const start = isMasked.indexOf(1, at)
+    if (start < 0 || start >= body.length) return Buffer.concat([...parts, body.subarray(at)])
+    parts.push(body.subarray(at, start), STARS)
+    at = isMasked.indexOf(0, start)
+  }
+  return Buffer.concat(parts)
 }
 
-/** The text without its line breaks, and where each character that is left came from. */
-function unwrapped(text: string): { joined: string; positions: number[] } {
-  const positions: number[] = []
-  let joined = ''
-  for (const { 1: line = '', index } of text.matchAll(/([^\r\n]*)(?:[\r\n]+[ \t]*|$)/g)) {
-    for (let at = 0; at < line.length; at++) positions.push(index + at)
-    joined += line
+/** The text without its line breaks and the indentation after them, with pluses for spaces, and where each character that is left came from. */
+function unwrapped(text: string): { joined: string; positions: Int32Array } {
+  const [kept, positions] = [Buffer.allocUnsafe(text.length), new Int32Array(text.length)]
+  let [length, isInBreak] = [0, false]
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    isInBreak = code === 0x0a || code === 0x0d || (isInBreak && (code === 0x20 || code === 0x09))
+    if (isInBreak) continue
+    positions[length] = at
+    kept[length++] = code === 0x20 ? 0x2b : code
   }
-  return { joined, positions }
+  return { joined: kept.toString('latin1', 0, length), positions: positions.subarray(0, length) }
 }
 
 /** The credential as it is, and as the usual libraries escape it for JSON, a URL or HTML. */
@@ -196,34 +207,61 @@ function formsOf(credential: string): string[] {
     .filter(({ length }) => length >= SHORTEST_CREDENTIAL)
 }
 
+function undecoded(text: string): Decoded {
+  const origins = new Int32Array(text.length + 1)
+  for (let at = 0; at < origins.length; at++) origins[at] = at
+  return { text, origins }
+}
+
 /** The text, and what each step of unescaping makes of it. @param isStart more may follow, so an unfinished escape is left out */
-function decodings(text: string, isStart = false): Decoded[] {
+function decodings(original: Decoded, isStart = false): Decoded[] {
   const trimmed = (step: Decoded): Decoded => {
     const open = isStart ? OPEN_ESCAPE.exec(step.text.slice(-12))?.[0] : undefined
     return open === undefined ? step : { text: step.text.slice(0, -open.length), origins: step.origins }
   }
-  const all = [trimmed({ text, origins: Array.from({ length: text.length + 1 }, (_, at) => at) })]
-  for (
-    let [last] = all;
-    last !== undefined && all.length <= STEPS && (isStart || last.text.search(ESCAPE) >= 0);
-  ) {
-    last = trimmed(unescaped(last))
-    all.push(last)
+  const all = [trimmed(original)]
+  for (let last = all[0] as Decoded; all.length <= STEPS; all.push(last)) {
+    last.next ??= unescaped(last)
+    const next = trimmed(last.next)
+    if (next === last) break
+    last = next
   }
   return all
 }
 
-function unescaped(before: Decoded): { text: string; origins: number[] } {
-  const origins: number[] = []
-  let read = 0
-  const text = before.text.replace(ESCAPE, (sequence, at: number) => {
-    const meant = meaningOf(sequence)
-    while (read < at) origins.push(before.origins[read++] as number)
-    for (const _ of meant) origins.push(before.origins[at] as number)
-    read += sequence.length
-    return meant
-  })
-  return { text, origins: origins.concat(before.origins.slice(read)) }
+/** This runs on the main thread for each byte of a response, so it allocates nothing for a character. Each escape is longer than its meaning. */
+function unescaped(before: Decoded): Decoded {
+  const { text } = before
+  if (!/[%\\&]/.test(text)) return before
+  const [bytes, origins] = [Buffer.allocUnsafe(text.length), new Int32Array(text.length + 1)]
+  const meanings = new Map<string, string>()
+  let length = 0
+  for (let at = 0; at < text.length; ) {
+    const code = text.charCodeAt(at)
+    const origin = before.origins[at] as number
+    const mayBeEscape = code === 0x25 || code === 0x5c || code === 0x26
+    if (mayBeEscape) ESCAPE.lastIndex = at
+    if (!mayBeEscape || !ESCAPE.test(text)) {
+      origins[length] = origin
+      bytes[length++] = code
+      at++
+      continue
+    }
+    const sequence = text.slice(at, ESCAPE.lastIndex)
+    let meant = meanings.get(sequence)
+    if (meant === undefined) {
+      meant = meaningOf(sequence)
+      meanings.set(sequence, meant)
+    }
+    for (let index = 0; index < meant.length; index++) {
+      origins[length] = origin
+      bytes[length++] = meant.charCodeAt(index)
+    }
+    at += sequence.length
+  }
+  if (length === text.length) return before
+  origins[length] = before.origins[text.length] as number
+  return { text: bytes.toString('latin1', 0, length), origins: origins.subarray(0, length + 1) }
 }
 
 function meaningOf(sequence: string): string {
