@@ -179,6 +179,24 @@ test('runs are started, followed and operated', async (t) => {
     assert.match((await run('replay', 'again', file)).out, /repeats the 3 steps/)
   })
 
+  await t.test('a deploy saves no runs, and a restore keeps both their code and the latest', async () => {
+    const backup = join(temporaryFolder(t), 'backup.jsonl')
+    await run('start', 'restored', '1')
+    await asks('restored')
+    await halley('export', backup)
+    await writeFile(file, approveText({ by: "'the latest'" }))
+    const deployed = await halley('deploy', folder)
+    assert.doesNotMatch(deployed.out + deployed.err, /saved/)
+    const restored = await halley('restore', backup, 'approve/restored', '--ordered', '--no-save')
+    assert.equal(restored.code, 0, restored.err)
+    assert.doesNotMatch((await halley('restore', backup, '--no-save')).out, /onUpgrade/)
+    await run('start', 'later', '1')
+    for (const [id, by] of Object.entries({ restored: 'ANN', later: 'the latest' })) {
+      await run('signal', id, 'answer', '{"by": "ann"}')
+      assert.deepEqual(await node.workflow('approve', id).result(), { by, euros: 1 })
+    }
+  })
+
   await t.test('plain HTTP has statuses, waits for the end, and has the rights of calls', async () => {
     assert.deepEqual(await http('page', 'POST', 'approve/web', '[1]'), [403, 'RUN_FORBIDDEN'])
     assert.deepEqual(await http('page', 'GET', 'approve/open'), [403, 'RUN_FORBIDDEN'])

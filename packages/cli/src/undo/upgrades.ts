@@ -1,6 +1,14 @@
 // Finds the classes whose onUpgrade is about to change instances: in a deploy, or because older instances arrive from a file.
 import { withCurrentUpgrade } from '@halley/aso/construction'
-import { classFieldsOf, encodeValue, NO_ATTACHMENTS, orderedKey, sha256, TRIAL_PAYLOAD } from '@halley/model'
+import {
+  classFieldsOf,
+  encodeValue,
+  isWorkflow,
+  NO_ATTACHMENTS,
+  orderedKey,
+  sha256,
+  TRIAL_PAYLOAD
+} from '@halley/model'
 import { TRIAL_SANDBOX } from '@halley/testing/trial'
 import type { ClassView } from 'halley'
 import { CliError } from '../errors.ts'
@@ -12,6 +20,8 @@ import { type SaveOptions, saveFirst } from './saves.ts'
 
 /** Asks the class itself, as a node does (halley/src/classes/changes.ts), because the handler may be inherited. In doubt it has one. */
 async function hasOnUpgrade(code: string): Promise<boolean> {
+  // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat their calls.
+  if (isWorkflow(code)) return false
   // Loaded only here, so that the other commands start faster.
   const [{ createSandbox }, { evaluate }] = await Promise.all([import('@halley/sandbox'), import('halley')])
   const sandbox = await createSandbox(TRIAL_SANDBOX)
