@@ -68,7 +68,7 @@ const unstorable = (pattern: RegExp, advice: string): Advice => ({ codes: VALUES
 const ADVICE: readonly Advice[] = [
   missing(
     'setTimeout|setInterval|setImmediate',
-    "use comet.setTimer('name', { after: '10s' }), which runs onTimer later, also after a restart"
+    "use comet.setTimer('name', { after: '10s' }), which runs onTimer later, also after a restart. Only a workflow can wait (docs/build/workflows.md)"
   ),
   missing(
     'XMLHttpRequest|WebSocket|EventSource',

@@ -374,6 +374,29 @@ test('bad code fails its own run with a clear error, and other runs continue', a
   await assert.rejects(node.workflow('flow', 'few').start(), { code: 'ARGUMENTS_INVALID' })
 })
 
+test('the error of a run says what its author has to change', async (t) => {
+  const { node } = await start(
+    t,
+    `const wrapped = (field) => (error) => { throw Object.assign(new Error('Connection error.'), { [field]: error }) }
+    if (input === 'cause' || input === 'detail') await fetch('https://unlisted.test').catch(wrapped(input))
+    if (input === 'timeout') await Promise.race([comet.receive('go', '1h'), comet.sleep(1)])
+    if (input === 'itself') await Promise.race([comet.workflow('flow', input).result(), comet.sleep(1)])
+    if (input === 'progress') comet.progress(() => 1)
+    return input === 'result' ? [new Error()] : input === 'large' ? 'x'.repeat(2 ** 20) : null`
+  )
+  const unlisted = /^Connection error\. \(caused by: .*no destination at https:\/\/unlisted\.test.*\)$/
+  for (const [input, message] of Object.entries({
+    cause: unlisted,
+    detail: unlisted,
+    timeout: /takes its timeout in an object/,
+    itself: /cannot wait for its own result/,
+    progress: /^the progress is a function/,
+    result: /^the result\[0\] is an instance of Error/,
+    large: /^the result and the progress take \d+ bytes/
+  }))
+    await assert.rejects(node.workflow('flow', input).run(input), { message }, input)
+})
+
 test('a journal past its limit fails the run', async (t) => {
   const servers = { 'https://api.test': () => new Response(new Uint8Array(2 ** 20).fill(7)) }
   const options = { cacheLoss: 0, nodes: 1, n: 1, servers }

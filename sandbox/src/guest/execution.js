@@ -263,10 +263,13 @@
       endAt
     )
 
-  const receive = (name, { timeout } = {}) =>
+  const receive = (name, options = {}) =>
     awaited(
       () => {
         if (typeof name !== 'string') throw new TypeError('comet.receive() needs the name of a signal')
+        if (typeof options !== 'object' || options instanceof Date)
+          throw new TypeError("comet.receive() takes its timeout in an object, such as { timeout: '3d' }")
+        const { timeout } = options
         const until = timeout === undefined ? undefined : now + millisOf(timeout)
         return { kind: 'receive', name, until, isWait: true }
       },
@@ -326,6 +329,7 @@
       start: (...args) => call(key, 'startAs', [start.caller.user, ...args], 'workflow', 'start'),
       result: () =>
         awaited(() => {
+          if (key === real.getASOKey()) throw coded('PROMISE_PENDING', 'a run cannot wait for its own result')
           // The other run answers at once if it has ended. Otherwise it sends a message when it does.
           const send = (context) => real.send(key, { context })[`${CALL}subscribe`](context, start.origin)
           return { kind: 'workflow', name: `${key} result`, send, isWait: true }

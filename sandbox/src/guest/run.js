@@ -45,11 +45,20 @@
   const hasEnded = ({ endedAt }) => endedAt !== undefined
   const shortened = (text) => text.slice(0, 2_048).toWellFormed()
 
+  /** An SDK says only that the connection has failed, and keeps the reason as `cause`. Stripe's calls it `detail`. */
+  const causesOf = (thrown, told, depth = 3) => {
+    const cause = thrown?.cause ?? thrown?.detail
+    if (depth === 0 || !(cause instanceof Error)) return ''
+    const own = told.includes(cause.message) ? '' : ` (caused by: ${cause.message})`
+    return own + causesOf(cause, told + own, depth - 1)
+  }
+
   const errorOf = (thrown) => {
     const { code, message = thrown, name } = Object(thrown)
     const isCoded = typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code)
     const kind = isCoded || typeof name !== 'string' || name === 'Error' ? '' : `${name}: `
-    return { code: isCoded ? code : 'WORKFLOW_THREW', message: shortened(kind + String(message)) }
+    const text = kind + String(message)
+    return { code: isCoded ? code : 'WORKFLOW_THREW', message: shortened(text + causesOf(thrown, text)) }
   }
 
   const append = (run, entry) => {

@@ -57,6 +57,10 @@ function stoppedBy({ code, message, details = {} }: Failure): object | undefined
   const { thrown, file, line, column } = details
   const isThrown = code === 'HANDLER_THREW' && thrown === 'RUN_FAILED'
   if (!isThrown && !OF_THE_CODE.test(code)) return undefined
-  const own = message.replace(/^(?:on[A-Z]\w+|start(?:As)?|signal|cancel|resume|ended)\b/, 'the workflow')
+  const own = message
+    .replace(/^(?:on[A-Z]\w+|start(?:As)?|signal|cancel|resume|ended)\b/, 'the workflow')
+    // These are the only fields of a run's state that its author chooses.
+    .replace(/^(?:the workflow: )?the state\.(result|progress)\b/, 'the $1')
+    .replace(/^(?:the workflow: )?the state takes\b/, 'the result and the progress take')
   return { code, message: own, isThrown, ...(file !== undefined && { file, line, column }) }
 }
