@@ -115,5 +115,35 @@ test('runs in a browser', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
     await shows('cancelled')
     await page.getByText(`the run was cancelled: ${EVIL}`).first().waitFor()
   })
+
+  await t.test('a page that a class serves has nothing of the console’s origin', async () => {
+    const script = `const tried = async (act) => { try { await act(); return 'allowed' } catch { return 'refused' } }
+      const acts = [() => localStorage.length, () => sessionStorage.length, () => document.cookie, () => fetch('/v1/classes'),
+        () => navigator.serviceWorker.register('worker.js'), () => opener.document.title]
+      document.querySelector('output').append([self.origin, ...(await Promise.all(acts.map(tried)))].join(' '))`
+    const headers = {
+      'content-type': 'text/html',
+      'content-security-policy': 'sandbox allow-scripts allow-same-origin',
+      'set-cookie': 'own=1; Path=/'
+    }
+    const html = `<output></output><script type="module">${script}</script>`
+    await writeFile(
+      join(folder, 'site.ts'),
+      `import { http } from 'halley-dht/object'
+      export default class Site {
+        static http = http()
+        onRequest() { return new Response(${JSON.stringify(html)}, ${JSON.stringify({ headers })}) }
+      }`
+    )
+    await deploy()
+    await page.goto(`${url}/console`)
+    const [opened] = await Promise.all([
+      page.waitForEvent('popup'),
+      page.evaluate("void open('/v1/http/site/main')")
+    ])
+    const shown = await opened.locator('output:not(:empty)').textContent({ timeout: 120_000 })
+    assert.equal(shown, `null${' refused'.repeat(6)}`)
+    assert.deepEqual(await page.context().cookies(), [])
+  })
   assert.deepEqual(faults, [])
 })

@@ -18,6 +18,20 @@ export function savedWebhook(id: string): SavedSend {
   return { id, envelope, content: encodeValue({ path: '' }) }
 }
 
+/** Two requests of a workflow, of which the second has its response. */
+export function savedRequests(): SavedSend[] {
+  const { envelope } = savedWebhook('')
+  const [headers, body] = [[['accept', '*/*']], Uint8Array.of(1)]
+  const waiting = {
+    id: 'msg_4',
+    envelope: { ...envelope, kind: 'request' },
+    content: encodeValue({ url: 'https://shop.test/', headers, body, key: 'k1' }),
+    context: encodeValue(1)
+  } as const
+  const answer = { value: encodeValue({ head: { status: 200, statusText: '', headers }, body }) }
+  return [waiting, { ...waiting, id: 'msg_5', envelope: { ...waiting.envelope, isAnswered: true }, answer }]
+}
+
 /** A cluster whose nodes have sent each other every type of message. */
 export function busyCluster(): Cluster {
   const cluster = new Cluster({ logEntries: 2, pieceBytes: 100 })
@@ -38,7 +52,7 @@ export function busyCluster(): Cluster {
   cluster.answer('b', (core, done) => core.transport.deliver(delivery, done))
   const cut = 'c'.repeat(16)
   const queries: OutboxQuery[] = [
-    { kind: 'resend', sends: [savedWebhook('msg_1')] },
+    { kind: 'resend', sends: [savedWebhook('msg_1'), ...savedRequests()] },
     ...(['paused', 'marked', 'kept'] as const).map(
       (step) => ({ kind: 'step', cut, step, leaseMs: 4_000 }) as const
     ),

@@ -5,6 +5,7 @@ import type { GroupMessage, GroupMessageBody } from '../../../packages/order/src
 import { NONCE_DIGITS } from '../../../packages/order/src/raft/members.ts'
 import type { RaftMessage } from '../../../packages/order/src/raft/messages.ts'
 import { decodePacket, encodePackets } from '../../../packages/order/src/wire/group-messages.ts'
+import { savedRequests } from '../../../packages/order/test/odd-messages.ts'
 import { bytes, odd, rarelyDamaged } from '../odd.ts'
 import type { Turn } from '../session.ts'
 
@@ -127,6 +128,7 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
         question: { op: 'page', id: NONCE, span: { after: '', before: '\xff' }, limit: 10 }
       }
     },
+    { type: 'ask', ...query, query: { kind: 'resend', sends: savedRequests() } },
     { type: 'ask', ...query, query: { kind: 'watch', key, revision: index } },
     { type: 'ask', ...query, query: { kind: 'list', prefix: '', after: '', limit: 10, withRecords: true } }
   ]
