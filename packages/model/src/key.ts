@@ -63,3 +63,13 @@ export function sha256(input: string | Uint8Array): string {
 function invalid(message: string): ModelError {
   return new ModelError('KEY_INVALID', message)
 }
+
+export function isKey(text: string): boolean {
+  try {
+    parseKey(text)
+    return true
+  } catch (error) {
+    if (error instanceof ModelError) return false
+    throw error
+  }
+}

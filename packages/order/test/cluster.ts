@@ -243,7 +243,9 @@ export class Cluster {
 
   #send(from: NodeId, to: NodeId, body: Uint8Array | false): void {
     assert.ok(body)
-    const { groupSet, messages = [] } = decodePacket(body) ?? {}
+    const { groupSet, messages } =
+      decodePacket(body) ??
+      assert.fail(`${from} has sent what cannot be read: ${Buffer.from(body).toString('hex', 0, 200)}`)
     this.groupSet ??= groupSet
     for (const message of messages) this.sent.push({ from, to, message })
     if (!this.isCut(from, to, messages)) this.#later(to, (core) => core.receive(from, body))

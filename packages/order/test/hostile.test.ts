@@ -1,5 +1,6 @@
 // A peer that lies can ruin a group, which is why ordered objects need a secret. But it must not harm the node: whatever it sends, the core
-// does not throw, keep itself busy, hoard, or write what the storage rejects. cluster.ts fails on all of these but the hoarding.
+// does not throw, keep itself busy, hoard, write what the storage rejects, or send what others cannot read. cluster.ts fails on all of these
+// but the hoarding.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, encodeValue } from '@halley/model'
@@ -54,7 +55,11 @@ test('odd values in the state do no harm to the next leader, whose log comes to 
     })
     cluster.pass(3_000)
     cluster.request('b', { ...PUT, value: encodeValue('a longer value') })
-    cluster.answer('b', (core, done) => core.list(0, LISTING, done))
+    // One of the two is not the leader, so its answers travel as bytes.
+    for (const node of ['b', 'c']) {
+      cluster.answer(node, (core, done) => core.list(0, LISTING, done))
+      cluster.at(node, (core) => core.watches.follow(PUT.key))
+    }
     cluster.pass(5_000)
     const before = cluster.sent.length
     cluster.pass(2_000)

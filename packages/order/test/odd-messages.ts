@@ -5,6 +5,7 @@ import type { GroupMessage, OutboxQuery } from '../src/group-messages.ts'
 import type { IndexQuestion } from '../src/indexes/format.ts'
 import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
 import { type SavedSend, serialOf } from '../src/outbox/format.ts'
+import { HIGHEST, HIGHEST_ADOPTED } from '../src/raft/messages.ts'
 import type { RoomQuery } from '../src/rooms/messages.ts'
 import { BORN, Cluster, NODES } from './cluster.ts'
 
@@ -146,12 +147,9 @@ export function typeOf(message: GroupMessage): string {
       : message.type
 }
 
-/** The highest term or index that can be read. */
-const HIGHEST = 2 ** 48 - 2 ** 32
-
 /** Keys and values that the state should not hold, though each has the right format. */
 export function oddChange(prng: Prng): Change {
-  const number = (): number => prng.pick([0, 1, 2 ** 47, HIGHEST, Number.MAX_SAFE_INTEGER])
+  const number = (): number => prng.pick([0, 1, 2 ** 47, HIGHEST, HIGHEST + 2, Number.MAX_SAFE_INTEGER])
   const time = numberKey(prng.pick([0, 1, 2 ** 47, 2 ** 48 - 1]))
   const version = {
     kind: 'value',
@@ -166,7 +164,7 @@ export function oddChange(prng: Prng): Change {
   return prng.pick<Change>([
     ['c', CLOCKS.encode({ time: number(), age: number() })],
     ['u', BYTES.encode(number())],
-    [prng.pick(['ok', 'o', 'o\xff', 'o\0', `o${'k'.repeat(1_080)}`]), object],
+    [prng.pick(['ok', 'o', 'o\xff', 'o\0', 'ok\n', `o${'k'.repeat(1_080)}`]), object],
     [prng.pick(['w', 'r']) + prng.pick(['', 'x', time, `${time}k`, `${time}\xff`]), MARK],
     [prng.pick(['c', 'u', 'ok', 'pk', 'vk', 'X', 'Xk', 'Ykt']), prng.pick([MARK, null])]
   ])
@@ -199,6 +197,7 @@ export function oddly(message: GroupMessage, prng: Prng, members: readonly strin
         value + 1,
         value + 5,
         value + 1_000,
+        HIGHEST_ADOPTED,
         HIGHEST
       ])
     if (members.includes(value as string)) return prng.pick(members)

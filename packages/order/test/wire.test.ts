@@ -48,6 +48,15 @@ test('many messages are split into packets, and keep their order', () => {
   assert.deepEqual(plain(packets.flatMap((bytes) => decodePacket(bytes)?.messages)), plain(messages))
 })
 
+test('a text that is no UTF-8 is refused if it could not be passed on', () => {
+  const query = { kind: 'list', prefix: 'x'.repeat(1_024), after: '', limit: 1, withRecords: false } as const
+  const bytes = Buffer.from(bytesOf({ type: 'ask', group: 0, epoch: 0, origin: 'c', id: 1, query }))
+  assert.ok(decodePacket(bytes))
+  // It would be read as U+FFFD, which takes three bytes.
+  bytes[bytes.indexOf('xxxx')] = 0xff
+  assert.equal(decodePacket(bytes), undefined)
+})
+
 test('damaged and random bytes are refused, or read as messages that can be passed on', () => {
   for (let run = 0; run < 20_000; run++) {
     const whole = Uint8Array.from(bytesOf(anyNote()))

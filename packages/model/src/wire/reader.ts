@@ -89,7 +89,10 @@ export class Reader {
 
   /** Text of at most this many UTF-8 bytes. */
   utf8(name: string, max: number): string {
-    return this.cached(TEXTS, name, max)
+    const text = this.cached(TEXTS, name, max)
+    // Each malformed byte becomes a character of three bytes. Another node has to be able to read the text when this one passes it on.
+    if (3 * text.length <= max || Buffer.byteLength(text) <= max) return text
+    throw new WireError(`${name} is not UTF-8`)
   }
 
   /** Text of at most this many UTF-8 bytes, from this cache if it is there. */

@@ -26,7 +26,7 @@ import {
 import type { GroupMessage, GroupMessageBody, GroupMessageOf, GroupStatus } from '../group-messages.ts'
 import { Log } from '../raft/log.ts'
 import { allVoters, type MemberId, NO_MEMBERS, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
-import type { Checkpoint } from '../raft/messages.ts'
+import { type Checkpoint, HIGHEST_ADOPTED } from '../raft/messages.ts'
 import { Assignment } from './assignment.ts'
 import { Campaigns } from './campaigns.ts'
 import { Group, type SharedParts } from './group.ts'
@@ -300,7 +300,7 @@ export class LocalGroups {
     }
     // The leader asks again.
     if (place?.is === 'remains') return this.#purge(index, epoch)
-    if (place !== undefined || placement.hasLeft(self)) return
+    if (place !== undefined || placement.hasLeft(self) || term > HIGHEST_ADOPTED) return
     const member = this.#nonce() + self
     this.#storeMember(index, epoch, member, term, { index: 0, term: 0, members: NO_MEMBERS })
     this.#reload(index, epoch, () => joined(member))

@@ -9,6 +9,7 @@ import {
   type Content,
   entryOfRevision,
   type Failure,
+  isKey,
   justBefore,
   type Key,
   keyText,
@@ -156,7 +157,7 @@ export class Store {
 
   /** The object as the objects core expects it. An absent object has the revision of its group, so that revisions only grow. */
   recordOf(version: Sibling | undefined): ObjectRecord {
-    const context = { [this.#init.actor]: this.revisionOf(version).revision }
+    const context = { [version?.dot.actor ?? this.#init.actor]: this.revisionOf(version).revision }
     return { context, siblings: version === undefined ? [] : [version] }
   }
 
@@ -352,8 +353,11 @@ export class Store {
     const [objects, unread]: [Listed[], string[]] = [[], []]
     let [seen, bytes, last] = [0, 0, after]
     for (const [name, value] of view.scan(span)) {
+      const key = keyText(name.slice(1))
+      // Only a leader that lies stores such a name, and no node could read a page that has it.
+      if (!isKey(key)) continue
       if (seen++ === limit || bytes >= PAGE_BYTES) return { objects, unread, next: last }
-      last = keyText(name.slice(1))
+      last = key
       const version = unlessDamaged(() => readVersion(codes, value))
       if (version === undefined) unread.push(last)
       else if ((version.expiresAt ?? Number.POSITIVE_INFINITY) <= this.time) {

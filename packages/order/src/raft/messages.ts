@@ -80,3 +80,12 @@ export type RaftMessage = { readonly term: number } & (
 export const FULL = { type: 'installed', index: 0, upTo: '' } as const
 
 export type MessageOf<Type extends RaftMessage['type']> = RaftMessage & { readonly type: Type }
+
+/** Highest index, term or round that can be read. Keys have six bytes for an index. */
+export const HIGHEST = 2 ** 48 - 2 ** 32
+
+/**
+ * Highest term or index that a member takes over from another. It counts on from there, and a single number that cannot be read would cost
+ * the whole packet, with the messages of other groups.
+ */
+export const HIGHEST_ADOPTED = HIGHEST - 2 ** 40

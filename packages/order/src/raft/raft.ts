@@ -18,7 +18,14 @@ import type { OrderCounts } from '../options.ts'
 import { Leader, type RaftTimes } from './leader.ts'
 import type { Log } from './log.ts'
 import { allVoters, isMajority, isVoter, type MemberId } from './members.ts'
-import { type Ballot, FULL, type MessageOf, type Position, type RaftMessage } from './messages.ts'
+import {
+  type Ballot,
+  FULL,
+  HIGHEST_ADOPTED,
+  type MessageOf,
+  type Position,
+  type RaftMessage
+} from './messages.ts'
 
 export interface RaftInit {
   readonly member: MemberId
@@ -151,7 +158,7 @@ export class Raft {
 
   /** Adopts a term that another member has reached. */
   observe(term: number): void {
-    if (term <= this.#term) return
+    if (term <= this.#term || term > HIGHEST_ADOPTED) return
     this.#storeVote(term, undefined)
     this.stepDown()
   }
@@ -190,11 +197,12 @@ export class Raft {
 
   /** Whether the message contradicts itself, or what this member knows for certain. */
   #isMalformed(from: MemberId, message: RaftMessage): boolean {
-    if (from === this.id) return true
+    if (from === this.id || message.term > HIGHEST_ADOPTED) return true
     if (message.type === 'vote') return message.last.term > message.term
     if (message.type !== 'append' && message.type !== 'snapshot') return false
     const first = message.type === 'append' ? message.previous : message.checkpoint
     const entries = message.type === 'append' ? message.entries : []
+    if (first.index > HIGHEST_ADOPTED) return true
     // A deposed leader may have entries that were overwritten since.
     const isCurrent = message.term >= this.#term
     let { index, term } = first

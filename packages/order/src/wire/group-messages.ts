@@ -359,7 +359,7 @@ function readQuery(from: Reader, kind = from.oneOf('the query', QUERIES)): Query
     case 'index':
       return readIndexRequest(from)
     case 'watch':
-      return { kind, key: orderedKey(readKey(from)), revision: readCounter(from, 'the revision') }
+      return { kind, key: orderedKey(readKey(from)), revision: from.varint('the revision') }
     case 'rows':
     case 'stage':
       return readRowQuery(from, kind)
@@ -435,7 +435,7 @@ function readResult(from: Reader): Result {
     case 'indexed':
       return readIndexResult(from)
     case 'presence':
-      return { kind, revision: readCounter(from, 'the revision'), exists: readBoolean(from, 'exists') }
+      return { kind, revision: from.varint('the revision'), exists: readBoolean(from, 'exists') }
     case 'rows':
       return { kind, ...readRowsPage(from) }
     case 'heard':
@@ -485,7 +485,7 @@ function writeListed(
 function readListed(from: Reader): Listed {
   const listed = {
     key: readKey(from),
-    revision: readCounter(from, 'the revision'),
+    revision: from.varint('the revision'),
     stateBytes: from.varint('the bytes'),
     writtenAt: from.varint('writtenAt'),
     codeHash: readOptional(from, readHash)

@@ -10,10 +10,14 @@ import {
 } from '@halley/model'
 import type { Change, Pair } from '../disk/journal.ts'
 import { type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
-import { type Checkpoint, type Entry, PACES, type Position, type RaftMessage } from '../raft/messages.ts'
-
-/** Highest index, term or round. Keys have six bytes for an index. */
-const HIGHEST = 2 ** 48 - 2 ** 32
+import {
+  type Checkpoint,
+  type Entry,
+  HIGHEST,
+  PACES,
+  type Position,
+  type RaftMessage
+} from '../raft/messages.ts'
 
 /** Longest key of the state: an object's key, and what objects/format.ts puts in front of it. */
 const STATE_KEY_BYTES = KEY_BYTES + 64

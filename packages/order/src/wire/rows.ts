@@ -16,7 +16,7 @@ import {
   writeRecord
 } from '@halley/model'
 import { PAGE_ROWS, type RowQuery, type RowsPage } from '../group-messages.ts'
-import { readBoolean, readCounter, readOptional, writeList, writeOptional } from './raft.ts'
+import { readBoolean, readOptional, writeList, writeOptional } from './raft.ts'
 
 export function writeRowQuery(to: Writer, query: RowQuery): void {
   to.text(bareKey(query.key))
@@ -38,7 +38,7 @@ export function readRowQuery(from: Reader, kind: RowQuery['kind']): RowQuery {
     return { kind, key, after: readOptional(from, readToken), token: readToken(from), rows: readRows(from) }
   const span = { after: readBound(from), before: readBound(from), reverse: readBoolean(from, 'reverse') }
   const limit = from.varint('the limit', 1, PAGE_ROWS)
-  return { kind, key, span, limit, snapshot: readOptional(from, () => readCounter(from, 'the revision')) }
+  return { kind, key, span, limit, snapshot: readOptional(from, () => from.varint('the revision')) }
 }
 
 export function writeRowsPage(to: Writer, { revision, totals, rows, isLast, record }: RowsPage): void {
@@ -50,7 +50,7 @@ export function writeRowsPage(to: Writer, { revision, totals, rows, isLast, reco
 
 export function readRowsPage(from: Reader): RowsPage {
   return {
-    revision: readCounter(from, 'the revision'),
+    revision: from.varint('the revision'),
     totals: { count: from.varint('the count'), bytes: from.varint('the bytes') },
     rows: readRows(from),
     isLast: readBoolean(from, 'last'),
