@@ -375,7 +375,9 @@ export function mayAct({ method }: HttpRequest, { isRepeatable, onPart }: Reques
 /** Whether an error is the object's own. A node gives such an answer only after it has looked for earlier attempts with the same id. */
 export function isVerdict(reply: Reply): boolean {
   const { code, details } = errorOf(reply)
-  return [409, 412, 422].includes(reply.status) || /^(REFUSED|NOT_FOUND)$/.test(code) || 'method' in details
+  if ([409, 412, 422].includes(reply.status) || 'method' in details) return true
+  // A gateway also refuses values that are invalid or too large, but then it names no handler.
+  return /^(REFUSED|NOT_FOUND)$/.test(code) || ([400, 413].includes(reply.status) && 'handler' in details)
 }
 
 export function clientClosed(): HalleyError {

@@ -73,6 +73,20 @@ for (const [name, set] of Object.entries(FAULTS))
     assert.equal((await objects.set(name, 0, { repeatable: true })).value, 2)
   })
 
+test('an event that leaves an invalid or oversized state has failed for certain, even if a node is silent', async (t) => {
+  const code = 'export default { onUpdate(size) { this.kept = size ? "x".repeat(size).split("") : () => 1 } }'
+  await node.ordered.deploy('spoiling', { code })
+  const nodes = [await serve(t, { set: FAULTS['is silent'] }), await serve(t)]
+  const failureOf = (size: number) =>
+    connect(t, nodes)
+      .set('spoiling', size)
+      .catch(({ code, details }: HalleyError) => [code, details.outcome])
+  assert.deepEqual(await Promise.all([0, 600_000].map(failureOf)), [
+    ['VALUE_INVALID', undefined],
+    ['STATE_TOO_LARGE', undefined]
+  ])
+})
+
 test('a first get that took nothing does not count once a second attempt may take something', async (t) => {
   const code =
     'export default { jobs: [], onUpdate(job) { this.jobs.push(job) }, onGet() { return this.jobs.shift() ?? "none" } }'
