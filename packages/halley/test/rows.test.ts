@@ -132,6 +132,20 @@ test('a damaged row without another copy fails the events that read it, until it
   await assert.rejects(ordered.get('log', { payload: 'precious' }), { code: 'STORAGE_FAILED' })
   await assert.rejects(ordered.rows('log', { prefix: 'p' }), { code: 'STORAGE_FAILED' })
   assert.equal((await ordered.get('log', { payload: 'other' })).value, 'absent')
+  // The events of a batch read through the first one, so it is not known which of them has met the damage.
+  for (const keys of [
+    ['other', 'precious', 'another'],
+    ['precious', 'other', 'precious']
+  ]) {
+    const discarded = () => nodes.at('a').status().counters.batchesDiscarded ?? 0
+    const earlier = discarded()
+    const gets = keys.map((payload) => ordered.get('log', { payload }))
+    assert.deepEqual(
+      (await Promise.allSettled(gets)).map((one) => ('value' in one ? one.value.value : one.reason.code)),
+      keys.map((key) => (key === 'precious' ? 'STORAGE_FAILED' : 'absent'))
+    )
+    assert.ok(discarded() > earlier)
+  }
   let page = await ordered.exportOne('log')
   while (page.next !== undefined) page = await ordered.exportOne('log', { next: page.next })
   assert.deepEqual(page.unread, ['log'])
