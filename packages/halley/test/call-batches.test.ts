@@ -128,6 +128,19 @@ describe('a batch of calls', () => {
     assert.equal((await node.classes.call('ordered', 'chain', 'add', [], options(1))).value, 3)
   })
 
+  it('counts no error for an attempt that is out of turn', async () => {
+    const { classes, activity } = nodes.at('a')
+    const errors = async () => [
+      total('failedMethodCalls'),
+      (await activity.summary('ordered')).methods.find(({ name }) => name === 'add')?.errors
+    ]
+    const add = (options: CallOptions) => classes.call('ordered', 'attempts', 'add', [], options)
+    await add({})
+    const earlier = await errors()
+    await assert.rejects(add({ idempotencyKey: 'second', after: 'first' }), { code: 'PRECONDITION_FAILED' })
+    assert.deepEqual(await errors(), earlier)
+  })
+
   it('is formed by the gets of a single ordered object, too', async () => {
     const { ordered } = nodes.at('a')
     await ordered.put('single', { code: 'export default { n: 0, onGet() { return ++this.n } }' })

@@ -88,3 +88,14 @@ describe('a condition', () => {
     })
   })
 })
+
+describe('a signal that is aborted already', () => {
+  it('prevents the write', async (t) => {
+    const { client } = clusterOf(t, {}).member(0)
+    const signal = AbortSignal.abort()
+    await client.put('k', { value: 1 })
+    await assert.rejects(client.put('k', { value: 2, signal }), { code: 'TIMEOUT' })
+    await assert.rejects(client.delete('k', { signal }), { code: 'TIMEOUT' })
+    assert.equal((await client.get('k')).value, 1)
+  })
+})

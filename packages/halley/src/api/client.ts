@@ -52,7 +52,7 @@ import {
 import type { WatchCursor } from '@halley/node'
 import { callerOf, NO_PROVIDER } from '../auth/callers.ts'
 import { type ExportedVersion, recordOf } from '../backup/format.ts'
-import { type MethodCall, resultOf } from '../calls/request.ts'
+import { isOutOfTurn, type MethodCall, resultOf } from '../calls/request.ts'
 import type { CallOptions, CallResult } from '../classes/api.ts'
 import type { Counters } from '../driver/counters.ts'
 import type { RequestName } from '../health/request-tracer.ts'
@@ -382,15 +382,14 @@ export class Client {
     if (jwt !== undefined) caller.login = (await this.#signIn.verify(jwt)).login
     if (idempotencyKey !== undefined) caller.attempt = attemptOf(idempotencyKey, options)
     if (waitMs !== undefined) caller.capability = this.#capability(waitMs)
-    // Verifying may have waited for the provider's keys.
-    if (jwt !== undefined && signal?.aborted)
-      throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
+    // The driver notices only later aborts.
+    if (signal?.aborted) throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
     const response = await this.#node.request(request, caller, waitMs, name, signal, options.onWaiting)
     if (response.ok) return response
-    this.#counters.add('failures')
-    if (request.op === 'call') this.#counters.add('failedMethodCalls')
     const { failure } = response
+    this.#counters.add('failures')
+    if (request.op === 'call' && !isOutOfTurn(failure, options.after)) this.#counters.add('failedMethodCalls')
     // Clients retry a TIMEOUT unless it has an `outcome`: with the request's id, or without one for a get that they know to be harmless.
     const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
     if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)

@@ -31,7 +31,7 @@ import type { Catalog, Records } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
 import { RUNS_PAUSED } from '../workflows/events.ts'
-import { encodeCall, methodError } from './request.ts'
+import { encodeCall, isOutOfTurn, methodError } from './request.ts'
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
@@ -67,7 +67,7 @@ export class Calls {
     const { client, terms, isWorkflow, methods } = this.#route(name, key, await this.#catalog.find(name))
     const { steady, tally } = this.#parts
     const since = steady()
-    let hasFailed = false
+    let [hasFailed, isCounted] = [false, true]
     const call = (mode: InstanceTerms['mode']): Promise<CallResult> =>
       client.call(
         key,
@@ -89,9 +89,10 @@ export class Calls {
       })
     } catch (error) {
       hasFailed = true
+      isCounted = !(error instanceof HalleyError && isOutOfTurn(error, options.after))
       throw error instanceof HalleyError ? methodError(error, method) : error
     } finally {
-      tally?.called(name, methods, method, steady() - since, hasFailed)
+      if (isCounted) tally?.called(name, methods, method, steady() - since, hasFailed)
     }
   }
 

@@ -6,6 +6,7 @@ import {
   type EncodedValue,
   encodeValue,
   type InstanceTerms,
+  OUT_OF_TURN,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
   type Value
@@ -44,6 +45,11 @@ export function resultOf(
   const value = reply === undefined ? null : decodeValue(reply.value, 'the result', PLAIN_VALUE_BYTES)
   const revision = isOrdered ? Object.values(context)[0] : undefined
   return revision === undefined ? { value, usage, coordinator } : { value, revision, usage, coordinator }
+}
+
+/** Whether a call was refused because it was ahead of its predecessor. The client sends it again, so the call has not failed. */
+export function isOutOfTurn({ code }: { readonly code: string }, after: string | undefined): boolean {
+  return code === OUT_OF_TURN.code && after !== undefined
 }
 
 /** An error that the class threw, with its own code and message. `details.method` distinguishes it from Halley's own errors. */
