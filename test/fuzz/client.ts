@@ -9,7 +9,13 @@ import type { AddressInfo } from 'node:net'
 import { inspect, parseArgs } from 'node:util'
 import { createPrng, type Prng } from '@halley/model'
 import { WebSocketServer } from 'ws'
-import { type Client, createClient, HalleyError, type OwnedResult } from '../../packages/client/src/index.ts'
+import {
+  type Client,
+  createClient,
+  HalleyError,
+  type OwnedResult,
+  type RoomHandle
+} from '../../packages/client/src/index.ts'
 import {
   AUTHENTIC,
   FINAL,
@@ -54,6 +60,24 @@ async function follow<State>(
   assert.fail('the watch has ended without a reason')
 }
 
+/** Stays in a room until the gateway is honest, or has sent the client away. */
+async function visit(room: RoomHandle): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>()
+  room.on('said', (value) => value === FINAL && resolve())
+  room.onPeers((peers, { joined, updated, left }) => {
+    for (const id of [...peers.map((peer) => peer.id), ...joined, ...updated, ...left])
+      assert.equal(typeof id, 'string')
+  })
+  room.onStatus((status) => {
+    if (status === 'left') return reject(room.error)
+    assert.equal(typeof room.id, status === 'joined' ? 'string' : 'undefined')
+    room.setPresence(status)
+    room.emit.say?.()
+  })
+  await Promise.all([room.ready, promise])
+  await room.call.add?.()
+}
+
 const USES: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   get: async (client) => {
     const { found, value, context } = await client.get('k')
@@ -71,6 +95,7 @@ const USES: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   watch: (client) => follow(client.watch('k')),
   'ordered watch': (client) => follow(client.ordered.watch('k')),
   'method watch': (client) => follow(client.object<Counter>('counter', 'c').add.watch()),
+  room: (client) => visit(client.room('board', 'b', { presence: 1 })),
   'owned get': async ({ owned }) => {
     const check = ownedChecker()
     for (let count = 0; count < 3; count++) check(await owned.get(KEY))

@@ -77,14 +77,33 @@ const ERRORS = [
   [504, 'TIMEOUT']
 ] as const
 
+const LEFT = ['lost', 'lost', 'expired', 'left', 'disconnected', 'refused']
+
 const INHERITED = ['constructor', 'prototype', '__proto__', 'toString', 'length', 'map', 'call']
 
 function isWatch({ method, path }: Request): boolean {
   return method === 'GET' && (path.startsWith('/v1/classes/') || path.includes('/watch'))
 }
 
+function isJoin({ path }: Request): boolean {
+  return path.startsWith('/v1/rooms/')
+}
+
+/** Each kind of update but `left`. */
+function updatesOf(value: unknown): object[] {
+  const peer = { id: 'peer', user: 'ann', info: value, presence: value }
+  return [
+    { type: 'joined', id: 'own', peers: [peer] },
+    { type: 'peers', changed: [{ id: 'other', presence: value }], gone: ['peer'] },
+    { type: 'peers', changed: [peer], gone: [], isComplete: true },
+    { type: 'missed' },
+    { type: 'event', name: 'said', value }
+  ]
+}
+
 function answerOf(request: Request, value: unknown, entries: readonly SignedEntry[]) {
   const { id, path, body: sent } = request
+  if (isJoin(request)) return { id, status: 200, body: { updates: updatesOf(value) }, more: true }
   const isOwned = path.startsWith('/v1/owned/')
   const headers = { 'halley-context': 'context', 'last-event-id': 'tag' }
   if (isWatch(request)) {
@@ -107,31 +126,44 @@ export function honestFrame(request: Request): string {
 }
 
 export function oddFrames(random: Prng, request: Request): string[] {
-  return Array.from({ length: isWatch(request) ? 6 : random.pick([1, 1, 1, 2]) }, (_, at) => {
-    const entries = [
-      ...random.pick(STATES),
-      ...(random.chance(0.5) ? [random.pick([...FORGERIES, ...AUTHENTIC])] : [])
-    ]
-    const answer = answerOf(request, VALUE, entries)
-    let frame: object = answer
-    if (random.chance(0.2)) {
-      const [status, code] = random.pick(ERRORS)
-      const details = random.pick([
-        {},
-        { retryAfterMs: 1 },
-        { outcome: 'unknown' },
-        { claim: 'aud' },
-        { method: 'add' }
-      ])
-      frame = { ...answer, status, body: { error: { code, message: oddText(random), ...details } } }
-    } else if (at > 0 && random.chance(0.7))
-      frame = { ...answer, body: { found: true, patch: patchOf(random) } }
-    else if (random.chance(0.1))
-      frame = { ...answer, body: { siblings: [{ value: VALUE, version: 'a' }, { value: 1 }] } }
-    else if (random.chance(0.08)) frame = { id: request.id, status: random.pick([202, 304]), more: true }
-    const { body = {} } = frame as { body?: object }
-    return json(random, random.chance(0.25) ? odd(random, frame) : { ...frame, body: odd(random, body) })
-  }).flatMap((text) => (random.chance(0.1) ? ['+', `+${text.slice(0, 9)}`, `=${text.slice(9)}`] : text))
+  return Array.from(
+    { length: isWatch(request) || isJoin(request) ? 6 : random.pick([1, 1, 1, 2]) },
+    (_, at) => {
+      const entries = [
+        ...random.pick(STATES),
+        ...(random.chance(0.5) ? [random.pick([...FORGERIES, ...AUTHENTIC])] : [])
+      ]
+      const answer = answerOf(request, VALUE, entries)
+      let frame: object = answer
+      if (random.chance(0.2)) {
+        const [status, code] = random.pick(ERRORS)
+        const details = random.pick([
+          {},
+          { retryAfterMs: 1 },
+          { outcome: 'unknown' },
+          { claim: 'aud' },
+          { method: 'add' }
+        ])
+        frame = { ...answer, status, body: { error: { code, message: oddText(random), ...details } } }
+      } else if (isJoin(request)) {
+        const updates = updatesOf(VALUE).filter((_, index) => (at + index === 0 ? true : random.chance(0.5)))
+        const left = {
+          type: 'left',
+          reason: random.pick(LEFT),
+          error: { code: 'NOT_JOINED', message: 'gone' }
+        }
+        frame = random.chance(0.2)
+          ? { id: request.id, status: 200, body: { updates: [left] } }
+          : { ...answer, body: { updates } }
+      } else if (at > 0 && random.chance(0.7))
+        frame = { ...answer, body: { found: true, patch: patchOf(random) } }
+      else if (random.chance(0.1))
+        frame = { ...answer, body: { siblings: [{ value: VALUE, version: 'a' }, { value: 1 }] } }
+      else if (random.chance(0.08)) frame = { id: request.id, status: random.pick([202, 304]), more: true }
+      const { body = {} } = frame as { body?: object }
+      return json(random, random.chance(0.25) ? odd(random, frame) : { ...frame, body: odd(random, body) })
+    }
+  ).flatMap((text) => (random.chance(0.1) ? ['+', `+${text.slice(0, 9)}`, `=${text.slice(9)}`] : text))
 }
 
 /** Each operation works on the path of the one before, or a step deeper: that is how a patch could make its way to a prototype. */

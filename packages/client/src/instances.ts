@@ -108,7 +108,7 @@ export class Instances {
 }
 
 /** Anonymous visitors share a token, so nodes require ids that the others cannot guess. */
-function randomId(): string {
+export function randomId(): string {
   return hexOf(crypto.getRandomValues(new Uint8Array(16)))
 }
 

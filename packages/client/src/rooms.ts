@@ -1,6 +1,7 @@
 // Implements `client.room(…)`. The handle, which the library shares, keeps the peers and joins again. This file gives it connections: each
 // is one request at one node (packages/gateway/src/adapters/socket-rooms.ts), on the WebSocket that also carries the client's calls.
 import {
+  type Peer,
   type RoomHandle,
   type RoomLink,
   type RoomOptions,
@@ -13,7 +14,7 @@ import { Caller, type CallerInit } from './caller.ts'
 import { backoffMs, type Reply, sleep, type Transport } from './connection.ts'
 import { checked, decoded, errorOf, HalleyError, invalidAnswer, retryAfterMs } from './errors.ts'
 import type { Hedging, Node } from './hedging.ts'
-import { requestOf, withQuery } from './instances.ts'
+import { randomId, requestOf, withQuery } from './instances.ts'
 import { identityOf, Jwts } from './jwt.ts'
 import { checkGuards } from './limits.ts'
 import type { Channel } from './link.ts'
@@ -74,12 +75,14 @@ export class Rooms {
       name,
       id,
       request: requestOf(name, id, '#onJoin', options.args ?? []),
+      session: randomId(),
       calls: new RoomCalls(this.#init, name, id)
     }
     /** The nodes of a version without rooms, since the last join. */
     const outdated = new Set<number>()
     let at = this.#nodes.preferred
     const transport: RoomTransport = {
+      HalleyError,
       check: presenceToJson,
       join: (presence, hear) =>
         new Joined(this.#gateways[at] as Gateway, this.#init, target, presence, (update) => {
@@ -108,6 +111,8 @@ interface Target {
   readonly name: string
   readonly id: string
   readonly request: ReturnType<typeof requestOf>
+  /** A secret that lets each join replace the connection before it. */
+  readonly session: string
   calls: RoomCalls
 }
 
@@ -171,9 +176,10 @@ class Joined implements RoomLink {
   }
 
   async #run(): Promise<Left> {
-    const { name, id, request } = this.#target
+    const { name, id, request, session } = this.#target
     const path = withQuery(`/v1/rooms/${encodeURIComponent(name)}/${encodeURIComponent(id)}`, request.query)
-    const http = { method: 'POST', path, body: { args: request.body, presence: this.#presence } } as const
+    const body = { args: request.body, presence: this.#presence, session }
+    const http = { method: 'POST', path, body } as const
     const late = () => !this.#hasJoined && this.#end('TIMEOUT', 'the node did not answer the join')
     const deadline = setTimeout(late, Math.min(this.#init.timeoutMs, 2 ** 30))
     const ticking = setInterval(() => this.#tick(), TICK_MS)
@@ -286,10 +292,32 @@ class Joined implements RoomLink {
 /** @throws HalleyError ANSWER_INVALID */
 function updatesOf({ body }: Reply): RoomUpdate[] {
   return decoded(() =>
-    (body.updates as Reply['body'][]).map((json) =>
-      json.type === 'left' && json.error !== undefined
-        ? { ...json, error: errorOf({ body: json }) }
-        : fromJson(json)
-    )
-  ) as RoomUpdate[]
+    (body.updates as Reply['body'][]).map((json) => {
+      const update = (
+        json.type === 'left' && json.error !== undefined
+          ? { ...json, error: errorOf({ body: json }) }
+          : fromJson(json)
+      ) as RoomUpdate
+      if (!isWellFormed(update)) throw invalidAnswer(`an update of the type ${update.type} is malformed`)
+      return update
+    })
+  )
+}
+
+/** A type of a later version passes, and the handle ignores it. */
+function isWellFormed(update: RoomUpdate): boolean {
+  const isText = (value: unknown) => typeof value === 'string'
+  const arePeers = (peers: readonly Peer[]) => Array.isArray(peers) && peers.every(({ id }) => isText(id))
+  switch (update.type) {
+    case 'joined':
+      return isText(update.id) && arePeers(update.peers)
+    case 'peers':
+      return arePeers(update.changed) && Array.isArray(update.gone) && update.gone.every(isText)
+    case 'event':
+      return isText(update.name)
+    case 'left':
+      return update.error === undefined || [update.error.code, update.error.message].every(isText)
+    default:
+      return true
+  }
 }

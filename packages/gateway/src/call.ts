@@ -11,7 +11,7 @@
 //   adapters/       write the Answer
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
-import type { RoomConnection, RoomListener } from 'halley'
+import type { JoinOptions, RoomConnection, RoomListener } from 'halley'
 import type { BodyLimit } from './limits.ts'
 import type { RouteDescription } from './routes/description.ts'
 
@@ -57,6 +57,8 @@ export interface Call {
   readonly pauseReading?: () => () => void
   /** On a WebSocket: the id of the request there, and the rooms of the client. */
   readonly socket?: { readonly request: number; readonly rooms: JoinedRooms }
+  /** For a join: charges the emits of its connection to the client's share of the CPU. */
+  readonly meter?: JoinOptions['meter']
   /** Whether the client's token has only the right `call` or `owned`. A token can change while a watch runs. */
   readonly isVisitor: () => boolean
   /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */

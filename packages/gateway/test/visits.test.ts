@@ -2,23 +2,27 @@
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
 import test, { type TestContext } from 'node:test'
+import type { RoomConnection } from 'halley'
 import { classCode } from '../../../test/support/class-code.ts'
-import { eventually } from '../../../test/support/wait.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import { Nodes } from '../../halley/test/ordered-nodes.ts'
 import { limited } from '../src/admission/limited.ts'
 import { ParsedValues } from '../src/admission/sizes.ts'
 import { Visits } from '../src/admission/visits.ts'
-import type { Call, Route } from '../src/call.ts'
+import type { Call, Joining, Route } from '../src/call.ts'
 import { outlineOf } from '../src/parsing/outline.ts'
 import { methodRoutes } from '../src/routes/methods.ts'
 import { ownedRoutes } from '../src/routes/owned.ts'
+import { roomRoutes } from '../src/routes/rooms.ts'
 import { bearer, fileOf, opened, served } from './served.ts'
 
-const SEATS = `export default class Seats {
+const SEATS = `import { Room } from 'halley-dht/object'
+export default class Seats extends Room {
   booked = 0
   isFree(seat) { return seat >= this.booked }
   book() { this.booked++ }
   search() { const text = 'ab'.repeat(4_000); for (let at = 0; at < 100; at++) text.indexOf('c'); return this.booked >= 0 }
+  tell(isSlow, isLast) { if (isSlow) this.search(); this.room.broadcast('told', isLast) }
   fail() { this.search(); throw new Error('nothing found') }
 }`
 
@@ -113,6 +117,39 @@ test('at a node', async (t) => {
       })
     }
   )
+
+  await t.test('slow emits are charged and soon dropped, and quick ones are not', async (t) => {
+    const send = visiting(t, roomRoutes(node.classes), node.id)
+    const join = async (address: string) => {
+      const heard: string[] = []
+      let connection!: RoomConnection
+      const rooms = {
+        join: async (_: number, { open }: Joining) => {
+          connection = open(({ type }) => heard.push(type))
+          t.after(() => connection.leave())
+          await until(() => heard.includes('joined'))
+          return { status: 200 }
+        }
+      }
+      await send(address, 'POST', ['seats', address], undefined, { socket: { request: 1, rooms } as never })
+      return async (emits: number, isSlow: boolean) => {
+        await using listener = node.room('seats', address)
+        const told: unknown[] = []
+        listener.on('told', (isLast) => told.push(isLast))
+        await listener.ready
+        for (let sent = 0; sent < emits; sent++) connection.emit('tell', [isSlow, false])
+        connection.leave()
+        await until(() => heard.includes('left'))
+        await listener.call.tell!(false, true)
+        await until(() => told.includes(true))
+        return told.length - 1
+      }
+    }
+    const [ann, eve] = [await join(ANN), await join(EVE)]
+    const slow = await eve(200, true)
+    assert.ok(slow > 0 && slow < 100, `${slow} have run`)
+    assert.equal(await ann(200, false), 200)
+  })
 
   await t.test('the signatures of an owned put are charged before they are checked', async (t) => {
     const send = visiting(t, ownedRoutes(node.owned, t.signal))

@@ -34,6 +34,16 @@ export type LeaveReason = (typeof LEAVE_REASONS)[number]
 
 export const CONNECTION_ID_CHARACTERS = 16
 
+/**
+ * The ids of all connections that one client opens in turn begin with the same characters, its session. A room has at most one connection
+ * of a session, so a client that joins again replaces its earlier connection.
+ */
+export const SESSION_CHARACTERS = 11
+
+export function sessionOf(connection: string): string {
+  return connection.slice(0, SESSION_CHARACTERS)
+}
+
 /** Makes a call an event of a connection. Only the leader of the instance's group makes a `leave`. */
 export interface ConnectionTerms {
   readonly id: string

@@ -717,7 +717,7 @@ const BACKLOG_MS = 5_000
 
 /** The outcome, or a failure if the handler did what its event does not allow. */
 function checkOutcome(invocation: Invocation, outcome: Outcome, options: TimersOptions): Outcome {
-  return checkSelection(invocation, checkTick(invocation, checkTimers(outcome, options)))
+  return checkSelection(invocation, checkTick(invocation, checkTimers(invocation, outcome, options)))
 }
 
 function uncertainWrite({ message }: Failure): Failure {

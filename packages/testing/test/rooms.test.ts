@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from '@halley/aso'
+import { warningsIn } from '@halley/model'
 import type { RoomHandle, RoomUpdate } from 'halley'
 import type Board from '../../../test/support/board.ts'
 import { classCode, counterCode } from '../../../test/support/class-code.ts'
@@ -424,4 +425,82 @@ test('an import over a room brings its state back, and its clients join again', 
   await network.advance('2s')
   assert.deepEqual(ann.heard, ['welcome 1', 'undone', 'missed', 'welcome 1'])
   assert.deepEqual([await board().history(), await board().texts()], [{ [ann.id!]: [] }, ['kept']])
+})
+
+test('a client that joins again replaces its earlier connection, also in a full room and at a dead gateway', async () => {
+  await using world = await start(3)
+  const { network, a } = world
+  const code = await roomCode(`static roomOptions = { maxConnections: 1 }
+    hooks = []
+    onJoin() { this.hooks.push('join') }
+    onLeave(_, reason) { this.hooks.push(reason) }
+    read() { return this.hooks }`)
+  await a.classes.deploy('hall', { code })
+  const { coordinator } = await a.classes.call('hall', 'h', 'read')
+  const [dying, other] = network.nodes.filter(({ id }) => id !== coordinator) as [TestNode, TestNode]
+  const { id } = dying.classes.join('hall', 'h', {}, () => {})
+  await network.advance('1s')
+  dying.crash()
+  await assert.rejects(other.room('hall', 'h').ready, { code: 'ROOM_FULL' })
+  const heard: string[] = []
+  other.classes.join('hall', 'h', { replaces: id }, ({ type }) => heard.push(type))
+  await network.advance('1s')
+  assert.equal(heard[0], 'joined')
+  await network.advance('30s')
+  assert.deepEqual((await other.classes.call('hall', 'h', 'read')).value, ['join', 'lost', 'join'])
+})
+
+test('of two simultaneous joins of a session, one has to be repeated', async () => {
+  await using world = await start(3)
+  const { network, a, board } = world
+  const ends: unknown[] = []
+  for (const _ of [1, 2])
+    a.classes.join('board', 'b', { replaces: 'x'.repeat(16) }, (update) => {
+      if (update.type === 'left') ends.push(update.reason)
+    })
+  await network.advance('1s')
+  assert.deepEqual([ends, (await board().present()).size], [['lost'], 1])
+})
+
+test('an event for a connection that is gone reaches nobody', async () => {
+  await using world = await start(3)
+  const { network, a } = world
+  const code = await roomCode(`whisper(id) { this.room.broadcast('told', id, { to: this.room.get(id) }) }`)
+  await a.classes.deploy('hall', { code })
+  const [room, told] = [a.room('hall', 'h'), [] as unknown[]]
+  room.on('told', (value) => told.push(value))
+  await room.call.whisper!('gone')
+  await room.call.whisper!(room.id)
+  await network.advance(100)
+  assert.deepEqual(told, [room.id])
+})
+
+test('a room with connections may tick ten times a second', async () => {
+  await using world = await start(3)
+  const { network, a } = world
+  const code = await classCode(`import { comet, Room } from 'halley-dht/object'
+    export default class Hall extends Room {
+      onJoin() { this.start(100); comet.setTimer('chain', { after: 1 }) }
+      start(every) { comet.setTimer('loop', { every }) }
+      onTimer({ name }) {
+        this.room.broadcast(name)
+        if (name === 'chain') comet.setTimer(name, { after: 1 })
+      }
+    }`)
+  await a.classes.deploy('hall', { code })
+  await assert.rejects(a.classes.call('hall', 'h', 'start', [100]), { code: 'TIMER_INVALID' })
+  const [room, ticks] = [a.room('hall', 'h'), { loop: 0, chain: 0 }]
+  for (const name of ['loop', 'chain'] as const) room.on(name, () => ticks[name]++)
+  await room.ready
+  await network.advance(3_050)
+  assert.ok(ticks.loop === 30 && ticks.chain >= 25 && ticks.chain <= 30, JSON.stringify(ticks))
+  await assert.rejects(room.call.start!(99), { code: 'TIMER_INVALID' })
+})
+
+test('a deploy names a member that hides this.room, and hooks of a class that is no room', async () => {
+  await assert.rejects(roomCode("room = 'lobby'"), /would hide this.room/)
+  const warningsOf = async (members: string) =>
+    warningsIn(await counterCode(1, members)).map(({ message }) => message)
+  assert.match(String(await warningsOf('onJoin(connection) {}')), /does not extend Room/)
+  assert.doesNotMatch(String(await warningsOf('room = 1; onJoin(name) {}')), /Room/)
 })

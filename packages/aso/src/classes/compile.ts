@@ -4,7 +4,7 @@
 import { basename } from 'node:path'
 import type { ClassLimits } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
-import type { Binding, Module } from '../bundle/module.ts'
+import { type Binding, keyOf, type Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { IS_GENERATED } from '../bundle/typescript.ts'
 import { ArgumentChecks } from './arguments.ts'
@@ -57,6 +57,7 @@ export async function compileClass(
   const adapted = (methods: string) =>
     `adapt(Class, ${JSON.stringify(name)}, ${methods}, ${JSON.stringify(declaredFields(chain))})`
   const isRoom = chain.some(extendsRoom)
+  checkRoom(chain, isRoom, sources)
   const table = await tableOf(false)
   const methods = answersHttp(chain) ? `(${WITH_HTTP})(Class, ${table})` : table
   let object = isRoom ? `withRoom(Class, ${methods}, (methods) => ${adapted('methods')})` : adapted(methods)
@@ -74,6 +75,23 @@ export async function compileClass(
 function extendsRoom({ node, module }: Declared): boolean {
   const base = node.superClass && module.binding(node.superClass)
   return !!base && 'from' in base && base.name === 'Room' && IS_GENERATED.test(base.from)
+}
+
+/** Finds hooks that would never run, and members that would hide `this.room`. */
+function checkRoom(chain: readonly Declared[], isRoom: boolean, { warnings }: Sources): void {
+  for (const { module, node } of chain)
+    for (const member of node.body.body) {
+      const name = 'key' in member && !member.static ? keyOf(member) : undefined
+      if (isRoom && name === 'room')
+        throw module.mistake(member, 'a member named room would hide this.room; give it another name')
+      const [first] = member.type === 'ClassMethod' ? member.params : []
+      const isHook = (name === 'onJoin' || name === 'onLeave') && first !== undefined
+      if (!isRoom && isHook && /:\s*Connection\b|^connection$/.test(module.textOf(first)))
+        warnings.push({
+          kind: 'warning',
+          message: `the class does not extend Room, so ${name} is an ordinary method, and nobody can join`
+        })
+    }
 }
 
 /** A class without a name is named after its file. */

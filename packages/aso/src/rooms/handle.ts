@@ -105,6 +105,11 @@ export interface RoomLink {
 }
 
 export interface RoomTransport {
+  /** The client and the library each have a class of their own. */
+  readonly HalleyError: new (
+    code: 'NOT_JOINED',
+    message: string
+  ) => RoomError
   /** Begins a join. It must not call `hear` before it has returned. @throws if the presence is invalid */
   join(presence: unknown, hear: (update: RoomUpdate) => void): RoomLink
   /** @throws if the value is no valid presence */
@@ -208,10 +213,14 @@ class Handle {
   #call(method: string, args: readonly unknown[]): Promise<unknown> {
     if (this.status === 'joining' && !this.#isLeaving)
       return new Promise((resolve) => this.#waiting.push(() => resolve(this.#call(method, args))))
-    if (this.#link === undefined || this.#isLeaving) return Promise.reject(this.error ?? notJoined())
+    if (this.#link === undefined || this.#isLeaving) return Promise.reject(this.error ?? this.#notJoined())
     const call = this.#link.call(method, args).finally(() => this.#calls.delete(call))
     this.#calls.add(call)
     return call
+  }
+
+  #notJoined(): RoomError {
+    return new this.#transport.HalleyError('NOT_JOINED', 'this client has left the room')
   }
 
   #join(): void {
@@ -247,7 +256,7 @@ class Handle {
   }
 
   async #left(update: RoomUpdate & { type: 'left' }): Promise<void> {
-    const { reason, error = notJoined() } = update
+    const { reason, error = this.#notJoined() } = update
     this.#link = this.id = undefined
     if (this.#isLeaving) return this.#end(undefined)
     if (reason !== 'lost' && reason !== 'expired') return this.#end(error)
@@ -265,7 +274,7 @@ class Handle {
     this.error = error
     for (const call of this.#waiting.splice(0)) call()
     this.#changePeers({ changed: [], gone: [], isComplete: true })
-    this.#ready.reject(error ?? notJoined())
+    this.#ready.reject(error ?? this.#notJoined())
     this.#ended.resolve()
     this.#tell(STATUS, this.status)
   }
@@ -306,10 +315,6 @@ function methods(call: (method: string, args: readonly unknown[]) => unknown): u
     throw new TypeError('a method is watched through object(), not through its room')
   }
   return remote({ call: call as RoomLink['call'], watch })
-}
-
-function notJoined(): RoomError {
-  return Object.assign(new Error('this client has left the room'), { code: 'NOT_JOINED' })
 }
 
 /** `Promise.withResolvers`, which older browsers lack. */

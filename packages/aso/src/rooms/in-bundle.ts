@@ -1,6 +1,13 @@
 // What a bundle gets for `Room` (room.ts), and the adapter that runs a room's hooks. It reaches the connections and sends broadcasts
 // through a second collection of rows (model/src/rooms.ts). A bundle without a room keeps none of this code.
-import { CONNECTIONS_TABLE, JOIN_METHOD, LEAVE_METHOD, LEAVING_TABLE, ROOM_LIMITS } from '@halley/model'
+import {
+  CONNECTIONS_TABLE,
+  JOIN_METHOD,
+  LEAVE_METHOD,
+  LEAVING_TABLE,
+  ROOM_LIMITS,
+  SESSION_CHARACTERS
+} from '@halley/model'
 
 export const ROOM_IN_BUNDLE = `
 function roomError(code, message) {
@@ -51,10 +58,12 @@ const roomContext = {
   get(id) {
     return shownConnection(roomRows('get', '${CONNECTIONS_TABLE}' + connectionId(id).slice(0, 64)))
   },
-  broadcast(name, value, { to, except } = {}) {
+  broadcast(name, value, options = {}) {
     if (typeof name !== 'string') throw new TypeError('broadcast() needs the name of the event, which is text')
+    // What is meant for one connection must not go to all when that one is gone.
+    const to = 'to' in options ? connectionIds(options.to ?? []) : undefined
     try {
-      roomRows('put', '', { name, value, to: connectionIds(to), except: connectionIds(except) })
+      roomRows('put', '', { name, value, to, except: connectionIds(options.except ?? undefined) })
     } catch (error) {
       if (error.code === 'ROW_TOO_LARGE')
         throw roomError('VALUE_TOO_LARGE', 'the event ' + name.slice(0, 64) + ' takes more than ${ROOM_LIMITS.eventBytes} bytes')
@@ -95,8 +104,11 @@ export function withRoom(Class, methods, adapt) {
   const { onGet } = object
   const then = (result, next) => (result instanceof Promise ? result.then(next) : next(result))
 
+  // Returns false if the join has to be repeated, because the earlier connection of its session is yet to leave.
   const join = (state, caller, id, args) => {
     if (roomRows('get', '${CONNECTIONS_TABLE}' + id) ?? roomRows('get', '${LEAVING_TABLE}' + id)) throw roomError('REQUEST_INVALID', 'this connection has joined already')
+    const session = '${CONNECTIONS_TABLE}' + id.slice(0, ${SESSION_CHARACTERS})
+    if (roomRows('list', { after: session, limit: 1 })[0]?.key.startsWith(session)) return false
     if (roomContext.size >= maxConnections) throw roomError('ROOM_FULL', 'the room has ' + maxConnections + ' connections, and takes no more')
     const { id: gateway, user, claims, address } = caller
     const stored = { id, gateway, joinedAt: Date.now(), isListed: presence, ...(user && { user }), ...(claims && { claims }), ...(address && { address }) }

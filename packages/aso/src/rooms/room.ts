@@ -10,7 +10,7 @@ export interface Connection<Info = unknown> extends Pick<Caller, 'user' | 'claim
 
 /**
  * - `left`: the client has left, or its socket has closed
- * - `lost`: its gateway has stopped, or was silent for too long
+ * - `lost`: its gateway has stopped, or was silent for too long, or the client has joined again
  * - `expired`: its token has ended
  * - `disconnected`: the class has ended it
  */
@@ -20,7 +20,7 @@ export type LeaveReason = 'left' | 'lost' | 'expired' | 'disconnected'
 type Audience = string | Connection | readonly (string | Connection)[]
 
 export interface BroadcastOptions {
-  /** Only these get the event. Default: all. */
+  /** Only these get the event, and nobody if the value is `undefined`. Without this option, all do. */
   readonly to?: Audience | undefined
   /** These do not get it. Default: none. */
   readonly except?: Audience | undefined

@@ -6,10 +6,14 @@ import type { Visits } from './visits.ts'
 export function limited(route: Route, parsed: ParsedValues, visits: Visits): Route {
   const answer = (call: Call): Answer | Promise<Answer> => {
     const values = valuesOf(route, call)
-    return visits.serve(call, values, (admitted) => {
-      const release = parsed.hold(call.address, values)
-      return release === undefined ? route.answer(admitted) : answerThen(route, admitted, release)
-    })
+    return visits.serve(
+      route.isJoin ? { ...call, meter: visits.meterOf(call) } : call,
+      values,
+      (admitted) => {
+        const release = parsed.hold(call.address, values)
+        return release === undefined ? route.answer(admitted) : answerThen(route, admitted, release)
+      }
+    )
   }
   return { ...route, answer }
 }

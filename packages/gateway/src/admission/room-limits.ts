@@ -1,5 +1,5 @@
-// Limits what clients do in rooms. A presence or an emit is not a request: it has no answer that could refuse it, and is too cheap for the
-// accounts of shares.ts. So a client that sends too many is slowed, because its socket is not read for a while.
+// Limits what clients do in rooms. A presence or an emit is not a request: it has no answer that could refuse it. So a client that sends
+// too many is slowed, because its socket is not read for a while. visits.ts charges the methods that a visitor emits.
 //
 // Each connection has its own rate. Visitors also share one for each address, which is much higher, so that one of them cannot use it up.
 import { steadyMs } from '@halley/clock'

@@ -11,7 +11,7 @@ import {
   sourceOf,
   type Visitor
 } from '@halley/model'
-import { HalleyError } from 'halley'
+import { type CallResult, HalleyError } from 'halley'
 import type { Answer, Call, State } from '../call.ts'
 import type { ExternalMetric } from '../monitoring/metrics.ts'
 import { JWT_HEADER } from '../parsing/read-request.ts'
@@ -26,6 +26,9 @@ const PAUSE_MS = 50
 
 /** While visitors send requests, the utilization of the thread is sampled this often. */
 const SAMPLE_MS = 100
+
+/** This much of an emitted method's price is not charged. The rates of room-limits.ts allow for it, so that a game at one address can use them. */
+const FREE_EMIT_MS = 0.25
 
 /** The verified JWTs whose users are remembered. */
 const JWTS = 8_192
@@ -76,20 +79,34 @@ export class Visits {
     return run(call)
   }
 
-  async #visit(call: Call, values: number, run: Run): Promise<Answer> {
+  /** @param join the request that opens the connection whose emits are to be charged */
+  meterOf(join: Call): NonNullable<Call['meter']> {
+    return (method, send) => {
+      if (join.isVisitor()) return this.#emit({ ...join, params: [...join.params, method] }, send)
+      this.#shares.seen(undefined, this.#now())
+      return send()
+    }
+  }
+
+  /** Notes that the visitor uses the node. `jwt` is a JWT whose user is not known yet. */
+  #arrive(call: Call, inputMs: number): Pick<Ticket, 'visit' | 'jwt'> {
     const { about, params, connection, address, method } = call
     const jwt = about.isForOwnedKeys || about.isForClass ? undefined : call.headers[JWT_HEADER]?.toString()
     const source = sourceOf(address ?? 'unknown')
     const visitor = (jwt && this.#users.get(sha256(jwt))) || source
     const kind = `${method} ${params[0]} ${about.calls ?? (about.isForVisitors ? params.at(-1) : '')}`
-    const visit = { visitor, connection, kind, inputMs: priceOfInput(call, values) }
     this.#sampleIfDue()
     this.#shares.seen(visitor, this.#now())
+    return { visit: { visitor, connection, kind, inputMs }, jwt: visitor === source ? jwt : undefined }
+  }
+
+  async #visit(call: Call, values: number, run: Run): Promise<Answer> {
+    const { visit, jwt } = this.#arrive(call, priceOfInput(call, values))
     const first = this.#shares.decide(visit, this.#now())
     const paidMs =
       'waitMs' in first && first.waitMs === 0 ? first.paidMs : await this.#wait(call, visit, first)
-    const ticket = { call, visit, paidMs, jwt: visitor === source ? jwt : undefined }
-    return about.isEndless ? this.#watch(ticket, run) : this.#ask(ticket, run)
+    const ticket = { call, visit, paidMs, jwt }
+    return call.about.isEndless ? this.#watch(ticket, run) : this.#ask(ticket, run)
   }
 
   #sampleIfDue(): void {
@@ -141,6 +158,26 @@ export class Visits {
     } finally {
       unmeter()
     }
+  }
+
+  /** An emit keeps its place among those of its connection, so it never waits. It is dropped where a request would be refused. */
+  async #emit(call: Call, send: () => Promise<CallResult>): Promise<void> {
+    const { visit } = this.#arrive(call, 0)
+    const decision = this.#shares.decide(visit, this.#now())
+    if ('retryAfterMs' in decision) return void this.#shares.counts.refused++
+    let handlerMs = 0
+    const unmeter = this.#addMeter(call, (ms) => {
+      handlerMs += ms
+    })
+    const settle = (leastMs: number, hasFailed: boolean): void => {
+      const workMs = Math.max(0, Math.max(handlerMs, leastMs) - FREE_EMIT_MS)
+      unmeter()
+      this.#shares.settle(visit, decision.paidMs, workMs, hasFailed, this.#now())
+    }
+    await send().then(
+      (result) => settle(priceOfUsage(result), false),
+      (error) => settle(priceOfFailure(call, error), isWrongRequest(error))
+    )
   }
 
   async #watch(ticket: Ticket, run: Run): Promise<Answer> {

@@ -1,4 +1,5 @@
 // The routes of rooms: a client joins one over its WebSocket (adapters/socket-rooms.ts), and an operator lists the connections.
+import { createHash } from 'node:crypto'
 import { fromJson } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
@@ -9,6 +10,8 @@ import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
 import { argumentsOf, shown, UNDEFINED_QUERY } from './methods.ts'
 
 const ROOM_PATH = '/v1/rooms/:class/:id'
+
+const SECRET_CHARACTERS = 16
 
 const PATH = { class: 'name of a class that extends `Room`', id: 'name of the instance' }
 
@@ -24,7 +27,9 @@ const JOIN: RouteDescription = {
   },
   body: {
     args: 'an array of the arguments of `onJoin`, after the connection. Default: none',
-    presence: 'the first value of this client. Default: `null`'
+    presence: 'the first value of this client. Default: `null`',
+    session:
+      'random text that the client keeps secret, and repeats when it joins again. Its earlier connection then leaves first. Default: none'
   },
   assumedType: 'application/json',
   statuses: { 200: 'the class has admitted the client', 400: 'the request is not on a WebSocket, as here' },
@@ -75,12 +80,21 @@ export function roomRoutes(classes: Classes): Route[] {
 function join(classes: Classes, call: Call): Promise<Answer> {
   const [name = '', id = ''] = call.params
   const query = readQuery(call)
-  const { args = [], presence = null } = call.body === undefined ? {} : checkProperties(call, call.body)
+  const {
+    args = [],
+    presence = null,
+    session
+  } = call.body === undefined ? {} : checkProperties(call, call.body)
+  if (session !== undefined && (typeof session !== 'string' || session.length < SECRET_CHARACTERS))
+    throw invalid(`session is random text of at least ${SECRET_CHARACTERS} characters`)
   const options = {
     ...callerOptions(call, query),
     ...(call.isVisitor() && { isVisitor: true }),
     args: argumentsOf(args, query),
-    presence: fromJson(presence)
+    presence: fromJson(presence),
+    // All peers see the ids of the session's connections, and must not learn its secret from them.
+    replaces: session && createHash('sha256').update(session).digest('base64url'),
+    meter: call.meter
   }
   if (call.socket === undefined) throw invalid('a room is joined over a WebSocket, at /v1/socket')
   return call.socket.rooms.join(call.socket.request, {

@@ -11,6 +11,10 @@ export interface JoinOptions
   readonly args?: readonly (Value | undefined)[]
   /** Default: null. */
   readonly presence?: Value
+  /** The id of this client's earlier connection, which leaves first. Ids are no secret, so never take this from a remote client. */
+  readonly replaces?: string | undefined
+  /** Runs each emit of the connection, and may drop it by not calling `send`. Default: it is sent. */
+  readonly meter?: ((method: string, send: () => Promise<CallResult>) => Promise<unknown>) | undefined
 }
 
 /**

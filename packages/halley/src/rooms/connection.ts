@@ -139,8 +139,9 @@ export class Connection implements RoomConnection {
     }
     const caller = options.address === undefined ? {} : { address: options.address }
     this.#emitsInFlight++
+    const send = () => parts.call(name, instance, method, args, caller, { id: this.id, event: 'emit' })
     // The instance's log has the failure of a method, and nobody waits for any other.
-    parts.call(name, instance, method, args, caller, { id: this.id, event: 'emit' }).then(ended, ended)
+    ;(options.meter?.(method, send) ?? send()).then(ended, ended)
   }
 
   pause(): void {

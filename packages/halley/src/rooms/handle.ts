@@ -1,6 +1,7 @@
 // `node.room`: gives the handle of a room (aso/src/rooms/handle.ts) its connections at this node.
 import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/room'
 import type { Value } from '@halley/model'
+import { HalleyError } from '../api/errors.ts'
 import type { Classes } from '../classes/api.ts'
 import { objectOf } from '../classes/object.ts'
 import type { NodeRoomOptions, RoomCommands } from './api.ts'
@@ -17,11 +18,15 @@ export function roomOf<T>(
   id: string,
   { presence, args = [] as never, ...caller }: NodeRoomOptions<T>
 ): RoomHandle<T> {
+  let latest: string | undefined
   const transport: RoomTransport = {
+    HalleyError,
     ...(during && { during }),
     check: (value) => void encodePresence(value as Value),
     join: (value, hear) => {
-      const connection = join(name, id, { ...caller, args: args as Value[], presence: value as Value }, hear)
+      const options = { ...caller, args: args as Value[], presence: value as Value, replaces: latest }
+      const connection = join(name, id, options, hear)
+      latest = connection.id
       const call: Classes['call'] = (_name, _id, ...rest) => connection.call(...rest)
       // This keeps the calls in order.
       const object = objectOf({ call } as Classes, name, id)

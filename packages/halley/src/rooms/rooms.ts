@@ -11,11 +11,13 @@ import {
   type Rate,
   ROOM_LIMITS,
   type Source,
+  sessionOf,
   sourceOf,
   TokenBucket
 } from '@halley/model'
 import { groupOf, NO_ROOMS } from '@halley/node'
 import { checked, errorOf, HalleyError } from '../api/errors.ts'
+import type { CallResult } from '../calls/api.ts'
 import { usable } from '../calls/calls.ts'
 import { encodeCall } from '../calls/request.ts'
 import type { Catalog } from '../classes/catalog.ts'
@@ -62,14 +64,16 @@ export class NodeRooms implements RoomCommands {
 
   readonly join: RoomCommands['join'] = (name, instance, options, listener) => {
     const parts = this.#parts
-    const { presence: _, args = [], ...caller } = options
+    const { presence: _, meter: __, replaces = '', args = [], ...caller } = options
     if (!Array.isArray(args))
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a join are an array')
     encodeCall(
       JOIN_METHOD,
       args.map((arg) => arg ?? null)
     )
-    const id = Buffer.from(parts.random((CONNECTION_ID_CHARACTERS * 6) / 8)).toString('base64url')
+    const random = Buffer.from(parts.random((CONNECTION_ID_CHARACTERS * 6) / 8)).toString('base64url')
+    const session = sessionOf(replaces)
+    const id = session + random.slice(session.length)
     const connection = new Connection({ parts, id, name, instance, options, listener })
     const send = () => parts.call(name, instance, JOIN_METHOD, args, caller, { id, event: 'join' })
     this.#join(connection, name, instance, options, send).catch((error: unknown) => {
@@ -111,7 +115,7 @@ export class NodeRooms implements RoomCommands {
     name: string,
     id: string,
     options: JoinOptions,
-    send: () => Promise<unknown>
+    send: () => Promise<CallResult>
   ): Promise<void> {
     const source = sourceOf(options.address)
     this.#admit(connection, options.isVisitor ? source : undefined)
@@ -131,7 +135,8 @@ export class NodeRooms implements RoomCommands {
       if (connection.state !== 'joining') return connection.end('left')
       connection.key = key
       group.subscription.add(connection)
-      await send()
+      if ((await send()).value === false)
+        throw new HalleyError('BUSY', 'the earlier connection of this client is yet to leave')
       connection.admittedAt = this.#parts.steady()
     } finally {
       passTurn(group)

@@ -2,6 +2,7 @@
 // Timers are part of the version, so they are replicated, superseded and deleted with it.
 import {
   asStored,
+  CONNECTIONS_TABLE,
   type Content,
   type Failure,
   isCrowded,
@@ -16,10 +17,10 @@ import {
   type Tick,
   type Timer
 } from '@halley/model'
-import type { Failed, Outcome, Succeeded, TimerAction } from '../invocation.ts'
+import type { Failed, Invocation, Outcome, Succeeded, TimerAction } from '../invocation.ts'
 
 export interface TimersOptions {
-  /** Shortest interval of a timer (at least 100), and shortest time until its first tick, in milliseconds. */
+  /** Shortest interval of a timer (at least 100), and shortest time until its first tick, in milliseconds. In a room with connections, both are 100. */
   readonly timerLeastMs: number
   /** Interval of the default timer `tick`, in milliseconds. An object gets it if it defines onTimer and its onPut sets no timer. */
   readonly timerEveryMs: number
@@ -164,10 +165,15 @@ export function tickOf({ name, due, scheduled = due, every, on }: Timer, now: Mi
 }
 
 /** A failure if the handler set timers that are not allowed. */
-export function checkTimers(outcome: Outcome, { timerLeastMs }: TimersOptions): Outcome {
-  if (!outcome.ok) return outcome
-  const min = Math.max(TIMER_EVERY_MS, timerLeastMs)
-  for (const action of outcome.timers ?? []) {
+export function checkTimers(
+  invocation: Invocation,
+  outcome: Outcome,
+  { timerLeastMs }: TimersOptions
+): Outcome {
+  if (!outcome.ok || outcome.timers === undefined || outcome.timers.length === 0) return outcome
+  const isInRoom = hasConnections(invocation, outcome)
+  const min = isInRoom ? TIMER_EVERY_MS : Math.max(TIMER_EVERY_MS, timerLeastMs)
+  for (const action of outcome.timers) {
     const { name } = action
     const bytes = Buffer.byteLength(name)
     if (bytes < 1 || bytes > TIMER_NAME_BYTES)
@@ -178,7 +184,19 @@ export function checkTimers(outcome: Outcome, { timerLeastMs }: TimersOptions): 
         `the timer "${name}" is to run every ${action.every} ms; at least ${min} ms are allowed`
       )
   }
-  return outcome
+  return isInRoom ? { ...outcome, timers: outcome.timers.map(asInRoom) } : outcome
+}
+
+/** Before the run, or because it is a join. */
+function hasConnections({ attachments }: Invocation, { attached = [] }: Succeeded): boolean {
+  const hasJoined = attached.some(([name, value]) => value !== null && name.startsWith(CONNECTIONS_TABLE))
+  return hasJoined || (attachments?.totals(CONNECTIONS_TABLE).count ?? 0) > 0
+}
+
+/** The loop of a game needs more than one tick a second. */
+function asInRoom(action: TimerAction): TimerAction {
+  if (action.type !== 'set' || action.at !== undefined) return action
+  return { ...action, after: Math.max(action.after ?? action.every ?? 0, TIMER_EVERY_MS), isExact: true }
 }
 
 /** A failure if these are too many timers for one version. */

@@ -285,8 +285,11 @@ export class Service {
     else if (isRoomQuery(query))
       this.rooms.ask(query, (result) => this.#answer(requester, 'code' in result ? failed(result) : result))
     else if (!this.#hasRoom) this.#answer(requester, failed(BUSY))
-    else if (query.kind === 'request') this.#admit(requester, query.request, query.caller)
-    else if (query.kind === 'deliver')
+    else if (query.kind === 'request') {
+      const { request, caller } = query
+      if (caller.connection?.event === 'join') this.rooms.joining(request.key, caller.connection.id)
+      this.#admit(requester, request, caller)
+    } else if (query.kind === 'deliver')
       this.#inbox.receive(query, (delivered) => this.#confirm(requester, { kind: 'delivered', ...delivered }))
     else if (query.kind === 'list') this.#confirm(requester, { kind: 'page', ...this.#store.list(query) })
     else if (isOutboxQuery(query)) this.#serveOutbox(requester, query)

@@ -30,6 +30,7 @@ import {
   orderedKey,
   parseStub,
   type StoredConnection,
+  sessionOf,
   sha256,
   storedConnection,
   under
@@ -72,6 +73,7 @@ interface Room {
   /** The life of the instance. */
   readonly born: string
   readonly connections: Map<string, Connection>
+  readonly bySession: Map<string, Connection>
   /** How many connections each gateway has here. */
   readonly gateways: Map<Gateway, number>
 }
@@ -144,6 +146,15 @@ export class Rooms {
     if (query.kind === 'listen') return this.#listen(query.gateway, query, reply)
     this.#announce(query.gateway, query)
     reply({ kind: 'announced' })
+  }
+
+  /** A join is about to run. The earlier connection of its session leaves first, or it would keep the client's place until its lease ends. */
+  joining(key: Key, id: string): void {
+    const earlier = this.#rooms.get(key)?.bySession.get(sessionOf(id))
+    if (earlier === undefined || earlier.id === id) return
+    this.#leave(earlier, 'lost')
+    if (this.#init.hasRoom() && this.#leaving.delete(earlier)) this.#runLeave(earlier)
+    this.#changed()
   }
 
   /** An event is committed. A connection that it ends still hears its broadcasts. */
@@ -226,13 +237,20 @@ export class Rooms {
 
   #store(key: Key, born: string, name: string, bytes: Uint8Array, isOld = false): void {
     const [id, stored] = [name.slice(1), connectionIn(bytes)]
-    const room = this.#rooms.get(key) ?? { key, born, connections: new Map(), gateways: new Map() }
+    const room = this.#rooms.get(key) ?? {
+      key,
+      born,
+      connections: new Map(),
+      bySession: new Map(),
+      gateways: new Map()
+    }
     this.#rooms.set(key, room)
     let connection = room.connections.get(id)
     if (connection === undefined) {
       const gateway = this.#gateways.get(stored.gateway) ?? this.#addGateway(stored.gateway, !isOld)
       connection = { id, room, gateway, stored }
       room.connections.set(id, connection)
+      room.bySession.set(sessionOf(id), connection)
       gateway.connections.add(connection)
       room.gateways.set(gateway, (room.gateways.get(gateway) ?? 0) + 1)
       gateway.stream?.add({ type: 'joined', key, id, isResumed: false })
@@ -249,6 +267,7 @@ export class Rooms {
     this.#show(connection, undefined)
     this.#leaving.delete(connection)
     room.connections.delete(id)
+    if (room.bySession.get(sessionOf(id)) === connection) room.bySession.delete(sessionOf(id))
     gateway.connections.delete(connection)
     gateway.stream?.add({ type: 'left', key: room.key, id, reason, message: stored.message })
     this.#init.counts.add('roomLeaves')
