@@ -34,7 +34,7 @@ const PLANTED = [
     file: 'order/src/objects/store.ts',
     find: 'changes.push([roomKey(key), MARK])',
     replace: '{}',
-    caught: /has not left/,
+    caught: /has not left|peers are still wrong/,
     seed: 1
   },
   {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from '@halley/aso'
-import { warningsIn } from '@halley/model'
+import { sessionOf, warningsIn } from '@halley/model'
 import type { RoomHandle, RoomUpdate } from 'halley'
 import type Board from '../../../test/support/board.ts'
 import { classCode, counterCode } from '../../../test/support/class-code.ts'
@@ -202,6 +202,7 @@ test('a dropped connection leaves, joins again with its latest value, and is tol
   ann.setPresence({ x: 5 })
   await network.advance('1s')
   assert.deepEqual(await board().history(), { [first]: ['lost'], [bob.id!]: [], [ann.id!]: [] })
+  assert.equal(sessionOf(ann.id!), sessionOf(first))
   assert.deepEqual(
     [ann.heard, cursors(bob), cursors(ann)],
     [['welcome 0', 'missed', 'welcome 0'], ['ann 5'], ['bob 0']]

@@ -8,7 +8,7 @@ import { setImmediate } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { readObject } from '@halley/aso'
 import { type Gateway, startGateway } from '@halley/gateway'
-import { encodeValue, type Value } from '@halley/model'
+import { encodeValue, sessionOf, type Value } from '@halley/model'
 import fc from 'fast-check'
 import { WebSocketServer } from 'ws'
 import { eventually, LIMIT_MS, until } from '../../../../test/support/wait.ts'
@@ -201,6 +201,7 @@ test('rooms', async (t) => {
     // The gateway's report of the broken socket races with the new join.
     assert.match(String(await reasonsOf(t, ids[0])), /^(left|lost)$/)
     ids.push(ann.id)
+    assert.equal(sessionOf(ids[0]!), sessionOf(ids[1]!))
     second.badGateways = 0
     await c.stop()
     await hasLeft(t, ids[1], 'lost')
