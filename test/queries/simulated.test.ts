@@ -28,6 +28,7 @@ export default class Player {
     const { items } = await query(Player, 'owned', { where: { owner: comet.caller.user ?? '' } })
     return items.map(({ id }) => id)
   }
+  static async careless() { return count(Player, 'owned', { where: { owner: comet.caller.user } }) }
   static async first() { return (await query(Player, 'owned')).items[0] }
   static async running() { return count(Player, 'ending', { where: { until: { gt: Date.now() } } }) }
   static async who(way: string) {
@@ -115,13 +116,35 @@ test('a function cannot write, reach objects, or query without end', async (t) =
     put: 'FOREIGN_KEY',
     rows: 'ROWS_UNAVAILABLE',
     limit: 'REQUEST_INVALID',
-    index: 'METHOD_THREW',
+    index: 'INDEX_UNKNOWN',
     other: 'METHOD_THREW',
     endless: 'ACTIONS_EXCEEDED'
   }
   for (const [way, code] of Object.entries(expected))
     await assert.rejects(node.queries('player').misbehave!(way), { code }, way)
+  await assert.rejects(node.queries('player').misbehave!('endless'), /64 actions, and each query is one/)
   assert.deepEqual(await node.queries('player').top!(), [30, 20, 10])
+})
+
+test('a condition on the user does not select everything for a caller without one', async (t) => {
+  const { node } = await start(t)
+  assert.equal(await node.as('a').queries('player').careless!(), 1)
+  await assert.rejects(node.queries('player').careless!(), {
+    code: 'REQUEST_INVALID',
+    message: /owner is undefined/
+  })
+})
+
+test('a count that leaves instances out says so in the log', async (t) => {
+  const { network, node } = await start(t)
+  const spoiling = SOURCE.replace(
+    'static helper',
+    "onUpgrade() { if (this.owner === 'b') this.owner = 'x'.repeat(2_000) }\n  static helper"
+  )
+  await node.classes.deploy('player', { code: await classCode(spoiling) })
+  await network.until(async () => (await node.classes.status('player')).outdated === 0)
+  assert.equal(await node.as('a').queries('player').careless!(), 1)
+  assert.match(JSON.stringify(network.logs('player/')), /that the index owned cannot hold: 1/)
 })
 
 test('a watch follows changes, the clock and deploys, reports a partition, and ends with its class', async (t) => {

@@ -55,6 +55,18 @@ it('describes the indexes with the types of their keys, and the public static as
   assert.deepEqual(methods, [{ name: 'bid', parameters: [] }])
 })
 
+it('takes a property that the source does not rule out, and a member of a union', async (t) => {
+  const text = (fields: string) => `${IMPORT}export default class A {
+    ${fields}; static indexes = indexes({ best: { key: ['home.town'], where: { state: 'done' } } })
+  }`
+  for (const files of [
+    { 'a.js': text("home = { city: '' }; state = 'open'") },
+    { 'a.ts': text("home = {}; state: 'open' | 'done' = 'open'") },
+    { 'a.ts': text("home = { city: '', ...{ town: '' } }; state = 'open'") }
+  ])
+    assert.ok((await described(t, files)).indexes)
+})
+
 it('gives no meaning to static members without the import', async (t) => {
   const files = {
     'old.ts': `import { comet } from 'halley-dht/object'
@@ -75,6 +87,11 @@ const REFUSED: readonly (readonly [members: string, says: RegExp])[] = [
   [keyed("'scroe'"), /names scroe, which is not a stored field; the class has score, /],
   [`get double() { return 2 } ${keyed("'double'")}`, /names double, which is not a stored field/],
   [keyed("'home.town'"), /names home.town, but home has no property town/],
+  [`work = { city: '' }; ${keyed("'work.town'")}`, /names work.town, but work has no property town/],
+  [
+    "state: 'open' | 'done' = 'open'; static indexes = indexes({ best: { key: ['score'], where: { state: 'opne' } } })",
+    /compares state with "opne"/
+  ],
   [keyed("'home'"), /home in its key, which holds an object/],
   [`seen = new Map(); ${keyed("'seen'")}`, /seen in its key, which holds a Map/],
   [`grid: number[][] = []; ${keyed("'grid'")}`, /holds nested lists/],

@@ -142,7 +142,9 @@ export function showIndexes(indexes: readonly IndexStatus[]): string[] {
   const rows = indexes.map(({ name, definition, state, groups, scanned, stalled, entries, bytes }) => {
     const progress = {
       building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
-      replaced: 'serves until the new one is built',
+      replaced: indexes.some((one) => one.name === name && one.state === 'building')
+        ? 'serves until the new one is built'
+        : 'replaced; removed when no version needs it',
       ready: 'ready'
     }[state]
     return [name, definition.key.join(', '), grouped(entries), grouped(bytes), progress].map(printableLine)

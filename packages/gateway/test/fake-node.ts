@@ -156,6 +156,7 @@ export class FakeNode implements HalleyNode {
     watch: noClass,
     query: noClass,
     count: noClass,
+    countEntries: noClass,
     indexes: noClass,
     watchIndex: noClass,
     join: noClass,

@@ -86,6 +86,7 @@ export function awaited(classes: Classes, time: Time): Classes {
     fetch: during(classes.fetch),
     query: during(classes.query),
     count: during(classes.count),
+    countEntries: during(classes.countEntries),
     indexes: during(classes.indexes),
     watchIndex: classes.watchIndex,
     join: classes.join,

@@ -140,6 +140,7 @@ test('a call is refused also while it upgrades its instance, but the upgrade its
     (await world.b.classes.indexes('lot'))[0]?.failures.map(({ id }) => id),
     ['l7']
   )
+  assert.deepEqual(await world.b.classes.countEntries('lot', 'price'), { count: 199, unindexed: 1 })
 })
 
 test('a query that does not fit is refused', async () => {
@@ -150,6 +151,7 @@ test('a query that does not fit is refused', async () => {
   await assert.rejects(world.b.classes.count('lots', 'price'), { code: 'CLASS_UNKNOWN' })
   await assert.rejects(world.b.classes.query('lot', 'tags', { after: next }), /not the "next" of a page/)
   for (const [query, message] of [
+    [{ where: { seller: undefined } }, /seller is undefined in "where"/],
     [{ where: { title: 'x' } }, /no field "title"/],
     [{ where: { price: 1 } }, /sorted by seller first/],
     [{ where: { seller: { gt: 'a' }, price: 1 } }, /seller has bounds/],

@@ -1,6 +1,6 @@
 // Finds out what a field of a class can hold, as far as an index cares, from its declared type or its initial value. There is no type
 // checker, so what cannot be read in the author's files is `unknown`, and is checked when a call stores it.
-import type { Node, TSTypeElement } from '@babel/types'
+import type { Node, ObjectExpression, TSTypeElement } from '@babel/types'
 import type { IndexType } from '@halley/model'
 import { keyOf, walk } from '../bundle/module.ts'
 import { type Declared, fieldOf } from './fields.ts'
@@ -8,7 +8,8 @@ import { genericsOf, type Scope, type TypeNames } from './types.ts'
 
 /** One of the things that a field can hold. Null and undefined are left out, because every key may have them. */
 export type Shape =
-  | { readonly kind: IndexType | 'unknown' | 'Map' | 'Uint8Array' }
+  /** `only`: the one value of a literal type. */
+  | { readonly kind: IndexType | 'unknown' | 'Map' | 'Uint8Array'; readonly only?: unknown }
   | { readonly kind: 'list'; items(): Shape[] }
   /** `property` returns undefined if the object is known to lack it. */
   | { readonly kind: 'object'; property(name: string): Shape[] | undefined }
@@ -79,7 +80,9 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
       case 'TSTypeOperator':
         return node.operator === 'readonly' ? of(node.typeAnnotation) : UNKNOWN
       case 'TSLiteralType':
-        return of(node.literal)
+        return of(node.literal).map((shape) =>
+          'value' in node.literal ? { ...shape, only: node.literal.value } : shape
+        )
       case 'UnaryExpression':
         return node.operator === '-' && node.argument.type === 'NumericLiteral' ? of(node.argument) : UNKNOWN
       case 'TSEnumDeclaration':
@@ -93,7 +96,7 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
       case 'TSInterfaceDeclaration':
         return object(node.body.body, isClosed(node.body.body) && !node.extends?.length)
       case 'ObjectExpression':
-        return object(node.properties, false)
+        return object(node.properties, isFixed(node, scope))
       case 'TSTypeReference':
       case 'NewExpression': {
         const name = scope.module.textOf(node.type === 'NewExpression' ? node.callee : node.typeName)
@@ -108,6 +111,13 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
         return [{ kind: SIMPLE[node.type] ?? 'unknown' }]
     }
   })
+}
+
+/** In TypeScript, an initial value decides which properties a field has. An empty one, and any in JavaScript, may gain more. */
+function isFixed({ properties }: ObjectExpression, { module }: Scope): boolean {
+  const isNamed = (one: (typeof properties)[number]) =>
+    one.type === 'ObjectProperty' && keyOf(one) !== undefined
+  return /\.[cm]?tsx?$/.test(module.path) && properties.length > 0 && properties.every(isNamed)
 }
 
 function isClosed(members: readonly TSTypeElement[]): boolean {

@@ -171,13 +171,17 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
     if (list !== undefined && !(lists.has(list) && carried.includes(field)))
       refuse(`names ${field}; only its key, and then "with", can lead into the list ${list}`, field)
     const wanted = typeof where === 'string' || !Object.hasOwn(where, field) ? null : where[field]
-    if (wanted !== null && !shapes.some(({ kind }) => kind === 'unknown' || kind === typeof wanted))
+    if (wanted !== null && !shapes.some((shape) => canHold(shape, wanted)))
       refuse(`compares ${field} with ${JSON.stringify(wanted)}, which that field cannot hold`)
   }
   return Object.keys(types).length === 0 ? definition : { ...definition, types }
 }
 
 const NO_KEYS = { object: 'an object', list: 'nested lists', Map: 'a Map', Uint8Array: 'bytes' }
+
+function canHold(shape: Shape, value: unknown): boolean {
+  return 'only' in shape ? shape.only === value : shape.kind === 'unknown' || shape.kind === typeof value
+}
 
 function itemsOf(shapes: readonly Shape[]): Shape[] {
   return shapes.flatMap((shape) => (shape.kind === 'list' ? shape.items() : shape))

@@ -13,19 +13,28 @@ let running
 
 export const indexes = (declared) => declared
 
+const coded = (code, message) => Object.assign(new Error(message), { code })
+
 const ask = (kind, Class, index, range = {}) => {
   if (running === undefined)
-    throw Object.assign(new Error(kind + '() works only in a query function, because a call is a transaction of one instance. Move it into a "static async" method of a class with indexes; a client or a workflow can call that, and pass the result to this method'), { code: 'QUERY_MISPLACED' })
+    throw coded('QUERY_MISPLACED', kind + '() works only in a query function, because a call is a transaction of one instance. Move it into a "static async" method of a class with indexes; a client or a workflow can call that, and pass the result to this method')
   if (Class !== running.Class && !Object.prototype.isPrototypeOf.call(Class ?? {}, running.Class))
     throw new TypeError(kind + '() takes the class itself as its first argument; a class can query only its own indexes')
-  if (!Object.hasOwn(running.definitions, index)) throw new TypeError('there is no index ' + String(index).slice(0, 64) + '; the class has ' + Object.keys(running.definitions).join(', '))
+  if (!Object.hasOwn(running.definitions, index)) throw coded('INDEX_UNKNOWN', 'there is no index ' + String(index).slice(0, 64) + '; the class has ' + Object.keys(running.definitions).join(', '))
   if (running.needs.length > 0) throw new Error('the caller is hidden')
+  // The node would not see such a field, and a caller without a user would get everybody's entries.
+  for (const [field, value] of Object.entries(range?.where ?? {}))
+    if (value === undefined) throw coded('REQUEST_INVALID', 'the query does not fit the index: ' + field + ' is undefined in "where"; give it a value, or null, or leave it out')
   return globalThis.comet.get(kind, undefined, { index, range })
 }
 
 export const query = (Class, index, range) => ask('query', Class, index, range)
 
-export const count = (Class, index, range) => ask('count', Class, index, range)
+export const count = (Class, index, range) =>
+  ask('count', Class, index, range).then(({ count, unindexed }) => {
+    if (unindexed) globalThis.comet.log('count() leaves out the instances that the index ' + index + ' cannot hold: ' + unindexed + '; "halley class status" names them')
+    return count
+  })
 
 const hide = (caller, hidden, needs) => {
   const trap = (name) => (target, property, ...rest) => {

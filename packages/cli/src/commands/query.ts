@@ -101,9 +101,16 @@ export function addIndex(program: Command, terminal: Terminal): void {
       const where = definition === undefined ? {} : whereOf(command, definition, values, options)
       const query = new URLSearchParams({ where: JSON.stringify(toJson(where)) })
       const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
+      const note = ({ unindexed }: Pick<IndexPage, 'unindexed'>): void => {
+        if (unindexed)
+          terminal.err(
+            `note: the index cannot hold ${plural(unindexed, 'instance')}; "halley index ${name}" says why`
+          )
+      }
       if (options.count) {
         const body = await get(`${path}/count?${query}`)
-        return terminal.out(options.json ? JSON.stringify(body) : String(body.count))
+        terminal.out(options.json ? JSON.stringify(body) : String(body.count))
+        return note(body)
       }
       query.set('limit', String(options.limit ?? (options.all ? 1_000 : 100)))
       query.set('reverse', String(options.reverse === true))
@@ -115,10 +122,7 @@ export function addIndex(program: Command, terminal: Terminal): void {
         after = page.next
         if (after !== undefined && options.all) continue
         if (after !== undefined) terminal.err(`there are more; add --all, or --after ${after}`)
-        if (page.unindexed)
-          terminal.err(
-            `note: the index cannot hold ${plural(page.unindexed, 'instance')}; "halley index ${name}" says why`
-          )
+        note(page)
       } while (after !== undefined && options.all && (await outputDrained()))
     })
   example(

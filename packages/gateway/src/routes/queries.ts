@@ -75,6 +75,8 @@ const STATUS: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/indexes/lot'
 }
 
+const UNINDEXED = 'present if the index cannot hold some instances: their number'
+
 const COUNT: RouteDescription = {
   does: 'Counts the entries of an index.',
   right: 'operate',
@@ -84,7 +86,7 @@ const COUNT: RouteDescription = {
       'JSON with values for the first fields of the key, and bounds for the next one: `{"seller":"ann","price":{"gte":10}}`. A date may be ISO text. Default: all entries'
   },
   statuses: { 200: 'all groups have answered' },
-  answer: { count: 'the number of entries' },
+  answer: { count: 'the number of entries', unindexed: UNINDEXED },
   errors: ['a class', 'an index', 'JSON_INVALID'],
   example: 'http://127.0.0.1:7070/v1/indexes/lot/ending/count'
 }
@@ -102,7 +104,7 @@ const PAGE: RouteDescription = {
   answer: {
     items: 'of each: the `id` of the instance, and its `fields`',
     next: 'present if there is another page',
-    unindexed: 'present if the index cannot hold some instances: their number'
+    unindexed: UNINDEXED
   },
   example: "'http://127.0.0.1:7070/v1/indexes/lot/ending?limit=20'"
 }
@@ -148,9 +150,9 @@ export function queryRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       const page = await classes.query(name, index, await readIndexQuery(classes, call))
       return jsonWriterFor(call)(page as unknown as Value) as object
     }),
-    operators('/:index/count', COUNT, async (call, name, index) => ({
-      count: await classes.count(name, index, await readIndexQuery(classes, call))
-    }))
+    operators('/:index/count', COUNT, async (call, name, index) =>
+      classes.countEntries(name, index, await readIndexQuery(classes, call))
+    )
   ]
 }
 

@@ -1,11 +1,13 @@
 // The part of `node.classes` that reads indexes (docs/build/indexes.md). indexes.ts implements it.
-import type { IndexPage, IndexQuery, IndexRange, IndexStatus } from '@halley/model'
+import type { IndexCount, IndexPage, IndexQuery, IndexRange, IndexStatus } from '@halley/model'
 
 /** Reads the indexes of classes, without running their code. */
 export interface IndexReader {
   /** Sees every change that was answered before it began. It fails if a group does not answer, or while the index is first built. */
   query(className: string, index: string, query?: IndexQuery): Promise<IndexPage>
   count(className: string, index: string, range?: IndexRange): Promise<number>
+  /** The same, and how many instances the index cannot hold. */
+  countEntries(className: string, index: string, range?: IndexRange): Promise<IndexCount>
   indexes(className: string): Promise<IndexStatus[]>
   /**
    * Calls `changed` whenever the index may have changed since this call, a few times a second at most. Returns a function that stops it.

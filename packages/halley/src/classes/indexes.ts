@@ -6,6 +6,7 @@
 import {
   CodedError,
   INDEX_LIMITS,
+  type IndexCount,
   type IndexDefinition,
   type IndexDefinitions,
   type IndexPage,
@@ -74,6 +75,7 @@ export class Indexes {
     this.api = {
       query: (name, index, query = {}) => this.query(name, index, query),
       count: (name, index, range = {}) => this.count(name, index, range),
+      countEntries: (name, index, range = {}) => this.countEntries(name, index, range),
       indexes: async (name) => {
         checked(() => parseClassName(name))
         const { records } = await catalog.read()
@@ -176,11 +178,20 @@ export class Indexes {
   }
 
   async count(className: string, index: string, range: IndexRange, only?: IndexDefinition): Promise<number> {
+    return (await this.countEntries(className, index, range, only)).count
+  }
+
+  async countEntries(
+    className: string,
+    index: string,
+    range: IndexRange,
+    only?: IndexDefinition
+  ): Promise<IndexCount> {
     checkOptions(range, ['where'])
-    const [, { count }] = await this.#read(className, index, only, ({ id, definition }) => {
+    const [, { count, unindexed }] = await this.#read(className, index, only, ({ id, definition }) => {
       return { op: 'count', id, span: spanOfRange(definition, range) }
     })
-    return count
+    return { count, ...(unindexed > 0 && { unindexed }) }
   }
 
   /** Asks the latest definition that all groups have built, and that the query fits. */

@@ -102,6 +102,11 @@ export async function runFunction(
 
   if (!outcome.ok) {
     const error = methodError(errorOf(outcome.failure), name)
+    if (error.code === 'ACTIONS_EXCEEDED' && hasAsked) {
+      const advice =
+        'and each query is one. Ask for larger pages, or return "next" and let the client continue'
+      return { error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details) }
+    }
     // A failed query that the function has not caught stays Halley's own error, so that clients retry it.
     return {
       error: failures.find(({ code, message }) => code === error.code && message === error.message) ?? error
@@ -150,12 +155,12 @@ export async function ask(
   { kind, index, definition, range }: Question
 ): Promise<Answer> {
   try {
-    const found = await indexes[kind](className, index, range, definition)
+    const found = await indexes[kind === 'count' ? 'countEntries' : kind](className, index, range, definition)
     const missing = Object.fromEntries((definition.with ?? []).map((field) => [field, null]))
     const completed = ({ id, fields }: IndexItem) => ({ id, fields: { ...missing, ...fields } })
-    const shown = typeof found === 'number' ? found : { ...found, items: found.items.map(completed) }
+    const shown = 'items' in found ? { ...found, items: found.items.map(completed) } : found
     const value = encodeValue(shown as Value, `the page of the index ${index}`, PLAIN_VALUE_BYTES)
-    return { value, ms: QUERY_MS + (typeof found === 'number' ? found * COUNTED_MS : value.length * BYTE_MS) }
+    return { value, ms: QUERY_MS + ('items' in found ? value.length * BYTE_MS : found.count * COUNTED_MS) }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     return {

@@ -97,10 +97,14 @@ export interface IndexPage {
   readonly unindexed?: number
 }
 
+export interface IndexCount extends Pick<IndexPage, 'unindexed'> {
+  readonly count: number
+}
+
 export interface IndexStatus {
   readonly name: string
   readonly definition: IndexDefinition
-  /** - `replaced`: an earlier definition, which serves until the new one is ready */
+  /** - `replaced`: an earlier definition, which serves until the new one is ready, and stays during a rollout */
   readonly state: 'building' | 'ready' | 'replaced'
   /** How many of the groups have built it. */
   readonly groups: { readonly ready: number; readonly all: number }

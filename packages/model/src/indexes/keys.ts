@@ -78,7 +78,7 @@ export function splitPosition(position: string, fields: number): { values: Index
 /** The positions of the entries in a range. @throws ModelError REQUEST_INVALID */
 export function spanOfRange({ key, types }: IndexDefinition, { where = {} }: IndexRange): Span {
   if (!isPlainObject(where)) throw invalid('"where" must be an object with fields of the key')
-  const given = Object.keys(where).filter((field) => where[field] !== undefined)
+  const given = Object.keys(where)
   for (const field of given.filter((one) => !key.includes(one)))
     throw invalid(`the key has no field ${JSON.stringify(field.slice(0, 80))}; it has ${key.join(', ')}`)
   let start = ''
@@ -86,6 +86,9 @@ export function spanOfRange({ key, types }: IndexDefinition, { where = {} }: Ind
     if (!given.includes(field))
       throw invalid(`the key is sorted by ${field} first, so "where" needs a value for that field too`)
     const wanted = where[field]
+    // Leaving the condition out would select everybody's entries for a caller without a user.
+    if (wanted === undefined)
+      throw invalid(`${field} is undefined in "where"; give it a value, or null, or leave it out`)
     const keyOf = (value: unknown): string => checkedKey(field, value, types?.[field], start.length)
     if (!isPlainObject(wanted)) start += keyOf(wanted)
     else if (at === given.length - 1) return spanOfBounds(field, wanted, start, keyOf)
