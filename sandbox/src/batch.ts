@@ -27,7 +27,10 @@ export interface SuspendedHandler {
   readonly invocation: Invocation
   readonly request: MachineRequest
   readonly fairness: string
-  readonly workerId: WorkerId
+  /** Undefined while it waits in the caller's thread. */
+  workerId: WorkerId | undefined
+  /** With `resumesInline`: its object, and the results that it has been given in the caller's thread, for a worker that has to repeat it. */
+  readonly inline?: { readonly object: string; readonly results: Uint8Array[] }
 }
 
 /** What a batch needs of its sandbox. */
@@ -88,8 +91,12 @@ export class BatchRun {
     const bounds = attempts.boundsOf(this.#limits)
     if ((this.#state?.length ?? 0) > bounds.limits.stateBytes) return false
     const request = this.#first(bounds.limits.stateBytes)
-    const reply = 'error' in request ? undefined : attempts.run(request, bounds, this.#object)
-    if (reply !== undefined) this.#take(reply, request as EventRequest, request as EventRequest)
+    if ('error' in request) return false
+    const mayWait = this.#batch.resumesInline && this.#limits.isDeployed && !request.rows && !request.cache
+    const reply = attempts.run(request, bounds, this.#object, mayWait === true)
+    if (reply?.ok && reply.decision === 'wait')
+      this.#waits(reply, { ...request, frame: request.frame.slice() }, undefined, true)
+    else if (reply !== undefined) this.#take(reply, request, request)
     return reply !== undefined
   }
 
@@ -145,9 +152,20 @@ export class BatchRun {
   }
 
   /** @param isInStep whether the event has run on the right state */
-  #waits(reply: MachineReply, request: EventRequest, workerId: WorkerId, isInStep: boolean): void {
+  #waits(
+    reply: MachineReply,
+    request: EventRequest,
+    workerId: WorkerId | undefined,
+    isInStep: boolean
+  ): void {
     const fairness = this.#batch.fairness ?? this.#hash
-    const handler = { invocation: this.#invocation(), request, fairness, workerId }
+    const handler = {
+      invocation: this.#invocation(),
+      request,
+      fairness,
+      workerId,
+      ...(this.#batch.resumesInline && { inline: { object: this.#object, results: [] } })
+    }
     if (this.#index === 0) this.#batch.take(this.#parts.suspend(reply, handler), 0)
     else this.#parts.giveUp(handler)
     this.#isOver ||= isInStep

@@ -222,6 +222,11 @@ export interface Batch extends Omit<Invocation, 'event' | 'state' | 'rows'> {
    * `cacheStamp` of the event that left the given state and rows; without it, the event begins with a fresh heap.
    */
   readonly cache?: { readonly name: string; readonly stamp: number | undefined } | undefined
+  /**
+   * Lets deployed code without rows and cache wait and resume in the caller's thread while it is short. If it outgrows that, a worker repeats
+   * it with the same results. The caller must not resume it again before the last resumption has been answered.
+   */
+  readonly resumesInline?: boolean | undefined
   /** The rows of an event are opened only after the outcomes of all earlier events that wrote rows have been taken. */
   readonly events: readonly Pick<Invocation, 'event' | 'rows'>[]
   /** Is given each outcome, in order. If it returns false, the event counts as failed: later ones see nothing of it. */

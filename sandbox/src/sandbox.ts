@@ -5,10 +5,11 @@ import { Caches } from './cache/caches.ts'
 import type { Batch, CallResult, Failed, Invocation, Outcome, Waiting } from './contract.ts'
 import { ATTEMPT, LimitSets, type Limits, SANDBOX_LIMITS } from './limits.ts'
 import type { Running } from './machine/chains.ts'
+import { workOf } from './machine/in-turn.ts'
 import type { Decision, MachineReply, MachineRequest } from './machine/outcome.ts'
 import { OpenChains } from './open-chains.ts'
 import { Attempts } from './pool/attempts.ts'
-import type { Executor } from './pool/job.ts'
+import type { Executor, WorkerId } from './pool/job.ts'
 import { Lanes } from './pool/lanes.ts'
 import { OwnThread } from './pool/own-thread.ts'
 import { Pool } from './pool/pool.ts'
@@ -153,18 +154,39 @@ class MeteredSandbox implements Sandbox, BatchParts {
         return
       }
       const { begun, outstanding } = open
+      const { inline } = begun
       const frame = checkedResults(results, outstanding, begun.request.limits)
       for (const { id } of results) outstanding.delete(id)
       const request: MachineRequest = { ...begun.request, type: 'resume', frame }
       const answer = (reply: MachineReply) => {
+        // The work of the whole run chooses the thread of the next one.
+        if (inline !== undefined && !(reply.ok && reply.decision === 'wait'))
+          this.attempts?.measured(inline.object, workOf(reply.usage, frame.length))
         try {
           resolve(this.#outcome(reply, begun))
         } catch (error) {
           reject(error)
         }
       }
-      this.executor.run(request, begun.fairness, answer, begun.workerId)
+      if (inline === undefined || begun.workerId !== undefined)
+        return this.executor.run(request, begun.fairness, answer, begun.workerId)
+      inline.results.push(frame.slice())
+      const reply = this.attempts?.resume(request, inline.object)
+      if (reply === undefined) this.#repeatOnWorker(begun, answer)
+      else answer(reply)
     })
+  }
+
+  // A run depends only on its request and the results that it gets, so the worker arrives where the attempt has stopped.
+  #repeatOnWorker(begun: SuspendedHandler, answer: (reply: MachineReply) => void): void {
+    const { request, fairness, inline } = begun
+    const next = (reply: MachineReply, workerId?: WorkerId): void => {
+      begun.workerId = workerId
+      const frame = inline?.results.shift()
+      if (frame === undefined || !reply.ok || reply.decision !== 'wait') answer(reply)
+      else this.executor.run({ ...request, type: 'resume', frame }, fairness, next, workerId)
+    }
+    this.executor.run(request, fairness, next)
   }
 
   drop(name: string): void {
@@ -197,7 +219,9 @@ class MeteredSandbox implements Sandbox, BatchParts {
   }
 
   giveUp({ request, fairness, workerId }: SuspendedHandler): void {
-    this.executor.run({ ...request, type: 'drop', frame: NO_BYTES }, fairness, () => undefined, workerId)
+    const drop: MachineRequest = { ...request, type: 'drop', frame: NO_BYTES }
+    if (workerId === undefined) this.attempts?.drop(drop)
+    else this.executor.run(drop, fairness, () => undefined, workerId)
   }
 
   // Converts a reply into an outcome. Most handlers finish without being suspended, and are never registered as open chains.

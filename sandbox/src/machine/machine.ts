@@ -14,7 +14,7 @@ import { HEAPS, INPUT, MAXIMAL_LIMITS, SANDBOX_LIMITS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
 import { SizeError, type Value, ValueError } from '../values/value.ts'
-import { STRANGERS_BOUNDS } from './bounds.ts'
+import { type Bounds, STRANGERS_BOUNDS } from './bounds.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { disarm } from './exhaustion.ts'
 import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
@@ -60,6 +60,8 @@ export class Machine {
   readonly #states: States
   readonly #preparation: Preparation
   readonly #chains = new Chains()
+  /** Whether the current attempt may be suspended. */
+  #mayWait = false
   /** That of the current run, once its handler is about to start. */
   #journal: Journal | undefined
   /** Only a machine that has run an event on a kept heap has one, because it slows the calls into the interpreter. */
@@ -125,28 +127,40 @@ export class Machine {
 
   /**
    * Runs an invocation within the bounds of an attempt, and returns the total steps used. There is no reply, and no effect, if it exceeds those
-   * limits, awaits a host call, or fails with anything but one of OWN_ERRORS. Otherwise the reply is identical to that of `run`, usage
-   * counts included.
+   * limits, awaits a host call without `mayWait`, or fails with anything but one of OWN_ERRORS. Otherwise the reply is identical to that of
+   * `run`, usage counts included.
    */
-  attempt(request: Running['request'], bounds = STRANGERS_BOUNDS): Attempted {
-    const started = steadyMs()
+  attempt(request: Running['request'], bounds = STRANGERS_BOUNDS, mayWait = false): Attempted {
     const short = { ...request, limits: bounds.lower(request.limits) }
+    return this.#attempt(short, bounds, mayWait)
+  }
+
+  /** The same for the resumption of an attempt that has waited. The bounds cover all its parts together. Without a reply, the chain is gone. */
+  attemptAgain({ chain: number, frame }: MachineRequest, bounds: Bounds): Attempted {
+    const chain = this.#chains.take(number)
+    if (chain === undefined || frame.length > bounds.frameBytes) return { steps: 0 }
+    return this.#attempt({ ...chain.running.request, frame }, bounds, true, chain)
+  }
+
+  #attempt(short: Running['request'], bounds: Bounds, mayWait: boolean, chain?: Chain): Attempted {
+    const started = steadyMs()
     const { host } = this.#instance
     const { loads } = this.#programs
-    const meter = new InvocationMeter(this.#interpreter, short.limits, undefined, bounds.overheads)
+    const meter = new InvocationMeter(this.#interpreter, short.limits, chain?.used, bounds.overheads)
     const steps = () => meter.steps + (this.#programs.loads - loads) * bounds.limits.loadSteps
     host.attempted = true
+    this.#mayWait = mayWait
     this.#journal = undefined
     let program: Program | undefined
     try {
-      program = this.#programs.get(short)
-      const reply = this.#ended(program, this.#event(program, short, meter), meter, started)
-      return { reply, steps: steps() }
+      program = chain?.running.program ?? this.#programs.get(short)
+      const part = chain ? this.#resume(chain, short.frame, meter) : this.#event(program, short, meter)
+      return { reply: this.#ended(program, part, meter, started), steps: steps() }
     } catch (stopped) {
       if (!(stopped instanceof InvocationFailure || isCausedByProgram(stopped))) throw stopped
       if (!(stopped instanceof InvocationFailure && OWN_ERRORS.has(stopped.error.code)))
         return { steps: steps(), isUnloaded: program === undefined }
-      return { reply: this.#stopped(stopped, handlerName(request.type), meter, started), steps: steps() }
+      return { reply: this.#stopped(stopped, handlerName(short.type), meter, started), steps: steps() }
     } finally {
       host.attempted = false
     }
@@ -353,7 +367,7 @@ export class Machine {
 
   #suspend(running: Running, asked: number, meter: InvocationMeter): Part {
     const { program, request, object, event, coordinates } = running
-    if (this.#instance.host.attempted) throw new AttemptEnded()
+    if (this.#instance.host.attempted && !this.#mayWait) throw new AttemptEnded()
     // The caller runs it again with a fresh heap.
     if (request.cache) throw new InvocationFailure(chainLost())
     meter.endHandler()

@@ -16,7 +16,7 @@ import { ATTEMPT, type RunLimits } from '../limits.ts'
 import { type Bounds, DEPLOYED_BOUNDS, STRANGERS_BOUNDS } from '../machine/bounds.ts'
 import type { Running } from '../machine/chains.ts'
 import { Machine } from '../machine/machine.ts'
-import type { MachineReply } from '../machine/outcome.ts'
+import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
 import { selfCheck } from '../machine/self-check.ts'
 import { LruCache } from './lru.ts'
 import { type PlannedJob, ThreadChoice } from './thread-choice.ts'
@@ -88,16 +88,27 @@ export class Attempts {
   run(
     request: Running['request'],
     bounds = STRANGERS_BOUNDS,
-    object = request.hash
+    object = request.hash,
+    mayWait = false
   ): MachineReply | undefined {
     if (request.frame.length > bounds.frameBytes) return undefined
-    const { reply, steps, isUnloaded = false } = this.#machine.attempt(request, bounds)
+    const { reply, steps, isUnloaded = false } = this.#machine.attempt(request, bounds, mayWait)
     if (bounds === STRANGERS_BOUNDS) {
       this.#stepsLeft -= Math.max(0, steps - ATTEMPT.freeSteps)
       if (reply === undefined) this.#backOff(request.hash)
     } else if (reply === undefined) this.#choice.discarded(request.hash, object, steps, isUnloaded)
-    if (reply === undefined || reply.usage.microseconds <= ATTEMPT.microseconds) return reply
-    return { ...reply, usage: { ...reply.usage, microseconds: ATTEMPT.microseconds } }
+    return reply && withCappedTime(reply)
+  }
+
+  /** Continues deployed code that waits in this thread. Without a reply, it has outgrown the limits, and is gone. */
+  resume(request: MachineRequest, object: string): MachineReply | undefined {
+    const { reply, steps } = this.#machine.attemptAgain(request, DEPLOYED_BOUNDS)
+    if (reply === undefined) this.#choice.discarded(request.hash, object, steps, false)
+    return reply && withCappedTime(reply)
+  }
+
+  drop(request: MachineRequest): void {
+    this.#machine.run(request)
   }
 
   #backOff(hash: string): void {
@@ -107,6 +118,11 @@ export class Attempts {
     const ms = isAgain ? Math.min(2 * before.ms, ATTEMPT.maxRestMs) : ATTEMPT.restMs
     this.#backoffs.set(hash, { ms, until: now + ms })
   }
+}
+
+function withCappedTime(reply: MachineReply): MachineReply {
+  if (reply.usage.microseconds <= ATTEMPT.microseconds) return reply
+  return { ...reply, usage: { ...reply.usage, microseconds: ATTEMPT.microseconds } }
 }
 
 /** The bucket's capacity: one second's worth. */

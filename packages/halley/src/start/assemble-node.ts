@@ -218,7 +218,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
     queries: {
-      run: (asked) => evaluate(sandbox, asked, { id: identity.id, address, logs }),
+      run: (asked) => evaluate(sandbox, asked, { id: identity.id, address, logs, resumesInline: true }),
       prove: (request, caller) => proofs.prove(request, caller),
       signIn: provider,
       onPrice: publishPrice,

@@ -83,6 +83,8 @@ export interface NodeFacts {
   readonly recollections?: GetCache | undefined
   /** Says whether to drop a cache of `comet.cached` now. Default: never. */
   readonly dropsCache?: (() => boolean) | undefined
+  /** See `Batch`, in the sandbox's contract. */
+  readonly resumesInline?: boolean | undefined
   /** The latest form that all members read. Default: this node's own. */
   readonly readByAll?: (() => number) | undefined
   /** Refuses dates, maps and sets while a member cannot decode them. Default: all can. */
@@ -284,6 +286,7 @@ function objectOf(invocation: Invocation, node: NodeFacts): Omit<Batch, 'events'
     code: source,
     isDeployed,
     cache: cacheOf(invocation, node),
+    resumesInline: node.resumesInline,
     ...(limits === undefined ? {} : { limits }),
     state,
     ...(local === undefined ? {} : { local: decodeValue(local, 'the local state', PLAIN_VALUE_BYTES) }),
