@@ -1,6 +1,6 @@
 // Follows docs/build/react.md and the README of its project in Chromium: from an empty folder to Vite, and on to nodes that serve the page.
 import assert from 'node:assert/strict'
-import { readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
@@ -66,6 +66,20 @@ test('a React application, from the first line to production and back', {
       .waitFor()
     await change('board.ts', '  list() { +', '  list() {')
     await overlay.waitFor({ state: 'detached' })
+
+    await writeFile(fileOf('draft.ts'), 'export default class { one() { + } }')
+    await overlay
+      .getByText(/draft\.ts:1/)
+      .first()
+      .waitFor()
+    await rm(fileOf('draft.ts'))
+    await overlay.waitFor({ state: 'detached' })
+    await writeFile(fileOf('moved.js'), 'export default class { one() { return 1 } }')
+    await vite.says('deployed moved.js as moved')
+    await rename(fileOf('moved.js'), fileOf('moved.ts'))
+    await vite.says('deployed moved.ts as moved')
+    await rm(fileOf('moved.ts'))
+    await vite.says('moved.ts is gone')
 
     await post(other, ' ')
     await other.getByText('a note has 1 to 200 characters').waitFor()

@@ -15,7 +15,11 @@ test('a class that was saved as Latin-1 is reported instead of being skipped', a
   await symlink('nowhere', join(folder, 'gone.ts'))
 
   const errors: string[] = []
-  const reports = { onDeployed: assert.fail, onError: (error: unknown) => errors.push(String(error)) }
+  const reports = {
+    onDeployed: assert.fail,
+    onRemoved: assert.fail,
+    onError: (error: unknown) => errors.push(String(error))
+  }
   const deployed = await keepDeployed({ folder, files: [] }, {} as Classes, reports)
   await deployed.stop()
 

@@ -100,11 +100,16 @@ test('undo brings back code, state, rows and timers, and leaves other classes al
 
   await t.test('without room, or with a damaged save, nothing changes', async (t) => {
     const proxy = await startProxy(t, url)
-    const full = JSON.stringify({ ...node.status(), disk: { freeBytes: 10 } })
-    proxy.handle = (path, response, pass) => (path === '/v1/status' ? response.end(full) : pass())
+    const { disks } = await node.activity.disks()
+    assert.deepEqual(
+      disks.map((disk) => disk.node),
+      [node.id]
+    )
+    const full = JSON.stringify({ disks: [...disks, { node: 'another', freeBytes: 10 }] })
+    proxy.handle = (path, response, pass) => (path === '/v1/disks' ? response.end(full) : pass())
     assert.match(
       (await captured('undo', '--yes', '--saves', saves, '--node', proxy.url)).err,
-      /10 bytes free.*DISK_FULL/
+      /: the disk of another has 10 bytes free.*DISK_FULL/
     )
     writeFileSync(join(folder, 'wallet.ts'), wallet('this.balance = 9'))
     const blocked = await captured('deploy', folder, '--saves', join(folder, 'note.ts'), '--node', url)
@@ -117,7 +122,7 @@ test('undo brings back code, state, rows and timers, and leaves other classes al
     await isUnchanged()
   })
 
-  await halley('undo', '--yes')
+  const undone = await halley('undo', '--yes')
   await swept()
   assert.deepEqual([await call('wallet/ann', 'read'), await call('wallet/bob', 'read')], [5, 7])
   assert.deepEqual(await ids(), ['ann', 'bob'])
@@ -127,8 +132,46 @@ test('undo brings back code, state, rows and timers, and leaves other classes al
   assert.match((await attempt('undo', '--yes')).err, /SAVE_ABSENT/)
 
   await t.test('the undo can be undone', async () => {
-    await halley('undo', /\S+-undo/.exec(await halley('undo', '--list'))?.[0] as string, '--yes')
+    const [, name = ''] = /"halley undo (\S+)" takes this undo back/.exec(undone) ?? assert.fail(undone)
+    assert.ok((await halley('undo', '--list')).includes(name))
+    await halley('undo', name, '--yes')
     await isUnchanged()
+  })
+})
+
+test('undo gives a workflow its code back, and does not repeat its runs', async (t) => {
+  const { folder, node, halley, deploy, swept, call } = await project(t)
+  const pay = (edition: number) => `import { comet } from 'halley-dht/object'
+    export default async function pay() { await comet.receive('go'); return ${edition} }`
+  const run = (id: string) => node.workflow('pay', id)
+  const finish = async (id: string) => {
+    await run(id).start()
+    await run(id).signal('go')
+    return run(id).result()
+  }
+  await deploy({ wallet: wallet(), pay: pay(1) })
+  await call('wallet/ann', 'add', 5)
+
+  await t.test('to ask for a run that has not started is no failure of the workflow', async () => {
+    await assert.rejects(run('old').status(), { code: 'RUN_UNKNOWN' })
+    const [{ lines }, { failures }] = [await node.activity.logs('pay'), await node.activity.summary('pay')]
+    assert.deepEqual([lines, failures], [[], []])
+  })
+
+  await run('old').start()
+  await halley('export', join(folder, 'all.jsonl'))
+  assert.doesNotMatch(await deploy({ pay: pay(2) }), /saved/)
+  assert.match(await deploy({ wallet: wallet(ZEROING), pay: pay(3) }), /saved 1 object first/)
+  assert.deepEqual([await finish('old'), await finish('new')], [1, 3])
+  await halley('undo', '--yes')
+  await swept()
+  assert.deepEqual([(await run('old').status()).state, await run('new').result()], ['completed', 3])
+  assert.deepEqual([await finish('later'), await call('wallet/ann', 'read')], [2, 5])
+
+  await t.test('a single run is restored after a deploy, and continues with its code', async () => {
+    await halley('restore', join(folder, 'all.jsonl'), 'pay/old')
+    assert.equal((await run('old').status()).state, 'waiting')
+    assert.equal(await finish('old'), 1)
   })
 })
 

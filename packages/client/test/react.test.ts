@@ -53,6 +53,9 @@ const APP = `
     const [by, setBy] = useState(1)
     const run = useRun(client.workflow('pay', 'a'))
     const user = useUser(client)
+    const later = useRoom(client, 'game', by > 1 && 'b')
+    const [refusal, setRefusal] = useState()
+    useEffect(() => void later.call.log().catch(({ code }) => setRefusal(code)), [])
     return <>
       {show('score', useWatch(client.object('game', 'a').times, { by }))}
       {show('again', useWatch(client.object('game', 'a').times, { by }))}
@@ -61,6 +64,8 @@ const APP = `
       {show('best', useQuery(client.queries('game').best))}
       {show('run', { ...run, value: run.value && [run.value.state, run.value.result] })}
       {show('user', { ...user, value: user.value && [user.value.user, user.value.claims?.role] })}
+      <Child room={later} />
+      <p>{'later: ' + later.status + ' ' + refusal}</p>
       {by === 1 && <Game client={client} />}
       <button onClick={() => setBy(10)}>tenfold</button>
     </>
@@ -129,7 +134,13 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
   }
 
   await t.test('strict mode joins once, and each listener is the latest', async () => {
-    await shows('score: 0', 'room: joined [[],[]]', 'run: undefined', 'user: [null,null]')
+    await shows(
+      'score: 0',
+      'room: joined [[],[]]',
+      'run: undefined',
+      'user: [null,null]',
+      'later: left NOT_JOINED'
+    )
     const other = node.room('game', 'a', { presence: 'there' })
     await until(() => other.peers[0]?.presence === 'here')
     await page.getByRole('button', { name: 'add' }).click()
@@ -162,7 +173,7 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
     gateway = await startGateway(node, { ...options, port: Number(new URL(gateway.url).port) })
     await shows('score: 6', 'room: joined [[2,3],[]]')
     await page.getByRole('button', { name: 'tenfold' }).click()
-    await shows('score: 60')
+    await shows('score: 60', 'later: joined NOT_JOINED')
     await until(async () => (await node.classes.connections('game', 'a')).count === 0, 'the room to be left')
   })
   assert.deepEqual(complaints, [])

@@ -171,7 +171,11 @@ export class FakeNode implements HalleyNode {
 
   readonly room: HalleyNode['room'] = noClass
   readonly queries: HalleyNode['queries'] = noClass
-  readonly activity: HalleyNode['activity'] = { logs: noClass, summary: noClass }
+  readonly activity: HalleyNode['activity'] = {
+    logs: noClass,
+    summary: noClass,
+    disks: async () => ({ disks: [], silent: [] })
+  }
 
   readonly identify: HalleyNode['identify'] = noClass
   readonly releases: HalleyNode['releases'] = {

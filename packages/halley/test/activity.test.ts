@@ -36,7 +36,7 @@ test('percentiles lie in the buckets of the calls', () => {
 })
 
 /** Three nodes: `a` asks, `b` answers if it trusts `a`, and `old` must not be asked. */
-function cluster(isTrusted: boolean) {
+function cluster(isTrusted: boolean, isAnswered = false) {
   const catalog = { records: new Map([['c', { ordered: true }]]), nameOf: () => 'c' } as unknown as Catalog
   const logs = new Logs(() => 1)
   const nodes = new Map<string, ClassActivity>()
@@ -48,7 +48,8 @@ function cluster(isTrusted: boolean) {
           self,
           logs: self === 'b' ? logs : new Logs(() => 1),
           catalog: () => catalog,
-          mayRead: () => isTrusted
+          freeBytes: () => (self === 'b' ? 10 : 1_000),
+          mayRead: (peer: string) => isTrusted || (peer === 'a' && isAnswered)
         },
         others: () =>
           new Map([
@@ -65,6 +66,15 @@ function cluster(isTrusted: boolean) {
     logs.rejected({ key: orderedKey(`c/${id}`), event: 'timer', failure: thrown(message, 1) })
   return { activity: nodes.get('a') as ClassActivity, fail }
 }
+
+test('a node learns the free space of the nodes that it trusts', async () => {
+  const [a, b] = [
+    { node: 'a', freeBytes: 1_000 },
+    { node: 'b', freeBytes: 10 }
+  ]
+  assert.deepEqual(await cluster(true).activity.disks(), { disks: [a, b], silent: ['old'] })
+  assert.deepEqual(await cluster(false, true).activity.disks(), { disks: [a], silent: ['b', 'old'] })
+})
 
 test('a node tells nothing to a peer that may not export, and an older one is not asked', async () => {
   const { activity, fail } = cluster(false)

@@ -1,5 +1,6 @@
 // The class side of `halley dev` for an application (serve.ts): deploys the project's classes and workflows, and deploys each again when
 // one of its files is saved.
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Classes } from 'halley'
 import { indexNames, latestVersion, nameOfFile, showWarnings } from '../classes.ts'
@@ -10,6 +11,7 @@ import { Saves, savedCode } from '../trial/saved-code.ts'
 
 interface Reports {
   onDeployed(line: string, file: string): void
+  onRemoved(line: string, file: string): void
   /** @param file absent if the error concerns the project */
   onError(error: unknown, file?: string): void
 }
@@ -18,7 +20,7 @@ interface Reports {
 export async function keepDeployed(
   project: Project,
   classes: Classes,
-  { onDeployed, onError }: Reports
+  { onDeployed, onRemoved, onError }: Reports
 ): Promise<{ stop(): Promise<void> }> {
   const end = new AbortController()
   const saves = new Saves(end.signal)
@@ -27,10 +29,15 @@ export async function keepDeployed(
   const running: Promise<void>[] = []
 
   const deploy = async (file: string, code: string | CliError): Promise<void> => {
-    if (code instanceof CliError) throw code
+    if (code instanceof CliError) {
+      if (existsSync(file)) throw code
+      return onRemoved(printableLine(`${file} is gone; what it has deployed keeps running`), file)
+    }
     const name = nameOfFile(file)
-    if (name === undefined || (fileByName.get(name) ?? file) !== file) {
-      const why = name ? `${fileByName.get(name)} has it already` : 'use ASCII letters, digits, - and _'
+    const holder = fileByName.get(name ?? '') ?? file
+    // A file that was moved, or has got another extension, keeps its name.
+    if (name === undefined || (holder !== file && existsSync(holder))) {
+      const why = name ? `${holder} has it already` : 'use ASCII letters, digits, - and _'
       throw new CliError('FILE_INVALID', `${file} cannot give a class its name: ${why}`, { file })
     }
     fileByName.set(name, file)

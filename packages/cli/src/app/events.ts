@@ -12,6 +12,8 @@ export type DevEvent = { readonly text: string } & (
   | { readonly event: 'started'; readonly node: string; readonly page: string }
   /** `source`: the file of the class or the workflow. */
   | { readonly event: 'deployed'; readonly source: string }
+  /** The file was deleted or renamed. */
+  | { readonly event: 'removed'; readonly source: string }
   /** Without a `source`, the error concerns the project or its page. */
   | { readonly event: 'failed'; readonly source?: string; readonly place?: Place }
   /** `isBug`: the code has failed, and not by a refusal. */

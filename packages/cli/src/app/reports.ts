@@ -22,6 +22,10 @@ export class DevEvents {
     this.#report({ event: 'deployed', text, source: resolve(file) })
   }
 
+  removed(text: string, file: string): void {
+    this.#report({ event: 'removed', text, source: resolve(file) })
+  }
+
   failed(error: unknown, file?: string): void {
     const about = file && { source: resolve(file), place: placeIn(file, Object(error).details ?? {}) }
     this.#report({ event: 'failed', text: explain(error, false), ...about })

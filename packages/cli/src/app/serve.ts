@@ -71,6 +71,7 @@ export async function serveApp(
     closers.unshift(() => gateway.stop())
     const classes = await keepDeployed(project, node.classes, {
       onDeployed: (text, file) => events.deployed(text, file),
+      onRemoved: (text, file) => events.removed(text, file),
       onError
     })
     closers.unshift(classes.stop)

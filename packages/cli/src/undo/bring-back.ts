@@ -6,7 +6,7 @@
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, orderedKey } from '@halley/model'
 import type { Command } from 'commander'
-import type { ClassView, InstancesPage, Status } from 'halley'
+import type { ClassView, Disks, InstancesPage, Status } from 'halley'
 import { objectPath } from '../ask.ts'
 import { checkComplete, classPath } from '../classes.ts'
 import { CliError } from '../errors.ts'
@@ -203,10 +203,22 @@ async function erase(keys: readonly string[], retries: Retries): Promise<void> {
 async function checkRoom(lines: AsyncIterable<Line>, retries: Retries): Promise<void> {
   let bytes = 0
   for await (const line of lines) bytes += ROOM_FACTOR * JSON.stringify(line).length
-  const { disk }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
-  if (disk === undefined || disk.freeBytes >= bytes) return
-  const message = `the node's disk has ${grouped(disk.freeBytes)} bytes free, and the objects may need ${grouped(bytes)}; nothing was changed`
+  const full = (await disksOf(retries)).filter(({ freeBytes }) => freeBytes < bytes)
+  if (full.length === 0) return
+  const rooms = full.map(({ node, freeBytes }) => `the disk of ${node} has ${grouped(freeBytes)} bytes free`)
+  const message = `${rooms.join(', ')}, and the objects may need ${grouped(bytes)}; nothing was changed`
   throw new CliError('DISK_FULL', message)
+}
+
+/** A node of an earlier version knows only its own. */
+async function disksOf(retries: Retries): Promise<Disks['disks']> {
+  try {
+    return ((await retries.ask({ method: 'GET', path: '/v1/disks' })).body as unknown as Disks).disks
+  } catch (error) {
+    if (!(error instanceof CliError && error.code === 'ROUTE_UNKNOWN')) throw error
+    const { disk }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+    return disk === undefined ? [] : [{ node: 'the node', freeBytes: disk.freeBytes }]
+  }
 }
 
 export async function confirm(

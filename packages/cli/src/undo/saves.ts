@@ -159,8 +159,10 @@ export async function saveFirst(
     await save.describe({ ...about, objects })
     // Scripts read what import and restore print.
     const isTold = terminal.confirm !== undefined || (action !== 'import' && action !== 'restore')
+    // Without the name of its save, a further undo goes further back.
+    const undo = action === 'undo' ? `halley undo ${save.id}` : 'halley undo'
     if (isTold && !options.json && objects > 0)
-      terminal.out(`saved ${plural(objects, 'object')} first; "halley undo" takes this ${action} back`)
+      terminal.out(`saved ${plural(objects, 'object')} first; "${undo}" takes this ${action} back`)
   } catch (error) {
     await save.discard()
     const cause = error instanceof Error && 'syscall' in error ? unwritable(save.folder, error) : error

@@ -104,12 +104,13 @@ function follow({ ws, config: { logger } }: ViteDevServer, dev: DevProcess): () 
     logger[isError ? 'error' : 'info'](event.text.replace(/^(?!halley)/gm, 'halley: '))
     // Vite keeps an error for the first page that connects, by when it may be cured.
     if (isError && ws.clients.size > 0) ws.send(overlayOf(event))
-    if (event.event === 'deployed' && isShown) {
+    const isCure = event.event === 'deployed' || event.event === 'removed'
+    if (isCure && isShown) {
       // An update without modules closes the overlay.
       ws.send({ type: 'update', updates: [] })
       if (ws.clients.size > 0) showFailure()
     }
-    isShown = isError || (event.event === 'deployed' ? dev.failures.size > 0 : isShown)
+    isShown = isError || (isCure ? dev.failures.size > 0 : isShown)
   }
   dev.on('event', hear)
   ws.on('connection', showFailure)

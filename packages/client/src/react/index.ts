@@ -5,6 +5,7 @@ import type { EventsOf, RoomHandle, RoomOptions } from '@halley/aso/room'
 import type { Run, RunStatus, Workflow } from '@halley/aso/run'
 import { useEffect, useMemo, useRef } from 'react'
 import type { Client, Identity } from '../client.ts'
+import { HalleyError } from '../errors.ts'
 import { toJson } from '../values.ts'
 import { handleOf, type Subscription, useShared } from './shared.ts'
 
@@ -90,21 +91,22 @@ type RoomState<T> = Pick<RoomHandle<T>, 'status' | 'error' | 'id' | 'peers'>
 export type LiveRoom<T> = RoomState<T> & Pick<RoomHandle<T>, 'setPresence' | 'call' | 'emit'>
 
 const JOINING = { status: 'joining', error: undefined, id: undefined, peers: [] } as const
+const OUTSIDE = { ...JOINING, status: 'left' } as const
 
 /** Joins a room for as long as the component is mounted. Components that name the same room and `args` share one connection. */
 export function useRoom<T = AnyClass>(
   client: Client,
   name: string,
-  id: string,
+  id: string | Skipped,
   { on = {}, onMissed, ...options }: UseRoomOptions<T> = {}
 ): LiveRoom<T> {
-  const key = keyOf(['room', name, id], options.args ?? [])
+  const key = keyOf(['room', name, id || ''], options.args ?? [])
   // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for the room, and `presence` is only the first value
   const subscription = useMemo(
-    () => ({ client, key, start: joining(() => client.room<T>(name, id, options)) }),
+    () => (id ? { client, key, start: joining(() => client.room<T>(name, id, options)) } : undefined),
     [client, key]
   )
-  const state = useShared<RoomState<T>>(subscription, JOINING)
+  const state = useShared<RoomState<T>>(subscription, id ? JOINING : OUTSIDE)
 
   const listeners = useRef({ on, onMissed })
   useEffect(() => {
@@ -112,6 +114,7 @@ export function useRoom<T = AnyClass>(
   })
   const events = JSON.stringify(Object.keys(on))
   useEffect(() => {
+    if (subscription === undefined) return
     const room = handleOf(subscription) as unknown as RoomHandle
     const removers = (JSON.parse(events) as string[]).map((event) =>
       room.on(event, (value) => (listeners.current.on as Functions)[event]?.(value))
@@ -123,15 +126,22 @@ export function useRoom<T = AnyClass>(
   }, [subscription, events])
 
   const actions = useMemo(() => {
-    const room = () => handleOf(subscription)
+    const room = () => subscription && handleOf(subscription)
+    const send = (kind: 'call' | 'emit', method: string, args: unknown[]): unknown => {
+      const joined = room()
+      if (joined !== undefined) return (joined[kind] as Functions)[method]?.(...args)
+      return kind === 'call'
+        ? Promise.reject(new HalleyError('NOT_JOINED', 'the hook has no id of a room'))
+        : undefined
+    }
     const methods = <Kind extends 'call' | 'emit'>(kind: Kind) =>
       new Proxy({} as RoomHandle<T>[Kind], {
         get: (_, method) =>
           typeof method === 'string' && method !== 'then'
-            ? (...args: unknown[]) => (room()[kind] as Functions)[method]?.(...args)
+            ? (...args: unknown[]) => send(kind, method, args)
             : undefined
       })
-    const setPresence: RoomHandle<T>['setPresence'] = (presence) => room().setPresence(presence)
+    const setPresence: RoomHandle<T>['setPresence'] = (presence) => room()?.setPresence(presence)
     return { setPresence, call: methods('call'), emit: methods('emit') }
   }, [subscription])
   return useMemo(() => ({ ...state, ...actions }), [state, actions])

@@ -1,4 +1,5 @@
-// The routes that show what the instances of a class do at all nodes. They reveal the ids of instances, so they need the right `operate`.
+// The routes that show what the instances of a class do at all nodes, and how much room these have. They reveal the ids of instances, so
+// they need the right `operate`.
 import type { Activity } from 'halley'
 import type { Route } from '../call.ts'
 import { readQuery } from '../parsing/read-request.ts'
@@ -42,6 +43,17 @@ const SUMMARY: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/classes/seats/activity'
 }
 
+const DISKS: RouteDescription = {
+  does: 'Shows the free space on the disks of all nodes.',
+  right: 'operate',
+  statuses: { 200: 'always' },
+  answer: {
+    disks: 'of each node whose database is on a disk: `node` and `freeBytes`',
+    silent: SILENT
+  },
+  example: 'http://127.0.0.1:7070/v1/disks'
+}
+
 export function activityRoutes(activity: Activity): Route[] {
   return [
     {
@@ -60,6 +72,15 @@ export function activityRoutes(activity: Activity): Route[] {
       answer: async (call) => {
         readQuery(call)
         return { status: 200, body: await activity.summary(call.params[0] ?? '') }
+      }
+    },
+    {
+      method: 'GET',
+      path: '/v1/disks',
+      about: DISKS,
+      answer: async (call) => {
+        readQuery(call)
+        return { status: 200, body: await activity.disks() }
       }
     }
   ]

@@ -13,7 +13,7 @@ import { checked, HalleyError } from '../api/errors.ts'
 import { Logs } from '../api/logs.ts'
 import { usable } from '../calls/calls.ts'
 import type { Catalog } from '../classes/catalog.ts'
-import type { Activity, ClassLogs, ClassLogsOptions, ClassSummary } from './api.ts'
+import type { Activity, ClassLogs, ClassLogsOptions, ClassSummary, Disks } from './api.ts'
 import {
   encodeJson,
   type Inquiry,
@@ -33,6 +33,8 @@ export interface ActivityParts {
   readonly catalog: () => Catalog
   /** The other nodes, with the latest form that each reads; 0 for one that is down. */
   readonly others: () => ReadonlyMap<string, number>
+  /** Undefined if the database is in memory. */
+  readonly freeBytes: () => number | undefined
   readonly mayRead: (peer: string) => boolean
   readonly send: (peer: string, message: Exchanged) => void
 }
@@ -60,7 +62,8 @@ export class ClassActivity implements Activity {
     if (cursor === undefined) throw new HalleyError('REQUEST_INVALID', '"next" is that of an earlier answer')
     // The ends of the ids keep the cursor of a large cluster short enough for a URL.
     const short = (node: string): string => `~${node.slice(-8)}`
-    const { reports, silent } = await this.#askAll(name, (node) => ({
+    this.#checkKnown(name)
+    const { reports, silent } = await this.#askAll((node) => ({
       name,
       after: cursor[short(node)] ?? 0,
       ...(id !== undefined && { id })
@@ -78,8 +81,20 @@ export class ClassActivity implements Activity {
   }
 
   async summary(name: string): Promise<ClassSummary> {
-    const { reports, silent } = await this.#askAll(name, () => ({ name }))
+    this.#checkKnown(name)
+    const { reports, silent } = await this.#askAll(() => ({ name }))
     return { ...sumOf([...reports.values()]), silent }
+  }
+
+  async disks(): Promise<Disks> {
+    const { self, mayRead } = this.#parts
+    const { reports, silent } = await this.#askAll(() => ({}))
+    // A stranger who claims a full disk must not stop an undo.
+    const strangers = [...reports.keys()].filter((node) => node !== self && !mayRead(node))
+    const disks = [...reports].flatMap(([node, { freeBytes }]) =>
+      freeBytes === undefined || strangers.includes(node) ? [] : { node, freeBytes }
+    )
+    return { disks, silent: [...silent, ...strangers].sort() }
   }
 
   received(from: string, { type, id, body }: Exchanged): void {
@@ -96,6 +111,7 @@ export class ClassActivity implements Activity {
   }
 
   #report({ name, after, id }: Inquiry): Report {
+    if (name === undefined) return { ...NOTHING, freeBytes: this.#parts.freeBytes() }
     if (after === undefined) return { ...NOTHING, ...this.tally.countsOf(name) }
     const ordered = this.#parts.catalog().records.get(name)?.ordered ?? true
     const { lines: all, lost } = Logs.readClass(this.#parts.logs, name, ordered, after, id)
@@ -109,10 +125,13 @@ export class ClassActivity implements Activity {
   }
 
   /** This node's copy of the catalog is enough, so that logs can be read without a majority. */
-  async #askAll(name: string, inquiryFor: (node: string) => Inquiry) {
-    const { self, others, catalog } = this.#parts
-    const { records } = catalog()
+  #checkKnown(name: string): void {
+    const { records } = this.#parts.catalog()
     if (!records.has(checked(() => parseClassName(name)))) usable(name, undefined, records)
+  }
+
+  async #askAll(inquiryFor: (node: string) => Inquiry) {
+    const { self, others } = this.#parts
     const reports = new Map([[self, this.#report(inquiryFor(self))]])
     const silent: string[] = []
     await Promise.all(

@@ -8,6 +8,15 @@ export interface Activity {
   logs(name: string, options?: ClassLogsOptions): Promise<ClassLogs>
   /** The calls and failures of the class, since the start of each node. */
   summary(name: string): Promise<ClassSummary>
+  /** The free space of each node. */
+  disks(): Promise<Disks>
+}
+
+export interface Disks {
+  /** Without the nodes whose database is in memory. */
+  readonly disks: readonly { readonly node: string; readonly freeBytes: number }[]
+  /** As in ClassLogs. */
+  readonly silent: readonly string[]
 }
 
 export interface ClassLogsOptions {

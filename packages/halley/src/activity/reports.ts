@@ -4,9 +4,9 @@ import { isClassName, isPlainObject } from '@halley/model'
 import type { FailureGroup, InstanceLine } from './api.ts'
 import { type Counts, type MethodCounts, TALLY_LIMITS } from './tally.ts'
 
-/** With `after` it asks for lines, and otherwise for counts. */
+/** Without a `name` it asks for the free space. With `after` it asks for the lines of that class, and otherwise for its counts. */
 export interface Inquiry {
-  readonly name: string
+  readonly name?: string
   readonly after?: number
   readonly id?: string
 }
@@ -15,6 +15,7 @@ export interface Report extends Counts {
   readonly lines: readonly Omit<InstanceLine, 'node'>[]
   readonly hasMore: boolean
   readonly lost: boolean
+  readonly freeBytes?: number | undefined
 }
 
 /** The lines in one report, and their characters. JSON may take six bytes for a character, and a report has to fit into a frame. */
@@ -45,7 +46,11 @@ const fits =
     ) &&
     Object.entries<Check>(shape).every(([field, check]) => check(value[field]))
 
-const isInquiry = fits<Inquiry>({ name: isClassName, after: optional(isAmount), id: optional(isText) })
+const isInquiry = fits<Inquiry>({
+  name: optional(isClassName),
+  after: optional(isAmount),
+  id: optional(isText)
+})
 
 const isLine = fits<Report['lines'][number]>({
   ...{ seq: isAmount, at: isTime, id: isText, event: isText, text: isText },
@@ -71,7 +76,8 @@ const isReport = fits<Report>({
   methods: listOf(TALLY_LIMITS.methods, isMethod),
   failures: listOf(TALLY_LIMITS.groups, isGroup),
   hasMore: isFlag,
-  lost: isFlag
+  lost: isFlag,
+  freeBytes: optional(isAmount)
 })
 
 export function encodeJson(value: object | null): Uint8Array {

@@ -108,6 +108,7 @@ export class Logs {
 
   #addFailure(key: string, source: Source, failure: Failure): void {
     const { code, message } = failure
+    if (isUnknownRun(source, failure)) return
     this.onFailure?.(key, source.method ?? source.event, failure, this.#now())
     this.#add(key, { ...source, text: `${code}: ${message}`, failed: true })
   }
@@ -158,6 +159,12 @@ type Source = Pick<LogLine, 'event' | 'method'>
 function sourceOf(event: string, invocation: Invocation | undefined): Source {
   const method = invocation && methodOf(invocation)
   return method === undefined ? { event } : { event: invocation?.isCall ? 'call' : event, method }
+}
+
+/** A page may follow a run before it has started. A message to such a run is lost, though, and so stays a failure. */
+function isUnknownRun({ event }: Source, failure: Failure): boolean {
+  const { thrown, line } = { ...failure, ...failure.details } as Record<string, unknown>
+  return thrown === 'RUN_UNKNOWN' && line === undefined && event !== 'message'
 }
 
 function sizeOf({ text }: Pick<LogLine, 'text'>): number {

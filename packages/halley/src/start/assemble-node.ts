@@ -145,6 +145,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     logs,
     catalog: () => classes.catalog,
     others: () => driver.others(),
+    freeBytes: () => health.disk.space?.freeBytes,
     mayRead: (peer) => mayExport(trust, peer),
     send: (peer, message) => driver.tell(peer, message)
   })
