@@ -80,7 +80,9 @@ test('the page of a project', async (t) => {
     write({ 'counter.ts': counter(4, 'onUpgrade() { this.count = 0 }'), 'out/site/index.html': 'four' })
     await deploy()
     assert.deepEqual([await add(), await page()], [[4, 1], 'four'])
-    assert.match(await halley('undo', '--yes', ...saves), /the earlier page is served again/)
+    assert.match(await halley('undo', '--dry-run', ...saves), /the earlier page is served again/)
+    assert.equal(await page(), 'four')
+    await halley('undo', '--yes', ...saves)
     assert.deepEqual([await add(), await page()], [[2, 3], 'two'])
   })
 

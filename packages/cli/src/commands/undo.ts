@@ -4,7 +4,6 @@ import { CliError } from '../errors.ts'
 import { readExport } from '../exports/read.ts'
 import { example, withNode } from '../options.ts'
 import { columns, grouped } from '../print.ts'
-import { followCode } from '../project/release.ts'
 import { Retries } from '../retries.ts'
 import type { Terminal } from '../terminal.ts'
 import { type BringBackOptions, bringBack, withQuestion } from '../undo/bring-back.ts'
@@ -38,7 +37,6 @@ export function addUndo(program: Command, terminal: Terminal): void {
       }
       if (!(await bringBack(command, { action: 'undo', ...wanted }, options, terminal))) return
       await save.describe({ ...save.about, isUndone: true })
-      if ((await followCode(options)) && !options.json) terminal.out('the earlier page is served again')
     })
   withNode(withSaveOptions(withQuestion(command)))
   example(

@@ -1,12 +1,11 @@
 // The steps of `halley deploy` that make a release (docs/build/pages.md). The page is uploaded before any class gets new code, and goes live
 // after all have it. So a full disk changes nothing, and a new page never meets an old class.
-import type { Release } from 'halley'
+import type { ClassView, Release } from 'halley'
 import { ask, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { grouped, plural } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 import type { Page } from './page.ts'
-import { remoteClasses } from './remote.ts'
 
 export const RELEASES_PATH = '/v1/releases'
 
@@ -58,18 +57,20 @@ export async function addRelease(target: Target, classes: readonly string[], pag
   return (await ask(target, { method: 'POST', path: RELEASES_PATH, body })).body as unknown as Release
 }
 
-/** Takes the current release back if the classes have returned to the code of the one before. Returns whether the page has changed. */
-export async function followCode(target: Target): Promise<boolean> {
+/**
+ * Undefined unless these classes have the code of the release before the current one, which then has to be taken back too.
+ * @param classes of two with one name, the first counts
+ */
+export async function earlierRelease(target: Target, classes: readonly ClassView[]) {
   const [current, earlier] = ((await releasesAt(target)) ?? []).filter((one) => !one.isRolledBack).reverse()
-  if (current === undefined || earlier === undefined) return false
-  const deployed = await remoteClasses(target).list()
-  const runs = ({ classes }: Release): boolean =>
-    classes.every(
-      ({ name, hash }) => deployed.find((view) => view.name === name)?.versions.at(-1)?.hash === hash
+  if (current === undefined || earlier === undefined) return undefined
+  const runs = (release: Release): boolean =>
+    release.classes.every(
+      ({ name, hash }) => classes.find((view) => view.name === name)?.versions.at(-1)?.hash === hash
     )
-  if (runs(current) || !runs(earlier)) return false
-  await ask(target, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
-  return current.page?.hash !== earlier.page?.hash
+  return runs(current) || !runs(earlier)
+    ? undefined
+    : { hasOtherPage: current.page?.hash !== earlier.page?.hash }
 }
 
 export function showPage({ files, bytes }: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {

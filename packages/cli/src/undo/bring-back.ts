@@ -7,11 +7,12 @@ import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, orderedKey } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassView, Disks, InstancesPage, Status } from 'halley'
-import { objectPath } from '../ask.ts'
+import { ask, objectPath } from '../ask.ts'
 import { checkComplete, classPath } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { HeldCut } from '../exports/cut.ts'
 import { grouped, plural } from '../print.ts'
+import { earlierRelease, RELEASES_PATH } from '../project/release.ts'
 import { Retries, resumable } from '../retries.ts'
 import { storeObjects } from '../store-objects.ts'
 import type { Terminal } from '../terminal.ts'
@@ -87,11 +88,16 @@ export async function bringBack(
     const deleted = (await createdSince(now(view), contents, retries)).length
     effects.push({ name: view.name, code: showCode(view, now(view)), restored, deleted })
   }
+  const saved = [...classes, ...code]
+  // The new page would call methods that the earlier code lacks.
+  const release =
+    action === 'undo' && saved.length > 0 ? await earlierRelease(options, [...saved, ...present]) : undefined
   const plan = {
     at: contents.at,
     classes: effects,
     code: code.map((view) => ({ name: view.name, code: showCode(view, now(view)) })),
-    objects: { restored: keys.size - absent.length, deleted: absent.length }
+    objects: { restored: keys.size - absent.length, deleted: absent.length },
+    page: release?.hasOtherPage === true
   }
   if (!options.json) terminal.out(show(wanted.title, plan))
   if (options.dryRun) {
@@ -114,7 +120,7 @@ export async function bringBack(
   // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.
   const pause = classes.some(({ ordered }) => ordered) ? await HeldCut.take(retries, 'import') : undefined
   try {
-    await bringBackCode([...classes, ...code], contents, options, retries)
+    await bringBackCode(saved, contents, options, retries)
     const deployed = await deployedClasses(retries)
     for (const view of deployed)
       if (wanted.classes.includes(view.name))
@@ -123,6 +129,7 @@ export async function bringBack(
     const quiet = { ...terminal, out: () => {} }
     if (contents.keys.values().some(isInScope))
       await storeObjects(renumbered(lines(), deployed), { ...options, keys: [], isPartial: true }, quiet)
+    if (release !== undefined) await ask(options, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
   } catch (error) {
     const cause =
       error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details
@@ -242,9 +249,11 @@ interface Plan {
   readonly classes: readonly (Counts & { readonly name: string; readonly code: string })[]
   readonly code: readonly { readonly name: string; readonly code: string }[]
   readonly objects: Counts
+  /** Whether the earlier page returns. */
+  readonly page: boolean
 }
 
-function show(title: string, { at, classes, code, objects }: Plan): string {
+function show(title: string, { at, classes, code, objects, page }: Plan): string {
   const counts = ({ restored, deleted }: Counts, what: string): string =>
     `${plural(restored, `${what} gets its`, `${what}s get their`)} earlier state, rows and timers; ${plural(deleted, `newer ${what} is`, `newer ${what}s are`)} deleted`
   const since = at === undefined ? 'then' : new Date(at).toISOString()
@@ -253,6 +262,7 @@ function show(title: string, { at, classes, code, objects }: Plan): string {
     ...classes.map((one) => `  ${one.name}: ${one.code}; ${counts(one, 'instance')}`),
     ...code.map((one) => `  ${one.name}: ${one.code}; its instances keep their state`),
     ...(objects.restored + objects.deleted === 0 ? [] : [`  ${counts(objects, 'object')}`]),
+    ...(page ? ['  the earlier page is served again'] : []),
     `All that was written to these since ${since} is lost. Everything else stays as it is.`,
     'Messages and webhooks that they have sent since are not recalled, and may be sent again. Those that they have received since are lost,',
     'and those that wait in their outboxes are cancelled.'
