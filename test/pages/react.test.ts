@@ -1,6 +1,7 @@
 // Follows docs/build/react.md and the README of its project in Chromium: from an empty folder to Vite, and on to nodes that serve the page.
 import assert from 'node:assert/strict'
 import { readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
+import { get } from 'node:http'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
@@ -93,8 +94,16 @@ test('a React application, from the first line to production and back', {
     await change('vite.config.ts', 'plugins:', 'clearScreen: false, plugins:')
     await vite.says('server restarted')
     await (await open(url!)).getByText('<B>FIRST</B>', { exact: true }).waitFor()
-    const foreign = await fetch(`${url}.halley/v1/classes`, { headers: { origin: 'https://evil.example' } })
-    assert.equal(foreign.status, 403)
+    const statusOf = (host: string, origin = `http://${host}`) =>
+      new Promise((resolve, reject) => {
+        get(`${url}.halley/v1/classes`, { headers: { host, origin } }, (answer) =>
+          resolve(answer.resume().statusCode)
+        ).on('error', reject)
+      })
+    assert.equal(await statusOf('192.0.2.1:5173'), 200, 'a phone')
+    for (const origin of ['https://evil.example', 'http://localhost:5174'])
+      assert.equal(await statusOf('localhost:5173', origin), 403, origin)
+    assert.equal(await statusOf('evil.example:5173'), 403)
     await vite.stop('SIGTERM')
   })
 

@@ -94,11 +94,7 @@ export async function serveApp(
 function openGateway(node: HalleyNode, options: AppOptions, pagePort: number): Promise<Gateway> {
   const own = ['localhost', HOST].map((host) => new URL(`http://${host}:${pagePort}`).origin)
   const origins = [...own, ...(options.allowOrigin ?? [])]
-  // A development server such as Vite's passes on the requests of a phone, whose Host is an address of this machine.
-  const proxies = [HOST]
-  return onPort(options.nodePort, NODE_PORT, (port) =>
-    startGateway(node, { host: HOST, port, origins, proxies })
-  )
+  return onPort(options.nodePort, NODE_PORT, (port) => startGateway(node, { host: HOST, port, origins }))
 }
 
 /** Listens on the port that the user has chosen. Without one, a free port replaces the usual one if that is taken. */

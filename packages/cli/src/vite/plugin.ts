@@ -1,7 +1,7 @@
 // halley-dht/vite: starts a local cluster with Vite's development server, deploys each save, and shows the errors of classes in Vite's
 // overlay (docs/build/react.md). The page reaches the nodes through that server, so it needs no other origin.
 import { existsSync, readFileSync } from 'node:fs'
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http'
 import type { ErrorPayload, Plugin, ProxyOptions, ViteDevServer } from 'vite'
 import type { DevEvent, Place } from '../app/events.ts'
 import { DevProcess } from './dev-process.ts'
@@ -34,12 +34,12 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
     name: 'halley',
     enforce: 'pre',
     config() {
-      // Host and Origin stay as they are, so that the node still refuses the requests of other sites.
       const toNode: ProxyOptions = {
         target: 'http://127.0.0.1:0',
         ws: true,
         rewrite: (path) => path.slice(PREFIX.length),
-        configure: (_, options) => {
+        configure: (server, options) => {
+          server.on('proxyReq', asLocal).on('proxyReqWs', asLocal)
           proxy = options
         }
       }
@@ -75,6 +75,19 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
         )
     }
   }
+}
+
+/**
+ * A phone reaches Vite under an address of this machine that the node does not know. The page's own requests are therefore passed on as
+ * local ones. Any other request keeps its Host and Origin, so that the node refuses other sites, and names that DNS can rebind.
+ */
+function asLocal(toNode: ClientRequest, { headers }: IncomingMessage): void {
+  // With HTTPS, Vite speaks HTTP/2, which has no Host.
+  const { host = String(headers[':authority'] ?? ''), origin } = headers
+  const canBeRebound = !/^(?:[\d.]+|[^.]+)(?::\d+)?$/.test(host)
+  if (canBeRebound || (origin !== undefined && URL.parse(origin)?.host !== host)) return
+  toNode.setHeader('host', 'localhost')
+  if (origin !== undefined) toNode.setHeader('origin', 'http://localhost')
 }
 
 /** Answers `/halley.json`. `halley dev` signs the user in whom the page's address names. */

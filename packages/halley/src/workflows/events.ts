@@ -49,7 +49,7 @@ function after(
 }
 
 function withExactTimer(outcome: Outcome | Waiting): Outcome | Waiting {
-  if (!('timers' in outcome)) return outcome
+  if (!('timers' in outcome) || outcome.timers === undefined) return outcome
   return { ...outcome, timers: outcome.timers.map((action) => ({ ...action, isExact: true })) }
 }
 

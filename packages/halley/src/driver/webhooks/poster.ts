@@ -44,7 +44,7 @@ export class Poster {
     const signal = AbortSignal.timeout(timeoutMs)
     let start = () => ''
     try {
-      const own = body === undefined ? {} : { 'content-type': String(contentType) }
+      const own: Record<string, string> = body === undefined ? {} : { 'content-type': String(contentType) }
       const options = { method, headers: headersOf(webhook, target, now(), own), maxHeaderSize: HEADER_BYTES }
       const { sent, response: arriving } = send(url, target, { ...options, signal }, body)
       start = recordStart(sent)
