@@ -43,6 +43,8 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
     code: await classCode(`import { http } from 'halley-dht/object'
       export default class { static http = http(); onRequest() { return new Response() } }`)
   })
+  // The rollback needs an earlier release.
+  await node.releases.add({ classes: ['approve'] })
   await writeFile(join(cwd, 'seats.compiled.js'), await seats(2))
 
   const { text, blocks } = pageOf('docs/reference/http-api.md')

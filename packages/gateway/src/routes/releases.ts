@@ -54,7 +54,7 @@ const ADD: RouteDescription = {
   statuses: { 200: 'all nodes serve it from now on' },
   answer: RELEASE,
   errors: ['a body', 'a class', 'VALUE_TOO_LARGE'],
-  example: `http://127.0.0.1:7070/v1/releases ${JSON_BODY} '{"classes": ["seats"]}'`
+  example: `http://127.0.0.1:7070/v1/releases ${JSON_BODY} '{"classes": ["lot"]}'`
 }
 
 const ROLLBACK: RouteDescription = {
