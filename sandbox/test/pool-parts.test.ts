@@ -173,6 +173,7 @@ test('replies arrive as they were sent, and names of handlers are sent once', (c
     stateChanged: true,
     localChanged: false,
     repeatable: true,
+    hasReadClock: frame === undefined,
     rows: undefined,
     handlers,
     usage

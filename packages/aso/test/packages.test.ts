@@ -40,7 +40,7 @@ it('a bundle of 1 MiB loads, and its calls cost what those of a small one do', a
       'a.js': "import { all } from 'big'\nexport default class { sum(n) { return all[n]([1, 2], 1).sum } }",
       'node_modules/big/index.js': `export const all = []\n${library(count).join('\n')}`
     })
-  const [small, large] = [await of(10), await of(10_400)]
+  const [small, large] = [await of(10), await of(10_200)]
   assert.ok(large.length > 0.95 * CLASS_BYTES && large.length <= CLASS_BYTES, String(large.length))
   const costs = []
   for (const one of [small, large]) {
