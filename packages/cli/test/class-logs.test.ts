@@ -41,7 +41,7 @@ test('any node shows what all instances do at all nodes', async (t) => {
     )
     await assert.rejects(classes.call('till', `t${count}`, 'refund', [count]))
   }
-  await assert.rejects(first.classes.call('till', 't0', 'madeUp'))
+  await assert.rejects(first.classes.call('till', 'unused', 'madeUp'))
 
   await t.test('halley logs prints each line once, with its instance', async () => {
     for (let at = 0; at < count; at++)

@@ -117,6 +117,16 @@ export class Nodes {
     return groups
   }
 
+  /** Waits until the leaders have spread, which each does once its members have been the same for three seconds. */
+  async settled(): Promise<void> {
+    let [former, since] = ['', 0]
+    await until(async () => {
+      const leaders = (await this.whole()).map(({ leader }) => leader).join()
+      if (leaders !== former) [former, since] = [leaders, Date.now()]
+      return Date.now() - since > 4_500
+    }, 'the leaders to stay')
+  }
+
   /** Creates the object `tickets`, and waits for whole groups, and for a ring that has every node. */
   async found(members = 3): Promise<void> {
     const knowsAll = (node: HalleyNode): boolean =>

@@ -76,7 +76,8 @@ test('rooms', async (t) => {
   await eventually(async () =>
     nodes.at('a').classes.deploy('board', { code: await readObject(new URL('board.ts', import.meta.url)) })
   )
-  await nodes.whole()
+  // After a change of leader, clients are told that they may have missed events.
+  await nodes.settled()
   const idOf = (t: TestContext) => `${t.name.slice(0, 40)}/é ?`
   const connect = (t: TestContext, options: ClientOptions) => {
     const client = createClient({ nodes: a.url, token: 'page', timeoutMs: LIMIT_MS, ...options })
