@@ -19,7 +19,9 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       if (!hasDatabase(folder))
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
       // Loaded only here, because other commands need no database.
-      const { downgradeFolder, findOversized, findValueTypes, surveyCopies } = await import('halley')
+      const { downgradeFolder, findOversized, findRooms, findValueTypes, surveyCopies } = await import(
+        'halley'
+      )
       const { objects, values, classes = [], workflows = [] } = await findOversized(folder)
       const warn = (keys: readonly string[], heading: string): void => {
         if (keys.length > 0)
@@ -30,32 +32,45 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
         'Versions without --max-code remove these objects, whose code is over 64 KiB or whose state is over 100 KiB:'
       )
       warn(values, 'Version 0.1.0 removes these values, which are over 100 KiB:')
+      const refuse = (found: readonly string[], harm: string, remedy: string, keys = found): void => {
+        if (found.length === 0 || force) return
+        const message = `${harm}, so nothing was changed; start the node and ${remedy} with --force`
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys })
+      }
       warn(classes, 'Earlier versions cannot run these classes, whose code is over 1 MiB:')
-      if (classes.length > 0 && !force) {
-        const message = `earlier versions would fail all calls of what is listed, so nothing was changed; start the node and deploy smaller code, or continue with --force`
-        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: [] })
-      }
+      refuse(
+        classes,
+        'earlier versions would fail all calls of what is listed',
+        'deploy smaller code, or continue',
+        []
+      )
       warn(workflows, 'Earlier versions cannot run these workflows:')
-      if (workflows.length > 0 && !force) {
-        const message = `all runs would pause until the next upgrade, so nothing was changed; start the node and remove what is listed, or continue with --force`
-        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: [] })
-      }
+      refuse(
+        workflows,
+        'all runs would pause until the next upgrade, and lose the requests that they have in flight',
+        'remove what is listed, or continue',
+        []
+      )
       const typed = await findValueTypes(folder)
       warn(typed, 'Earlier versions cannot read these objects, which have a Date, a Map or a Set:')
-      if (typed.length > 0 && !force) {
-        const message = `earlier versions would fail the requests for what is listed, so nothing was changed; start the node and convert those values, or continue with --force`
-        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: typed })
-      }
-      if (objects.length > 0 && !force) {
-        const message = `earlier versions would remove ${plural(objects.length, 'object')} from ${folder}, so nothing was changed; start the node and delete or shrink what is listed, or accept the loss with --force`
-        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: objects })
-      }
-      const rooms = await (await import('halley')).findRooms(folder)
+      refuse(
+        typed,
+        'earlier versions would fail the requests for what is listed',
+        'convert those values, or continue'
+      )
+      refuse(
+        objects,
+        `earlier versions would remove ${plural(objects.length, 'object')} from ${folder}`,
+        'delete or shrink what is listed, or accept the loss'
+      )
+      const rooms = await findRooms(folder)
       warn(rooms, 'Earlier versions cannot run the rooms of these classes:')
-      if (rooms.length > 0 && !force) {
-        const message = `nobody could join what is listed, and calls that use this.room would fail, so nothing was changed; start the node and deploy other code, or continue with --force`
-        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: [] })
-      }
+      refuse(
+        rooms,
+        'nobody could join what is listed, and calls that use this.room would fail',
+        'deploy other code, or continue',
+        []
+      )
       for await (const { isRaised, hasManyGroups } of surveyCopies([folder])) {
         const accept = (harm: string, condition: string): void => {
           const message = `${harm}, so nothing was changed; if ${condition}, continue with --force`

@@ -59,7 +59,8 @@ export class Tally {
     >
     const { failures } = this.#of(name)
     let latest: FailureGroup = {
-      code: cut(thrown ?? failure.code),
+      // The code that callers get.
+      code: cut(thrown ?? (failure.code === 'HANDLER_THREW' ? 'METHOD_THREW' : failure.code)),
       message: cut(thrownMessage ?? failure.message),
       ...(typeof file === 'string' && { file: cut(file) }),
       ...(typeof line === 'number' && { line }),
