@@ -61,21 +61,22 @@ export function failure(main: string, { error, logs, usage }: Failed): CliError 
   })
 }
 
-/** The error as the caller of the method would get it from a node. */
-export function methodFailure(file: string, failed: Failed, method: string): CliError {
+/**
+ * The error as the caller of the method would get it from a node.
+ * @param uncoded the code for an exception that has none
+ */
+export function methodFailure(
+  file: string,
+  failed: Failed,
+  method: string,
+  uncoded = 'METHOD_THREW'
+): CliError {
   const { error, logs, usage } = failed
   if (error.code !== 'HANDLER_THREW') {
     const message = error.message.replace(/(?<=^|^what )on(?:Get|Message)\b/, () => method)
     return failure(file, { ...failed, error: { ...error, message, handler: method } })
   }
-  const {
-    code: _,
-    handler: __,
-    message,
-    thrown = 'METHOD_THREW',
-    thrownMessage = message,
-    ...details
-  } = error
+  const { code: _, handler: __, message, thrown = uncoded, thrownMessage = message, ...details } = error
   return new CliError(thrown, thrownMessage, { ...details, method, usage, ...(logs && { logs }) })
 }
 
