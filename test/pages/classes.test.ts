@@ -143,3 +143,21 @@ test('the board of the page on rooms does what the page says of it', async () =>
   await network.advance(100)
   assert.deepEqual(heard, [{ number: 1, line: [0, 5] }, { name: 'Ada' }])
 })
+
+test('the game loop of the page on rooms ticks while somebody plays, and no longer', async () => {
+  const { text } = pageOf('docs/build/rooms.md').blocks.find(({ section }) => section === 'A game loop')!
+  await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
+  const node = network.nodes[0]!
+  await node.classes.deploy('game', { code: await classCode(text) })
+  const game = node.room('game', 'first', {})
+  const heard: unknown[] = []
+  game.on('ticked', (tick: unknown) => heard.push(tick))
+  await game.ready
+  await network.advance(1_000)
+  assert.deepEqual(heard.slice(0, 8), [1, 2, 3, 4, 5, 6, 7, 8])
+  await game.leave()
+  const time = async () => (await node.classes.call('game', 'first', 'time', [])).value
+  const atLeaving = await time()
+  await network.advance(1_000)
+  assert.equal(await time(), atLeaving)
+})

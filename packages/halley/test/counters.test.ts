@@ -25,11 +25,11 @@ test('every name is counted somewhere, but for those that only released versions
 
 test('no two parts count under the same name', () => {
   // What the gateways count is no part of the node.
-  const tables = sources().filter(
-    (source) => /_COUNTS = \{/.test(source) && !/(BITTORRENT|SHARE)_COUNTS = /.test(source)
+  const tables = sources().flatMap(
+    (source) => source.match(/(?<!BITTORRENT|SHARE)_COUNTS = \{.*?^\}/gms) ?? []
   )
-  const names = tables.flatMap((source) =>
-    [...source.matchAll(/^ {2}([a-z]\w*):\s+['A-Z]/gm)].map(([, name]) => name as string)
+  const names = tables.flatMap((table) =>
+    [...table.matchAll(/^ {2}([a-z]\w*):\s+['A-Z]/gm)].map(([, name]) => name as string)
   )
   assert.deepEqual([...names].sort(), Object.keys(COUNTERS).sort())
 })
