@@ -225,7 +225,7 @@ export function usable(name: string, record: ClassRecord | undefined, all: Recor
   )
   throw new HalleyError(
     'CLASS_UNKNOWN',
-    `there is no class ${name}${similar ? `, but there is ${similar[0]}` : ''}`
+    `there is no class or workflow ${name}${similar ? `, but there is ${similar[0]}` : ''}`
   )
 }
 
