@@ -20,7 +20,8 @@ export async function bench(input?: string, isShort = false): Promise<RoomsResul
   const parts = input?.toLowerCase().split(',') ?? PARTS
   if (!parts.every((part) => PARTS.includes(part)))
     throw new RangeError(`${input} is not a list of parts (${PARTS.join(', ')}).`)
-  const seconds = isShort ? { warm: 2, measured: 3 } : { warm: 6, measured: 8 }
+  // The joins are stored, and reach the database with a checkpoint that has to be over before the moves are measured.
+  const seconds = isShort ? { warm: 2, measured: 3 } : { warm: 20, measured: 8 }
   const moves: Moves[] = []
   const keystrokes: Keystrokes[] = []
   if (parts.includes('moves')) {

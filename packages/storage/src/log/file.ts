@@ -35,10 +35,13 @@ export async function createLogFile(file: string): Promise<Buffer> {
   const salt = randomBytes(SALT_BYTES)
   const handle = await open(file, 'w', PRIVATE_FILE)
   try {
-    const zeros = new Uint8Array(LOG_SEGMENT_BYTES / 4)
-    await writeFully(handle, writeHead(salt), 0)
-    for (let at = LOG_BLOCK_BYTES; at < LOG_FILE_BYTES; at += zeros.length)
-      await writeFully(handle, zeros, at)
+    // Linux caches a file in pieces as large as the writes that made it, and a later write dirties and accounts for a whole piece.
+    const [head, zeros] = [writeHead(salt), new Uint8Array(LOG_BLOCK_BYTES)]
+    await Promise.all(
+      Array.from({ length: LOG_FILE_BYTES / LOG_BLOCK_BYTES }, (_, block) =>
+        writeFully(handle, block === 0 ? head : zeros, block * LOG_BLOCK_BYTES)
+      )
+    )
     await handle.sync()
   } catch (error) {
     await handle.close()
