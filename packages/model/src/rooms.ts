@@ -24,6 +24,9 @@ export const ROOM_LIMITS = {
 export const CONNECTIONS_TABLE = 'c'
 export const LEAVING_TABLE = 'l'
 
+/** The gateway of a connection that no client holds: it was imported, or cannot be read. */
+export const NO_GATEWAY = '-'
+
 /** The methods of the calls that run the hooks. No public method can have such a name. */
 export const JOIN_METHOD = '#onJoin'
 export const LEAVE_METHOD = '#onLeave'

@@ -58,8 +58,8 @@ export function encodedRow([name, value]: Attachment): Row<EncodedValue> {
   return { key: keyText(name.slice(ROWS_TABLE.length)), value }
 }
 
-export function decodedRow({ key, value }: Row<EncodedValue>): Row {
-  return { key, value: decodeValue(value, 'the row', ROW_BYTES) }
+export function decodedRow<R extends Row<EncodedValue>>(row: R): Omit<R, 'value'> & Row {
+  return { ...row, value: decodeValue(row.value, 'the row', ROW_BYTES) }
 }
 
 export function spanOfRows({ prefix = '', start, end, after, reverse }: RowRange): Span {

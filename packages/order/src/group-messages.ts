@@ -4,11 +4,11 @@ import type {
   ClientRequest,
   ClientResponse,
   EncodedValue,
+  ExportedRow,
   Key,
   Millis,
   NodeId,
   ObjectRecord,
-  Row,
   Span,
   Totals
 } from '@halley/model'
@@ -126,7 +126,7 @@ export const PAGE_ROWS = 1_000
 export interface RowListing extends AtCut {
   readonly span: Span
   readonly limit: number
-  /** The revision of the snapshot to read; 0 begins one. Absent: the page shows the current rows. */
+  /** The revision of the snapshot to read; 0 begins one, with the connections. Absent: the page shows the current rows. */
   readonly snapshot?: number | undefined
 }
 
@@ -134,14 +134,14 @@ export interface RowPart {
   /** The token of the part before. Absent for the first one. */
   readonly after: string | undefined
   readonly token: string
-  readonly rows: readonly Row<EncodedValue>[]
+  readonly rows: readonly ExportedRow<EncodedValue>[]
 }
 
 export interface RowsPage {
   /** 0 if there is no object. */
   readonly revision: number
   readonly totals: Totals
-  readonly rows: readonly Row<EncodedValue>[]
+  readonly rows: readonly ExportedRow<EncodedValue>[]
   readonly isLast: boolean
   /** On the last page of a snapshot. */
   readonly record?: ObjectRecord | undefined
@@ -162,7 +162,7 @@ export interface Listed {
   readonly writtenAt: Millis
   readonly codeHash?: string | undefined
   readonly record?: ObjectRecord | undefined
-  /** With `record`: the object has rows as well. */
+  /** With `record`: the object has rows or connections as well. */
   readonly hasRows?: true | undefined
 }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from '@halley/aso'
 import { sessionOf, warningsIn } from '@halley/model'
-import type { RoomHandle, RoomUpdate } from 'halley'
+import type { ExportedObject, RoomHandle, RoomUpdate } from 'halley'
 import type Board from '../../../test/support/board.ts'
 import { classCode, counterCode } from '../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
@@ -140,7 +140,7 @@ test('only a class that extends the imported Room is one', async () => {
 
 function roomCode(members: string): Promise<string> {
   return classCode(
-    `import { Room } from 'halley-dht/object'\nexport default class Hall extends Room { ${members} }`
+    `import { comet, Room } from 'halley-dht/object'\nexport default class Hall extends Room { ${members} }`
   )
 }
 
@@ -426,6 +426,48 @@ test('an import over a room brings its state back, and its clients join again', 
   await network.advance('2s')
   assert.deepEqual(ann.heard, ['welcome 1', 'undone', 'missed', 'welcome 1'])
   assert.deepEqual([await board().history(), await board().texts()], [{ [ann.id!]: [] }, ['kept']])
+})
+
+test('the connections of an imported room leave once, also if the room is new', async () => {
+  await using world = await start(3)
+  const { network, a, b, join } = world
+  const [ann, bob] = [await join(a), await join(b)]
+  const former = { [ann.id!]: ['lost'], [bob.id!]: ['lost'] }
+  await ann.call.say('kept')
+  const [entry] = (await a.ordered.exportOne('board/b')).objects as [ExportedObject]
+  const [connection] = entry.rows!.filter((row) => row.connection)
+  await bob.leave()
+  for (const id of ['b', 'new']) await a.ordered.import(`board/${id}`, entry.versions, entry)
+  await network.advance('3s')
+  assert.deepEqual(await world.board().history(), { ...former, [ann.id!]: [] })
+  assert.deepEqual(await world.board().present(), { size: 1, ids: [ann.id] })
+  const fresh = a.object<Board>('board', 'new')
+  assert.deepEqual([await fresh.history(), await fresh.texts()], [former, ['kept']])
+
+  const wrong = { ...entry, rows: [{ ...connection!, key: 'row' }] }
+  await assert.rejects(a.ordered.import('board/b', entry.versions, wrong), { code: 'REQUEST_INVALID' })
+})
+
+test('an export of a crowded room has each connection and each row once', async () => {
+  await using world = await start(3)
+  const { network, a } = world
+  await a.classes.deploy('hall', { code: await roomCode('note() { comet.rows.put("a", 1) }') })
+  const rooms = Array.from({ length: 1_010 }, () => a.room('hall', 'h'))
+  await Promise.all(rooms.map(({ ready }) => ready))
+  await a.classes.call('hall', 'h', 'note')
+  const entries: ExportedObject[] = []
+  let next: string | undefined
+  do {
+    const page = await a.ordered.exportOne('hall/h', { next })
+    entries.push(...page.objects)
+    next = page.next
+  } while (next !== undefined)
+  const keys = entries.flatMap(({ rows = [] }) => rows.map(({ key }) => key))
+  assert.deepEqual(keys, [...rooms.map(({ id }) => `c${id}`).sort(), 'a'])
+  for (const entry of entries) await a.ordered.import('hall/copy', entry.versions, entry)
+  await network.advance('5s')
+  assert.equal((await a.classes.connections('hall', 'copy')).count, 0)
+  assert.equal((await a.ordered.rows('hall/copy')).count, 1)
 })
 
 test('a client that joins again replaces its earlier connection, also in a full room and at a dead gateway', async () => {

@@ -71,7 +71,7 @@ const IMPORT: RouteDescription = {
     ordered: '`true` for an ordered object. A node below protocol level 14 refuses this property',
     ...VERSION,
     versions: 'instead of these, if there are concurrent versions: a list of them',
-    rows: 'the [rows](../build/rows.md) of an ordered object, each with `key` and `value`: at most 1,000, with 1 MiB',
+    rows: 'the [rows](../build/rows.md) of an ordered object, each with `key` and `value`: at most 1,000, with 1 MiB. An export lists the connections of a room here too, marked with `connection`',
     series: 'for more rows, which come first and in parts: any text, the same in all requests',
     part: 'with `series`: 0, 1 and so on. The last part has the state, and replaces the object',
     objects: `instead of all these: a list of up to ${BATCH_OBJECTS} such bodies, which are stored concurrently`
@@ -246,8 +246,8 @@ function readObject(properties: Record<string, unknown>): ExportedObject {
 }
 
 function readRow(row: unknown): unknown {
-  if (isPlainObject(row) && Object.keys(row).length === 2 && 'value' in row)
-    return { key: row.key, value: fromJson(row.value) }
+  if (isPlainObject(row) && Object.keys(row).length === ('connection' in row ? 3 : 2) && 'value' in row)
+    return { ...row, value: fromJson(row.value) }
   throw new ModelError('REQUEST_INVALID', 'a row has a "key" and a "value", and nothing else')
 }
 

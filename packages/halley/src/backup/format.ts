@@ -5,6 +5,7 @@ import {
   decodeRecord,
   decodeValue,
   distinctSiblings,
+  type ExportedRow,
   encodeRecord,
   encodeValue,
   type Key,
@@ -17,7 +18,6 @@ import {
   parseQuorum,
   type Quorum,
   REPLICAS,
-  type Row,
   type Sibling,
   type Timer,
   toJson,
@@ -49,7 +49,7 @@ export interface ExportedVersion {
 
 /** The rows of an ordered object, or a part of them (rows.ts). */
 export interface ExportedRows {
-  readonly rows?: readonly Row[] | undefined
+  readonly rows?: readonly ExportedRow[] | undefined
   /** If the rows take several entries: what these have in common, and the number of this one. The last one has the versions. */
   readonly series?: string | undefined
   readonly part?: number | undefined
@@ -83,7 +83,7 @@ export interface ExportPage {
 /** The object as JSON, as `halley export` writes it in a line. */
 export function exportLine({ versions, rows, ...name }: ExportedObject): object {
   const shown = versions.map(({ value, ...version }) => ({ value: toJson(value), ...version }))
-  const listed = rows && { rows: rows.map(({ key, value }) => ({ key, value: toJson(value) })) }
+  const listed = rows && { rows: rows.map((row) => ({ ...row, value: toJson(row.value) })) }
   return { ...name, ...(shown.length > 1 ? { versions: shown } : shown[0]), ...listed }
 }
 

@@ -5,20 +5,27 @@
 //   { key, series, part: 0, rows }   { key, series, part: 1, rows }   …   { key, series, part: 7, versions }
 import {
   decodedRow,
+  type ExportedRow,
   encodeValue,
   type Failure,
+  isConnectionId,
+  isConnectionName,
   isPlainObject,
   KEY_BYTES,
   type Key,
   type Millis,
   ModelError,
+  NO_GATEWAY,
   type ObjectRecord,
   ROW_BYTES,
   type Row,
   type RowRange,
   sha256,
+  spanOfExport,
   spanOfRows,
-  type Totals
+  storedConnection,
+  type Totals,
+  type Value
 } from '@halley/model'
 import { PAGE_ROWS, type RowQuery, type RowsPage, stagingToken } from '@halley/node'
 import { checked, errorOf, HalleyError } from '../api/errors.ts'
@@ -78,6 +85,8 @@ export interface RowsCursor {
   /** Of the snapshot that is read. */
   readonly revision: number
   readonly after: string
+  /** Whether `after` is the key of a connection. */
+  readonly connection?: true | undefined
   readonly part: number
   /** How often the export of this object has begun again, because its snapshot was lost. */
   readonly restarts: number
@@ -89,7 +98,8 @@ export function isRowsCursor(cursor: unknown): cursor is RowsCursor {
   if (
     !isPlainObject(cursor) ||
     typeof cursor.after !== 'string' ||
-    Buffer.byteLength(cursor.after) > KEY_BYTES
+    Buffer.byteLength(cursor.after) > KEY_BYTES ||
+    (cursor.connection !== undefined && !isConnectionName(cursor.after))
   )
     return false
   return [cursor.revision, cursor.part, cursor.restarts].every(
@@ -116,7 +126,8 @@ export async function exportRows(
   from?: RowsCursor
 ): Promise<RowsExport | undefined> {
   const { part = 0, restarts = 0 } = from ?? {}
-  const span = spanOfRows(part === 0 ? {} : { after: from?.after })
+  const span =
+    from && part > 0 ? spanOfExport({ key: from.after, connection: from.connection }) : spanOfRows({})
   const snapshot = part === 0 ? 0 : from?.revision
   const page = await ask({ kind: 'rows', key, span, limit: PAGE_ROWS, snapshot })
   if ('code' in page && page.code === 'STORAGE_FAILED') return undefined
@@ -130,11 +141,9 @@ export async function exportRows(
       : exportRows(ask, key, name, now, { revision, after: '', part: 0, restarts: restarts + 1 })
   const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0)
   const entries = entriesOf(name, page, part, now)
-  return {
-    entries,
-    bytes,
-    ...(!isLast && { next: { revision, after: rows.at(-1)?.key as string, part: part + 1, restarts } })
-  }
+  if (isLast) return { entries, bytes }
+  const { key: after, connection } = rows.at(-1) as ExportedRow<unknown>
+  return { entries, bytes, next: { revision, after, connection, part: part + 1, restarts } }
 }
 
 /** The entries of an export for one page of an object's rows. The last page needs the `record`. */
@@ -184,18 +193,28 @@ export async function stageRows(ask: AskRows, key: Key, entry: ExportedRows): Pr
 /** A part becomes one entry of a log. */
 const PART_BYTES = 1_048_576
 
-function encodeRows(rows: readonly Row[]): RowsPage['rows'] {
+function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
   if (!Array.isArray(rows) || rows.some((row) => !isPlainObject(row)))
     throw invalid('"rows" has to be a list of {"key": …, "value": …}')
-  const encoded = (rows as readonly Row[]).map(({ key, value }) => ({
-    key: checkKey(key, 'the key of a row'),
-    value: encodeValue(value, `the row ${JSON.stringify(key)}`, ROW_BYTES)
-  }))
+  const encoded = (rows as readonly ExportedRow[]).map((row) => {
+    const key = checkKey(row.key, 'the key of a row')
+    const encode = (value: Value) => encodeValue(value, `the row ${JSON.stringify(key)}`, ROW_BYTES)
+    if (row.connection === undefined) return { key, value: encode(row.value) }
+    return { key, value: encode(abandoned(row)), connection: row.connection }
+  })
   const bytes = encoded.reduce((sum, { key, value }) => sum + Buffer.byteLength(key) + value.length, 0)
   if (rows.length <= PAGE_ROWS && bytes <= PART_BYTES) return encoded
   throw invalid(
     `"rows" may have ${PAGE_ROWS} rows, with ${PART_BYTES} bytes in all; send more in parts, with "series" and "part"`
   )
+}
+
+/** The connection without its gateway, so that it leaves as soon as it is imported. Its client, if it still has one, joins again. */
+function abandoned({ key, value, connection }: ExportedRow): Value {
+  if (connection !== true || !isConnectionName(key) || !isConnectionId(key.slice(1)))
+    throw invalid('a row with "connection" has to be as in an export')
+  storedConnection(value)
+  return { ...(value as Record<string, Value>), gateway: NO_GATEWAY }
 }
 
 function checkKey(key: unknown, what: string): string {

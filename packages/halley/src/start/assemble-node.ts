@@ -23,7 +23,15 @@ import {
   loadOrCreateIdentity,
   type Network
 } from '@halley/network'
-import { groupsOnDisk, type Input, membersOn, Node, type NodeOptions, Proofs } from '@halley/node'
+import {
+  groupsOnDisk,
+  type Input,
+  membersOn,
+  Node,
+  type NodeOptions,
+  Proofs,
+  type RowQuery
+} from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
 import { ClassActivity } from '../activity/activity.ts'
@@ -187,11 +195,16 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const client = clientWith()
   const refusalOf = (query: Parameters<typeof importHasTypes>[0]) =>
     driver.checkTypes(() => importHasTypes(query))
+  // Beside an older node there are no rooms, and it could not read their connections.
+  const readable = (query: RowQuery): RowQuery =>
+    query.kind === 'stage' && driver.hasMemberLacking(FORMS.rooms)
+      ? { ...query, rows: query.rows.filter(({ connection }) => !connection) }
+      : query
   const { api: ordered, ...scans } = orderedObjects({
     clientWith,
     survey: (type) => requests.survey(type, feed),
     page: (group, listing) => requests.list(group, listing, feed),
-    rows: async (query) => refusalOf(query) ?? requests.rows(query, feed),
+    rows: async (query) => refusalOf(query) ?? requests.rows(readable(query), feed),
     outbox: async (group, query) => refusalOf(query) ?? requests.outbox(group, query, feed),
     logs,
     importCatalog: (value) => classes.arrivals.importCatalog(value),

@@ -5,12 +5,12 @@
 // It may use the room of the object that it replaces, or a cluster that is half full could not restore its own backup.
 // Its state is the token of its last part. Each part names the token before it, so none can be missing, or come from another import.
 import {
+  attachmentName,
   type Content,
   type Failure,
   type Key,
   orderedKey,
   ROWS_TABLE,
-  rowName,
   rowsFull,
   type Sibling,
   sha256
@@ -54,7 +54,7 @@ export function stage(
     previous === undefined
       ? { ...next, born: sha256(`${hidden} ${next.dot.counter} ${store.time}`).slice(0, 16) }
       : next
-  const attached = rows.map((row) => [rowName(row.key), row.value] as const)
+  const attached = rows.map((row) => [attachmentName(row), row.value] as const)
   const bytes = attached.reduce((sum, [name, value]) => sum + name.length + value.length, 0)
   const draft = { key: hidden, before, after, attached }
   const failure =

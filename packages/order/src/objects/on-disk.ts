@@ -7,9 +7,10 @@ import {
   keyText,
   type Millis,
   type ObjectRecord,
+  type RowPosition,
   revisionAt,
   type Sibling,
-  spanOfRows,
+  spanOfExport,
   textKey,
   under
 } from '@halley/model'
@@ -136,13 +137,13 @@ type RowPages = Iterable<ReturnType<typeof pageOfRows> | undefined>
 
 function* rowPages(view: Readable, version: Sibling | undefined): RowPages {
   if (version === undefined) return
-  for (let after: string | undefined; ; ) {
+  for (let after: RowPosition | undefined; ; ) {
     const page = unlessDamaged(() =>
-      pageOfRows(attachmentsIn(view, version.born), spanOfRows({ after }), PAGE_ROWS)
+      pageOfRows(attachmentsIn(view, version.born), spanOfExport(after), PAGE_ROWS)
     )
     yield page
     if (page === undefined || page.isLast) return
-    after = page.rows.at(-1)?.key
+    after = page.rows.at(-1)
   }
 }
 

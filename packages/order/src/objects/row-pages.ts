@@ -9,13 +9,14 @@ import {
   type Attachments,
   bareKey,
   ChangedAttachments,
-  encodedRow,
+  exportedRow,
   type Key,
   type Millis,
   NO_ATTACHMENTS,
   ROWS_TABLE,
   type Sibling,
   type Span,
+  spanOfExport,
   textKey
 } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -53,7 +54,7 @@ export function pageOfRows(
   let bytes = 0
   for (const row of attachments.scan(span)) {
     if (rows.length === limit || bytes >= PAGE_BYTES) return { rows, isLast: false }
-    rows.push(encodedRow(row))
+    rows.push(exportedRow(row))
     bytes += row[0].length + row[1].length
   }
   return { rows, isLast: true }
@@ -68,7 +69,9 @@ export class RowPages {
   }
 
   /** @throws Damaged */
-  read(key: Key, listing: RowListing): RowsPage {
+  read(key: Key, asked: RowListing): RowsPage {
+    // The asker cannot name this span, because an older leader would refuse it.
+    const listing = asked.snapshot === 0 ? { ...asked, span: spanOfExport() } : asked
     const { span, limit, snapshot: wanted } = listing
     const store = this.#store
     const earlier = viewAt(store.view, listing.cut)

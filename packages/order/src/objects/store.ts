@@ -9,6 +9,8 @@ import {
   type Content,
   entryOfRevision,
   type Failure,
+  hasConnections,
+  hasExportedRows,
   isKey,
   justBefore,
   type Key,
@@ -18,7 +20,6 @@ import {
   NO_ATTACHMENTS,
   type ObjectRecord,
   orderedKey,
-  ROWS_TABLE,
   revisionAt,
   type Sibling,
   type StorageShares,
@@ -64,8 +65,8 @@ export interface StoreInit extends GroupClockInit {
   readonly preserve: (changes: readonly Change[]) => readonly Change[]
   /** Adds the changes of indexes to those of an entry that changes the object. */
   readonly index: (changes: Change[], change: Draft) => void
-  /** An entry has deleted the object with this life, or has replaced it by another. */
-  readonly replaced: (key: Key, before: string, after: string | undefined) => void
+  /** An entry has deleted the object with this life, or has imported another. */
+  readonly replaced: (key: Key, before: string | undefined, after: string | undefined) => void
   /** An entry has changed the object. `dueAt`: when it has to be woken next. */
   readonly changed: (key: Key, dueAt: Millis | undefined) => void
 }
@@ -226,8 +227,8 @@ export class Store {
     if (draft === undefined) return
     this.#remember(draft.key, draft.after)
     this.#init.changed(draft.key, wakeTime(draft.after))
-    if (draft.before && draft.before.born !== draft.after?.born)
-      this.#init.replaced(draft.key, draft.before.born, draft.after?.born)
+    if (draft.staged || (draft.before && draft.before.born !== draft.after?.born))
+      this.#init.replaced(draft.key, draft.before?.born, draft.after?.born)
   }
 
   /** Whether calls have joined an entry that is not in the log yet. */
@@ -367,7 +368,7 @@ export class Store {
         const { dot, state, writtenAt, code } = version
         const record = withRecords ? this.recordOf(version) : undefined
         const hasRows =
-          withRecords && unlessDamaged(() => attachmentsIn(view, version.born).totals(ROWS_TABLE).count) !== 0
+          withRecords && unlessDamaged(() => hasExportedRows(attachmentsIn(view, version.born))) !== false
         objects.push({
           key: last,
           revision: dot.counter,
@@ -417,7 +418,9 @@ export class Store {
   #changes(draft: Draft): Change[] {
     const { key, before, after, staged } = draft
     const changes = [...this.#attachingOf(draft).changes]
-    if (draft.attached?.some(([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE))
+    const joins = draft.attached?.some(([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE)
+    const isHidden = joins && bareKey(key).startsWith(HIDDEN)
+    if ((joins && !isHidden) || (staged && hasConnections(this.attachmentsOf(staged.version))))
       changes.push([roomKey(key), MARK])
     // Its alarm stays, and is dropped when it finds no object.
     if (staged !== undefined) changes.push([KEYS.object + textKey(bareKey(staged.key)), null])

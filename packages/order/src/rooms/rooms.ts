@@ -8,6 +8,7 @@
 //
 // Only the connections are stored. A new leader reads them, and each gateway announces its values again.
 import {
+  type Attachment,
   type AttachmentChange,
   type Broadcast,
   type Caller,
@@ -18,6 +19,7 @@ import {
   type EncodedValue,
   encodeValue,
   type Failure,
+  hasConnections,
   isConnectionName,
   type Key,
   keyText,
@@ -26,6 +28,7 @@ import {
   type LeaveReason,
   type Millis,
   ModelError,
+  NO_GATEWAY,
   type NodeId,
   orderedKey,
   parseStub,
@@ -174,12 +177,17 @@ export class Rooms {
     this.#changed()
   }
 
-  /** An entry has deleted or replaced the object. Its connections go with its other attachments. */
-  replaced(key: Key, before: string, after: string | undefined): void {
+  /** An entry has deleted or replaced the object. Its connections go with its other attachments, and an import may bring others. */
+  replaced(key: Key, before: string | undefined, after: string | undefined): void {
     if (this.#init.store.view.read(roomKey(key)) === undefined) return
+    const imported = after === undefined ? [] : this.#storedIn(key).connections
     this.#init.leader.afterCommit(() => {
       // They first hear what the event has broadcast.
-      this.#replaced.push(() => this.#rooms.get(key)?.born === before && this.#endOtherLife(key, after))
+      this.#replaced.push(() => {
+        if (this.#rooms.get(key)?.born === before) this.#endOtherLife(key, after)
+        if (after === undefined || (this.#rooms.get(key)?.born ?? after) !== after) return
+        for (const [name, bytes] of imported) this.#store(key, after, name, bytes, true)
+      })
       this.#changed()
     })
   }
@@ -223,16 +231,22 @@ export class Rooms {
 
   // ── connections ──
 
-  /** A damaged room is left alone. Its next event reports the damage. */
   #load(key: Key): void {
-    const { store } = this.#init
-    unlessDamaged(() => {
-      const version = store.peek(key)
-      for (const table of version === undefined ? [] : [CONNECTIONS_TABLE, LEAVING_TABLE])
-        for (const [name, bytes] of store.attachmentsOf(version).scan(under(table)))
-          this.#store(key, version?.born as string, name, bytes, true)
-    })
+    const { born, connections } = this.#storedIn(key)
+    for (const [name, bytes] of connections) this.#store(key, born, name, bytes, true)
     if (!this.#rooms.has(key)) this.#emptied.add(key)
+  }
+
+  /** A damaged room is left alone. Its next event reports the damage. */
+  #storedIn(key: Key): { readonly born: string; readonly connections: readonly Attachment[] } {
+    const { store } = this.#init
+    const version = unlessDamaged(() => store.peek(key))
+    const connections: Attachment[] = []
+    unlessDamaged(() => {
+      for (const table of [CONNECTIONS_TABLE, LEAVING_TABLE])
+        for (const connection of store.attachmentsOf(version).scan(under(table))) connections.push(connection)
+    })
+    return { born: version?.born ?? '', connections }
   }
 
   #store(key: Key, born: string, name: string, bytes: Uint8Array, isOld = false): void {
@@ -259,6 +273,7 @@ export class Rooms {
     }
     connection.stored = stored
     if (name.startsWith(LEAVING_TABLE)) this.#leave(connection, 'disconnected')
+    else if (stored.gateway === NO_GATEWAY) this.#leave(connection, 'lost')
   }
 
   #remove(connection: Connection, reason: LeaveReason): void {
@@ -292,10 +307,7 @@ export class Rooms {
   /** A join that is not committed yet counts, too. */
   #removeMarks(): void {
     const { store } = this.#init
-    const isEmpty = (key: Key): boolean => {
-      const attachments = store.attachmentsOf(store.peek(key))
-      return attachments.totals(CONNECTIONS_TABLE).count + attachments.totals(LEAVING_TABLE).count === 0
-    }
+    const isEmpty = (key: Key): boolean => !hasConnections(store.attachmentsOf(store.peek(key)))
     const keys = this.#emptied.values().take(1_000).toArray()
     for (const key of keys) this.#emptied.delete(key)
     const empty = keys.filter((key) => unlessDamaged(() => isEmpty(key)))
@@ -452,13 +464,12 @@ export class Rooms {
   }
 }
 
-/** A connection that cannot be read belongs to no gateway, so its lease ends. */
 function connectionIn(bytes: Uint8Array): StoredConnection {
   try {
     return storedConnection(decodeConnection(bytes))
   } catch (error) {
     if (!(error instanceof ModelError)) throw error
-    return storedConnection({ gateway: '-' })
+    return storedConnection({ gateway: NO_GATEWAY })
   }
 }
 

@@ -1,14 +1,18 @@
 // The queries about rows, and their answer, as bytes. Fields are written in the order in which group-messages.ts lists them.
+import { isUtf8 } from 'node:buffer'
 import {
   bareKey,
   type EncodedValue,
+  type ExportedRow,
+  isConnectionId,
+  isConnectionName,
   justBefore,
   KEY_BYTES,
   orderedKey,
   type Reader,
   ROW_BYTES,
   ROWS_TABLE,
-  type Row,
+  type RowPosition,
   readKey,
   readRecord,
   WireError,
@@ -60,20 +64,36 @@ export function readRowsPage(from: Reader): RowsPage {
 
 function readBound(from: Reader): string {
   const bound = Buffer.from(from.view('the bound', KEY_BYTES + 2)).toString('latin1')
-  if (bound.startsWith(ROWS_TABLE) || bound === justBefore(ROWS_TABLE)) return bound
+  if (bound.startsWith(ROWS_TABLE) || bound === justBefore(ROWS_TABLE) || isConnectionName(bound))
+    return bound
   throw new WireError('the bound is outside the rows')
 }
 
-function writeRow(to: Writer, { key, value }: Row<EncodedValue>): void {
-  to.text(key)
+/** In front of the key of a connection. No UTF-8 text has this byte, so rows look as they do to older nodes. */
+const CONNECTION_MARK = 0xff
+
+function writeRow(to: Writer, { key, value, connection }: ExportedRow<EncodedValue>): void {
+  if (connection) to.bytes(Buffer.from([CONNECTION_MARK, ...Buffer.from(key)]))
+  else to.text(key)
   to.bytes(value)
 }
 
-function readRows(from: Reader): Row<EncodedValue>[] {
+function readRows(from: Reader): ExportedRow<EncodedValue>[] {
   return from.list('rows', PAGE_ROWS, () => ({
-    key: from.utf8('the key', KEY_BYTES),
+    ...readPosition(from),
     value: from.bytes('the row', ROW_BYTES)
   }))
+}
+
+function readPosition(from: Reader): RowPosition {
+  const bytes = Buffer.from(from.view('the key', KEY_BYTES))
+  if (bytes[0] !== CONNECTION_MARK) {
+    if (!isUtf8(bytes)) throw new WireError('the key is not UTF-8')
+    return { key: bytes.toString() }
+  }
+  const key = bytes.toString('latin1', 1)
+  if (!isConnectionName(key) || !isConnectionId(key.slice(1))) throw new WireError('this names no connection')
+  return { key, connection: true }
 }
 
 function writeToken(to: Writer, token: string): void {
