@@ -1,5 +1,4 @@
 // The queries about rows, and their answer, as bytes. Fields are written in the order in which group-messages.ts lists them.
-import { isUtf8 } from 'node:buffer'
 import {
   bareKey,
   type EncodedValue,
@@ -88,7 +87,8 @@ function readRows(from: Reader): ExportedRow<EncodedValue>[] {
 function readPosition(from: Reader): RowPosition {
   const bytes = Buffer.from(from.view('the key', KEY_BYTES))
   if (bytes[0] !== CONNECTION_MARK) {
-    if (!isUtf8(bytes)) throw new WireError('the key is not UTF-8')
+    // Each malformed byte becomes a character of three bytes.
+    if (Buffer.byteLength(bytes.toString()) > KEY_BYTES) throw new WireError('the key is not UTF-8')
     return { key: bytes.toString() }
   }
   const key = bytes.toString('latin1', 1)
