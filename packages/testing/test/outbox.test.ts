@@ -149,7 +149,7 @@ test('the sender learns why a message was not taken', async () => {
     ['peer/b', 'deep', [], 'VALUE_INVALID', /nested/],
     ['peer/b', 'state', [], 'SENDER_REFUSED', /takes no message state from the class peer/],
     ['counter/c', 'add', [], 'SENDER_REFUSED', /static senders/],
-    ['Peer/b', 'note', [1], 'CLASS_UNKNOWN', /no class Peer, but there is peer/],
+    ['Peer/b', 'note', [1], 'CLASS_UNKNOWN', /no class or workflow Peer, but there is peer/],
     ['gone/b', 'note', [1], 'CLASS_UNKNOWN', /was removed/],
     ['cart/c', 'add', [], 'OUTBOX_UNSUPPORTED', /always-writable/],
     ['plain', 'add', [], 'SENDER_REFUSED', /no onMessage/],
