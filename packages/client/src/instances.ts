@@ -131,7 +131,7 @@ function requestsOf(
   return args.includes(undefined) ? [request, requestOf(name, id, method, withoutUndefined(args))] : [request]
 }
 
-/** Stands in for the id in the request of a query export function. */
+/** Stands in for the id in the request of a query function. */
 const QUERIES = Symbol()
 
 export function requestOf(

@@ -1,5 +1,5 @@
-// Warnings about the gateway's tokens and certificate, and about backups. They appear beside the node's own warnings in the log, `status`, `health` and the
-// console.
+// Warnings about the gateway's tokens and certificate, and about backups. They appear beside the node's own warnings in the log, `status`,
+// `health` and the console.
 import { wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import type { Certificate } from '../admission/certificate.ts'
