@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { WebSocket } from 'ws'
+import { GATEWAY_LIMITS } from '../../../packages/gateway/src/limits.ts'
 import { startWorkerd } from '../counters/workerd.ts'
 import { figure, quantile, sum } from '../figures.ts'
 import { watch } from '../network/usage.ts'
@@ -16,23 +17,36 @@ export const MOVES_PER_SECOND = 20
 
 const DRAIN_MS = 15_000
 
-/** The usual relay, with the API for WebSockets that Cloudflare recommends. */
-const WORKER = `
+/** What a Durable Object does with a move. The first is the usual relay; the second does by hand what Halley's gateway does. */
+const RELAYS = {
+  'each move':
+    'for (const socket of this.ctx.getWebSockets()) if (socket !== from) socket.send("[" + message + "]")',
+  'in batches': `if (this.moves.push(message) === 1) setTimeout(() => {
+    const batch = '[' + this.moves.splice(0) + ']'
+    for (const socket of this.ctx.getWebSockets()) socket.send(batch)
+  }, ${GATEWAY_LIMITS.roomFlushMs})`
+}
+
+type Relay = keyof typeof RELAYS
+
+/** With the API for WebSockets that Cloudflare recommends. */
+const workerOf = (relay: Relay) => `
 import { DurableObject } from 'cloudflare:workers'
 export class Counter extends DurableObject {
+  moves = []
   fetch() {
     const [client, server] = Object.values(new WebSocketPair())
     this.ctx.acceptWebSocket(server)
     return new Response(null, { status: 101, webSocket: client })
   }
   webSocketMessage(from, message) {
-    for (const socket of this.ctx.getWebSockets()) if (socket !== from) socket.send(message)
+    ${RELAYS[relay]}
   }
 }
 export default { fetch: (request, { COUNTERS }) => COUNTERS.getByName('room').fetch(request) }`
 
 export interface Moves {
-  readonly system: 'Halley' | 'workerd'
+  readonly system: 'Halley' | `workerd, ${Relay}`
   readonly nodes: number
   readonly p50Ms: number
   readonly p99Ms: number
@@ -73,20 +87,22 @@ export async function movesOnHalley(cluster: Cluster, seconds: Seconds): Promise
   return { system: 'Halley', ...(await measure(cluster.pids, connect, seconds)) }
 }
 
-export async function movesOnWorkerd(seconds: Seconds): Promise<Moves> {
+export async function movesOnWorkerd(relay: Relay, seconds: Seconds): Promise<Moves> {
   await using cleanups = new AsyncDisposableStack()
   const folder = await mkdtemp(join(tmpdir(), 'halley-workerd-'))
   cleanups.defer(() => rm(folder, { recursive: true }))
-  const { urls, pids } = cleanups.adopt(await startWorkerd(folder, WORKER), ({ stop }) => stop())
+  const { urls, pids } = cleanups.adopt(await startWorkerd(folder, workerOf(relay)), ({ stop }) => stop())
   const connect: Connect = async (user, see) => {
     const socket = cleanups.adopt(new WebSocket(String(urls[0]).replace('http', 'ws')), (open) =>
       open.terminate()
     )
-    socket.on('message', (data) => see(JSON.parse(String(data)).cursor))
+    socket.on('message', (data) => {
+      for (const move of JSON.parse(String(data))) if (move.user !== user) see(move.cursor)
+    })
     await once(socket, 'open')
     return (cursor) => socket.send(JSON.stringify({ user, cursor }))
   }
-  return { system: 'workerd', ...(await measure(pids, connect, seconds)) }
+  return { system: `workerd, ${relay}`, ...(await measure(pids, connect, seconds)) }
 }
 
 async function measure(

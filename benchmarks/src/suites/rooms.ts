@@ -26,7 +26,7 @@ export async function bench(input?: string, isShort = false): Promise<RoomsResul
   const keystrokes: Keystrokes[] = []
   if (parts.includes('moves')) {
     await installWorkerd()
-    moves.push(await movesOnWorkerd(seconds))
+    for (const relay of ['each move', 'in batches'] as const) moves.push(await movesOnWorkerd(relay, seconds))
   }
   if (parts.includes('moves') || parts.includes('keystrokes')) {
     await using cluster = await Cluster.start(1)
@@ -44,7 +44,7 @@ export async function bench(input?: string, isShort = false): Promise<RoomsResul
 
 export function show({ workerd, moves, broadcast, keystrokes }: RoomsResult): string {
   const cursors = [
-    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${workerd}, one Durable Object sends each move to the other WebSockets. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core, and for each move that was delivered.`,
+    `${USERS} users at one address each move ${MOVES_PER_SECOND} times a second, and see all others. With Halley they are visitors who set their presence, spread over the nodes, which have their default limits. With workerd ${workerd}, one Durable Object sends each move to the other WebSockets, or collects those of 10 ms in one message, as Halley does by itself. A system that falls behind shows its moves too late to count. The delay is from a move until another user has it; all users share one process, and the cores with the nodes. CPU is that of all nodes, as a share of one core, and for each move that was delivered.`,
     table(
       ['', 'nodes', 'p50, ms', 'p99, ms', 'moves shown', 'CPU', 'for a move, µs', 'bytes written to disk'],
       moves.map(({ system, nodes, p50Ms, p99Ms, shown, cores, cpuUs, diskBytes }) => [
