@@ -83,7 +83,8 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
       ['many', instances, BEST]
     ] as const) {
       await deploy(name, indexes)
-      await repeat(length, (client, at) => client.object<Player>(name, `p${at}`).play(below(SCORES)))
+      // A score of 0 would change nothing, and so store no instance.
+      await repeat(length, (client, at) => client.object<Player>(name, `p${at}`).play(1 + below(SCORES)))
     }
     const anyOf = (client: Client, name: string, length = FEW) =>
       client.object<Player>(name, `p${below(length)}`)
