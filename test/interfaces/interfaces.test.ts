@@ -26,7 +26,14 @@ const CORRECTED: Readonly<Record<string, string>> = {
 }
 
 /** Programs only get these from Halley, and no documented function takes a look-alike. So a new method demands nothing of them. */
-const SEALED = ['halley Client', '@halley/sandbox Sandbox']
+const SEALED = [
+  'halley Client',
+  'halley Run',
+  '@halley/client Client',
+  '@halley/client KeySpace',
+  '@halley/client OwnedKeys',
+  '@halley/sandbox Sandbox'
+]
 
 const surveyed = survey()
 const made = surveyed.then(makeReport)

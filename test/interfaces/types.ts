@@ -6,7 +6,8 @@
 //   halley PutOptions.value!: Value                 `!`: one that callers must supply
 //
 // A type that is not exported has no name that anybody could use, so its members are listed where it is used.
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
 import { type FunctionTypeNode, SyntaxKind, type TypeParameterDeclaration } from 'typescript/ast'
 import {
   API,
@@ -18,15 +19,27 @@ import {
   type Type
 } from 'typescript/sync'
 
-const LIBRARIES = {
-  halley: 'packages/halley/src/index.ts',
-  '@halley/client': 'packages/client/src/index.ts',
-  '@halley/testing': 'packages/testing/src/index.ts',
-  '@halley/aso': 'packages/aso/src/index.ts',
-  '@halley/sandbox': 'sandbox/src/index.ts'
+const ROOT = join(import.meta.dirname, '../..')
+
+/** The entry points that were packages of their own keep those names in the report. A type that several export is listed under the first. */
+const FIRST_NAMES: Readonly<Record<string, string>> = {
+  '.': 'halley',
+  './client': '@halley/client',
+  './testing': '@halley/testing',
+  './object': '@halley/aso',
+  './sandbox': '@halley/sandbox'
 }
 
-const ROOT = join(import.meta.dirname, '../..')
+/** Every module in the `exports` of package.json: its name in the report, and the declarations that programs get for it. */
+function entryPoints(): (readonly [name: string, path: string])[] {
+  const { name, exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  return [...new Set([...Object.keys(FIRST_NAMES), ...Object.keys(exports)])]
+    .filter((entry) => entry !== './package.json')
+    .map((entry) => {
+      if (!(entry in exports)) throw new Error(`package.json no longer exports ${entry}`)
+      return [FIRST_NAMES[entry] ?? posix.join(name, entry), exports[entry].replace(/\.js$/, '.d.ts')]
+    })
+}
 
 /** Files that declare error codes, in a type named accordingly. */
 const CODES = /\/(?:errors|failure|outcome|source)\.ts$/
@@ -53,10 +66,11 @@ export function declared(): Declared {
     const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config)
     if (project === undefined) throw new Error(`${config} is no project`)
     const { checker, program } = project
-    const exported = Object.entries(LIBRARIES).flatMap(([name, path]) => {
+    const exported = entryPoints().flatMap(([name, path]) => {
       const file = program.getSourceFile(join(ROOT, path))
       const module = file && checker.getSymbolAtLocation(file)
-      if (module === undefined) throw new Error(`${path} exports nothing`)
+      if (module === undefined)
+        throw new Error(`${path} is missing or exports nothing: \`node build.js\` writes it`)
       return checker.getExportsOfModule(module).map((one) => {
         const target = one.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(one) : one
         return { name: `${name} ${one.name}`, target }
