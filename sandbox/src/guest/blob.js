@@ -75,34 +75,63 @@
     return [key, isKept ? value : new File([value], filename ?? 'blob', value)]
   }
 
+  // Names and values are separate lists, so that finding a name takes no instructions for the other fields.
   class FormData {
-    #entries = []
+    #names = []
+    #values = []
+    #fileOf
+    /** For http.js. A value that is an array describes a file, which `fileOf` makes when code first asks for it. */
+    static [Symbol.for('halley.parsed')]([names, values], fileOf) {
+      const form = new FormData()
+      form.#names = names
+      form.#values = values
+      form.#fileOf = fileOf
+      return form
+    }
+    #valueAt(at) {
+      if (Array.isArray(this.#values[at])) this.#values[at] = this.#fileOf(this.#values[at])
+      return this.#values[at]
+    }
+    #remove(key, from) {
+      if (!this.#names.includes(key, from)) return
+      const names = this.#names
+      const isKept = (_, at) => at < from || names[at] !== key
+      this.#names = names.filter(isKept)
+      this.#values = this.#values.filter(isKept)
+    }
     append(name, value, filename) {
-      this.#entries.push(entryOf(name, value, filename))
+      const entry = entryOf(name, value, filename)
+      this.#names.push(entry[0])
+      this.#values.push(entry[1])
     }
     set(name, value, filename) {
-      const entry = entryOf(name, value, filename)
-      const at = this.#entries.findIndex(([key]) => key === entry[0])
-      this.delete(entry[0])
-      this.#entries.splice(at < 0 ? this.#entries.length : at, 0, entry)
+      const [key, kept] = entryOf(name, value, filename)
+      const found = this.#names.indexOf(key)
+      const at = found < 0 ? this.#names.push(key) - 1 : found
+      this.#values[at] = kept
+      this.#remove(key, at + 1)
     }
     delete(name) {
-      this.#entries = this.#entries.filter(([key]) => key !== `${name}`)
+      this.#remove(`${name}`, 0)
     }
     get(name) {
-      return this.getAll(name)[0] ?? null
+      const at = this.#names.indexOf(`${name}`)
+      return at < 0 ? null : this.#valueAt(at)
     }
     getAll(name) {
-      return this.#entries.filter(([key]) => key === `${name}`).map(([, value]) => value)
+      const [key, found] = [`${name}`, []]
+      for (let at = this.#names.indexOf(key); at >= 0; at = this.#names.indexOf(key, at + 1))
+        found.push(this.#valueAt(at))
+      return found
     }
     has(name) {
-      return this.get(name) !== null
+      return this.#names.includes(`${name}`)
     }
     forEach(visit, self) {
       for (const [key, value] of this) visit.call(self, value, key, this)
     }
     *entries() {
-      for (let at = 0; at < this.#entries.length; at++) yield [...this.#entries[at]]
+      for (let at = 0; at < this.#names.length; at++) yield [this.#names[at], this.#valueAt(at)]
     }
     keys() {
       return this.entries().map(([key]) => key)

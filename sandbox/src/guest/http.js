@@ -1,8 +1,9 @@
 // `Headers`, `Request` and `Response`, for a workflow's `fetch` and for a class that answers HTTP. They need blob.js and events.js.
 'use strict'
-;() => {
+;({ host }) => {
   const BYTES = Symbol.for('halley.bytes')
   const QUEUE = Symbol.for('halley.queue')
+  const PARSED = Symbol.for('halley.parsed')
   const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/
 
   const encode = (text) => new TextEncoder().encode(text)
@@ -17,7 +18,8 @@
   }
 
   const trimmed = (name, value) => {
-    const text = `${value}`.replace(/^[\t\n\r ]+|[\t\n\r ]+$/g, '')
+    // Without the lookbehind, a run of spaces inside the value would take quadratic time.
+    const text = `${value}`.replace(/^[\t\n\r ]+|(?<![\t\n\r ])[\t\n\r ]+$/g, '')
     if (/[\0\n\r\u0100-\uffff]/.test(text))
       throw new TypeError(`the header ${name} has a character that HTTP does not allow`)
     return text
@@ -36,7 +38,9 @@
     }
     append(name, value) {
       const key = nameOf(name)
-      this.#values.set(key, [...(this.#values.get(key) ?? []), trimmed(key, value)])
+      const text = trimmed(key, value)
+      if (this.#values.has(key)) this.#values.get(key).push(text)
+      else this.#values.set(key, [text])
     }
     set(name, value) {
       this.#values.set(nameOf(name), [trimmed(name, value)])
@@ -96,39 +100,17 @@
     return [bytes, `multipart/form-data; boundary=${boundary}`]
   }
 
-  const find = (bytes, sought, from) => {
-    for (let at = bytes.indexOf(sought[0], from); at >= 0; at = bytes.indexOf(sought[0], at + 1))
-      if (sought.every((byte, offset) => bytes[at + offset] === byte)) return at
-    throw new TypeError('the body is not a valid form')
-  }
-
-  const parameterOf = (header, name) => {
-    const [, inQuotes, plain] = new RegExp(`;\\s*${name}=(?:"([^"]*)"|([^;\\s]+))`, 'i').exec(header) ?? []
-    return (inQuotes ?? plain)?.replace(/%0A|%0D|%22/gi, decodeURIComponent)
-  }
-
   const formOf = (body, type) => {
-    const form = new FormData()
-    if (/^application\/x-www-form-urlencoded\b/i.test(type)) {
-      for (const [name, value] of new URLSearchParams(decode(body))) form.append(name, value)
-      return form
-    }
-    const boundary = /^multipart\/form-data\b/i.test(type) ? parameterOf(type, 'boundary') : undefined
-    if (boundary === undefined) throw new TypeError('the Content-Type is not that of a form')
-    const [bytes, delimiter] = [joined(['\r\n', body]), encode(`\r\n--${boundary}`)]
-    // Two hyphens follow the last delimiter.
-    for (let at = find(bytes, delimiter, 0) + delimiter.length; bytes[at] !== 45; at += delimiter.length) {
-      const start = find(bytes, encode('\r\n\r\n'), at) + 4
-      const head = decode(bytes.subarray(at, start))
-      at = find(bytes, delimiter, start)
-      const disposition = /^content-disposition:.*/im.exec(head)?.[0] ?? ''
-      const [name, filename] = [parameterOf(disposition, 'name'), parameterOf(disposition, 'filename')]
-      if (name === undefined) throw new TypeError('the body is not a valid form')
-      const content = bytes.subarray(start, at)
-      const options = { type: /^content-type:\s*(.*)/im.exec(head)?.[1] ?? 'text/plain' }
-      form.append(name, filename === undefined ? decode(content) : new File([content], filename, options))
-    }
-    return form
+    if (/^application\/x-www-form-urlencoded\b/i.test(type))
+      return FormData[PARSED](host('parseUrlencoded', decode(body)))
+    if (!/^multipart\/form-data\b.*;\s*boundary=/is.test(type))
+      throw new TypeError('the Content-Type is not that of a form')
+    const fields = host('parseMultipart', type, body)
+    if (fields === null) throw new TypeError('the body is not a valid form')
+    const lastModified = fields[1].some(Array.isArray) ? Date.now() : undefined
+    const fileOf = ([name, type, start, end]) =>
+      new File([body.subarray(start, end)], name, { type, lastModified })
+    return FormData[PARSED](fields, fileOf)
   }
 
   // ── bodies ──

@@ -12,13 +12,30 @@
 
   const locked = () => new TypeError('the stream is locked')
 
+  /** An array's `shift` moves all other items, so draining a long queue, such as the lines of a body, would take quadratic time. */
+  class Fifo {
+    length = 0
+    #newer = []
+    /** In reverse order. */
+    #older = []
+    push(item) {
+      this.#newer.push(item)
+      this.length++
+    }
+    shift() {
+      if (this.#older.length === 0) this.#older = this.#newer.splice(0).reverse()
+      this.length--
+      return this.#older.pop()
+    }
+  }
+
   /** The state of a ReadableStream, and the controller that its source gets. */
   class Queue {
     state = 'readable'
     reader = undefined
     isDisturbed = false
     closed = deferred()
-    #chunks = []
+    #chunks = new Fifo()
     #reads = []
     #source
     #highWaterMark
@@ -63,7 +80,7 @@
       this.isDisturbed = true
       if (this.state === 'errored') throw this.#error
       if (this.state === 'closed') return
-      this.#chunks = []
+      this.#chunks = new Fifo()
       this.#finish()
       await this.#source.cancel?.(reason)
     }
@@ -96,7 +113,7 @@
       if (this.state !== 'readable') return
       this.state = 'errored'
       this.#error = error
-      this.#chunks = []
+      this.#chunks = new Fifo()
       for (const { reject } of this.#reads.splice(0)) reject(error)
       this.closed.reject(error)
     }

@@ -26,7 +26,7 @@
     }
     #become(pairs) {
       this.#pairs = pairs
-      this.#changed?.(this.toString())
+      this.#changed?.()
     }
     #matching(name, value) {
       const [key, wanted] = [text(name), value === undefined ? value : text(value)]
@@ -92,6 +92,8 @@
   class URL {
     #parts
     #params
+    /** Whether `#params` has changed since the query was written. Writing it for each change would make a series of them quadratic. */
+    #isStale = false
     static {
       for (const name of [
         'href',
@@ -110,7 +112,7 @@
           configurable: true,
           enumerable: true,
           get() {
-            return this.#parts[name]
+            return this.#current()[name]
           },
           set:
             name === 'origin'
@@ -131,20 +133,27 @@
     constructor(url, base) {
       this.#parts = valid(parse(url, base))
     }
+    #current() {
+      if (this.#isStale) {
+        this.#isStale = false
+        this.#set('search', this.#params.toString())
+      }
+      return this.#parts
+    }
     #set(name, value) {
-      this.#parts = valid(host('changeUrl', this.#parts.href, name, value))
+      this.#parts = valid(host('changeUrl', this.#current().href, name, value))
     }
     get searchParams() {
       // biome-ignore lint/suspicious/noAssignInExpressions: two statements would cost handlers more instructions
-      return (this.#params ??= link(new URLSearchParams(this.#parts.search), (query) =>
-        this.#set('search', query)
-      ))
+      return (this.#params ??= link(new URLSearchParams(this.#parts.search), () => {
+        this.#isStale = true
+      }))
     }
     toString() {
-      return this.#parts.href
+      return this.#current().href
     }
     toJSON() {
-      return this.#parts.href
+      return this.#current().href
     }
     get [Symbol.toStringTag]() {
       return 'URL'

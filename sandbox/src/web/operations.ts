@@ -4,6 +4,7 @@
 // step represents 4 to 5 ns.
 import { hash } from 'node:crypto'
 import type { Value } from '../values/value.ts'
+import { parseMultipart } from './forms.ts'
 import { intl } from './intl.ts'
 import { operateForRun } from './runs.ts'
 import { FAILURE_STEPS, type Services, settled } from './services.ts'
@@ -76,9 +77,13 @@ export function operate([name, ...operands]: readonly Value[], services: Service
       return orNull(() => partsOf(Object.assign(new URL(text), { [part]: third })))
     }
     case 'parseQuery':
-      spend(URL_STEPS * text.length)
-      spend(PAIR_STEPS * text.split('&').length)
-      return [...new URLSearchParams(text)]
+      return pairsOf(text, services)
+    case 'parseUrlencoded': {
+      const pairs = pairsOf(text, services)
+      return [pairs.map(([key]) => key), pairs.map(([, value]) => value)]
+    }
+    case 'parseMultipart':
+      return second instanceof Uint8Array ? parseMultipart(text, second, services) : null
     case 'writeQuery': {
       const pairs = Array.isArray(first) ? first.filter(isPair) : []
       spend(
@@ -99,6 +104,12 @@ export function operate([name, ...operands]: readonly Value[], services: Service
 
 function countOf(operand: Value | undefined): number {
   return typeof operand === 'number' && Number.isSafeInteger(operand) && operand > 0 ? operand : 0
+}
+
+function pairsOf(query: string, { spend }: Services): [string, string][] {
+  spend(URL_STEPS * query.length)
+  spend(PAIR_STEPS * query.split('&').length)
+  return [...new URLSearchParams(query)]
 }
 
 function isPair(pair: unknown): pair is [string, string] {

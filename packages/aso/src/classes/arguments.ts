@@ -144,7 +144,16 @@ export class ArgumentChecks {
 
   #members(members: readonly TSTypeElement[], value: string, scope: Scope): string {
     if (members.length === 0) return ANY
-    return all([`isRecord(${value})`, ...members.map((member) => this.#member(member, value, scope))])
+    // Tests that cannot recurse come first. In a recursive union, each alternative would otherwise walk the whole value before it looks at
+    // its tag, which takes exponential time.
+    const mayRecurse = (member: TSTypeElement): number =>
+      Number(
+        !this.#names
+          .alternatives(member.typeAnnotation?.typeAnnotation, scope)
+          .every(({ node }) => node.type in PRIMITIVES || node.type === 'TSLiteralType')
+      )
+    const ordered = members.toSorted((a, b) => mayRecurse(a) - mayRecurse(b))
+    return all([`isRecord(${value})`, ...ordered.map((member) => this.#member(member, value, scope))])
   }
 
   #member(member: TSTypeElement, value: string, scope: Scope): string {
