@@ -205,7 +205,7 @@ export class BatchRun {
       const stored =
         (reply.stateChanged ? reply.stored : this.#state) ??
         encodeValue(stateOf(done, invocation, this.#limits), 'the state', PLAIN_VALUE_BYTES)
-      const outcome = effectsOf(done, invocation, this.#limits) as Stored & { stored: Uint8Array }
+      const outcome = effectsOf(done, invocation, this.#limits, true) as Stored & { stored: Uint8Array }
       outcome.stored = stored
       return outcome
     } catch (error) {

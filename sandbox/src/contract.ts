@@ -201,6 +201,8 @@ export type Outcome = Finished | Waiting | Failed
 export interface Stored extends Omit<Finished, 'state'> {
   /** The state after the event, in CBOR. If it has not changed, these are the very bytes that the event was given. */
   readonly stored: Uint8Array
+  /** A large reply in CBOR. Reading `reply` then decodes it. */
+  readonly storedReply?: Uint8Array
   /** Names the heap that the object keeps after this event, if it keeps one (`Batch.cache`). */
   readonly cacheStamp?: number | undefined
 }

@@ -1,6 +1,6 @@
 // Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's caller gets (contract.ts), and enforces the
 // size limits. The counterpart of request.ts.
-import { ModelError } from '@halley/model'
+import { decodeValue, ModelError } from '@halley/model'
 import type { Action, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'
@@ -10,6 +10,7 @@ import { handlerName } from './machine/handlers.ts'
 import { MODULE_NAME } from './machine/interpreter.ts'
 import type { Decision, EventType, InvocationError, MachineReply, MachineRequest } from './machine/outcome.ts'
 import { SourceMap, showOrigin } from './source-map.ts'
+import { itemToCbor } from './translation/to-cbor.ts'
 import { openMessage, ValueReader } from './values/decode.ts'
 import { outline } from './values/outline.ts'
 import { encodedSize } from './values/size.ts'
@@ -46,11 +47,16 @@ export function stateOf({ frame, stateChanged }: Done, invocation: Invocation, l
   return within(reader, 'the state', limits.stateBytes, () => formerSize(invocation))!
 }
 
-/** The rest of its outcome. @throws ValueError, SizeError */
+/**
+ * The rest of its outcome.
+ * @param isStored whether the caller takes a large reply in CBOR, as `storedReply`
+ * @throws ValueError, SizeError
+ */
 export function effectsOf(
   { decision, stateChanged, localChanged, repeatable, hasReadClock, handlers, usage, frame }: Done,
   invocation: Invocation,
-  { stateBytes }: Limits
+  { stateBytes }: Limits,
+  isStored = false
 ): Omit<Finished, 'state'> {
   const given = { local: (invocation.local ?? {}) as PlainObject }
   if (frame === undefined) {
@@ -74,16 +80,21 @@ export function effectsOf(
   const copies = new Copies(copied)
   const local = within(reader, 'local', stateBytes, () => encodedSize(given.local)) as PlainObject
   const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, () => replySize(invocation))
-  let answer = readReply(reader)
+  // A timer or a refused event has no reply.
+  const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
+  const mayBeLarge = second.length > SMALL_MESSAGE_BYTES
+  const storedReply =
+    isStored && isAnswered && mayBeLarge && message.length <= 3
+      ? nextInCbor(reader, second, stateBytes)
+      : undefined
+  let answer = storedReply === undefined ? readReply(reader) : undefined
   const raw = (reader.next('the actions', ACTION_BYTES) ?? []) as unknown as RawAction[]
   const actions = withData(raw, copies, ACTION_BYTES - reader.spent).map((action) =>
     withOrigins(action, invocation)
   )
   // The data of `comet.answer`.
   if (message.length > 3) answer = copies.resolve(readReply(reader), readReply)
-  // A timer or a refused event has no reply.
-  const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
-  return {
+  const effects: Omit<Finished, 'state'> = {
     ok: true,
     decision,
     stateChanged,
@@ -96,9 +107,25 @@ export function effectsOf(
     handlers,
     usage
   }
+  if (storedReply === undefined) return effects
+  const get = () => decodeValue(storedReply, 'the reply', storedReply.length)
+  return Object.defineProperties(effects, {
+    reply: { get },
+    storedReply: { value: storedReply, enumerable: true }
+  })
 }
 
 const ACTION_BYTES = 1_000_000
+
+/** Up to this length, building a reply and encoding it is as fast as translating it. */
+const SMALL_MESSAGE_BYTES = 256
+
+/** Reads the next item without building its parts, of which there may be a million. Undefined leaves it to the reader. */
+function nextInCbor(reader: ValueReader, message: Uint8Array, maxBytes: number): Uint8Array | undefined {
+  const [cbor, position] = itemToCbor(message, reader.position, maxBytes) ?? []
+  if (position !== undefined) reader.position = position
+  return cbor
+}
 
 /**
  * Reads the next item, which may take `limit` bytes, or as many as `granted` returns if that is more.

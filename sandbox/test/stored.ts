@@ -45,7 +45,12 @@ function encoded(state: unknown): Uint8Array | ModelError {
 function shown(outcome: Outcome | StoredOutcome): string {
   if (!outcome.ok) return outcome.error.handler === undefined ? outcome.error.message : comparable(outcome)
   if (outcome.chain !== undefined) return comparable({ ...outcome, chain: '' })
-  const { state, stored, ...rest } = { state: null, stored: undefined, ...outcome }
+  const {
+    state,
+    stored,
+    storedReply: _,
+    ...rest
+  } = { state: null, stored: undefined, storedReply: undefined, ...outcome }
   const bytes = stored ?? encoded(state)
   return bytes instanceof ModelError
     ? bytes.message

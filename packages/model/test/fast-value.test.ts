@@ -1,24 +1,44 @@
 // The fast encoder and decoder give the same result as the general ones, or none.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { decode, encode } from 'cborg'
 import fc from 'fast-check'
+import { VALUE_DEPTH } from '../src/limits.ts'
 import { decodeFast, encodeFast } from '../src/values/fast-value.ts'
 import { decodeValue, encodeValue } from '../src/values/value.ts'
 import { values } from './arbitraries.ts'
 
-const general = (value: unknown): Uint8Array =>
-  new Uint8Array(encode(value, { ignoreUndefinedProperties: true, mapSorter: () => 0 }))
+/** While one value is being encoded, another one is left to the general encoder. */
+function general(value: unknown): Uint8Array {
+  let bytes: Uint8Array = new Uint8Array()
+  encodeFast({
+    get within() {
+      bytes = encodeValue([value]).subarray(1)
+      return null
+    }
+  })
+  return new Uint8Array(bytes)
+}
 
-const strict = { allowUndefined: false, rejectDuplicateMapKeys: true }
+/** Only the general decoder reads an array of indefinite length. */
+function decode(bytes: Uint8Array): unknown {
+  const items = decodeValue(Uint8Array.of(0x9f, ...bytes, 0xff)) as unknown[]
+  assert.equal(items.length, 1)
+  return items[0]
+}
 
-/** Values of which most are small, and some nearly. */
+/** Values near the sizes at which the encoding changes. */
 const { small } = fc.letrec<{ small: unknown }>((tie) => ({
   small: fc.oneof(
     { maxDepth: 10, depthSize: 'medium' },
     fc.constantFrom(null, true, false, 0, -1, 23, 24, 255, 256, 65_535, 65_536, -24, -25, -256, -257),
     fc.constantFrom(2 ** 32 - 1, 2 ** 32, -(2 ** 32), 1 - 2 ** 32, 2 ** 31, 1.5, -0, 1e300, 2 ** 53),
     fc.integer(),
+    fc.float(),
+    fc
+      .tuple(fc.integer({ min: -2_100, max: 2_100 }), fc.nat(45))
+      .map(([whole, shift]) => whole * 2 ** (shift - 36)),
+    fc.constantFrom(2 ** 53 - 1, 1 - 2 ** 53, -(2 ** 53), 0n, -1n, 255n, 256n, 2n ** 48n, 2n ** 48n - 1n),
+    fc.string({ unit: 'binary', maxLength: 40, size: 'max' }),
     fc.string({ maxLength: 30 }),
     fc.constantFrom('ü', 'x'.repeat(255), 'x'.repeat(256), 'x'.repeat(1_100), '__proto__', ''),
     fc.uint8Array({ maxLength: 30 }),
@@ -31,35 +51,25 @@ const { small } = fc.letrec<{ small: unknown }>((tie) => ({
 
 describe('the fast encoder and decoder', () => {
   it('encode values like the general encoder', () => {
-    let count = 0
     fc.assert(
       fc.property(fc.oneof(small, values), (value) => {
         const bytes = encodeFast(value)
-        if (bytes === undefined) return
-        count++
+        if (bytes === undefined) return assert.throws(() => general(value), { code: 'VALUE_INVALID' })
         assert.deepEqual(bytes, general(value))
         assert.equal(bytes.buffer.byteLength, bytes.length)
       }),
       { seed: 31, numRuns: 3_000 }
     )
-    assert.ok(count > 500, `only ${count} were small`)
   })
 
   it('decode values like the general decoder', () => {
-    let count = 0
     fc.assert(
       fc.property(fc.oneof(small, values), (value) => {
-        const bytes = encodeValue(
-          JSON.parse(JSON.stringify([value ?? null], (_, of) => (typeof of === 'bigint' ? 1 : of)))
-        )
-        const found = decodeFast(bytes)
-        if (found === undefined) return
-        count++
-        assert.deepStrictEqual(found, decode(bytes, strict))
+        const bytes = encodeFast(value)
+        if (bytes !== undefined) assert.deepStrictEqual(decodeFast(bytes), decode(bytes))
       }),
       { seed: 32, numRuns: 3_000 }
     )
-    assert.ok(count > 500, `only ${count} were small`)
   })
 
   it('decode damaged bytes like the general decoder, or not at all', () => {
@@ -68,7 +78,7 @@ describe('the fast encoder and decoder', () => {
       maxLength: 3
     })
     fc.assert(
-      fc.property(small, damage, fc.nat(2), (value, places, cut) => {
+      fc.property(fc.oneof(small, values), damage, fc.nat(2), (value, places, cut) => {
         const whole = encodeFast(value)
         if (whole === undefined) return
         const bytes = whole.slice(0, Math.max(0, whole.length - cut))
@@ -77,7 +87,7 @@ describe('the fast encoder and decoder', () => {
         if (found === undefined) refused++
         else {
           count++
-          assert.deepStrictEqual(found, decode(bytes, strict))
+          assert.deepStrictEqual(found, decode(bytes))
         }
       }),
       { seed: 33, numRuns: 10_000 }
@@ -89,7 +99,7 @@ describe('the fast encoder and decoder', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
         const found = decodeFast(bytes)
-        if (found !== undefined) assert.deepStrictEqual(found, decode(bytes, strict))
+        if (found !== undefined) assert.deepStrictEqual(found, decode(bytes))
       }),
       { seed: 34, numRuns: 20_000 }
     )
@@ -122,12 +132,40 @@ describe('the fast encoder and decoder', () => {
     assert.deepEqual(decodeValue(encodeValue({ a: 1 })), { a: 1 })
   })
 
-  it('leave longer, wider and deeper values to the general encoder and decoder', () => {
-    const wide = Object.fromEntries(Array.from({ length: 24 }, (_, at) => [`p${at}`, at]))
-    let deep: unknown = 1
-    for (let level = 0; level < 9; level++) deep = [deep]
-    for (const value of ['x'.repeat(1_020), wide, Array(24).fill(0), deep, { a: 'ü' }, 5n, 1.5])
-      assert.ok(encodeFast(value) === undefined)
-    for (const value of [wide, deep, { a: 'ü' }]) assert.equal(decodeFast(general(value)), undefined)
+  // The general ones take ten times as long, which for a million parts is a second of the main thread.
+  it('take large values of every kind of part', () => {
+    const parts = [
+      new Set([1]),
+      new Map([['a', 1]]),
+      new Date(1),
+      5n,
+      new Uint8Array(1),
+      {},
+      [],
+      'ü',
+      1.5,
+      'x'.repeat(99)
+    ]
+    for (const part of parts) {
+      const value = Array(5_000).fill(part)
+      assert.deepEqual(decodeFast(encodeFast(value) as Uint8Array), value)
+    }
+  })
+
+  it('take values up to the greatest depth, and none beyond it', () => {
+    const wraps = [
+      (inner: unknown) => [inner],
+      (inner: unknown) => ({ inner }),
+      (inner: unknown) => new Set([inner]),
+      (inner: unknown) => new Map([[1, inner]])
+    ]
+    for (const wrap of wraps) {
+      let deep: unknown = new Date(0)
+      for (let level = 0; level < VALUE_DEPTH; level++) deep = wrap(deep)
+      const bytes = encodeFast(deep) as Uint8Array
+      assert.deepEqual(decodeFast(bytes), deep)
+      assert.equal(encodeFast([deep]), undefined)
+      assert.equal(decodeFast(Uint8Array.of(0x81, ...bytes)), undefined)
+    }
   })
 })

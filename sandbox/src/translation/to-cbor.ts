@@ -1,5 +1,6 @@
-// Translates a state from QuickJS's format (../values/format.ts) into CBOR in one pass, which also checks it. The result has the same bytes
-// as decoding with ../values/decode.ts and encoding with the model's codec. What either of these would refuse is left to them.
+// Translates a state or a reply from QuickJS's format (../values/format.ts) into CBOR in one pass, which also checks it. The result has the
+// same bytes as decoding with ../values/decode.ts and encoding with the model's codec. What either of these would refuse is left to them.
+import type { Position } from '../values/decode.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
 import { Sink } from '../values/sink.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from '../values/value.ts'
@@ -44,6 +45,23 @@ export function toCbor(message: Uint8Array, maxBytes: number): Translated | unde
   }
 }
 
+/**
+ * Translates one item of a message, which may be any value.
+ * @returns the item and the position behind it; undefined if it is unusual, or takes more than `maxBytes`
+ */
+export function itemToCbor(
+  message: Uint8Array,
+  from: Position,
+  maxBytes: number
+): [Uint8Array, Position] | undefined {
+  try {
+    return new Translation(message, maxBytes).item(from)
+  } catch (error) {
+    if (error === UNUSUAL) return undefined
+    throw error
+  }
+}
+
 // Translations are synchronous, so they share these.
 const names = new Sink()
 const out = new Sink()
@@ -63,7 +81,7 @@ class Translation {
   /** Where each name ends in `names`, which has them in CBOR. */
   readonly #nameEnds = [0]
   /** Where each object starts, by the number that references use. */
-  readonly #starts: number[] = []
+  #starts: number[] = []
   #next = 0
   /** For each property of the open objects: its rank, and where it starts in the output. */
   readonly #properties: number[] = []
@@ -75,14 +93,32 @@ class Translation {
   }
 
   state(): Uint8Array {
-    names.length = out.length = 0
-    if (this.#byte() !== VERSION) throw UNUSUAL
-    for (let left = this.#unsigned(); left > 0; left--) this.#name()
+    this.#begin()
     this.#starts[this.#next++] = this.#at
     if (this.#byte() !== TAG.array || this.#byte() !== 1 || this.#message[this.#at] !== TAG.object)
       throw UNUSUAL
+    const cbor = this.#translated()
+    if (this.#at !== this.#message.length) throw UNUSUAL
+    return cbor
+  }
+
+  item({ at, starts, next }: Position): [Uint8Array, Position] {
+    this.#begin()
+    this.#at = at
+    this.#starts = starts
+    this.#next = next
+    return [this.#translated(), { at: this.#at, starts, next: this.#next }]
+  }
+
+  #begin(): void {
+    names.length = out.length = 0
+    if (this.#byte() !== VERSION) throw UNUSUAL
+    for (let left = this.#unsigned(); left > 0; left--) this.#name()
+  }
+
+  #translated(): Uint8Array {
     this.#value(0)
-    if (this.#at !== this.#message.length || out.length > this.#room) throw UNUSUAL
+    if (out.length > this.#room) throw UNUSUAL
     // Nodes keep a state for long, so it gets memory of its own.
     return new Uint8Array(out.bytes.subarray(0, out.length))
   }

@@ -40,6 +40,15 @@ function wellFormed(name: string): string {
   )
 }
 
+/** Where a reader is in a message, so that another one can take over. */
+export interface Position {
+  readonly at: number
+  /** Where each object starts, by the number that references use. */
+  readonly starts: number[]
+  /** The number of the next object. */
+  readonly next: number
+}
+
 /** The place in a Map or a Set. */
 interface ItemStep {
   readonly isMap: boolean
@@ -51,7 +60,7 @@ export class ValueReader {
   readonly #cursor: Cursor
   readonly #names: readonly string[]
   // Where each object starts, in the order in which they were written, and whether it is still open.
-  readonly #starts: number[] = []
+  #starts: number[] = []
   readonly #open: boolean[] = []
   #next = 0
   #spent = 0
@@ -76,6 +85,16 @@ export class ValueReader {
   /** Where the next item starts. */
   get at(): number {
     return this.#cursor.at
+  }
+
+  get position(): Position {
+    return { at: this.#cursor.at, starts: this.#starts, next: this.#next }
+  }
+
+  set position({ at, starts, next }: Position) {
+    this.#cursor.at = at
+    this.#starts = starts
+    this.#next = next
   }
 
   /**

@@ -1,30 +1,31 @@
-// A fast encoder and decoder for common values. Common values are bytes, and small values made of ASCII text, integers, booleans,
-// null, arrays and objects. Most states, payloads and replies are of this kind. An object with two properties takes 0.2 µs each way; the
-// general encoder needs 2.6 µs for it, and the general decoder 0.8 µs.
+// A fast encoder and decoder for valid values. An object with two properties takes 0.2 µs each way; the general encoder needs 2.6 µs for it,
+// and the general decoder 0.8 µs. A value may have a million parts, and the node serves nobody else meanwhile, so nothing is allocated here
+// but the result.
 //
-// The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Everything else is left to the general encoder and
-// decoder (value.ts), which also explain what is wrong with a value.
+// The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Invalid values, and forms of CBOR that nodes do not
+// write, are left to the general encoder and decoder (value.ts), which also explain what is wrong with a value.
+import { VALUE_DEPTH } from '../limits.ts'
 
 // Each CBOR item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits are its argument (a number or a
 // length) if that is below 24; 24, 25, 26 and 27 say that the argument follows in 1, 2, 4 or 8 bytes.
-const [UNSIGNED, NEGATIVE, BYTES, TEXT, ARRAY, MAP] = [0, 1, 2, 3, 4, 5]
-const [FALSE, TRUE, NULL] = [0xf4, 0xf5, 0xf6]
+const [UNSIGNED, NEGATIVE, BYTES, TEXT, ARRAY, MAP, TAGGED] = [0, 1, 2, 3, 4, 5, 6]
+const [FALSE, TRUE, NULL, HALF, SINGLE, DOUBLE] = [0xf4, 0xf5, 0xf6, 0xf9, 0xfa, 0xfb]
 
-/** The longest encoded form of a small value, in bytes. */
-const MAX_BYTES = 1_024
+export const TAG = { date: 1, set: 258, map: 259 } as const
+const [BIGINT, NEGATIVE_BIGINT] = [2, 3]
 
-/**
- * The maximum number of items of an array, properties of an object, and levels of nesting in a small value. A count of up to 23 fits into
- * the head's first byte.
- */
-const MAX_ITEMS = 23
-const MAX_LEVELS = 8
+/** Up to this length, a loop copies text or bytes faster than a call of native code. */
+const SHORT = 32
+
+const FLOAT = new DataView(new ArrayBuffer(8))
 
 /** A CBOR head with an argument below this takes at most five bytes; other heads take nine. */
 const TWO_TO_32 = 2 ** 32
 
-// A value is written into SCRATCH first. If a getter of that value encodes another one, the other one is left to the general encoder.
-const SCRATCH = new Uint8Array(MAX_BYTES)
+// A value is written into `target` first, which is SCRATCH until it outgrows that. If a getter of the value encodes another one, the other
+// one is left to the general encoder.
+const SCRATCH = new Uint8Array(16_384)
+let target = SCRATCH
 let writeAt = 0
 let isWriting = false
 
@@ -35,9 +36,10 @@ export function encodeFast(value: unknown): Uint8Array | undefined {
   isWriting = true
   writeAt = 0
   try {
-    return write(value, 0) ? SCRATCH.slice(0, writeAt) : undefined
+    return write(value, 0) ? target.slice(0, writeAt) : undefined
   } finally {
     isWriting = false
+    target = SCRATCH
   }
 }
 
@@ -52,7 +54,7 @@ function encodeBytes(value: Uint8Array): Uint8Array | undefined {
   return bytes
 }
 
-// Each of these functions returns whether the value was written. If not, it is not a small value.
+// Each of these functions returns whether the value was written. If not, it is invalid or unusual.
 function write(value: unknown, level: number): boolean {
   switch (typeof value) {
     case 'string':
@@ -61,89 +63,143 @@ function write(value: unknown, level: number): boolean {
       return writeNumber(value)
     case 'boolean':
       return writeByte(value ? TRUE : FALSE)
+    case 'bigint':
+      return writeBigint(value)
     case 'object':
       if (value === null) return writeByte(NULL)
-      if (level >= MAX_LEVELS) return false
       return Array.isArray(value) ? writeItems(value, level + 1) : writeObject(value, level + 1)
     default:
       return false
   }
 }
 
-function writeByte(byte: number): boolean {
-  if (writeAt >= MAX_BYTES) return false
-  SCRATCH[writeAt++] = byte
+function reserve(bytes: number): void {
+  if (writeAt + bytes <= target.length) return
+  const larger = new Uint8Array(2 * writeAt + bytes + SCRATCH.length)
+  larger.set(target)
+  target = larger
+}
+
+function writeByte(byte: number): true {
+  reserve(1)
+  target[writeAt++] = byte
   return true
 }
 
-function writeHead(major: number, argument: number): boolean {
-  if (writeAt + (argument < TWO_TO_32 ? 5 : 9) > MAX_BYTES) return false
+function writeHead(major: number, argument: number): true {
   const first = major << 5
-  if (argument < 24) SCRATCH[writeAt++] = first | argument
-  else if (argument < 0x100) {
-    SCRATCH[writeAt++] = first | 24
-    SCRATCH[writeAt++] = argument
-  } else if (argument < 0x10000) {
-    SCRATCH[writeAt++] = first | 25
-    SCRATCH[writeAt++] = argument >>> 8
-    SCRATCH[writeAt++] = argument
-  } else if (argument < TWO_TO_32) {
-    SCRATCH[writeAt++] = first | 26
-    writeUint32(argument)
-  } else {
-    SCRATCH[writeAt++] = first | 27
-    writeUint32(argument / TWO_TO_32)
-    writeUint32(argument)
-  }
+  if (argument < 24) return writeByte(first | argument)
+  const size = argument < 0x100 ? 0 : argument < 0x10000 ? 1 : argument < TWO_TO_32 ? 2 : 3
+  writeByte(first | (24 + size))
+  if (size === 3) writeWord(argument / TWO_TO_32, 4)
+  return writeWord(argument, Math.min(4, 1 << size))
+}
+
+/** Writes the last bytes of an integer, at most four. */
+function writeWord(word: number, bytes: number): true {
+  reserve(bytes)
+  for (let shift = 8 * bytes - 8; shift >= 0; shift -= 8) target[writeAt++] = word >>> shift
   return true
 }
 
-/** Writes the last 32 bits of an integer. */
-function writeUint32(word: number): void {
-  SCRATCH[writeAt++] = word >>> 24
-  SCRATCH[writeAt++] = word >>> 16
-  SCRATCH[writeAt++] = word >>> 8
-  SCRATCH[writeAt++] = word
+/** A float takes 16, 32 or 64 bits: the fewest that hold it exactly. */
+function writeNumber(value: number): true {
+  if (Number.isSafeInteger(value) && !Object.is(value, -0))
+    return value < 0 ? writeHead(NEGATIVE, -1 - value) : writeHead(UNSIGNED, value)
+  if (Math.fround(value) !== value && !Number.isNaN(value)) {
+    FLOAT.setFloat64(0, value)
+    return writeByte(DOUBLE) && writeWord(FLOAT.getInt32(0), 4) && writeWord(FLOAT.getInt32(4), 4)
+  }
+  FLOAT.setFloat32(0, value)
+  const bits = FLOAT.getInt32(0)
+  const half = Number.isNaN(value) ? 0x7e00 : halfOf(bits)
+  return half < 0 ? writeByte(SINGLE) && writeWord(bits, 4) : writeByte(HALF) && writeWord(half, 2)
 }
 
-function writeNumber(value: number): boolean {
-  if (!Number.isSafeInteger(value) || Object.is(value, -0)) return false
-  return value < 0 ? writeHead(NEGATIVE, -1 - value) : writeHead(UNSIGNED, value)
+/** The bits of a single float as a half float, or -1. Of the subnormal ones, the general encoder writes only powers of two. */
+function halfOf(bits: number): number {
+  const sign = (bits >>> 31) << 15
+  const exponent = ((bits >>> 23) & 0xff) - 127
+  const mantissa = bits & 0x7fffff
+  if (bits << 1 === 0) return sign
+  if (exponent === 128) return sign | 0x7c00
+  if (exponent < -24 || exponent > 15) return -1
+  if (exponent < -14) return mantissa === 0 ? sign | (1 << (24 + exponent)) : -1
+  return (mantissa & 0x1fff) === 0 ? sign | ((exponent + 15) << 10) | (mantissa >>> 13) : -1
+}
+
+function writeBigint(value: bigint): true {
+  writeHead(TAGGED, value < 0n ? NEGATIVE_BIGINT : BIGINT)
+  const hex = (value < 0n ? -1n - value : value).toString(16)
+  writeHead(BYTES, Math.ceil(hex.length / 2))
+  for (let end = 2 - (hex.length % 2); end <= hex.length; end += 2)
+    writeByte((end < 2 ? 0 : digitAt(hex, end - 2) << 4) | digitAt(hex, end - 1))
+  return true
+}
+
+function digitAt(hex: string, index: number): number {
+  const code = hex.charCodeAt(index)
+  return code - (code < 0x61 ? 0x30 : 0x57)
 }
 
 function writeText(text: string): boolean {
-  const { length } = text
-  if (writeAt + 5 + length > MAX_BYTES) return false
-  writeHead(TEXT, length)
-  for (let index = 0; index < length; index++) {
+  if (!text.isWellFormed()) return false
+  if (text.length > SHORT) return writeLongText(text)
+  let length = text.length
+  for (let index = 0; index < text.length; index++) {
     const unit = text.charCodeAt(index)
-    if (unit >= 0x80) return false
-    SCRATCH[writeAt++] = unit
+    // Each half of a surrogate pair takes two bytes.
+    if (unit >= 0x80) length += unit < 0x800 || (unit & 0xf800) === 0xd800 ? 1 : 2
+  }
+  writeHead(TEXT, length)
+  reserve(length)
+  for (let index = 0; index < text.length; index++) {
+    const point = text.codePointAt(index) as number
+    const following = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3
+    target[writeAt++] = following === 0 ? point : (0xff80 >> following) | (point >> (6 * following))
+    for (let shift = 6 * following - 6; shift >= 0; shift -= 6)
+      target[writeAt++] = 0x80 | ((point >> shift) & 0x3f)
+    if (following === 3) index++
   }
   return true
 }
 
-function writeBytes(bytes: Uint8Array): boolean {
-  if (writeAt + 5 + bytes.length > MAX_BYTES) return false
+const UTF8 = /* @__PURE__ */ new TextEncoder()
+
+/** The text is written behind room for the longest head, and moved when its length is known. */
+function writeLongText(text: string): true {
+  reserve(5 + 3 * text.length)
+  const start = writeAt + 5
+  const { written } = UTF8.encodeInto(text, target.subarray(start))
+  writeHead(TEXT, written)
+  target.copyWithin(writeAt, start, start + written)
+  writeAt += written
+  return true
+}
+
+function writeBytes(bytes: Uint8Array): true {
   writeHead(BYTES, bytes.length)
-  SCRATCH.set(bytes, writeAt)
+  reserve(bytes.length)
+  target.set(bytes, writeAt)
   writeAt += bytes.length
   return true
 }
 
 function writeItems(items: readonly unknown[], level: number): boolean {
-  if (items.length > MAX_ITEMS || !writeHead(ARRAY, items.length)) return false
+  if (level > VALUE_DEPTH) return false
+  writeHead(ARRAY, items.length)
   for (let index = 0; index < items.length; index++) if (!write(items[index], level)) return false
   return true
 }
 
 function writeObject(value: object, level: number): boolean {
   const prototype = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null)
-    return value instanceof Uint8Array && writeBytes(value)
+  if (prototype !== Object.prototype && prototype !== null) return writeBuiltIn(value, level)
+  if (level > VALUE_DEPTH) return false
   const names = Object.keys(value)
   const head = writeAt
-  if (names.length > MAX_ITEMS || !writeByte(0)) return false
+  writeHead(MAP, names.length)
+  const body = writeAt
   let count = 0
   for (const name of names) {
     const property = (value as Record<string, unknown>)[name]
@@ -152,7 +208,39 @@ function writeObject(value: object, level: number): boolean {
     if (name === '__proto__' || !writeText(name) || !write(property, level)) return false
     count++
   }
-  SCRATCH[head] = (MAP << 5) | count
+  if (count === names.length) return true
+  // The head of a lower count may be shorter.
+  const end = writeAt
+  writeAt = head
+  writeHead(MAP, count)
+  if (writeAt < body) target.copyWithin(writeAt, body, end)
+  writeAt += end - body
+  return true
+}
+
+function writeBuiltIn(value: object, level: number): boolean {
+  if (value instanceof Uint8Array) return writeBytes(value)
+  if (value instanceof Date)
+    return (
+      !Number.isNaN(value.getTime()) && writeHead(TAGGED, TAG.date) && writeNumber(value.getTime() / 1000)
+    )
+  return (
+    level <= VALUE_DEPTH &&
+    (value instanceof Set ? writeSet(value, level) : value instanceof Map && writeMap(value, level))
+  )
+}
+
+function writeSet(set: ReadonlySet<unknown>, level: number): boolean {
+  writeHead(TAGGED, TAG.set)
+  writeHead(ARRAY, set.size)
+  for (const member of set) if (!write(member, level)) return false
+  return true
+}
+
+function writeMap(map: ReadonlyMap<unknown, unknown>, level: number): boolean {
+  writeHead(TAGGED, TAG.map)
+  writeHead(MAP, map.size)
+  for (const [key, item] of map) if (!write(key, level) || !write(item, level)) return false
   return true
 }
 
@@ -164,24 +252,29 @@ type Fast =
   | boolean
   | number
   | string
+  | bigint
   | Uint8Array
+  | Date
+  | Map<Fast, Fast>
+  | Set<Fast>
   | readonly Fast[]
   | { readonly [name: string]: Fast }
 
 // The bytes that are being read, and where. One value is read at a time.
 const NOTHING = new Uint8Array(0)
 let source: Uint8Array = NOTHING
+let sourceBuffer: Buffer | undefined
 let readAt = 0
 
 /** The decoded value, which shares no memory with `bytes`. Undefined if the general decoder has to read them, or if they are malformed. */
 export function decodeFast(bytes: Uint8Array): Fast | undefined {
   if (bytes[0]! >> 5 === BYTES) return decodeBytes(bytes)
-  if (bytes.length > MAX_BYTES) return undefined
   source = bytes
   readAt = 0
   const value = read(0)
   // These bytes may be a part of a large message, which must not stay in memory.
   source = NOTHING
+  sourceBuffer = undefined
   return value === UNSUPPORTED || readAt !== bytes.length ? undefined : value
 }
 
@@ -201,58 +294,127 @@ function read(level: number): Fast | typeof UNSUPPORTED {
   const major = first >> 5
   // Major type 7 has the simple values and the floats.
   if (major === 7)
-    return first === NULL ? null : first === TRUE ? true : first === FALSE ? false : UNSUPPORTED
-  if (!(major <= MAP)) return UNSUPPORTED
+    return first === NULL ? null : first === TRUE ? true : first === FALSE ? false : readFloat(first)
   const argument = readArgument(first & 0x1f)
-  switch (major) {
-    case UNSIGNED:
-      return argument < 0 ? UNSUPPORTED : argument
-    case NEGATIVE:
-      return argument < 0 ? UNSUPPORTED : -1 - argument
-    case BYTES:
-    case TEXT:
-      return argument < 0 || readAt + argument > source.length
-        ? UNSUPPORTED
-        : readBytesOrText(major, argument)
-    default:
-      if (argument < 0 || argument > MAX_ITEMS || level >= MAX_LEVELS) return UNSUPPORTED
-      return major === ARRAY ? readItems(argument, level + 1) : readObject(argument, level + 1)
+  if (argument < 0 || readAt > source.length) return UNSUPPORTED
+  if (major === UNSIGNED) return argument
+  if (major === NEGATIVE) return argument < Number.MAX_SAFE_INTEGER ? -1 - argument : UNSUPPORTED
+  if (major === TAGGED) return readTagged(argument, level)
+  // Each item takes at least one byte.
+  if (readAt + argument > source.length) return UNSUPPORTED
+  if (major === BYTES) return readBytes(argument)
+  if (major === TEXT) return readText(argument)
+  if (level >= VALUE_DEPTH) return UNSUPPORTED
+  return major === ARRAY ? readItems(argument, level + 1) : readObject(argument, level + 1)
+}
+
+function readFloat(first: number): number | typeof UNSUPPORTED {
+  const length = first === HALF ? 2 : first === SINGLE ? 4 : first === DOUBLE ? 8 : 0
+  if (length === 0 || readAt + length > source.length) return UNSUPPORTED
+  for (let index = 0; index < length; index++) FLOAT.setUint8(index, source[readAt++] as number)
+  if (first !== HALF) return first === SINGLE ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0)
+  const half = FLOAT.getUint16(0)
+  const exponent = (half >> 10) & 0x1f
+  const mantissa = half & 0x3ff
+  const sign = half < 0x8000 ? 1 : -1
+  if (exponent === 31) return mantissa === 0 ? sign * Number.POSITIVE_INFINITY : Number.NaN
+  return (sign * (exponent === 0 ? mantissa : (mantissa + 0x400) * (1 << (exponent - 1)))) / 2 ** 24
+}
+
+function readTagged(tag: number, level: number): Fast | typeof UNSUPPORTED {
+  const major = (source[readAt] as number) >> 5
+  if (tag === TAG.date) return major === TAGGED ? UNSUPPORTED : readDate()
+  const count = readArgument((source[readAt++] as number) & 0x1f)
+  if (count < 0 || readAt + count > source.length) return UNSUPPORTED
+  if (major === BYTES && tag === BIGINT) return readMagnitude(count)
+  if (major === BYTES && tag === NEGATIVE_BIGINT) return -1n - readMagnitude(count)
+  if (level >= VALUE_DEPTH) return UNSUPPORTED
+  if (major === ARRAY && tag === TAG.set) return readSet(count, level + 1)
+  return major === MAP && tag === TAG.map ? readMap(count, level + 1) : UNSUPPORTED
+}
+
+function readDate(): Date | typeof UNSUPPORTED {
+  const seconds = read(VALUE_DEPTH)
+  const date = typeof seconds === 'number' ? dateAt(seconds) : undefined
+  return date === undefined || Number.isNaN(date.getTime()) ? UNSUPPORTED : date
+}
+
+// The fraction is converted by itself. Multiplying the whole number could be a millisecond off for the most distant dates.
+export function dateAt(seconds: number): Date {
+  const whole = Math.floor(seconds)
+  return new Date(whole * 1000 + Math.round((seconds - whole) * 1000))
+}
+
+function readMagnitude(length: number): bigint {
+  const start = readAt
+  readAt += length
+  // A number holds six bytes exactly.
+  if (length > 6) return BigInt(`0x${textFrom(start, 'hex')}`)
+  let magnitude = 0
+  for (let index = start; index < readAt; index++) magnitude = magnitude * 256 + (source[index] as number)
+  return BigInt(magnitude)
+}
+
+function readSet(count: number, level: number): Fast | typeof UNSUPPORTED {
+  const set = new Set<Fast>()
+  for (let index = 0; index < count; index++) {
+    const member = read(level)
+    if (member === UNSUPPORTED) return UNSUPPORTED
+    set.add(member)
   }
+  return set.size === count ? set : UNSUPPORTED
+}
+
+function readMap(count: number, level: number): Fast | typeof UNSUPPORTED {
+  const map = new Map<Fast, Fast>()
+  for (let index = 0; index < count; index++) {
+    const key = read(level)
+    const item = key === UNSUPPORTED ? key : read(level)
+    if (key === UNSUPPORTED || item === UNSUPPORTED) return UNSUPPORTED
+    map.set(key, item)
+  }
+  return map.size === count ? map : UNSUPPORTED
 }
 
 /** -1 if the argument is too long or missing. */
 function readArgument(additional: number): number {
   if (additional < 24) return additional
-  const length = 2 ** (additional - 24)
+  const length = 1 << (additional - 24)
   if (additional > 27 || readAt + length > source.length) return -1
   let argument = 0
   for (let index = 0; index < length; index++) argument = argument * 256 + (source[readAt++] as number)
-  return argument < Number.MAX_SAFE_INTEGER ? argument : -1
+  return argument <= Number.MAX_SAFE_INTEGER ? argument : -1
 }
 
-function readBytesOrText(major: number, length: number): Fast | typeof UNSUPPORTED {
+function readBytes(length: number): Uint8Array {
+  const bytes = new Uint8Array(length)
+  if (length > SHORT) bytes.set(source.subarray(readAt, readAt + length))
+  else for (let index = 0; index < length; index++) bytes[index] = source[readAt + index] as number
+  readAt += length
+  return bytes
+}
+
+function readText(length: number): string {
   const start = readAt
   readAt += length
-  if (major === BYTES) return new Uint8Array(source.subarray(start, readAt))
+  if (length > SHORT) return textFrom(start, 'utf8')
   let hash = length
   for (let index = start; index < readAt; index++) {
     const unit = source[index] as number
-    if (unit >= 0x80) return UNSUPPORTED
+    if (unit >= 0x80) return textFrom(start, 'utf8')
     // FNV-1a, for the slot in the cache.
     hash = Math.imul(hash ^ unit, 0x01000193)
   }
-  if (length > CACHED_CHARACTERS) return textFrom(start)
   const slot = (hash >>> 8) % CACHE_SLOTS
   const known = textCache[slot] as string
   if (isText(known, start)) return known
-  const text = textFrom(start)
+  const text = asciiFrom(start)
   textCache[slot] = text
   return text
 }
 
 // A cache of short texts. The names of properties recur constantly, and finding one in the cache takes half the time of decoding it.
 const CACHE_SLOTS = 256
-const CACHED_CHARACTERS = 24
 const textCache: string[] = Array(CACHE_SLOTS).fill('')
 
 function isText(text: string, start: number): boolean {
@@ -262,8 +424,17 @@ function isText(text: string, start: number): boolean {
   return true
 }
 
-function textFrom(start: number): string {
-  return Buffer.from(source.buffer, source.byteOffset + start, readAt - start).toString('latin1')
+function asciiFrom(start: number): string {
+  // V8 copies shorter texts when it joins them. Longer ones would stay in pieces.
+  if (readAt - start > 12) return textFrom(start, 'latin1')
+  let text = ''
+  for (let index = start; index < readAt; index++) text += String.fromCharCode(source[index] as number)
+  return text
+}
+
+function textFrom(start: number, encoding: BufferEncoding): string {
+  sourceBuffer ??= Buffer.from(source.buffer, source.byteOffset, source.length)
+  return sourceBuffer.toString(encoding, start, readAt)
 }
 
 function readItems(count: number, level: number): Fast | typeof UNSUPPORTED {
@@ -279,7 +450,7 @@ function readItems(count: number, level: number): Fast | typeof UNSUPPORTED {
 function readObject(count: number, level: number): Fast | typeof UNSUPPORTED {
   const found: Record<string, Fast> = {}
   for (let index = 0; index < count; index++) {
-    const name = read(MAX_LEVELS)
+    const name = read(VALUE_DEPTH)
     // If a name occurs twice, the general decoder reports it.
     if (typeof name !== 'string' || name === '__proto__' || Object.hasOwn(found, name)) return UNSUPPORTED
     const property = read(level)

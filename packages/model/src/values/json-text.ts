@@ -28,9 +28,10 @@ export function parseJsonText(text: string, what: string, fractions: Fractions =
   return json
 }
 
-/** One level of nesting: the names of the object so far, and whether a name comes next. An array has no names. */
+/** One level of nesting: the names of the object so far, and whether a name comes next. Only a second name needs a Set. */
 interface Level {
-  readonly names: Set<string> | undefined
+  readonly isObject: boolean
+  names: Set<string> | string | undefined
   nameIsNext: boolean
 }
 
@@ -46,49 +47,52 @@ function checkLosses(text: string, what: string, fractions: Fractions): void {
     const character = text[at] as string
     switch (character) {
       case '{':
-        levels.push({ names: new Set(), nameIsNext: true })
+        levels.push({ isObject: true, names: undefined, nameIsNext: true })
         break
       case '[':
-        levels.push({ names: undefined, nameIsNext: false })
+        levels.push({ isObject: false, names: undefined, nameIsNext: false })
         break
       case '}':
       case ']':
         levels.pop()
         break
       case ',':
-        if (top !== undefined) top.nameIsNext = top.names !== undefined
+        if (top !== undefined) top.nameIsNext = top.isObject
         break
       case '"': {
         const end = endOfString(text, at)
         if (top?.nameIsNext === true) {
           const written = text.slice(at + 1, end)
           const name = written.includes('\\') ? (JSON.parse(`"${written}"`) as string) : written
-          checkName(name, top.names as Set<string>, what)
+          checkName(name, top, what)
           top.nameIsNext = false
         }
         at = end
         break
       }
       default:
-        if (mayLosePrecision && /[-\d]/.test(character)) {
+        if (mayLosePrecision && (character === '-' || (character >= '0' && character <= '9'))) {
           const number = numberAt(text, at)
-          checkNumber(number, what, fractions)
+          if (MAY_LOSE_PRECISION.test(number)) checkNumber(number, what, fractions)
           at += number.length - 1
         }
     }
   }
 }
 
+const NUMBER = /[-+.\deE]+/y
+
 function numberAt(text: string, start: number): string {
-  const number = /[-+.\deE]+/y
-  number.lastIndex = start
-  return number.exec(text)?.[0] ?? ''
+  NUMBER.lastIndex = start
+  NUMBER.test(text)
+  return text.slice(start, NUMBER.lastIndex)
 }
 
-function checkName(name: string, names: Set<string>, what: string): void {
+function checkName(name: string, level: Level, what: string): void {
   if (name === '__proto__') throw invalid(`${what} has a property named __proto__`)
-  if (names.has(name)) throw invalid(`${what} repeats the name ${JSON.stringify(name.slice(0, 100))}`)
-  names.add(name)
+  const names = typeof level.names === 'string' ? new Set<string>().add(level.names) : level.names
+  if (names?.has(name)) throw invalid(`${what} repeats the name ${JSON.stringify(name.slice(0, 100))}`)
+  level.names = names?.add(name) ?? name
 }
 
 function checkNumber(written: string, what: string, fractions: Fractions): void {
@@ -117,7 +121,8 @@ function isRounded(written: string, number: number): boolean {
 
 /** The digits without the sign and without zeros at the end. */
 function digitsOf(whole: string): string {
-  return whole.replace(/^-|0+$/g, '')
+  // Without the lookbehind, a run of zeros inside the number would take quadratic time.
+  return whole.replace(/^-|(?<!0)0+$/g, '')
 }
 
 function endOfString(text: string, start: number): number {

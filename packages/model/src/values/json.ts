@@ -34,29 +34,64 @@ function write(value: Value, builtIn: (value: BuiltIn) => unknown): unknown {
       ? value
       : { $number: Object.is(value, -0) ? '-0' : String(value) }
   if (typeof value !== 'object' || value === null) return value
-  if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString('base64') }
   if (Array.isArray(value)) return value.map((part) => write(part, builtIn))
+  if (value instanceof Uint8Array) return { $bytes: base64Of(value) }
   if (value instanceof Date || value instanceof Map || value instanceof Set) return builtIn(value)
-  const entries = Object.entries(value)
-  const written = Object.fromEntries(entries.map(([name, part]) => [name, write(part, builtIn)]))
-  return entries.length === 1 && READERS.has(entries[0]?.[0] ?? '') ? { $object: written } : written
+  const names = Object.keys(value)
+  const written: Record<string, unknown> = {}
+  for (const name of names)
+    setOwn(written, name, write((value as Record<string, Value>)[name] as Value, builtIn))
+  return names.length === 1 && READERS.has(names[0] as string) ? { $object: written } : written
+}
+
+/** An assignment to `__proto__` would change the prototype. */
+function setOwn<T>(object: Record<string, T>, name: string, value: T): void {
+  if (name !== '__proto__') object[name] = value
+  else Object.defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true })
+}
+
+const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
+
+function base64Of(bytes: Uint8Array): string {
+  // A Buffer costs as much as converting a dozen bytes here, and a value may have half a million byte arrays.
+  if (bytes.length > 9) return Buffer.from(bytes).toString('base64')
+  let text = ''
+  for (let at = 0; at < bytes.length; at += 3) {
+    const bits = ((bytes[at] as number) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
+    for (let digit = 0; digit < 4; digit++)
+      text += at + digit > bytes.length ? '=' : BASE64[(bits >> (18 - 6 * digit)) & 63]
+  }
+  return text
 }
 
 function tagged(value: BuiltIn): unknown {
   if (value instanceof Date) return { $object: ['Date', value.toJSON()] }
-  return { $object: [value instanceof Map ? 'Map' : 'Set', toJson([...value])] }
+  return { $object: [value instanceof Map ? 'Map' : 'Set', itemsOf(value, tagged)] }
 }
 
 function plain(value: BuiltIn): unknown {
   if (value instanceof Date) return value.toJSON()
-  return toPlainJson(value instanceof Map && hasNames(value) ? Object.fromEntries(value) : [...value])
+  if (value instanceof Set || !hasNames(value)) return itemsOf(value, plain)
+  const object: Record<string, Value> = {}
+  for (const [key, item] of value) object[key as string] = item
+  return write(object, plain)
+}
+
+function itemsOf(
+  collection: Map<Value, Value> | Set<Value>,
+  builtIn: (value: BuiltIn) => unknown
+): unknown[] {
+  const items: unknown[] = []
+  for (const item of collection) items.push(write(item, builtIn))
+  return items
 }
 
 /** Whether all keys are text or numbers, and remain different as text. */
 function hasNames(map: Map<Value, Value>): boolean {
-  return [...map.keys()].every((key) =>
-    typeof key === 'number' ? !map.has(String(key)) : typeof key === 'string' && key !== '__proto__'
-  )
+  for (const key of map.keys())
+    if (typeof key === 'number' ? map.has(String(key)) : typeof key !== 'string' || key === '__proto__')
+      return false
+  return true
 }
 
 /**
@@ -89,14 +124,16 @@ function read(json: unknown, depth: number): Value {
   if (depth > 1_000) throw new ModelError('VALUE_INVALID', 'the JSON is nested deeper than 1,000 levels')
   if (Array.isArray(json)) return json.map((part) => read(part, depth + 1))
   if (!isPlainObject(json)) return json as Value
-  const [only, ...others] = Object.keys(json)
-  const reader = only === undefined || others.length > 0 ? undefined : READERS.get(only)
-  return reader === undefined ? properties(json, depth) : reader(json[only as string], depth + 1)
+  const names = Object.keys(json)
+  const reader = names.length === 1 ? READERS.get(names[0] as string) : undefined
+  return reader === undefined ? properties(json, depth) : reader(json[names[0] as string], depth + 1)
 }
 
 function properties(json: unknown, depth: number): Value {
   if (!isPlainObject(json)) throw new ModelError('VALUE_INVALID', OBJECT_FORMS)
-  return Object.fromEntries(Object.entries(json).map(([name, part]) => [name, read(part, depth + 1)]))
+  const object: Record<string, Value> = {}
+  for (const name of Object.keys(json)) setOwn(object, name, read(json[name], depth + 1))
+  return object
 }
 
 const OBJECT_FORMS =

@@ -8,7 +8,7 @@
 import { decode, type EncodeOptions, encode, objectToTokens, Token, Type } from 'cborg'
 import { ModelError } from '../errors.ts'
 import { VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
-import { decodeFast, encodeFast } from './fast-value.ts'
+import { dateAt, decodeFast, encodeFast, TAG } from './fast-value.ts'
 
 export type Value =
   | null
@@ -32,9 +32,16 @@ export type EncodedValue = Uint8Array
  * @throws ModelError VALUE_INVALID if something in it is not a value, VALUE_TOO_LARGE if it takes more than `max` bytes
  */
 export function encodeValue(value: unknown, what = 'the value', max = VALUE_BYTES): EncodedValue {
-  const bytes = encodeFast(value) ?? encodeAny(value, what)
-  if (bytes.length > max) throw tooLarge(what, bytes.length, max)
-  return bytes
+  return withinSize(encodeFast(value) ?? encodeAny(value, what), what, max)
+}
+
+/** @throws ModelError VALUE_TOO_LARGE */
+export function withinSize(bytes: EncodedValue, what: string, max: number): EncodedValue {
+  if (bytes.length <= max) return bytes
+  throw new ModelError(
+    'VALUE_TOO_LARGE',
+    `${what} takes ${bytes.length} bytes encoded; at most ${max} are allowed`
+  )
 }
 
 /**
@@ -42,8 +49,7 @@ export function encodeValue(value: unknown, what = 'the value', max = VALUE_BYTE
  * @throws ModelError VALUE_INVALID or VALUE_TOO_LARGE
  */
 export function decodeValue(bytes: EncodedValue, what = 'the value', max = VALUE_BYTES): Value {
-  if (bytes.length > max) throw tooLarge(what, bytes.length, max)
-  const value = decodeFast(bytes)
+  const value = decodeFast(withinSize(bytes, what, max))
   return value === undefined ? decodeAny(bytes, what) : value
 }
 
@@ -59,7 +65,11 @@ export function hasValueTypes(bytes: EncodedValue | undefined): boolean {
       for (argument = 0; at < end; at++) argument = 256 * argument + (bytes[at] ?? 0)
     }
     if (major === Type.bytes.major || major === Type.string.major) at += argument
-    else if (major === Type.tag.major && Object.values<number>(TAG).includes(argument)) return true
+    else if (
+      major === Type.tag.major &&
+      (argument === TAG.date || argument === TAG.set || argument === TAG.map)
+    )
+      return true
   }
   return false
 }
@@ -129,8 +139,6 @@ function check(value: unknown, path: string, depth: number): void {
   }
 }
 
-const TAG = { date: 1, set: 258, map: 259 } as const
-
 const ENCODING: EncodeOptions = {
   ignoreUndefinedProperties: true,
   // Keys keep the order in which they were written, as JSON does.
@@ -172,11 +180,9 @@ const DECODING = {
   }
 }
 
-// The fraction is converted by itself. Multiplying the whole number could be a millisecond off for the most distant dates.
 function dateOf(seconds: unknown): Date {
   if (typeof seconds !== 'number') throw new Error('a Date must be made of a number')
-  const whole = Math.floor(seconds)
-  return new Date(whole * 1000 + Math.round((seconds - whole) * 1000))
+  return dateAt(seconds)
 }
 
 /** The decoder returns one and the same object for all empty byte strings. As keys they have to differ. */
@@ -214,12 +220,5 @@ function invalid(path: string, why: string): ModelError {
   return new ModelError(
     'VALUE_INVALID',
     `${path.slice(0, 200)} ${why}; allowed are null, booleans, numbers, strings, bigints, Uint8Array, Date, and arrays, plain objects, Map and Set of these`
-  )
-}
-
-function tooLarge(what: string, used: number, allowed: number): ModelError {
-  return new ModelError(
-    'VALUE_TOO_LARGE',
-    `${what} takes ${used} bytes encoded; at most ${allowed} are allowed`
   )
 }

@@ -12,7 +12,8 @@ import {
   parseDuration,
   type RowTransaction,
   type Usage,
-  VALUE_BYTES
+  VALUE_BYTES,
+  withinSize
 } from '@halley/model'
 import {
   type Invocation,
@@ -68,7 +69,7 @@ export function withRows(outcome: Outcome, transaction: RowTransaction | undefin
 function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocation): Succeeded {
   // The sandbox has checked the node's limits. The answer to a write travels in a field that does not grow with them.
   const replyBytes = given.event === 'get' ? PLAIN_VALUE_BYTES : VALUE_BYTES
-  const { decision, stateChanged, localChanged, handlers, reply, actions } = outcome
+  const { decision, stateChanged, localChanged, handlers, actions } = outcome
   const success: Mutable<Succeeded> = {
     ok: true,
     decision,
@@ -88,7 +89,9 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
     usage
   }
   if (outcome.hasReadClock) success.hasReadClock = true
-  if (reply !== undefined) success.reply = encodeValue(reply, 'the reply', replyBytes)
+  const storedReply = 'storedReply' in outcome ? outcome.storedReply : undefined
+  if (storedReply !== undefined) success.reply = withinSize(storedReply, 'the reply', replyBytes)
+  else if (outcome.reply !== undefined) success.reply = encodeValue(outcome.reply, 'the reply', replyBytes)
   return actions.length === 0
     ? success
     : Object.assign(success, repliesOf(actions), timersOf(actions), sendsOf(actions))
