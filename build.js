@@ -65,8 +65,17 @@ const FILES = [
   ...['archive', 'rendezvous', 'telephone', 'topics', 'web-cache'].map((name) => `examples/${name}`)
 ]
 
-// In an installed package there is nothing to make. npm calls this there where a project links to it.
-if (!existsSync(join(ROOT, 'packages'))) process.exit()
+// npm also calls this script in an installed package, when that is linked to or packed again. Its `dist` could not be rebuilt there.
+// Only a checkout has this file.
+if (!existsSync(join(ROOT, 'tsconfig.build.json'))) process.exit()
+
+// npm passes `--global` on to its installation in the clone. The clone then lacks its dependencies, and a link to it takes the package's place.
+if (process.env.npm_config_global === 'true' && process.env._PACOTE_NO_PREPARE_ !== undefined) {
+  console.error(
+    'npm cannot install Halley globally from a git URL. Run "npm pack URL", and then "npm install --global" with the file that it makes.'
+  )
+  process.exit(1)
+}
 
 rmSync(DIST, { recursive: true, force: true })
 mkdirSync(DIST)

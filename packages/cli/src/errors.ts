@@ -38,8 +38,9 @@ export const CLI_ERRORS = {
     retry: false
   },
   INSTALL_FAILED: {
-    means: '`npm install` failed in the folder that `halley init` made; details: folder',
-    advice: 'Run `npm install` there: it says why.',
+    means:
+      'npm could not install the packages of the project that `halley init` made, or copy Halley into it; details: folder',
+    advice: 'Run the npm command that the message names in that folder: it says why.',
     retry: true
   },
   BUILD_FAILED: {

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import manifest from '../../../package.json' with { type: 'json' }
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { LAUNCHER } from '../../../test/support/program.ts'
 import { captured } from './captured.ts'
@@ -63,6 +64,28 @@ test('the project depends on the Halley that made it', async (t) => {
   const { dependencies } = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'))
   const [, path] = /^file:(.*)$/.exec(dependencies['halley-dht']) ?? []
   assert.equal(resolve(folder, path ?? ''), resolve(ROOT))
+})
+
+/** Runs the script `prepare` in a folder with the package's files, and these others. */
+async function prepare(t: TestContext, others: string[], env: NodeJS.ProcessEnv = {}) {
+  const folder = temporaryFolder(t)
+  const shipped = manifest.files.filter((path) => /^\w.*\.\w+$/.test(path))
+  for (const path of [...shipped, ...others]) await cp(join(ROOT, path), join(folder, path))
+  await cp(join(ROOT, 'package.json'), join(folder, 'package.json'))
+  await mkdir(join(folder, 'dist/program'), { recursive: true })
+  const { status, stderr } = spawnSync(process.execPath, ['build.js'], { cwd: folder, env, encoding: 'utf8' })
+  return { status, stderr, dist: await readdir(join(folder, 'dist')) }
+}
+
+test('an installed package stays as it is when npm prepares it again', async (t) => {
+  assert.deepEqual(await prepare(t, []), { status: 0, stderr: '', dist: ['program'] })
+})
+
+test('a global installation from a git URL, which npm gets wrong, names the way that works', async (t) => {
+  const env = { npm_config_global: 'true', _PACOTE_NO_PREPARE_: 'git+file:///halley' }
+  const { status, stderr } = await prepare(t, ['tsconfig.build.json'], env)
+  assert.equal(status, 1)
+  assert.match(stderr, /npm pack URL/)
 })
 
 test('the name of the project replaces that of the template everywhere', async (t) => {

@@ -1,18 +1,14 @@
 // halley init: creates an application, with a class, a page and a test. halley init NAME: creates a project with a single object and its
 // test. halley lab init: creates a project with a protocol and experiments. The files are copies of those in `packages/cli/template`, under
 // the new name.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { existsSync } from 'node:fs'
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { type Command, InvalidArgumentError } from 'commander'
-import manifest from '../../package.json' with { type: 'json' }
 import { CliError } from '../errors.ts'
 import { example, withJson } from '../options.ts'
 import { columns, quoted } from '../print.ts'
+import { halleyFor, install, isInstalled } from '../project/dependencies.ts'
 import type { Terminal } from '../terminal.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,40}$/
@@ -79,8 +75,9 @@ function folderArgument(path: string): string {
 }
 
 function show({ folder, files }: Scaffold): string {
-  const name = basename(folder)
-  return `made ${shortPath(folder)}\n${columns(files.map((file) => [file, ABOUT[file] ?? ABOUT[file.replace(name, '')] ?? '']))}`
+  const about = (file: string) =>
+    ABOUT[file] ?? ABOUT[file.replace(basename(folder), '')] ?? ABOUT[dirname(file)] ?? ''
+  return `made ${shortPath(folder)}\n${columns(files.map((file) => [file, about(file)]))}`
 }
 
 function nextSteps({ folder }: Scaffold, kind: Kind): string {
@@ -120,7 +117,8 @@ const ABOUT: Readonly<Record<string, string>> = {
   'README.md': 'the commands for them',
   'package.json': 'dependencies and npm scripts',
   'tsconfig.json': 'for your editor, and `npm run types`',
-  '.gitignore': 'files that git ignores'
+  '.gitignore': 'files that git ignores',
+  vendor: 'the copy of Halley that the project installs'
 }
 
 interface Scaffold {
@@ -131,19 +129,20 @@ interface Scaffold {
 
 const TEMPLATE = fileURLToPath(new URL('../../template', import.meta.url))
 
-/** The folder of the package `halley-dht` that this program belongs to: the checkout, or what npm installed. */
-const PACKAGE = TEMPLATE.replace(/([\\/]dist)?[\\/]packages[\\/]cli[\\/]template$/, '')
-
 /**
  * Makes the project. Existing files are never changed.
- * @throws CliError NAME_TAKEN, FILE_UNREADABLE
+ * @throws CliError NAME_TAKEN, FILE_UNREADABLE, INSTALL_FAILED
  */
 async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
   const folder = resolve(path)
   await makeFolder(path, folder)
   const name = basename(folder)
   const type = name.replace(/(?:^|-)(.)/g, (_, first: string) => first.toUpperCase())
-  const halley = JSON.stringify(await dependency(folder))
+  const { version, copy } = await halleyFor(folder).catch(async (error: unknown) => {
+    // The folder is new, and would block another attempt.
+    await rm(folder, { recursive: true })
+    throw error
+  })
   const files: string[] = []
   const template = join(TEMPLATE, kind)
   const entries = await readdir(template, { recursive: true, withFileTypes: true })
@@ -160,12 +159,12 @@ async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
         use.replace('tally', name)
       )
       .replaceAll('Tally', type)
-      .replace('"halley-dht": "*"', () => `"halley-dht": ${halley}`)
+      .replace('"halley-dht": "*"', () => `"halley-dht": ${JSON.stringify(version)}`)
     const target = join(folder, files.at(-1) as string)
     await mkdir(dirname(target), { recursive: true })
     await writeFile(target, content, { flag: 'wx' })
   }
-  return { folder, files }
+  return { folder, files: copy === undefined ? files : [...files, copy] }
 }
 
 async function makeFolder(path: string, folder: string): Promise<void> {
@@ -178,42 +177,4 @@ async function makeFolder(path: string, folder: string): Promise<void> {
       throw new CliError('NAME_TAKEN', `${path} already exists; nothing was changed`, { path }, error)
     throw new CliError('FILE_UNREADABLE', `cannot make ${path}: ${message}`, { path }, error)
   }
-}
-
-/** The version of `halley-dht` for the project's package.json. It makes npm install the package from where this one came from. */
-async function dependency(folder: string): Promise<string> {
-  const modules = dirname(PACKAGE)
-  // npm records here what it installed. There is no record for a checkout or a global installation.
-  const record = join(modules, '.package-lock.json')
-  const lock = existsSync(record) ? JSON.parse(await readFile(record, 'utf8')) : undefined
-  const from: string = lock?.packages['node_modules/halley-dht']?.resolved ?? ''
-  if (from.includes('/halley-dht/-/halley-dht-')) return `^${manifest.version}`
-  if (from !== '' && !from.startsWith('file:')) return from
-  const tarball = resolve(dirname(modules), from.replace('file:', ''))
-  const path = from !== '' && existsSync(tarball) ? tarball : PACKAGE
-  return `file:${relative(folder, path).split(sep).join('/')}`
-}
-
-/** Whether all dependencies of the project are installed, in its folder or in one above. */
-async function isInstalled(folder: string): Promise<boolean> {
-  const { dependencies, devDependencies } = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'))
-  const isFound = (name: string, from: string): boolean =>
-    existsSync(join(from, 'node_modules', name)) || (dirname(from) !== from && isFound(name, dirname(from)))
-  return Object.keys({ ...dependencies, ...devDependencies }).every((name) => isFound(name, folder))
-}
-
-/** @throws CliError INSTALL_FAILED */
-async function install(folder: string): Promise<void> {
-  // No retries: without a network they would take minutes. A shell is needed, because npm is a script on Windows.
-  const npm = spawn('npm install --no-audit --no-fund --prefer-offline --fetch-retries=0', {
-    cwd: folder,
-    stdio: ['ignore', 'ignore', 'pipe'],
-    shell: true
-  })
-  const [errorText, [code]] = await Promise.all([text(npm.stderr), once(npm, 'close')])
-  if (code === 0) return
-  const why = /^npm error code (\S+)/m.exec(errorText)?.[1] ?? `exit ${code}`
-  throw new CliError('INSTALL_FAILED', `"npm install" failed in ${folder} (${why}): run it again there`, {
-    folder
-  })
 }
