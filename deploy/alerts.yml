@@ -64,7 +64,7 @@ groups:
       - alert: HalleyDiskRefuses
         expr: increase(halley_stores_refused_total[5m]) > 0
         annotations:
-          summary: 'The disk of {{ $labels.instance }} refuses writes. Make room.'
+          summary: '{{ $labels.instance }} refuses writes, because a disk is full or broken. "halley health" says whose.'
 
       - alert: HalleyDiskNearlyFull
         expr: halley_disk_free_bytes < 1e9 or predict_linear(halley_disk_free_bytes[6h], 24 * 3600) < 0

@@ -84,6 +84,8 @@ test('rows that have filled all disks can be read and deleted, and then writes r
   await eventually(async () => assert.ifError((await ask(first, 'PUT', 'classes/book', { code })).error))
   for (const node of nodes) await eventually(() => assertMayStop(node))
   const call = (node: Started, path: string) => ask(node, 'POST', `classes/book/${path}`, [])
+  const refusals = async () =>
+    (await Promise.all(nodes.map((node) => counter(node, 'stores_refused')))).reduce((a, b) => a + b)
 
   // The second time shows that the deletion has freed the disks, and not only their reserve.
   for (const book of ['large', 'next']) {
@@ -98,7 +100,9 @@ test('rows that have filled all disks can be read and deleted, and then writes r
         assert.ok(pages * 60_000 < DISK_BYTES, 'the disks never filled up')
       }
     }
+    const before = await refusals()
     await until(fill, () => `room for more than ${pages} rows`)
+    assert.ok((await refusals()) > before, 'the alert HalleyDiskRefuses would fire')
     for (const node of nodes) {
       // The disks are full to within one call, so the log that is dropped meanwhile may make room for another.
       const { error, value } = await call(node, `${book}/add`)
@@ -143,12 +147,6 @@ test('timers that fail while the disk is full run once when both are fixed', { s
       )
     }
   }
-  const counter = async (name: string) =>
-    Number(
-      new RegExp(`^halley_${name}_total (\\d+)`, 'm').exec(
-        await (await fetch(`${node.http}/metrics`)).text()
-      )?.[1]
-    )
   await deploy("throw new Error('no bell')")
   for (const name of names) assert.ifError((await ask(node, 'POST', `classes/${name}/a/set`, [])).error)
   writeUntilFull(ballast)
@@ -156,7 +154,7 @@ test('timers that fail while the disk is full run once when both are fixed', { s
   let written = 0
   await until(async () => {
     await ask(node, 'PUT', `objects/fill-${written++}`, { value: VALUE })
-    return (await counter('ticks_put_off')) >= 4
+    return (await counter(node, 'ticks_put_off')) >= 4
   }, 'retries that cannot be stored')
 
   rmSync(ballast)
@@ -178,6 +176,11 @@ async function ask({ http }: Started, method: string, path: string, body?: unkno
   const json =
     body === undefined ? {} : { body: new Blob([JSON.stringify(body)], { type: 'application/json' }) }
   return (await fetch(`${http}/v1/${path}`, { method, ...json })).json() as Promise<Reply>
+}
+
+async function counter({ http }: Started, name: string): Promise<number> {
+  const metrics = await (await fetch(`${http}/metrics`)).text()
+  return Number(new RegExp(`^halley_${name}_total (\\d+)`, 'm').exec(metrics)?.[1])
 }
 
 async function assertMayStop(node: Started): Promise<void> {

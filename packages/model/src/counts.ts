@@ -23,3 +23,15 @@ export class Counts<Name extends string> {
     return { ...this.#counts }
   }
 }
+
+/** Always-writable and ordered objects both count these. The node reports the sums, so one alert covers both. */
+export const NO_ROOM_COUNTS = {
+  storesRefused:
+    'writes that the disk refused, or had no room for. The leader of a group also counts those for which most members had no room. Make room on the disk, or check whether it works',
+  ownersFull:
+    'writes refused because the objects of their owner would exceed an owner’s storage limit: clients get 507. `halley inspect KEY` names the owner of an object. Delete objects, or raise `--owner-storage`',
+  visitorsFull:
+    'writes refused because the storage is nearly full, and their visitor has used up its [share](../operate/security.md#fair-shares): clients get 507',
+  storageFull:
+    'writes refused because the objects at this node would exceed its storage limit: clients get 507. Delete objects, or raise `--storage`'
+} as const

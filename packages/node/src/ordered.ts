@@ -73,21 +73,14 @@ const ABANDONED: ClientResponse = {
   failure: { code: 'TIMEOUT', message: 'the client waits no longer; a write may or may not have been made' }
 }
 
-const { storesRefused, storageFull, ownersFull, visitorsFull, ticksBegun, ticksPutOff } = REPLICATION_COUNTS
+const { ticksBegun, ticksPutOff } = REPLICATION_COUNTS
 
 /** Looking at all nodes is too slow for each request. */
 const FORMS_CHECK_MS = 100
 
 export class Ordered {
   /** What replication counts for always-writable objects. The node reports the sums. */
-  readonly counts = new Counts({
-    storesRefused,
-    storageFull,
-    ownersFull,
-    visitorsFull,
-    ticksBegun,
-    ticksPutOff
-  })
+  readonly counts = new Counts({ ticksBegun, ticksPutOff })
   readonly order: Order
   readonly #init: OrderedInit
   readonly #events = new TransitMap<number, OrderedEvent>()
@@ -208,7 +201,6 @@ export class Ordered {
       case 'order.written':
         return order.written()
       case 'order.unwritten':
-        this.counts.add('storesRefused')
         return order.unwritten()
       case 'order.posted':
       case 'order.response':
@@ -273,10 +265,11 @@ export class Ordered {
         return true
       case 'commit': {
         const written = event.commit(effect.commit)
-        if ('code' in written) this.#countRefusal(written)
-        else this.#uncommittedTicks.delete(turn)
         if ('code' in written) objects.uncommitted(turn, written)
-        else objects.committed(turn, written.record, written.dots)
+        else {
+          this.#uncommittedTicks.delete(turn)
+          objects.committed(turn, written.record, written.dots)
+        }
         return true
       }
       case 'reply':
@@ -291,12 +284,6 @@ export class Ordered {
       default:
         return false
     }
-  }
-
-  #countRefusal({ code, details }: Failure): void {
-    if (code !== 'STORAGE_EXCEEDED') return
-    if (details?.share === 'visitor') this.counts.add('visitorsFull')
-    else this.counts.add(details?.allowed === this.#init.options.storageBytes ? 'storageFull' : 'ownersFull')
   }
 }
 

@@ -1,5 +1,11 @@
 // The settings of ordered objects, and what the core counts.
-import type { Counts, DestinationUrls, DestinationUsers, Quorum } from '@halley/model'
+import {
+  type Counts,
+  type DestinationUrls,
+  type DestinationUsers,
+  NO_ROOM_COUNTS,
+  type Quorum
+} from '@halley/model'
 import type { RaftTimes } from './raft/leader.ts'
 import type { LogLimits } from './raft/log.ts'
 
@@ -44,6 +50,7 @@ export const ORDER_DEFAULTS: OrderTuning = {
 }
 
 export const ORDER_COUNTS = {
+  ...NO_ROOM_COUNTS,
   orderedChanges: 'changes of ordered objects that this node has committed as the leader of their group',
   orderedRepeats: 'retries of ordered requests that were answered from the receipt of an earlier attempt',
   receiptsRefused:

@@ -349,6 +349,7 @@ export class Order {
 
   /** Raft cannot continue with a gap between memory and disk, so the members behave as if the node had crashed. */
   unwritten(): void {
+    this.counts.add('storesRefused')
     this.#members?.close()
     this.#members = undefined
     this.#router.unwritten()

@@ -35,17 +35,28 @@ function start(small: readonly NodeId[]) {
     cluster.pass(100)
     return cluster.request('a', { op: 'put', key, value: encodeValue('x'.repeat(length)) })
   }
-  return { cluster, disks, put }
+  const refused = (node: NodeId): number => {
+    let count = 0
+    cluster.at(node, (core) => {
+      count = core.counts.all().storesRefused
+    })
+    return count
+  }
+  return { cluster, disks, put, refused }
 }
 
 for (const small of [NODES, ['b', 'c'], ['a', 'b']])
   test(`a group whose majority (${small}) is full refuses to grow, and shrinking makes room`, () => {
-    const { cluster, put } = start(small)
+    const { cluster, put, refused } = start(small)
     const answers = KEYS.map((key) => put(key, LARGE))
     const stored = KEYS.filter((_, at) => answers[at]?.ok)
     assert.ok(stored.length > 20 && stored.length < 50, `${stored.length} were stored`)
     for (const answer of answers)
       if (!answer.ok) assert.deepEqual(answer.failure.details, { reason: 'DISK_FULL' })
+    assert.ok(
+      NODES.map(refused).reduce((a, b) => a + b) >= KEYS.length - stored.length,
+      'each one is counted'
+    )
     assert.ok(cluster.request('b', { op: 'get', key: orderedKey('k0') }).ok)
     for (const key of stored) assert.ok(put(key, 1).ok)
     cluster.pass(2_000)
@@ -54,8 +65,9 @@ for (const small of [NODES, ['b', 'c'], ['a', 'b']])
 
 for (const [role, node] of Object.entries({ leader: 'a', follower: 'c' }))
   test(`a full ${role} does not stop its group, and catches up when the objects have shrunk`, () => {
-    const { cluster, disks, put } = start([node])
+    const { cluster, disks, put, refused } = start([node])
     for (const key of KEYS) assert.ok(put(key, LARGE).ok)
+    assert.deepEqual(NODES.filter(refused), [node], 'only the full node counts refusals')
     for (const key of KEYS) assert.ok(put(key, 1).ok)
     cluster.pass(20_000)
     assert.ok(disks.every((disk) => disk.room().freeBytes > DISK.bytes - LARGE * 3))

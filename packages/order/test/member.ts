@@ -143,7 +143,7 @@ export class Member {
       touched: () => {},
       leaderChanged: () => {},
       applied: () => {},
-      counts: { add: () => this.malformed++ },
+      counts: { add: (name) => name === 'malformedNotes' && this.malformed++ },
       broken: this.#broken
     })
   }

@@ -1,5 +1,5 @@
 // The counters that replication reports as metrics. Each has a help text that says what it counts, and what to do if it grows.
-import type { Counts } from '@halley/model'
+import { type Counts, NO_ROOM_COUNTS } from '@halley/model'
 
 /** Released versions gave a get to a second coordinator when the first was late. Their counters stay, for programs that read them. */
 const NO_LONGER_HEDGED = 'always 0: gets are no longer given to a second coordinator when the first is late'
@@ -74,7 +74,6 @@ export const REPLICATION_COUNTS = {
   copiesChecked: 'copies read in the background to find damage of the disk',
   copiesDamaged:
     'copies found permanently damaged on the disk: the other homes fill them again. Replace the disk',
-  storesRefused: 'writes that the disk refused. Make room on the disk, or check whether it works',
 
   // What peers may do (replica/roles.ts).
   peersRefused:
@@ -82,13 +81,8 @@ export const REPLICATION_COUNTS = {
   peersFull:
     'copies from other nodes that were refused, because their sender has used up its share of the storage. Raise `--storage`, or keep strangers out with a secret',
 
-  // Storage limits (replica/stored-bytes.ts).
-  ownersFull:
-    'writes refused because the objects of their owner would exceed an owner’s storage limit: clients get 507. `halley inspect KEY` names the owner of an object. Delete objects, or raise `--owner-storage`',
-  visitorsFull:
-    'writes refused because the storage is nearly full, and their visitor has used up its [share](../operate/security.md#fair-shares): clients get 507',
-  storageFull:
-    'writes refused because the objects at this node would exceed its storage limit: clients get 507. Delete objects, or raise `--storage`',
+  // A full disk, and storage limits (replica/stored-bytes.ts).
+  ...NO_ROOM_COUNTS,
 
   // Owned keys (owned/).
   ownedSignatures: 'signatures of entries of owned keys that were checked',

@@ -44,7 +44,6 @@ import {
 import type { Placement } from '../groups/reconfiguration.ts'
 import type { IndexRequest } from '../indexes/format.ts'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
-import type { OrderCounts } from '../options.ts'
 import { type DeadKind, NO_DEAD_LETTERS, pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import type { Backlog } from '../outbox/format.ts'
 import { Inbox, recordedIn } from '../outbox/inbox.ts'
@@ -91,7 +90,6 @@ export interface ServiceInit
     Pick<OutboxParts, 'group' | 'transport' | 'secret'> {
   readonly self: NodeId
   readonly journal: Journal
-  readonly counts: OrderCounts
   readonly indexing: IndexParts
   readonly placement: Pick<Placement, 'lacksCuts' | 'lacksDeadLetters' | 'lacksRequests'>
   /** Has the objects core run an event. */
@@ -342,8 +340,9 @@ export class Service {
 
   /** Full disks take only what shrinks the data, so that they keep room for deletions. */
   #diskFailure(changes: readonly Change[], shrinks: boolean): Failure | undefined {
-    const { leader, journal } = this.#init
+    const { leader, journal, counts } = this.#init
     if (shrinks ? journal.fits(changes) : leader.hasRoomFor(changes)) return undefined
+    counts.add('storesRefused')
     return leader.yieldToRoom() ? ELSEWHERE : DISK_FULL
   }
 

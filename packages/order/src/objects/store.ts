@@ -32,7 +32,7 @@ import {
 import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { Listed, Listing, ObjectRevision, Page } from '../group-messages.ts'
-import type { OrderOptions } from '../options.ts'
+import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
@@ -52,6 +52,7 @@ export interface StoreInit extends GroupClockInit {
   readonly epoch: number
   readonly groups: number
   readonly options: OrderOptions
+  readonly counts: OrderCounts
   /** The values that the node's other groups have under a key of the state. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
   readonly visitors: StorageShares
@@ -303,7 +304,7 @@ export class Store {
     visitor?: Visitor,
     freed?: ReadonlyMap<string, number>
   ): Failure | undefined {
-    const { options, groups, elsewhere, visitors } = this.#init
+    const { options, groups, elsewhere, visitors, counts } = this.#init
     for (const [key, growth] of growths) {
       const isAll = key === KEYS.usage
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
@@ -317,6 +318,7 @@ export class Store {
         continue
       const used = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
       if (used > allowed && growth > free) {
+        counts.add(isAll ? 'storageFull' : 'ownersFull')
         const whose = isAll ? 'ordered objects' : 'the ordered objects of this owner'
         const message = `${whose} would take ${used} bytes at the leader's node; ${allowed} are allowed`
         return { code: 'STORAGE_EXCEEDED', message, details: { used, allowed } }
@@ -325,7 +327,9 @@ export class Store {
         visitor === undefined
           ? undefined
           : visitors.refusal(visitor, growth, { used: used - growth, allowed })
-      if (failure !== undefined) return failure
+      if (failure === undefined) continue
+      counts.add('visitorsFull')
+      return failure
     }
     if (visitor !== undefined) visitors.add(visitor, growths.get(KEYS.usage) ?? 0)
     return undefined

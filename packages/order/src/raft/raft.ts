@@ -12,7 +12,7 @@
 // the loss of a committed entry. A step that fails one is reported and not taken. A message that no correct member sends is dropped and
 // counted before it gets that far, so a failed assertion always means a bug in this node.
 import type { Millis, Prng } from '@halley/model'
-import type { Journal, Pair, Ticket } from '../disk/journal.ts'
+import type { Change, Journal, Pair, Ticket } from '../disk/journal.ts'
 import { type GroupKeys, VOTE } from '../disk/layout.ts'
 import type { OrderCounts } from '../options.ts'
 import { Leader, type RaftTimes } from './leader.ts'
@@ -347,7 +347,7 @@ export class Raft {
       if (!this.#has({ index: index + 1, term: entry.term })) {
         if (!this.#mayTruncate(index)) return
         log.truncate(index)
-        if (this.#isOverfull || !this.#init.journal.fits(entry.changes)) break
+        if (this.#isOverfull || !this.#hasRoomFor(entry.changes)) break
         log.append(entry)
       }
       index++
@@ -360,6 +360,12 @@ export class Raft {
 
   #mayTruncate(after: number): boolean {
     return after >= this.#commit || this.#broken(`remove the committed entry ${this.#commit}`)
+  }
+
+  #hasRoomFor(changes: Iterable<Change>): boolean {
+    const fits = this.#init.journal.fits(changes)
+    if (!fits) this.#init.counts.add('storesRefused')
+    return fits
   }
 
   get #isOverfull(): boolean {
@@ -384,8 +390,7 @@ export class Raft {
     const incoming = this.#incoming
     if (after === incoming.upTo && !log.isWritingState && this.#init.now() >= this.#installAt) {
       const isKnown = ([key, value]: Pair): boolean => Buffer.compare(log.read(key) ?? NOTHING, value) === 0
-      const { journal } = this.#init
-      const fits = journal.fits(pairs)
+      const fits = this.#hasRoomFor(pairs)
       // A full disk takes only removals and shorter values, which may make room for another pass.
       incoming.isPartial ||= !fits && !pairs.every(isKnown)
       let upTo = log.replace(after, pairs, isLast, fits)
