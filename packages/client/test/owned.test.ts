@@ -15,7 +15,7 @@ import {
 import { type CounterName, createNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { type ModifiedNode, startModifiedNodes } from '../../../test/support/modified-nodes.ts'
-import { LIMIT_MS } from '../../../test/support/wait.ts'
+import { LIMIT_MS, until } from '../../../test/support/wait.ts'
 import {
   type ClientOptions,
   createClient,
@@ -86,8 +86,8 @@ async function plant(key: string, record: ObjectRecord): Promise<string> {
   return answer.type === 'failed' ? answer.failure.code : answer.type
 }
 
-async function copyAtHonest(key: string): Promise<ObjectRecord> {
-  const answer: Message = await liar.ask(honest.node.id, { type: 'read', id: 0, key: ownedKey(key) })
+async function copyAt({ node }: ModifiedNode, key: string): Promise<ObjectRecord> {
+  const answer: Message = await liar.ask(node.id, { type: 'read', id: 0, key: ownedKey(key) })
   return answer.type === 'record' ? answer.record : assert.fail(answer.type)
 }
 
@@ -164,7 +164,7 @@ test('neither the ordinary API nor a peer’s request gets around the signatures
   const { record } = await settled(key)
   const request = { op: 'delete', key: stored, context: record.context } as const
   await liar.ask(honest.node.id, { type: 'request', id: 0, request, caller: { id: liar.node.id } })
-  assert.deepEqual(await copyAtHonest(key), record)
+  assert.deepEqual(await copyAt(honest, key), record)
   assert.equal((await clientOf(t).get(key, { everyHome: true })).value, 'mine')
 })
 
@@ -207,7 +207,7 @@ test('a home refuses, counts and logs once what a node has forged, replayed or i
   await plant(key, { context: record.context, siblings: [] })
   assert.ok(counted(honest, 'ownedReplayed') > replayed)
   await assert.rejects(front.node.owned.write(key, old.entries), { code: 'SUPERSEDED' })
-  assert.deepEqual(await copyAtHonest(key), record)
+  assert.deepEqual(await copyAt(honest, key), record)
 })
 
 test('with two of three homes lying, a reader gets an authentic version or an error', async (t) => {
@@ -224,6 +224,11 @@ test('with two of three homes lying, a reader gets an authentic version or an er
     assert.equal((await clientOf(t).get(key, { everyHome: true })).value, 'new')
     assert.equal((await owner.get(key)).value, 'new')
   }
+  // If the gateway's node has stood in for a slow home, its own copy gives the right answer.
+  await until(async () => {
+    await front.node.repair()
+    return (await copyAt(front, key)).siblings.length === 0
+  }, 'the stand-in to hand its copy over')
   answerReadsWith(altered, [honest, liar, accomplice])
   await assert.rejects(ownedKeys(front.node).get(key), { code: 'READ_QUORUM_UNMET' })
   for (const lie of [old.record, EMPTY_RECORD]) {
@@ -285,7 +290,7 @@ test('a writer shares the value until it is revoked, and then no node can bring 
   const unpermitted = counted(honest, 'ownedUnpermitted')
   await plant(key, shared.record)
   assert.deepEqual(
-    [await copyAtHonest(key), counted(honest, 'ownedUnpermitted') > unpermitted],
+    [await copyAt(honest, key), counted(honest, 'ownedUnpermitted') > unpermitted],
     [record, true]
   )
   await owner.put(key, 'by Ann again')
@@ -316,7 +321,7 @@ test('guests write what the validator accepts, and no node can add or change an 
   )
   assert.equal(await plant(key, withEntry(await entryOf(eve, key, { name: 'x', body: '7' }))), 'REFUSED')
   await plant(key, ownedRecord(ownedKey(key), entries.slice(0, 1)))
-  assert.deepEqual(await copyAtHonest(key), record)
+  assert.deepEqual(await copyAt(honest, key), record)
 
   await owner.share(key, { validator: GUEST_BOOK, banned: [eve.id] })
   assert.equal((await texts()).includes('spam'), false)
@@ -426,7 +431,7 @@ test('entries stay removed when their authors get their rights back, even if the
     await owner.share(key, open)
     const { record } = await settled(key)
     await plant(key, old.record)
-    assert.deepEqual(await copyAtHonest(key), record)
+    assert.deepEqual(await copyAt(honest, key), record)
     await assert.rejects(front.node.owned.write(key, [removed]), { code: 'SUPERSEDED' })
     const replaying = readerBehind({ of: (all) => [...all, removed] })
     await assert.rejects(replaying.get(key), { code: 'SIGNATURE_INVALID' })
