@@ -74,6 +74,123 @@ test('a URL belongs to the narrowest destination that it lies below', () => {
   assert.equal(found('https://api.test/v1/a', 'other'), '')
 })
 
+/** What some server reads as `refunds`. */
+const REFUNDS = [
+  'refunds',
+  '%72efunds',
+  'refu%6eds',
+  'refu%6Eds',
+  '%2572efunds',
+  'REFUNDS',
+  '/refunds',
+  '%2Frefunds',
+  '%5crefunds',
+  './refunds',
+  '.%2Frefunds',
+  'x/%2e%2e/refunds',
+  'x%2F..%2Frefunds',
+  'refunds;a=1',
+  ';a/refunds',
+  'refunds.',
+  'refunds%20',
+  'refunds%00',
+  'refunds/'
+]
+
+function routed(wide: string, narrow: string, url: string, sender = 'agent'): string {
+  const { destinationUrls, destinations } = settingsOf(
+    destinationsOf({ wide: { url: wide, classes: ['agent'] }, narrow: { url: narrow, classes: ['audit'] } })
+  )
+  return Object.values(route(new URL(url).href, destinationUrls, destinations, sender) ?? {}).join(' ')
+}
+
+test('a narrower destination is closed in every spelling, of the code and of the operator', () => {
+  const api = 'https://api.test/v1'
+  const hosts = ['https://API.test:443', 'https://api.test.'].map((host) => `${host}/v1/refunds`)
+  const spellings = [...REFUNDS.map((path) => `${api}/${path}`), ...hosts]
+  for (const closed of spellings) {
+    for (const url of [...spellings, `${api}/;a%2Fb/refunds`])
+      for (const rest of ['', '/7', '%2F7', '?a'])
+        assert.equal(routed(api, closed, url + rest), '', `${closed} ${url}${rest}`)
+    for (const path of [
+      '/refunds2',
+      '/charges/refunds',
+      '/a%2Fb',
+      '//%63harges;a',
+      '/x?to=/v1/refunds',
+      '/100%'
+    ])
+      assert.equal(routed(api, closed, api + path), `wide ${path}`, closed)
+  }
+})
+
+test('only an equivalent URL gets the credentials of a destination', () => {
+  const api = 'https://api.test/v1'
+  assert.equal(routed(api, `${api}/refunds`, `${api}/%72efunds/%61?b`, 'audit'), 'narrow /%61?b')
+  assert.equal(routed(api, `${api}/%72efunds%2fa`, `${api}/refunds%2Fa/7`, 'audit'), 'narrow /7')
+  assert.equal(routed(api, `${api}/refunds`, `${api}/Refunds`, 'audit'), '')
+})
+
+test('the narrowest destination decides, also inside a closed one and among those that share a URL', () => {
+  const api = 'https://api.test/v1'
+  const { destinationUrls, destinations } = settingsOf(
+    destinationsOf({
+      wide: { url: api, classes: ['agent', 'audit'] },
+      refunds: { url: `${api}/refunds`, classes: ['audit'] },
+      reasons: { url: `${api}/refunds/reasons`, classes: ['agent'] },
+      theirs: { url: `${api}/notes`, classes: ['audit'] },
+      ours: { url: `${api}/%6Eotes/`, classes: ['agent'] }
+    })
+  )
+  const found = (path: string) =>
+    ['agent', 'audit'].map((sender) => route(api + path, destinationUrls, destinations, sender)?.destination)
+  assert.deepEqual(found('/refunds/%72easons/1'), ['reasons', undefined])
+  assert.deepEqual(found('/refunds/Reasons'), [undefined, undefined])
+  assert.deepEqual(found('/Refunds'), [undefined, 'wide'])
+  assert.deepEqual(found('/notes/1'), ['ours', 'theirs'])
+})
+
+test('neither a webhook, an alias nor a redirect leads into a closed destination', async (t) => {
+  const reached: unknown[] = []
+  const server = createServer(({ url }, response) => {
+    reached.push(url)
+    response.writeHead(307, { location: '/v1/refunds' }).end()
+  }).listen(0, '127.0.0.1')
+  t.after(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`
+  const poster = new Poster(
+    destinationsOf({
+      wide: { url, classes: ['*'] },
+      narrow: { url: `${url}/refunds`, alias: 'https://refunds.test', classes: ['audit'] }
+    })
+  )
+  t.after(() => poster.close())
+  let requests = 0
+  const reachedBy = async (sender: string | undefined, path: string) => {
+    // An object without a class can have a key that looks like an instance's.
+    const sent = { id: 'id', from: 'audit/1', sender, destination: 'wide', method: 'GET', path }
+    await poster.post({ ...sent, timeoutMs: 60_000 })
+    await new Promise<void>((resolve) =>
+      poster.request(++requests, { ...sent, url: url + path, headers: [] }, 0, (event) => {
+        if ('isEnd' in event || 'problem' in event) resolve()
+      })
+    )
+    return reached.splice(0)
+  }
+  for (const sender of ['agent', undefined]) {
+    for (const path of [...REFUNDS, '\\refunds', 'x/../refunds'])
+      assert.deepEqual(await reachedBy(sender, `/${path}`), [], path)
+    assert.deepEqual(await reachedBy(sender, '/%63harges;a'), ['/v1/%63harges;a', '/v1/%63harges;a'])
+  }
+  assert.deepEqual(await reachedBy('audit', '/%72efunds'), ['/v1/%72efunds', '/v1/%72efunds'])
+  assert.deepEqual(
+    await reachedBy('agent', '//charges'),
+    ['/v1//charges'],
+    'only the path of a webhook would name a host'
+  )
+})
+
 test('headers go both ways, the operator’s win, and none leads elsewhere', async (t) => {
   const { requests, send, port } = await start(t, (response) =>
     response

@@ -6,7 +6,7 @@
 //   comet[Symbol.for('halley.request')]({ ...RequestOptions, key, context })    sends it; onAnswer gets one or more `RequestAnswer`s
 //   comet[Symbol.for('halley.abort')](context)                                  closes it; onAnswer gets nothing more. Without a context: all
 import { ModelError } from './errors.ts'
-import { type DestinationUsers, mayUse, type SendError } from './mail.ts'
+import type { SendError } from './mail.ts'
 import { isPlainObject } from './values/value.ts'
 
 /** Names are in lower case. Each character stands for a byte. */
@@ -62,33 +62,6 @@ export const REQUEST_TIMEOUT_MS = 600_000
 
 /** The generated method of a class that answers HTTP (docs/build/http.md). Its call may have EXCHANGE_BYTES, by FORMS.requests. */
 export const HTTP_METHOD = 'http.onRequest'
-
-/** For each destination, the URL below which `fetch` reaches it. */
-export type DestinationUrls = ReadonlyMap<string, string>
-
-/** The destination with the longest URL that the request lies below, if the sender may use it, and the rest of the request's URL. */
-export function route(
-  url: string,
-  urls: DestinationUrls | undefined,
-  users: DestinationUsers | undefined,
-  sender: string | undefined
-): { readonly destination: string; readonly path: string } | undefined {
-  const matches = [...(urls ?? [])].flatMap(([destination, base]) => {
-    const prefix = base.replace(/\/$/, '')
-    const path = url.slice(prefix.length)
-    return url.startsWith(prefix) && /^([/?]|$)/.test(path) ? { destination, path } : []
-  })
-  // A narrower destination is closed to a sender that only a wider one lists.
-  const shortest = Math.min(...matches.map(({ path }) => path.length))
-  return matches.find(
-    ({ destination, path }) => path.length === shortest && mayUse(users, destination, sender)
-  )
-}
-
-/** What `route` compares with: a URL without its query, which may hold a credential. */
-export function baseOf({ origin, pathname }: URL): string {
-  return origin + pathname
-}
 
 export function headerOf(headers: HeaderList, name: string): string | undefined {
   return headers.find(([own]) => own === name)?.[1]

@@ -25,13 +25,17 @@ function escapeFault(path: string, of: string): string | undefined {
   return undefined
 }
 
-function percentDecoded(text: string): string {
+export function percentDecoded(text: string): string {
   return text.replace(/(%[0-9a-f]{2})+/gi, (run) => Buffer.from(run.replaceAll('%', ''), 'hex').toString())
 }
 
 /** The URL of a request, or why there is none. The destination's own query comes first. */
 export function urlOf(destination: URL, path: string, of?: 'a request'): URL | string {
-  const fault = of === undefined ? pathFault(path) : escapeFault(path, of)
+  // The path of a request is the rest of a URL, so a doubled slash could be read as a host only directly after the origin.
+  const fault =
+    of === undefined
+      ? pathFault(path)
+      : escapeFault(destination.pathname === '/' ? path : path.replace(/^\/+/, '/'), of)
   if (fault !== undefined) return fault
   const [, below = '', query = ''] = /^\/?([^?]*)\??(.*)$/su.exec(path) ?? []
   const url = new URL(destination)

@@ -1,5 +1,5 @@
 // Lets a test play the destinations of webhooks and of `fetch`. No request leaves the process.
-import { encodeValue, SEND_BYTES, STREAM_BYTES, type Value } from '@halley/model'
+import { encodeValue, SEND_BYTES, STREAM_BYTES, urlOf, type Value } from '@halley/model'
 import type { Outside } from '@halley/simulator'
 
 type Webhook = Parameters<Outside['post']>[1]
@@ -84,10 +84,12 @@ export function serversOf(
 
 export async function respond(
   destination: TestServer,
-  { id, url, method, headers: given, body }: Asked[1],
+  { id, url, method, headers: given, body, destination: base, path }: Asked[1],
   report: Asked[2],
   signal: AbortSignal
 ): Promise<void> {
+  const checked = urlOf(new URL(base), path, 'a request')
+  if (typeof checked === 'string') return report({ problem: checked, isFinal: true })
   try {
     const headers = { 'idempotency-key': id, ...Object.fromEntries(given) }
     const request = new Request(url, { method, headers, body: body?.slice() ?? null, signal })

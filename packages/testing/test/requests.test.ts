@@ -192,3 +192,35 @@ test('an abort closes its request, and no answer follows', async () => {
   await it.network.advance('1m')
   assert.deepEqual([await it.call('seen'), it.requests.length, await it.isIdle()], [[], 3, true])
 })
+
+test('a workflow reaches the paths of its own destinations alone, however it spells them', async () => {
+  const reached: string[] = []
+  const fetch = ({ url }: Request) => {
+    reached.push(url.replace('https://pay.test/v1/', ''))
+    return new Response()
+  }
+  const servers = {
+    'https://pay.test/v1': { fetch, classes: ['lookup'] },
+    'https://pay.test/v1/refunds': { fetch, classes: ['refund'] }
+  }
+  await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false, servers })
+  const node = network.nodes[0] as TestNode
+  const code = await classCode(`export default async function ask(paths: string[]) {
+    for (const path of paths) await fetch('https://pay.test/v1/' + path).catch(() => 'refused')
+  }`)
+  const open = ['charges/1', '%63harges', '/charges', 'refunds2']
+  const closed = ['refunds/1', '%72efunds/1']
+  const neither = [
+    '%2572efunds',
+    'Refunds',
+    '/refunds',
+    'refunds;a',
+    'refunds/..%2Fcharges',
+    'Refunds/..%2Fa'
+  ]
+  for (const [name, paths] of Object.entries({ lookup: open, refund: closed })) {
+    await node.classes.deploy(name, { code })
+    await node.workflow(name, 'a').run([...open, ...closed, ...neither])
+    assert.deepEqual(reached.splice(0), paths)
+  }
+})

@@ -404,15 +404,16 @@ export class Outbox {
       this.#later(BACKOFF.long.firstMs, done)
       this.#later(pauseMs, () => this.#enqueue(entry))
     }
+    const sender = classOfSender(from, isInstance)
     // The leader that accepted the webhook may have had other destinations.
-    if (!mayUse(options.destinations, destination, classOfSender(from, isInstance)))
+    if (!mayUse(options.destinations, destination, sender))
       return ended({
         problem: `the node that leads the object's group has no destination ${destination} for it`
       })
     counts.add('webhookAttempts')
     const timeoutMs = options.destinationTimeouts?.get(destination) ?? options.webhookTimeoutMs
     const abandon = transport.post(
-      { ...request, id: this.pending.idOf(entry), from, destination, method, timeoutMs },
+      { ...request, id: this.pending.idOf(entry), from, sender, destination, method, timeoutMs },
       this.#whileLeading((result) => {
         cancel()
         stopWatching()
@@ -457,7 +458,7 @@ export class Outbox {
       this.#settle(lane, [[entry, answer]], () => undefined)
     }
     const exchange = new Exchange({
-      request: { ...content, ...found, id: content.key ?? this.pending.idOf(entry), from, method },
+      request: { ...content, ...found, id: content.key ?? this.pending.idOf(entry), from, sender, method },
       timeoutMs: options.destinationTimeouts?.get(found.destination) ?? REQUEST_TIMEOUT_MS,
       transport,
       later: this.#later,

@@ -29,6 +29,8 @@ export interface Webhook extends WebhookContent {
   readonly id: string
   /** The key of the sender. */
   readonly from: string
+  /** Its class, if it is an instance or a run. */
+  readonly sender?: string | undefined
   readonly destination: string
   readonly method: string
   readonly timeoutMs: Millis
@@ -47,7 +49,7 @@ export type WebhookResult =
 
 /** One attempt at the request of a workflow. */
 export interface HttpRequest
-  extends Pick<Webhook, 'id' | 'from' | 'destination' | 'method' | 'path'>,
+  extends Pick<Webhook, 'id' | 'from' | 'sender' | 'destination' | 'method' | 'path'>,
     RequestContent {}
 
 /** A head, any number of chunks and the end arrive in this order. A problem may take the place of each, and nothing follows it. */

@@ -6,11 +6,15 @@ import { lookup } from 'node:dns/promises'
 import type { ClientRequest, IncomingMessage } from 'node:http'
 import { wallMs } from '@halley/clock'
 import {
+  baseOf,
   checkAnswer,
+  type DestinationUrls,
+  type DestinationUsers,
   encodeValue,
   type MissingBody,
   ModelError,
   parseJsonText,
+  route,
   SEND_BYTES,
   urlOf
 } from '@halley/model'
@@ -28,18 +32,30 @@ const START_BYTES = 16_384
 
 export class Poster {
   readonly #targets: ReadonlyMap<string, Target>
+  /** Where the node connects to, whatever their aliases. */
+  readonly #urls: DestinationUrls
+  readonly #users: DestinationUsers
   readonly #open = new Map<number, AbortController>()
 
   constructor(destinations: Destinations, resolve: Resolve = (host) => lookup(host, { all: true })) {
     this.#targets = new Map([...destinations].map(([name, one]) => [name, targetOf(one, resolve)]))
+    this.#urls = new Map([...destinations].map(([name, { url }]) => [name, baseOf(url)]))
+    this.#users = Object.fromEntries([...destinations].map(([name, { classes }]) => [name, classes]))
+  }
+
+  /** The URL to connect to, or why there is none. The cores see neither the URL of a webhook, nor what is behind an alias. */
+  #urlOf({ path, sender }: Webhook | HttpRequest, target: Target, of?: 'a request'): URL | string {
+    const url = urlOf(target.url, path, of)
+    if (typeof url === 'string' || route(baseOf(url), this.#urls, this.#users, sender)) return url
+    return 'the path leads to another destination, which this sender may not use'
   }
 
   /** Never rejects. @param now the time that most nodes agree on. Receivers refuse a timestamp that is far off. */
   async post(webhook: Webhook, now = wallMs): Promise<WebhookResult> {
-    const { destination, method, path, body, contentType, timeoutMs } = webhook
+    const { destination, method, body, contentType, timeoutMs } = webhook
     const target = this.#targets.get(destination)
     if (target === undefined) return { problem: `there is no destination ${destination}` }
-    const url = urlOf(target.url, path)
+    const url = this.#urlOf(webhook, target)
     if (typeof url === 'string') return { problem: url, isFinal: true }
     const signal = AbortSignal.timeout(timeoutMs)
     let start = () => ''
@@ -70,7 +86,8 @@ export class Poster {
     this.#open.set(id, controller)
     const target = this.#targets.get(request.destination) as Target
     const whileOpen = (event: ResponseEvent): void => void (this.#open.has(id) && report(event))
-    void exchange(request, target, { now, signal: controller.signal }, whileOpen).then(() =>
+    const url = this.#urlOf(request, target, 'a request')
+    void exchange(request, url, target, { now, signal: controller.signal }, whileOpen).then(() =>
       this.#open.delete(id)
     )
   }

@@ -3,7 +3,7 @@
 //
 // Workflows and operators read what is reported. So it never names the destination's address, and credentials are masked in all of it.
 import type { IncomingMessage } from 'node:http'
-import { HEADERS_BYTES, type HeaderList, type ResponseHead, urlOf } from '@halley/model'
+import { HEADERS_BYTES, type HeaderList, type ResponseHead } from '@halley/model'
 import type { HttpRequest, ResponseEvent } from '@halley/node'
 import { type Mask, StreamMask } from './masking.ts'
 import { headersOf, problemOf, send, type Target } from './sending.ts'
@@ -12,15 +12,15 @@ import { headersOf, problemOf, send, type Target } from './sending.ts'
 const DROPPED =
   /^(host|connection|keep-alive|content-length|transfer-encoding|te|trailer|upgrade|expect|accept-encoding|forwarded|(proxy|webhook|x-forwarded|x-original|x-rewrite)-.*|x-(http-)?method(-override)?)$/
 
-/** Never rejects. */
+/** Never rejects. @param url or why the request is refused */
 export async function exchange(
   request: HttpRequest,
+  url: URL | string,
   target: Target,
   { now, signal }: { readonly now: number; readonly signal: AbortSignal },
   report: (event: ResponseEvent) => void
 ): Promise<void> {
   const { method, path, body, id } = request
-  const url = urlOf(target.url, path, 'a request')
   if (typeof url === 'string') return report({ problem: url, isFinal: true })
   // The trailing slash of a URL is the code's choice.
   if (!url.pathname.endsWith('/') && /^\/(\?|$)/.test(path)) url.pathname += '/'

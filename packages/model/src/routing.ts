@@ -1,0 +1,99 @@
+// Decides which of the operator's destinations a URL belongs to. A narrower destination is closed to a sender that only a wider one lists.
+//
+// Servers differ in which spellings they take for one path, so there are two comparisons. A destination is chosen, and its credentials
+// are sent, only for a URL that RFC 3986 makes equivalent. It is closed for every URL that some server might read as its own. Neither
+// comparison changes the path that is sent.
+import { type DestinationUsers, mayUse } from './mail.ts'
+import { percentDecoded } from './webhook-path.ts'
+
+/** For each destination, the URL below which `fetch` reaches it. */
+export type DestinationUrls = ReadonlyMap<string, string>
+
+/** What is compared of a destination: its URL without the query, which may hold a credential. */
+export function baseOf({ origin, pathname }: URL): string {
+  return origin + pathname
+}
+
+/** A destination, and the rest of a URL that lies below it. */
+interface Routed {
+  readonly destination: string
+  readonly path: string
+}
+
+/** The narrowest of the sender's destinations that the URL lies below. Undefined if there is none, or if a narrower one is closed. */
+export function route(
+  url: string,
+  urls: DestinationUrls = new Map(),
+  users: DestinationUsers | undefined,
+  sender: string | undefined
+): Routed | undefined {
+  const all = [...urls].map(([name, base]) => ({
+    name,
+    base,
+    isOpen: mayUse(users, name, sender),
+    segments: segmentsOf(new URL(base))
+  }))
+  const open = all.filter(({ isOpen }) => isOpen)
+  const [found] = open
+    .flatMap(({ name, base, segments }) => {
+      const path = pathBelow(base, url)
+      return path === undefined ? [] : { name, path, depth: segments.length }
+    })
+    .sort((a, b) => a.path.length - b.path.length)
+  if (found === undefined) return undefined
+  // Several destinations may share a URL, each with its own classes.
+  const closed = all.filter(
+    ({ base, segments }) =>
+      (segments.length > found.depth || (pathBelow(base, url)?.length ?? Infinity) < found.path.length) &&
+      !open.some((one) => isEquivalent(one.base, base))
+  )
+  const isReached = (reading: readonly string[]) =>
+    closed.some(({ segments }) => startsWith(reading, segments))
+  if (closed.length > 0 && readingsOf(new URL(url)).some(isReached)) return undefined
+  return { destination: found.name, path: found.path }
+}
+
+/** The rest of the URL as it is written, if the URL lies below the base. */
+function pathBelow(base: string, url: string): string | undefined {
+  const prefix = base.replace(/\/$/, '').split('/')
+  const parts = url.replace(/\?.*/s, '').split('/', prefix.length)
+  const isBelow = startsWith(parts.map(normalized), prefix.map(normalized))
+  return isBelow ? url.slice(parts.join('/').length) : undefined
+}
+
+function isEquivalent(a: string, b: string): boolean {
+  return pathBelow(a, b) !== undefined && pathBelow(b, a) !== undefined
+}
+
+/** Some servers drop the parameters of a segment before they decode it, and others afterwards. */
+function readingsOf({ origin, pathname }: URL): string[][] {
+  return [pathname, pathname.replace(/;[^/]*/g, '')].map((path) => segmentsOf({ origin, pathname: path }))
+}
+
+/** RFC 3986, 6.2.2: unreserved characters are decoded, and other escapes are in upper case. */
+function normalized(segment: string): string {
+  return segment.replace(/%[0-9a-f]{2}/gi, (encoded) => {
+    const character = percentDecoded(encoded)
+    return /[\w.~-]/.test(character) ? character : encoded.toUpperCase()
+  })
+}
+
+/** The origin and the segments of the path, as the most lenient server reads them. */
+function segmentsOf({ origin, pathname }: Pick<URL, 'origin' | 'pathname'>): string[] {
+  let path = pathname
+  // A chain of proxies may decode it several times.
+  for (let before = ''; path !== before; path = percentDecoded(path)) before = path
+  const segments: string[] = []
+  for (const segment of path.normalize('NFKC').toUpperCase().split(/[/\\]/)) {
+    const name = segment.replace(/[;?#\0].*/s, '').trim()
+    // Windows ignores dots and spaces at the end of a name.
+    const bare = name.replace(/(?<![.\s])[.\s]+$/, '')
+    if (name === '..') segments.pop()
+    else if (bare !== '') segments.push(bare)
+  }
+  return [origin.replace(/\.(?=(:\d+)?$)/, ''), ...segments]
+}
+
+function startsWith(segments: readonly string[], prefix: readonly string[]): boolean {
+  return prefix.every((segment, at) => segment === segments[at])
+}
