@@ -12,6 +12,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { JoinOptions, RoomConnection, RoomListener } from 'halley'
+import type { Right } from './admission/tokens.ts'
 import type { BodyLimit } from './limits.ts'
 import type { RouteDescription } from './routes/description.ts'
 
@@ -61,6 +62,8 @@ export interface Call {
   readonly meter?: JoinOptions['meter']
   /** Whether the client's token has only the right `call` or `owned`. A token can change while a watch runs. */
   readonly isVisitor: () => boolean
+  /** For a right that depends on more than the route. @throws GatewayError unless the client's token has it now */
+  readonly requireRight: (right: Right) => void
   /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
   readonly signal: () => AbortSignal
   /** Tells the client that a method has run, and will reply later. Absent unless the client takes such news. */

@@ -260,7 +260,7 @@ async function answerOwn(routes: RouteTable, url: string, signal: AbortSignal): 
   return answer({
     ...{ id: 'own', method: 'GET', about, params: decodeParams(match), query, body: undefined },
     ...{ headers: { 'halley-types': 'true' }, address: undefined, connection: routes },
-    ...{ isVisitor: () => false, signal: () => signal }
+    ...{ isVisitor: () => false, requireRight: () => {}, signal: () => signal }
   })
 }
 

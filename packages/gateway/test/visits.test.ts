@@ -49,6 +49,7 @@ function visiting(t: TestContext, routes: readonly Route[], node = '') {
       headers: {},
       connection: {},
       isVisitor: () => true,
+      requireRight: () => {},
       signal: () => t.signal
     }
     const call = { ...fixed, about: route.about, method, params, body, address, ...more }

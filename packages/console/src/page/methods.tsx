@@ -12,7 +12,9 @@ export function Methods(props: { readonly instance: Instance; readonly onCalled:
   const [chosen, setChosen] = useState<string>()
   const [got, setGot] = useState<{ readonly body?: Json; readonly error?: ApiError }>({})
   const [isSending, setSending] = useState(false)
-  const method = of.methods.find(({ name }) => name === chosen) ?? of.methods[0]
+  // This one takes only requests at /v1/http.
+  const methods = of.methods.filter(({ name }) => name !== 'http.onRequest')
+  const method = methods.find(({ name }) => name === chosen) ?? methods[0]
   if (method === undefined) return null
   const call = async (typed: readonly string[]) => {
     setSending(true)
@@ -37,7 +39,7 @@ export function Methods(props: { readonly instance: Instance; readonly onCalled:
       >
         <fieldset class="events" disabled={isSending}>
           <legend>Method</legend>
-          {of.methods.map(({ name }) => (
+          {methods.map(({ name }) => (
             <label key={name} class="has">
               <input
                 type="radio"

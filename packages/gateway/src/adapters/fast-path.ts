@@ -158,6 +158,7 @@ async function serve(
         address,
         connection: request.socket,
         isVisitor: () => credential.isVisitor(tokens?.()),
+        requireRight: (right) => credential.require(right, tokens?.()),
         signal
       })
     )

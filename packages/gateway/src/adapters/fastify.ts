@@ -122,6 +122,7 @@ function toCall(
     address: clientAddress(request.ip),
     connection: request.socket,
     isVisitor: () => credential.isVisitor(tokens?.()),
+    requireRight: (right) => credential.require(right, tokens?.()),
     signal: () => disconnectSignal(reply.raw)
   }
 }

@@ -18,6 +18,7 @@ import type { Answer, Body, JoinedRooms, Joining } from '../call.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
 import { parseStrictJson } from '../parsing/read-request.ts'
+import { checkCallable } from '../routes/methods.ts'
 import type { Outbox } from './socket-frames.ts'
 
 /** What the sockets of one address of the gateway share. */
@@ -208,6 +209,7 @@ class Member {
   #emit(json: unknown): void {
     const { method, args = [], undefined: absent = [] } = isPlainObject(json) ? json : {}
     if (typeof method !== 'string' || !Array.isArray(args) || !Array.isArray(absent)) throw wrongMessage()
+    checkCallable(method)
     const values = fromJson(args) as (Value | undefined)[]
     for (const index of absent)
       if (Number.isInteger(index) && values[index] === null) values[index] = undefined

@@ -258,6 +258,7 @@ export class Session {
       pauseReading: this.#pauseReading,
       socket: { request: id, rooms: this.#rooms },
       isVisitor: this.#isVisitor,
+      requireRight: (right) => this.#credential.require(right, this.#endpoint.tokens?.()),
       signal,
       onWaiting: this.#outbox.sendsPieces
         ? () => this.#outbox.send({ id, status: 202, more: true })

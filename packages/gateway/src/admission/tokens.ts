@@ -124,6 +124,12 @@ export class Credential {
     return new GatewayError('RIGHT_MISSING', message, { right, needed })
   }
 
+  /** @param tokens undefined if clients need none @throws GatewayError TOKEN_INVALID, RIGHT_MISSING */
+  require(right: Right, tokens: Tokens | undefined): void {
+    const refusal = tokens && this.refusal({ right }, tokens)
+    if (refusal !== undefined) throw refusal
+  }
+
   invalid(): GatewayError {
     const message =
       this.token === undefined ? 'this request needs a token' : 'this node does not know the token'

@@ -1,6 +1,14 @@
 // The routes that call and watch the methods of a class. They are open to visitors: clients with the right `call`, who may all
 // have the same token because it is part of a web page.
-import { fromJson, type Mutable, PAYLOAD_BYTES, sha256, type Value, WAIT_MS } from '@halley/model'
+import {
+  fromJson,
+  HTTP_METHOD,
+  type Mutable,
+  PAYLOAD_BYTES,
+  sha256,
+  type Value,
+  WAIT_MS
+} from '@halley/model'
 import { type CallOptions, type Classes, HalleyError, type QueryOptions } from 'halley'
 import type { Answer, Call, JoinedRooms, Route, State } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -106,10 +114,35 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       about: WATCH_METHOD,
       answer: (call) => {
         const [name = '', id = '', method = ''] = call.params
-        return watchAnswer(call, stopping, (args, options) => classes.watch(name, id, method, args, options))
+        checkCallable(method)
+        return watchAnswer(call, stopping, (args, options) =>
+          classes.watch(name, id, method, args, { ...options, ...runRights(call, method) })
+        )
       }
     }
   ]
+}
+
+/**
+ * Only incoming.ts leads to `onRequest`. A client that called its generated method could give it any URL, any cookie, and a user.
+ * @throws HalleyError METHOD_UNKNOWN
+ */
+export function checkCallable(method: string): void {
+  if (method !== HTTP_METHOD) return
+  throw new HalleyError(
+    'METHOD_UNKNOWN',
+    `${method} cannot be called; send a request to /v1/http/{class}/{id}`
+  )
+}
+
+/**
+ * What a watch of this method needs if its class is a workflow. The right `read` may only follow a run. A run itself decides about a
+ * visitor, but only if the watch has begun as a visitor's, so any other ends when its token is lowered to `call`.
+ */
+export function runRights(call: Call, method: string): { readonly authorizeRun?: () => void } {
+  return call.isVisitor()
+    ? {}
+    : { authorizeRun: () => call.requireRight(method === 'status' ? 'read' : 'write') }
 }
 
 /** Tells the client that it may number its calls of this class (model/src/sessions.ts). */
@@ -117,6 +150,7 @@ const SESSIONS = { 'halley-sessions': '1' }
 
 async function callMethod(classes: Classes, call: Call): Promise<Answer> {
   const [name = '', id = '', method = ''] = call.params
+  checkCallable(method)
   const query = readQuery(call)
   const options = readCall(call, query)
   const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)

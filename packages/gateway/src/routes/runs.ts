@@ -7,7 +7,7 @@ import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, invalid, jsonOf, readProperties, readQuery } from '../parsing/read-request.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
-import { argumentsOf, readCall, shown, watchAnswer } from './methods.ts'
+import { argumentsOf, readCall, runRights, shown, watchAnswer } from './methods.ts'
 import { RETRY_HEADERS } from './objects.ts'
 import { Timeline } from './timeline.ts'
 import { PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
@@ -324,7 +324,12 @@ class AskedRun {
     const [name = '', id = ''] = call.params
     const over = new AbortController()
     const signal = AbortSignal.any([over.signal, this.#stopping, call.signal()])
-    const options = { ...callerOptions(call, this.query), isVisitor: call.isVisitor(), signal }
+    const options = {
+      ...callerOptions(call, this.query),
+      ...runRights(call, 'status'),
+      isVisitor: call.isVisitor(),
+      signal
+    }
     let [status, error]: [RunStatus?, Error?] = []
     let timer: NodeJS.Timeout | undefined
     try {
@@ -364,7 +369,9 @@ async function start(run: AskedRun): Promise<Answer> {
 
 function watch(classes: Classes, call: Call, stopping: AbortSignal): Answer {
   const [name = '', id = ''] = call.params
-  return watchAnswer(call, stopping, (args, options) => classes.watch(name, id, 'status', args, options))
+  return watchAnswer(call, stopping, (args, options) =>
+    classes.watch(name, id, 'status', args, { ...options, ...runRights(call, 'status') })
+  )
 }
 
 async function timeline(run: AskedRun): Promise<Answer> {

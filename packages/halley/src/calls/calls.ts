@@ -147,7 +147,12 @@ export class Calls {
       try {
         check()
         const mode = isWorkflow && options.isVisitor ? 'visit' : 'call'
-        yield* client.watch(key, { ...options, payload, signal }, { ...terms, mode })
+        const authorize = isWorkflow ? options.authorizeRun : undefined
+        authorize?.()
+        for await (const change of client.watch(key, { ...options, payload, signal }, { ...terms, mode })) {
+          authorize?.()
+          yield change
+        }
       } finally {
         unfollow()
       }

@@ -66,7 +66,11 @@ export interface Classes extends IndexReader, RoomCommands {
     id: string,
     method: string,
     args?: readonly (Value | undefined)[],
-    options?: Omit<WatchOptions, 'payload' | 'pin'> & Pick<CallOptions, 'isVisitor'>
+    options?: Omit<WatchOptions, 'payload' | 'pin'> &
+      Pick<CallOptions, 'isVisitor'> & {
+        /** If the class is a workflow, this is called before the watch begins and before each result. It ends the watch by throwing. */
+        readonly authorizeRun?: () => void
+      }
   ): AsyncGenerator<Watched<Value> & Pick<CallResult, 'revision'>, void, void>
   /**
    * Calls a [query function](../build/indexes.md). `node.queries` is the typed form.
