@@ -4,7 +4,7 @@
 // are sent, only for a URL that RFC 3986 makes equivalent. It is closed for every URL that some server might read as its own. Neither
 // comparison changes the path that is sent.
 import { type DestinationUsers, mayUse } from './mail.ts'
-import { percentDecoded } from './webhook-path.ts'
+import { fullyDecoded } from './webhook-path.ts'
 
 /** For each destination, the URL below which `fetch` reaches it. */
 export type DestinationUrls = ReadonlyMap<string, string>
@@ -73,16 +73,14 @@ function readingsOf({ origin, pathname }: URL): string[][] {
 /** RFC 3986, 6.2.2: unreserved characters are decoded, and other escapes are in upper case. */
 function normalized(segment: string): string {
   return segment.replace(/%[0-9a-f]{2}/gi, (encoded) => {
-    const character = percentDecoded(encoded)
+    const character = fullyDecoded(encoded)
     return /[\w.~-]/.test(character) ? character : encoded.toUpperCase()
   })
 }
 
 /** The origin and the segments of the path, as the most lenient server reads them. */
 function segmentsOf({ origin, pathname }: Pick<URL, 'origin' | 'pathname'>): string[] {
-  let path = pathname
-  // A chain of proxies may decode it several times.
-  for (let before = ''; path !== before; path = percentDecoded(path)) before = path
+  const path = fullyDecoded(pathname)
   const segments: string[] = []
   for (const segment of path.normalize('NFKC').toUpperCase().split(/[/\\]/)) {
     const name = segment.replace(/[;?#\0].*/s, '').trim()

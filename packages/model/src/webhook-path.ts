@@ -13,20 +13,28 @@ function escapeFault(path: string, of: string): string | undefined {
     return `the path of ${of} has no control characters and no #; use encodeURIComponent`
   if (/^(\/\/|[a-z][\w+.-]*:\/)/i.test(path))
     return `the path of ${of} is relative to the URL of its destination, and cannot name a host`
-  let text = path.replace(/\?.*/su, '')
-  // A chain of proxies may decode it several times.
-  for (let before = ''; text !== before; text = percentDecoded(text)) {
-    before = text
-    const segments = text.normalize('NFKC').split(/[/\\]/)
-    // Some servers ignore further dots and spaces after "..", and whatever follows a ";" or a null byte.
-    if (segments.some((segment) => /^\.\.[.\s]*([;?#\0]|$)/.test(segment)) || text.includes('\\'))
-      return `the path of ${of} has no ".." and no backslash, not even percent-encoded`
-  }
+  const text = fullyDecoded(path.replace(/\?.*/su, ''))
+  const segments = text.normalize('NFKC').split(/[/\\]/)
+  // Some servers ignore further dots and spaces after "..", and whatever follows a ";" or a null byte.
+  if (segments.some((segment) => /^\.\.[.\s]*([;?#\0]|$)/.test(segment)) || text.includes('\\'))
+    return `the path of ${of} has no ".." and no backslash, not even percent-encoded`
   return undefined
 }
 
-export function percentDecoded(text: string): string {
-  return text.replace(/(%[0-9a-f]{2})+/gi, (run) => Buffer.from(run.replaceAll('%', ''), 'hex').toString())
+const PERCENT = 0x25
+
+/** Decodes until no escape is left, as a chain of proxies might. It takes one pass, because a path can nest thousands of escapes. */
+export function fullyDecoded(text: string): string {
+  const bytes: number[] = []
+  for (const byte of Buffer.from(text)) {
+    bytes.push(byte)
+    while (bytes.at(-3) === PERCENT) {
+      const digits = String.fromCharCode(...bytes.slice(-2))
+      if (!/^[0-9a-f]{2}$/i.test(digits)) break
+      bytes.splice(-3, 3, Number.parseInt(digits, 16))
+    }
+  }
+  return Buffer.from(bytes).toString()
 }
 
 /** The URL of a request, or why there is none. The destination's own query comes first. */

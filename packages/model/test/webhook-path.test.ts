@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import { unescape as percentDecoded } from 'node:querystring'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { pathFault, urlOf } from '../src/index.ts'
+import { fullyDecoded, pathFault, urlOf } from '../src/index.ts'
 
 const DESTINATION = new URL('https://shop.test/v1/hooks?key=k')
 
@@ -59,4 +59,17 @@ test('an allowed path stays below its destination, however often a server decode
     }
   })
   fc.assert(property, { seed: 1, numRuns: 5_000 })
+})
+
+test('one pass decodes as much as any number of passes', () => {
+  const pieces = fc.constantFrom('%', '%25', '%2', '%3', '25', '2', '3', '5', 'e', 'F', 'x', '/')
+  const property = fc.property(fc.array(pieces, { maxLength: 12 }), (parts) => {
+    const text = parts.join('')
+    const decode = (_: string, digits: string) => String.fromCharCode(Number.parseInt(digits, 16))
+    let bytes = text
+    for (let left = text.length; left > 0; left--) bytes = bytes.replace(/%([0-9a-f]{2})/gi, decode)
+    assert.equal(fullyDecoded(text), Buffer.from(bytes, 'latin1').toString())
+  })
+  fc.assert(property, { seed: 1, numRuns: 2_000 })
+  assert.equal(fullyDecoded(`é%c3%25a9%${'25'.repeat(4_000)}2e`), 'éé.')
 })
