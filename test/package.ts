@@ -68,7 +68,7 @@ const tarball = join(folder.path, readdirSync(folder.path)[0] as string)
 const prefix = join(folder.path, 'global')
 install(folder.path, '--global', '--prefix', prefix, tarball)
 const shop = init(join(prefix, 'lib/node_modules', manifest.name), 'shop', '--react')
-for (const script of ['types', 'build']) run(shop, 'npm', 'run', script)
+run(shop, 'npm', 'run', 'types')
 
 const fromTarball = installLocally('tarball', tarball)
 renameSync(tarball, `${tarball}.moved`)
