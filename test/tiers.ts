@@ -28,6 +28,7 @@ const SLOW: readonly string[] = [
   'test/differential/many.test.ts',
   'packages/testing/test/workflow-faults.test.ts',
   'test/queries/simulated.test.ts',
+  'test/released/journals/continue.test.ts',
   'test/pages/classes.test.ts'
 ]
 
