@@ -23,7 +23,7 @@ const SLOW: readonly string[] = [
   'packages/simulator/test/{groups,kept,mutations}.test.ts',
   'packages/storage/test/{log,logged}.test.ts',
   'packages/testing/test/{asking-all,busy-object,caches,call-order,classes,deployed-limits,failed-sends,failing-timers,indexes,outbox,outbox-exports,rooms,rooms-faults,rows,upgrades,value-types,workflows}.test.ts',
-  'packages/testing/test/{migrations,requests,sdks}.test.ts',
+  'packages/testing/test/{migrations,released/programs,requests,sdks}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
   'test/differential/many.test.ts',
   'packages/testing/test/workflow-faults.test.ts',

@@ -1,6 +1,6 @@
 // Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's caller gets (contract.ts), and enforces the
 // size limits. The counterpart of request.ts.
-import { decodeValue, ModelError } from '@halley/model'
+import { decodeValue, ModelError, WARNING_PREFIX } from '@halley/model'
 import type { Action, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'
@@ -92,6 +92,7 @@ export function effectsOf(
   const actions = withData(raw, copies, ACTION_BYTES - reader.spent).map((action) =>
     withOrigins(action, invocation)
   )
+  for (const warning of copies.warnings) actions.push({ type: 'log', text: WARNING_PREFIX + warning })
   // The data of `comet.answer`.
   if (message.length > 3) answer = copies.resolve(readReply(reader), readReply)
   const effects: Omit<Finished, 'state'> = {
@@ -159,13 +160,18 @@ function replySize({ event, state = null }: Invocation): number {
 
 /** The copies that the machine has made of a handler's data (machine/journal.ts). */
 class Copies {
-  readonly #messages: readonly Uint8Array[] = []
+  readonly warnings: string[] = []
+  readonly #messages: Uint8Array[] = []
 
   constructor(bytes: Uint8Array) {
     if (bytes.length === 0) return
     const message = openMessage(bytes)
     const reader = new ValueReader(message)
-    this.#messages = Array.from({ length: message.length }, () => reader.next('a copy') as Uint8Array)
+    for (let left = message.length; left > 0; left--) {
+      const item = reader.next('a copy') as Uint8Array | string
+      if (typeof item === 'string') this.warnings.push(item)
+      else this.#messages.push(item)
+    }
   }
 
   /** @param data a primitive, or `[the index of a copy]` */

@@ -27,8 +27,8 @@ export class Refused extends Error {
   }
 }
 
-/** `stored` is for fields and rows, `sent` for results and sends, and `given` for the arguments of a call. */
-export type Use = 'stored' | 'sent' | 'given'
+/** `given` is for the arguments of a call, and `made` for fields, rows, results and sends. */
+export type Use = 'made' | 'given'
 
 /** The copy that docs/build/objects/values.md describes. @throws Refused if it is not a value */
 export function copyOf(value: unknown, use: Use, depth = 0): unknown {
@@ -48,10 +48,10 @@ export function copyOf(value: unknown, use: Use, depth = 0): unknown {
   if (Array.isArray(value))
     return Array.from(value, (item) => (item === undefined ? refuse() : copyOf(item, use, depth + 1)))
   const kind = Object.getPrototypeOf(value)?.constructor.name ?? 'Object'
-  if (!COPIED[use].includes(kind)) return refuse()
+  if (kind !== 'Object' && (use === 'given' || !CONVERTED.includes(kind))) return refuse()
   const entries = Object.entries(value).filter(([, part]) => part !== undefined)
   return Object.fromEntries(entries.map(([key, part]) => [key, copyOf(part, use, depth + 1)]))
 }
 
-/** Of the generated classes, `Point` has only public fields, and `Money` also has a method. */
-const COPIED = { given: ['Object'], stored: ['Object', 'Point'], sent: ['Object', 'Point', 'Money'] }
+/** The classes whose instances a method may keep or pass, as plain objects. */
+const CONVERTED = ['Point', 'Money', 'Secret', 'URL']

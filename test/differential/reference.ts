@@ -63,10 +63,10 @@ export class Reference {
   async call(method: string, args: readonly unknown[], parameters: readonly Parameter[]): Promise<Seen> {
     const effects: Effects = { logs: [], messages: [], webhooks: [] }
     this.#effects = effects
-    const [before, rows] = [copyOf(this.#state(), 'stored') as State, new Map(this.#rows)]
+    const [before, rows] = [copyOf(this.#state(), 'made') as State, new Map(this.#rows)]
     try {
       const result = await this.#run(method, this.#checked(args, parameters))
-      const [state, value] = [this.#copy(this.#state(), 'stored') as State, this.#copy(result, 'sent')]
+      const [state, value] = [this.#copy(this.#state(), 'made') as State, this.#copy(result, 'made')]
       this.#write(state)
       if (value === undefined) this.excused.add('result')
       const { logs, messages, webhooks } = effects
@@ -84,15 +84,15 @@ export class Reference {
 
   /** What `dump()` returns. */
   dump(): unknown {
-    const dump = copyOf(this.#instance.dump!(), 'sent') as { own: string[] }
-    const own = Object.keys(copyOf(this.#state(), 'stored') as State).sort()
+    const dump = copyOf(this.#instance.dump!(), 'made') as { own: string[] }
+    const own = Object.keys(copyOf(this.#state(), 'made') as State).sort()
     if (own.length > dump.own.length) this.excused.add('privates')
     return { ...dump, own }
   }
 
   /** Follows docs/build/deploying.md. */
   deploy(version: Version): void {
-    const [former, previous] = [this.#loaded, copyOf(this.#state(), 'stored') as State]
+    const [former, previous] = [this.#loaded, copyOf(this.#state(), 'made') as State]
     const [known, instance] = [this.#known, this.#instance]
     this.#loaded = this.#load(version)
     this.#instance = this.#create()
@@ -108,9 +108,9 @@ export class Reference {
       }
     }
     try {
-      this.#write(copyOf(state, 'stored') as State)
-      this.#instance.onUpgrade?.(copyOf(previous, 'stored'))
-      const next = copyOf(this.#state(), 'stored') as State
+      this.#write(copyOf(state, 'made') as State)
+      this.#instance.onUpgrade?.(copyOf(previous, 'made'))
+      const next = copyOf(this.#state(), 'made') as State
       if (version.fields.some((field) => this.#lost.has(field.base) && !(nameOf(field) in next)))
         throw new Refused('VALUE_INVALID')
       this.#write(next)
@@ -132,7 +132,7 @@ export class Reference {
     this.#known = new Map(version.fields.map((field) => [field.base, nameOf(field)]))
     this.#leftover = {}
     this.#instance = new Class()
-    this.#write(this.#copy(this.#state(), 'stored') as State)
+    this.#write(this.#copy(this.#state(), 'made') as State)
     return this.#instance
   }
 
@@ -219,7 +219,7 @@ export class Reference {
     /** A send of what is not a value ends the call, whatever it catches. */
     const sent = (value: unknown): unknown => {
       try {
-        return this.#copy(value, 'sent')
+        return this.#copy(value, 'made')
       } catch (error) {
         this.#effects.end ??= { error }
         throw error
@@ -233,8 +233,8 @@ export class Reference {
       send: () => ({ take }),
       webhook: (_: string, { body }: State) => void this.#effects.webhooks.push(sent(body)),
       rows: {
-        put: (key: string, value: unknown) => void this.#rows.set(key, this.#copy(value, 'stored')),
-        get: (key: string) => copyOf(this.#rows.get(key), 'stored'),
+        put: (key: string, value: unknown) => void this.#rows.set(key, this.#copy(value, 'made')),
+        get: (key: string) => copyOf(this.#rows.get(key), 'made'),
         delete: (key: string) => void this.#rows.delete(key)
       }
     }

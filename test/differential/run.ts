@@ -1,7 +1,7 @@
 // One seed of the differential test: makes the same calls and deploys in plain Node.js and in a simulated network, and compares the results,
 // errors, states, logs, messages and webhooks.
 import assert from 'node:assert/strict'
-import { createPrng, fromJson, toPlainJson, type Value } from '@halley/model'
+import { createPrng, fromJson, toPlainJson, type Value, WARNING_PREFIX } from '@halley/model'
 import { createTestNetwork } from '@halley/testing'
 import { HalleyError } from 'halley'
 import { classCode } from '../support/class-code.ts'
@@ -44,7 +44,9 @@ export async function compare(seed: number): Promise<ReadonlySet<Difference>> {
 
   let version = firstVersion(prng)
   const logs = () =>
-    (version.isOrdered ? network.ordered : network).logs('made/one').filter(({ failed }) => !failed)
+    (version.isOrdered ? network.ordered : network)
+      .logs('made/one')
+      .filter(({ failed, text }) => !failed && !text.startsWith(WARNING_PREFIX))
   const reference = new Reference(version)
   const story = [sourceOf(version)]
   const agree = (actual: unknown, expected: unknown): void => {

@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { classNameOf } from '@halley/model'
 import type { Value } from '@halley/sandbox'
 import { Refusal } from '../src/index.ts'
-import { bundled, failed, instanceOf, run, succeeded } from './support.ts'
+import { bundled, failed, instanceOf, run, succeeded, warningsOf } from './support.ts'
 
 const SEATS = {
   'my séats.ts': `import { comet } from 'halley-dht/object'
@@ -143,7 +143,7 @@ it('a class is ordered unless it merges or says otherwise, and then the latest w
   }
 })
 
-it('a field of a class of a package is refused', async (t) => {
+it('a field of a class of a package gets a warning', async (t) => {
   const files = {
     'node_modules/money/package.json': '{ "type": "module", "main": "index.js" }',
     'node_modules/money/index.js':
@@ -153,16 +153,18 @@ it('a field of a class of a package is refused', async (t) => {
     'sum?: money.Money',
     'sum?: money.Decimal; add() { this.sum ??= new money.Decimal() }'
   ])
-    await assert.rejects(
-      bundled(t, {
-        'a.ts': `import * as money from 'money'\nexport default class A { ${member} }`,
-        ...files
-      }),
-      { code: 'CODE_INVALID', message: /the field sum is declared to hold an instance of money\./ }
+    assert.match(
+      warningsOf(
+        await bundled(t, {
+          'a.ts': `import * as money from 'money'\nexport default class A { ${member} }`,
+          ...files
+        })
+      ),
+      /the field sum is declared to hold an instance of money\./
     )
 })
 
-it('a field whose type admits values is not refused', async (t) => {
+it('a field whose type admits values gets none', async (t) => {
   const source = `class Point { x = 1; static of() {} }
     interface URL { href: string; onOpen?: () => void; close?(): void }
     type Tree = Map<Date, Set<Tree>> | (string & { brand: symbol })
@@ -170,13 +172,11 @@ it('a field whose type admits values is not refused', async (t) => {
       at = new Date(); point?: Point; url?: URL; tree?: Tree; either?: string | RegExp; error?: Error; names?: keyof RegExp
       static pattern: RegExp = /a/
     }`
-  await bundled(t, { 'a.ts': source })
+  assert.equal(warningsOf(await bundled(t, { 'a.ts': source })), '')
 })
 
-it('what cannot be stored is refused', async (t) => {
-  const refusals = [
-    ['{\n book = () => 1 }', /^a\.ts:2:2: the field book holds a function/],
-    ['{ #seen = new WeakSet() }', /the field #seen holds an instance of WeakSet/],
+it('a field whose type cannot be stored gets a warning', async (t) => {
+  for (const [rest, message] of [
     [
       '{\n sum?: Money }\nclass Money { add() {} }',
       /^a\.ts:2:2: the field sum is declared to hold an instance of Money/
@@ -189,7 +189,15 @@ it('what cannot be stored is refused', async (t) => {
       '{ all: Record<string, Euro> = {} }\nclass Euro extends Money {}\nclass Money { #cents = 0 }',
       /an instance of Money/
     ],
-    ['{ #done: Done | undefined }\ntype Done = () => void', /the field #done is declared to hold a function/],
+    ['{ #done: Done | undefined }\ntype Done = () => void', /the field #done is declared to hold a function/]
+  ] as const)
+    assert.match(warningsOf(await bundled(t, { 'a.ts': `export default class A ${rest}` })), message)
+})
+
+it('what cannot be stored is refused', async (t) => {
+  const refusals = [
+    ['{\n book = () => 1 }', /^a\.ts:2:2: the field book holds a function/],
+    ['{ #seen = new WeakSet() }', /the field #seen holds an instance of WeakSet/],
     [
       '{ pattern = /^a$/ }',
       /the field pattern holds a RegExp, which cannot be stored; keep it in a constant/
@@ -221,6 +229,7 @@ it('an initial value may be one that cannot be stored, if it is replaced in time
   for (const rest of [
     '{ n = Infinity; constructor() { if (Date.now() >= 0) this.n = 1 } }',
     '{ n = Infinity; onPut() { this.reset() } reset() { this.n = 1 } }',
+    '{ n = Infinity; onPut() { return { n: 1 } } }',
     'extends B { n = 1 }\nclass B { n = NaN }',
     '{ static pattern = /a/; n = { a: NaN, ...{ a: 1 } } }'
   ])

@@ -6,19 +6,14 @@ import { pathToFileURL } from 'node:url'
 import { warningsIn } from '@halley/model'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { readObject } from '../src/index.ts'
-import { bundled, failed, instanceOf, run, succeeded, write } from './support.ts'
+import { bundled, failed, instanceOf, run, succeeded, warningsOf, write } from './support.ts'
 
 const settings = (compilerOptions: object, more = {}) => JSON.stringify({ compilerOptions, ...more })
 
 async function check(t: TestContext, files: Record<string, string>, expected: unknown, warning = /^$/) {
   const code = await bundled(t, files)
   assert.deepEqual(await (await instanceOf(code)).call('run'), expected, JSON.stringify(files))
-  assert.match(
-    warningsIn(code)
-      .map(({ message }) => message)
-      .join('\n'),
-    warning
-  )
+  assert.match(warningsOf(code), warning)
   return code
 }
 
@@ -65,10 +60,12 @@ it('fields follow tsconfig.json, however it is written', async (t) => {
     'NaN',
     /extends "gone", which is missing/
   )
-  await assert.rejects(bundled(t, { 'a.ts': ORDER, 'tsconfig.json': '{\n"a" 1 }' }), {
-    file: 'tsconfig.json',
-    line: 2
-  })
+  await check(
+    t,
+    { 'a.ts': ORDER, 'tsconfig.json': '{\n"a" 1 }' },
+    'NaN',
+    /^tsconfig\.json:2:.* do not apply$/
+  )
 })
 
 it('paths, enums and re-exported types work with any settings', async (t) => {
@@ -106,7 +103,7 @@ it('decorators are of the kind that tsconfig.json names', async (t) => {
     'a.ts': `${text('')}\nseen.push(Reflect.getMetadata?.('design:type', Desk))`,
     'tsconfig.json': tsconfig
   }
-  await assert.rejects(bundled(t, reading), /^SourceError: a\.ts:3:\d+: emitDecoratorMetadata/)
+  assert.match(warningsOf(await bundled(t, reading)), /^a\.ts:3:\d+: emitDecoratorMetadata/m)
 })
 
 it('verbatimModuleSyntax runs a module whose names are unused', async (t) => {
@@ -179,10 +176,10 @@ it('a bundle in which nothing is renamed does not pay for names', async (t) => {
   )
 })
 
-it('the place of a file is refused where it is used', async (t) => {
+it('the place of a file gets a warning where it is used', async (t) => {
   const unused = 'export function here() { return import.meta.dirname }'
   const main = "import './b.js'\nexport default class {\n run() { return import.meta.url } }"
-  await assert.rejects(bundled(t, { 'a.js': main, 'b.js': unused }), { message: /^a\.js:3:17: import\.meta/ })
+  assert.match(warningsOf(await bundled(t, { 'a.js': main, 'b.js': unused })), /^a\.js:3:17: import\.meta.*$/)
 })
 
 it('tsconfig.json is among the files to watch', async (t) => {
@@ -290,6 +287,6 @@ it('a tsconfig.json that holds no object is refused by its name', async (t) => {
       'a.ts': 'export default class { run() {} }',
       'tsconfig.json': text
     })
-    await assert.rejects(readObject(main), /tsconfig\.json.*one JSON object/)
+    assert.match(warningsOf(await readObject(main)), /tsconfig\.json.*one JSON object/)
   }
 })

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { after, type TestContext } from 'node:test'
-import { codeLimits } from '@halley/model'
+import { codeLimits, warningsIn } from '@halley/model'
 import { createSandbox, type Outcome, type SandboxEvent, type Value } from '@halley/sandbox'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { readObject } from '../src/index.ts'
@@ -24,6 +24,13 @@ export function write(folder: string, files: Files): string {
 /** The code of the first file. */
 export function bundled(t: TestContext, files: Files): Promise<string> {
   return readObject(write(temporaryFolder(t), files))
+}
+
+/** One on each line. */
+export function warningsOf(code: string): string {
+  return warningsIn(code)
+    .map(({ message }) => message)
+    .join('\n')
 }
 
 export function run(code: string, event: Partial<SandboxEvent>, state: Value = {}): Promise<Outcome> {

@@ -51,6 +51,9 @@ export function hasIntl(code: string): boolean {
   return /^\/\/ halley globals: .*\bintl\b/m.test(code)
 }
 
+/** Begins a line that Halley adds to an object's log. The text says what has happened, and gives advice after its last semicolon. */
+export const WARNING_PREFIX = 'halley warning: '
+
 /** What the bundler has to tell the author. It is a comment in the bundle, so that every way to deploy can report it, and only once. */
 export interface BundleWarning {
   /** A `change` says that an earlier release compiled the same files differently. It concerns only those who have deployed them before. */

@@ -2,13 +2,20 @@
 //
 // A field that is absent from a state may be new, or used up: a method has deleted it, or set it to undefined. The state cannot tell which.
 // So the node asks both versions for their fields, and an instance remembers the fields that its earlier versions had.
+import { classNameOf } from './bundle.ts'
 import { sha256 } from './key.ts'
 import { PLAIN_VALUE_BYTES } from './limits.ts'
 import { HIGHEST_OBJECT_LIMITS } from './object-limits.ts'
 import { decodeValue, type EncodedValue, encodeValue } from './values/value.ts'
+import { isWorkflow } from './workflow.ts'
 
 /** The payload of an upgrade that only runs the constructor. Its reply is the ClassFields. */
 export const TRIAL_PAYLOAD = 'halley.construct'
+
+/** Whether a release before 0.3.0 has compiled this class. Such code knows neither trials nor `undefined` as an argument. */
+export function isEarlierClass(code: string): boolean {
+  return classNameOf(code) !== undefined && !isWorkflow(code) && !code.includes(TRIAL_PAYLOAD)
+}
 
 /** The timer that takes the next step of an instance's migrations (aso/src/migrations.ts). */
 export const MIGRATION_TIMER = 'halley:migration'

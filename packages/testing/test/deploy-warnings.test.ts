@@ -18,6 +18,7 @@ test('each surprising edit has its warning, and an ordinary one has none', async
     ['n = 1; a() {}', [], /^$/],
     ['n = 1; m = 2; a() {} b() {} private c() {}', ['b'], /^$/],
     ['n = 1; a() {} private b() {}', [], /^clients can no longer call b; [^\n]*$/],
+    ['n = 1; a() {} onUpgrade({ n, ...rest }) { return rest }', [], /^onUpgrade leaves .* field n; [^\n]*$/],
     ['n = 1; a() {} note?: string = "x"', [], /^existing instances get .* optional field note; [^\n]*$/],
     ['count = 1; a() {} onUpgrade() { delete this.n }', [], /^onUpgrade deletes the field n, [^\n]*$/],
     [
@@ -68,14 +69,11 @@ test("the bundler's warnings appear once, and its changes only after an earlier 
 })
 
 test('code that an earlier release ran differently is named when it replaces a version of that release', async () => {
-  const code = await classCode(`class Money { plus() {} }
-    class Point { x = 1 }
-    class Failure extends Error { describe() {} }
-    export default class Shop {
+  const code = await classCode(`export default class Shop {
       async #check() {}
       async save() {}
-      async good(list, by = 1) { await this.save(); this.save().catch(() => {}); this.at = new Point(); throw new Failure() }
-      bad(list: unknown = []) { this.#check(); list.forEach(async () => {}); this.price = new Money() }
+      async good(list, by = 1) { await this.save(); this.save().catch(() => {}) }
+      bad(list: unknown = []) { this.#check(); list.forEach(async () => {}) }
     }`)
   assert.deepEqual((await classes.deploy('fresh', { code })).warnings, [])
   await classes.deploy('dated', {
@@ -85,7 +83,6 @@ test('code that an earlier release ran differently is named when it replaces a v
   assert.deepEqual(
     warnings.filter((text) => !text.startsWith('clients')).map((text) => text.split(/[;,]/)[0]),
     [
-      'a call that stores an instance of Money now fails',
       'nothing awaits the async callback of forEach',
       'nothing awaits this.#check()',
       'null no longer selects the default value of a parameter of bad'

@@ -1,4 +1,4 @@
-// A method does what its author wrote, or the call fails: no error is swallowed, and no value is dropped or changed.
+// A method does what its author wrote, or the call fails: no error is swallowed, and no value is dropped or changed unnoticed.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { AnyClass } from '@halley/aso/remote'
@@ -12,7 +12,7 @@ class Secret { #key = 1 }
 class Point { x = 1 }
 const VALUES = {
   money: () => new Money(), secret: () => new Secret(), point: () => new Point(), url: () => new URL('http://a/'),
-  map: () => new WeakMap(), keys: () => new Map().keys(), nan: () => 0 / 0
+  list: () => new Intl.ListFormat(), map: () => new WeakMap(), keys: () => new Map().keys(), nan: () => 0 / 0
 }
 export default class Shop {
   static senders = { take: ['shop'], need: ['shop'] }
@@ -46,6 +46,7 @@ export default class Shop {
 
   give(name) { return { it: VALUES[name]() } }
   keep(name) { this.items.push(VALUES[name]()) }
+  both() { this.keep('money'); this.keep('list') }
   row(name) { comet.rows.put('a', { it: VALUES[name]() }) }
   pass(name) { comet.send('shop/nobody').take(1, VALUES[name]()) }
   post(name) { comet.webhook('out', { body: VALUES[name]() }) }
@@ -112,7 +113,7 @@ test('messages and webhooks carry their values as they were when they were sent'
   assert.deepEqual(webhooks.splice(0), [{ cards: [{ number: 2 }] }])
 })
 
-test('what would lose its content is refused with its place', async () => {
+test('what is no value is refused with its place', async () => {
   const places = {
     give: 'the reply.it',
     keep: 'the state.items[0]',
@@ -126,18 +127,36 @@ test('what would lose its content is refused with its place', async () => {
       return true
     })
   const kinds = {
-    secret: 'an instance of Secret',
-    url: 'an instance of URL',
+    list: 'an instance of ListFormat',
     map: 'an instance of WeakMap',
     keys: 'an iterator',
     nan: 'NaN'
   }
   for (const [method, place] of Object.entries(places))
     for (const [name, kind] of Object.entries(kinds)) await refused(method, name, `${place} is ${kind}`)
-  for (const method of ['keep', 'row']) await refused(method, 'money', 'Money, which would lose its methods')
-  assert.deepEqual(await call('f', 'give', 'money'), { it: { cents: 1 } })
-  await call('f', 'keep', 'point')
-  assert.deepEqual((await stateOf('f')).items, [{ x: 1 }])
+})
+
+test('an instance of a class becomes a plain object, and the log says once what it loses', async () => {
+  const warnings = (id: string) => network.ordered.logs(`shop/${id}`).map(({ text }) => text.split(';')[0])
+  await call('h', 'keep', 'point')
+  assert.deepEqual(await call('h', 'give', 'money'), { it: { cents: 1 } })
+  assert.deepEqual(warnings('h'), [])
+  for (const id of ['h', 'h', 'i']) await call(id, 'keep', 'money')
+  await call('h', 'row', 'secret')
+  await call('h', 'give', 'url')
+  await call('h', 'post', 'secret')
+  assert.deepEqual((await stateOf('h')).items, [{ x: 1 }, { cents: 1 }, { cents: 1 }])
+  assert.deepEqual(warnings('h'), [
+    'halley warning: the state.items[1] is an instance of Money, which loses its methods and all else that it inherits',
+    'halley warning: the row.it is an instance of Secret, which loses its private fields',
+    'halley warning: the reply.it is an instance of URL, which loses its private fields',
+    'halley warning: the webhook out: options.body is an instance of Secret, which loses its private fields'
+  ])
+  assert.deepEqual(warnings('i'), [])
+  await network.advance('10m')
+  await call('i', 'keep', 'money')
+  assert.equal(warnings('i').length, 1)
+  await assert.rejects(call('i', 'both'), { message: /items\[3\] is an instance of ListFormat/ })
 })
 
 test('the log keeps the lines of a call that fails, and it names the method like the error', async () => {

@@ -162,7 +162,7 @@ test('a member that changes its kind keeps its value, or the upgrade fails by na
     ['onUpgrade() { delete this.count } get count() { return 1 } read() { return this.count }', 1],
     ['get count() { return 3 + 4 } read() { return this.count }', 7],
     ['get count() { return 0 } onUpgrade() {}', /field count is now a getter/],
-    ['count() {}', /field count is now a method/]
+    ['count() {} other() { this.count() }', /field count is now a method/]
   ]
   for (const [at, [members, expected]] of edits.entries()) {
     await using shop = await start()
@@ -310,15 +310,18 @@ test('onMerge changes `this` without changing the siblings', async () => {
   assert.deepEqual((await first.get('tags', { payload: ['list'] })).value, [0, 1])
 })
 
-test('an object that a handler returns replaces the state only if it has the fields', async () => {
+test('an object that a handler returns replaces the state, unless the class uses nothing in it', async () => {
   const edits: [members: string, expected: Value | RegExp][] = [
     ['onUpgrade() { return { migrated: 0 } }', /onUpgrade returned an object without the field balance/],
-    ['n = 0; async onUpgrade() { return { n: 1 } }', /without the field balance/],
+    ['async onUpgrade() { return { migrated: 1 } }', /without the field balance/],
     ['onUpgrade() { return this.balance = 8 }', /onUpgrade returned a number/],
     ['onUpgrade() { return [] }', /onUpgrade returned an array/],
     ['cents = 0; onUpgrade() { delete this.balance; return { migrated: 0 } }', /without the field/],
     ['n = 0; onUpgrade({ balance }) { return { balance: balance * 2 } }', { balance: 14 }],
-    ['onUpgrade() { return { balance: undefined } }', {}]
+    ['onUpgrade() { return { balance: undefined } }', {}],
+    ['n = 0; onUpgrade() { return { balance: 3, n: 0 } }', { balance: 3, n: 0 }],
+    ['n = 0; async onUpgrade() { return { n: 1 } }', { n: 1 }],
+    ['n = 0; onUpgrade({ n }) { return { m: n } } get() { return this.m }', { m: 1 }]
   ]
   await using shop = await start(`balance = 0; note?: string = 'a'; set() { this.balance = 7 }`)
   await shop.deploy('')

@@ -1,6 +1,7 @@
 // Workflows in the test network: what a run can await, how it ends, and that it continues through faults and deploys.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { warningsIn } from '@halley/model'
 import { classCode } from '../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetworkOptions } from '../src/index.ts'
 
@@ -218,12 +219,22 @@ test('a failed run can retry its last step, which the fixed code may change', as
 test('a method that waits is pointed to workflows', async (t) => {
   const method = (body: string) => classCode(`${IMPORT}export default class A { async m() { ${body} } }`)
   const pointer = { message: /docs\/build\/workflows\.md/ }
+  const warningsOf = async (body: string) =>
+    warningsIn(await method(body))
+      .map(({ message }) => message)
+      .join()
+  for (const body of [
+    "return (await comet.webhook('pay')).status",
+    "if (await comet.send('a/b').m()) this.n = 1",
+    "const to = comet.send('a/b'); this.n = await to.m()"
+  ])
+    assert.match(await warningsOf(body), pointer.message)
   for (const body of [
     "await comet.webhook('pay')",
-    "await comet.send('a/b').m()",
-    "const to = comet.send('a/b'); await to.m()"
+    "this.n && (await comet.send('a/b').m())",
+    "await Promise.all(['a/b'].map(async (to) => await comet.send(to).m()))"
   ])
-    await assert.rejects(method(body), { code: 'CODE_INVALID', ...pointer })
+    assert.equal(await warningsOf(body), '')
   const { node } = await start(t, '')
   for (const body of [
     "await fetch('https://pay.example')",

@@ -29,6 +29,8 @@ const NOTHING = new Uint8Array()
 
 export class Journal {
   readonly lines: string[] = []
+  /** What the handler has done that is often a mistake. They follow its log lines if it succeeds. */
+  readonly warnings: string[] = []
   readonly rejections = new Rejections()
   readonly #copies = { actions: [] as Uint8Array[], calls: [] as Uint8Array[] }
   #count = 0
@@ -72,10 +74,15 @@ export class Journal {
     return copies.push(bytes!) - 1
   }
 
-  /** Removes the copies of the actions or of the calls, and returns them as a message. It is empty if there are none. */
+  /**
+   * Removes the copies of the actions or of the calls, and returns them as a message. It is empty if there are none. The copies are bytes,
+   * and those of the actions are followed by the warnings, as text.
+   */
   takeCopies(of: 'actions' | 'calls'): Uint8Array {
-    if (this.#copies[of].length === 0) return NOTHING
-    const parts = this.#copies[of].splice(0).map((value) => ({ name: 'a copy', value, maxBytes: Infinity }))
+    const warnings = of === 'actions' ? this.warnings : []
+    if (this.#copies[of].length + warnings.length === 0) return NOTHING
+    const items = [...this.#copies[of].splice(0), ...warnings]
+    const parts = items.map((value) => ({ name: 'a copy', value, maxBytes: Infinity }))
     return encodeParts(parts).bytes
   }
 }

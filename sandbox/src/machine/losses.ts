@@ -1,13 +1,13 @@
 // Finds the instances of classes that would lose something when they leave the heap. The interpreter's serialiser writes an instance as a
 // plain object with its public fields, so a URL would become `{}`, and a stored amount of money would come back without its methods.
 //
-//   the instance                                           lenient    strict, in a copy   strict, stored
-//   has only private fields                                refused    refused             refused
-//   has a toJSON, or only accessors                        plain      refused             refused
-//   has some private fields, or methods                    plain      plain               refused
-//   has public fields and nothing else                     plain      plain               plain
+//   the instance                                  in an object   in a class, copied   in a class, stored
+//   has only private fields                       loses          loses                loses
+//   has a toJSON, or only accessors                              loses                loses
+//   has some private fields, or methods                                               loses
 //
-// Compiled classes are strict. The walk reads the heap directly, so it runs none of the object's code.
+// A loss is a warning, because programs rely on the conversion. It fails the event only where no release has converted: in a workflow, and
+// for the kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. The walk reads the heap directly, so it runs none of the object's code.
 import { stepToItem, VALUE_DEPTH } from '../values/value.ts'
 import { CLASS, type Heap, type Property } from './heap.ts'
 import { spend } from './host-functions.ts'
@@ -15,8 +15,12 @@ import type { Interpreter, Pointer } from './interpreter.ts'
 
 export interface Strictness {
   readonly isStrict: boolean
+  /** Whether this is a workflow, whose replay has to see the same values as its first run. */
+  readonly isRun: boolean
   /** The handler's `this`, whose prototype the sandbox has set itself. */
   readonly self: Pointer
+  /** The warnings of the event so far. */
+  readonly warnings: string[]
 }
 
 export interface Item {
@@ -26,7 +30,7 @@ export interface Item {
 }
 
 /**
- * Describes the first such instance, with its place.
+ * Describes the first such instance that fails the event, with its place. Adds a warning of another one, if the event has none yet.
  *
  * @param array an array in the heap that the serialiser has accepted
  * @param items what its first items are
@@ -43,8 +47,14 @@ export function lossIn(
     const object = heap.objectAt(heap.part(heap.objectAt(array), index))
     if (object === 0) continue
     walk ??= new Walk(interpreter, strictness)
-    const loss = walk.lossOf(object, isStored, 0)
-    if (loss !== undefined) return `${(name + loss.path).slice(0, 200)} ${loss.why}`
+    const describe = ({ path, why }: Loss) => `${(name + path).slice(0, 200).toWellFormed()} ${why}`
+    let loss = walk.lossOf(object, isStored, 0)
+    if (loss?.isFatal === false) {
+      strictness.warnings.push(`${describe(loss)}; use a plain object instead`)
+      walk = new Walk(interpreter, strictness)
+      loss = walk.lossOf(object, isStored, 0)
+    }
+    if (loss !== undefined) return describe(loss)
   }
   return undefined
 }
@@ -52,30 +62,36 @@ export function lossIn(
 interface Loss {
   readonly path: string
   readonly why: string
+  readonly isFatal: boolean
 }
+
+/** The sandbox's own classes that have nothing public to store. */
+const NEVER_CONVERTED =
+  /^an instance of (?:CryptoKey|Request|Response|Headers|Blob|File|FormData|Abort(?:Signal|Controller)|(?:Read|Writ)ableStream|TransformStream|(?:DateTime|Number|RelativeTime|List)Format|Collator|PluralRules|Segmenter|Locale)$/
 
 /** What a prototype and its own prototypes define, apart from constructors. */
 type Members = readonly Property[]
 
 /** Decoding a property takes about 0.1 µs, besides its name. */
-const PROPERTY_STEPS = 25
+export const PROPERTY_STEPS = 25
 
 class Walk {
   readonly #interpreter: Interpreter
   readonly #heap: Heap
   readonly #ordinary: readonly number[]
   readonly #self: number
-  readonly #isStrict: boolean
+  readonly #strictness: Strictness
   #shared: Set<number> | undefined
   #members: Map<number, Members> | undefined
+  #kinds: Map<number, string> | undefined
 
-  constructor(interpreter: Interpreter, { isStrict, self }: Strictness) {
+  constructor(interpreter: Interpreter, strictness: Strictness) {
     const { heap, ordinaryPrototypes } = interpreter
     this.#interpreter = interpreter
     this.#heap = heap
     this.#ordinary = ordinaryPrototypes
-    this.#self = heap.objectAt(self)
-    this.#isStrict = isStrict
+    this.#self = heap.objectAt(strictness.self)
+    this.#strictness = strictness
   }
 
   lossOf(object: number, isStored: boolean, depth: number): Loss | undefined {
@@ -91,8 +107,8 @@ class Walk {
       this.#shared.add(object)
     }
     const isOrdinary = object === this.#self || this.#ordinary.includes(heap.prototypeOf(object))
-    const lost = isOrdinary ? undefined : this.#lostOf(object, isStored)
-    if (lost !== undefined) return { path: '', why: `is ${this.#kindOf(object)}, which would lose ${lost}` }
+    const own = isOrdinary ? undefined : this.#ownLoss(object, isStored, isCollection || kind === CLASS.date)
+    if (own !== undefined) return own
     if (isCollection) return this.#lossInItems(object, isStored, depth)
     const count = kind === CLASS.date ? 0 : heap.countParts(object)
     for (let index = 0; index < count; index++) {
@@ -114,12 +130,26 @@ class Walk {
     return undefined
   }
 
-  #lostOf(object: number, isStored: boolean): string | undefined {
+  #ownLoss(object: number, isStored: boolean, isSubclass: boolean): Loss | undefined {
+    const { isRun, warnings } = this.#strictness
+    const isFatal = isRun || isSubclass
+    const kind = this.#kindOf(this.#heap.prototypeOf(object))
+    const isBuiltIn = NEVER_CONVERTED.test(kind)
+    if (!isFatal && !isBuiltIn && warnings.length > 0) return undefined
     const own = this.#propertiesOf(object)
     const hasData = this.#heap.classOf(object) !== CLASS.object || own.some(({ isData }) => isData)
-    if (own.some(({ isPrivate }) => isPrivate) && (!hasData || (this.#isStrict && isStored)))
+    const lost = this.#lostOf(object, own, hasData, isStored)
+    // The author's class may have the name of a built-in one.
+    const fails = isFatal || (isBuiltIn && !hasData)
+    if (lost === undefined || (!fails && warnings.length > 0)) return undefined
+    return { path: '', why: `is ${kind}, which ${fails ? 'would lose' : 'loses'} ${lost}`, isFatal: fails }
+  }
+
+  #lostOf(object: number, own: readonly Property[], hasData: boolean, isStored: boolean): string | undefined {
+    const { isStrict } = this.#strictness
+    if (own.some(({ isPrivate }) => isPrivate) && (!hasData || (isStrict && isStored)))
       return 'its private fields'
-    if (!this.#isStrict) return undefined
+    if (!isStrict) return undefined
     const members = this.#membersOf(this.#heap.prototypeOf(object))
     if (isStored) return members.length === 0 ? undefined : 'its methods and all else that it inherits'
     if (members.some(({ name }) => name === 'toJSON')) return 'its toJSON()'
@@ -152,15 +182,18 @@ class Walk {
     return properties
   }
 
-  #kindOf(object: number): string {
+  #kindOf(prototype: number): string {
+    this.#kinds ??= new Map()
+    const known = this.#kinds.get(prototype)
+    if (known !== undefined) return known
     const heap = this.#heap
     const propertyOf = (owner: number, key: string): Pointer =>
       owner === 0 ? 0 : (this.#propertiesOf(owner).find(({ name }) => name === key)?.value ?? 0)
-    const name = heap.textAt(
-      propertyOf(heap.objectAt(propertyOf(heap.prototypeOf(object), 'constructor')), 'name')
-    )
-    return name
+    const name = heap.textAt(propertyOf(heap.objectAt(propertyOf(prototype, 'constructor')), 'name'))
+    const kind = name
       ? `an instance of ${name.slice(0, 64).toWellFormed()}`
       : 'an object with a prototype of its own'
+    this.#kinds.set(prototype, kind)
+    return kind
   }
 }

@@ -37,7 +37,7 @@ import { type InvocationError, InvocationFailure, type MachineReply, type Machin
 import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
-import { requests, results } from './results.ts'
+import { requests, results, strictnessOf } from './results.ts'
 import { RowAccess } from './rows.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
@@ -294,7 +294,8 @@ export class Machine {
     const { asked } = this.#instance.host
     if (running.outstanding.size > 0 || asked > running.asked) return this.#suspend(running, asked, meter)
     // Only now is it certain that nothing will handle it.
-    const unhandled = running.journal.rejections.firstReason(interpreter)
+    const { rejections, warnings } = running.journal
+    const unhandled = rejections.fatalReason(interpreter, running.program.isStrict, warnings)
     if (unhandled !== undefined)
       throw new InvocationFailure(thrownError(interpreter, meter, handlerName(type), unhandled, UNAWAITED))
     if (settled.state === 'pending') throw new InvocationFailure(pending(handlerName(type)))
@@ -407,7 +408,7 @@ export class Machine {
     const { type, time, coordinates, limits } = request
     const { host } = this.#instance
     const interpreter = this.#interpreter
-    const strictness = { isStrict: program.isStrict, self }
+    const strictness = strictnessOf({ program, self, journal })
     this.#journal = journal
     if (program.isRun && limits.isDeployed) rows.maxBytes = RUN_ROW_BYTES.written
     host.rows = (operands) => rows.call(interpreter, meter, operands, strictness)

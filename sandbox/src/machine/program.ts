@@ -37,7 +37,7 @@ export interface Program {
   readonly data: PlainObject
   /** The initial data in the heap and serialised. Set if a module variable may still refer to a part of it. */
   readonly initial: { readonly at: Pointer; readonly bytes: Uint8Array } | undefined
-  /** Whether instances that would lose their methods are refused (losses.ts). */
+  /** Whether it is a class that has asked for the stricter rules of losses.ts and rejections.ts. */
   readonly isStrict: boolean
   /** Only the events of a class fail on an unhandled rejection. Stored objects without one may rely on ignoring it. */
   readonly isClass: boolean

@@ -14,7 +14,7 @@ import { invalidValue, notPlain, valueFailure } from './failures.ts'
 import { joinMessages } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
 import { call, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
-import { type Item, lossIn } from './losses.ts'
+import { type Item, lossIn, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
@@ -58,6 +58,14 @@ export function requests(interpreter: Interpreter, meter: InvocationMeter, runni
   const bytes = new Writer(interpreter, meter, running).calls(calls)
   release(interpreter, calls)
   return joinMessages(bytes, running.journal.takeCopies('calls'))
+}
+
+export function strictnessOf({
+  program: { isStrict, isRun },
+  self,
+  journal: { warnings }
+}: Pick<Running, 'program' | 'self' | 'journal'>): Strictness {
+  return { isStrict, isRun, self, warnings }
 }
 
 const NOTHING = new Uint8Array()
@@ -138,8 +146,7 @@ class Writer {
   }
 
   #refuseLosses(array: Pointer, items: readonly Item[]): void {
-    const { program, self } = this.#running
-    const loss = lossIn(this.#interpreter, array, items, { isStrict: program.isStrict, self })
+    const loss = lossIn(this.#interpreter, array, items, strictnessOf(this.#running))
     if (loss !== undefined) throw new InvocationFailure(invalidValue(loss))
   }
 }

@@ -1,17 +1,19 @@
-// Finds `await comet.webhook(…)` and `await comet.send(…).method(…)` in a class. A send returns nothing, so such code would continue with
-// `undefined` in place of the answer that its author expects.
+// Finds the places where a class uses the value of `await comet.webhook(…)` or `await comet.send(…).method(…)`. A send returns nothing, so
+// such code continues with `undefined` in place of the answer that its author expects. An `await` whose value is dropped does no harm.
 import type { Node } from '@babel/types'
 import { walk } from './module.ts'
 
 export const AWAITED_SEND =
-  'a send returns nothing, so it cannot be awaited: a method is a transaction, and the answer goes to onAnswer. Remove the await, or wait for the answer in a workflow (docs/build/workflows.md)'
+  'a send returns nothing, so awaiting it gives undefined: a method is a transaction, and the answer goes to onAnswer. Read it there, or wait for the answer in a workflow (docs/build/workflows.md)'
 
 /** @param program a bundle, in which `comet` may have a number after its name */
 export function awaitedSends(program: Node): Node[] {
   const awaited: (Node & { type: 'AwaitExpression' })[] = []
   const receivers: { readonly name: string; readonly scope: Node }[] = []
+  const unused = new Set<Node | null | undefined>()
   walk(program, (node, scope) => {
-    if (node.type === 'AwaitExpression') awaited.push(node)
+    for (const part of droppedParts(node, unused.has(node))) unused.add(part)
+    if (node.type === 'AwaitExpression' && !unused.has(node)) awaited.push(node)
     if (node.type !== 'VariableDeclaration' || scope === undefined) return
     for (const { id, init } of node.declarations)
       if (id.type === 'Identifier' && isCallOf(init, 'send')) receivers.push({ name: id.name, scope })
@@ -27,6 +29,29 @@ export function awaitedSends(program: Node): Node[] {
         argument.callee.type === 'MemberExpression' &&
         isReceiver(argument.callee.object))
   )
+}
+
+/** The parts of a node whose values nothing reads. @param isDropped whether nothing reads the value of the node itself */
+function droppedParts(node: Node, isDropped: boolean): (Node | null | undefined)[] {
+  switch (node.type) {
+    case 'ExpressionStatement':
+      return [node.expression]
+    case 'UnaryExpression':
+      return node.operator === 'void' ? [node.argument] : []
+    case 'ForStatement':
+      return [node.init, node.update]
+    case 'SequenceExpression':
+      return isDropped ? node.expressions : node.expressions.slice(0, -1)
+    case 'LogicalExpression':
+      return isDropped ? [node.right] : []
+    case 'ConditionalExpression':
+      return isDropped ? [node.consequent, node.alternate] : []
+    // A short callback, as in `map(async (to) => await …)`, returns the value only by its form.
+    case 'ArrowFunctionExpression':
+      return [node.body]
+    default:
+      return []
+  }
 }
 
 function isCallOf(node: Node | null | undefined, method: string): boolean {

@@ -1,4 +1,4 @@
-// Looks in a finished bundle for the author's code that cannot mean there what it means in its file. Code that the bundler has dropped as
+// Warns of the author's code in a finished bundle that cannot mean there what it means in its file. Code that the bundler has dropped as
 // unused does not count.
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
@@ -13,7 +13,6 @@ const PLACES = ['url', 'dirname', 'filename', 'resolve']
 /**
  * @param code ends with its source map
  * @param ownName the file name of a source, if it is the author's
- * @throws SourceError
  */
 export function checkOutput(
   code: string,
@@ -26,7 +25,7 @@ export function checkOutput(
     sources.lacksMetadata !== undefined &&
     /\b(?:design:\w|Reflect\.metadata|get(?:Own)?Metadata)/.test(code)
   )
-    throw sources.lacksMetadata
+    sources.warn(sources.lacksMetadata)
   const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
   if (sends.length === 0 && !/import\.meta|(?:constructor|new\.target)\.name/.test(code)) return
   const map = new SourceMap(
@@ -38,7 +37,7 @@ export function checkOutput(
     return file && 'fileName' in origin && { file, line: origin.lineNumber, column: origin.columnNumber }
   }
   const sendPlace = sends.map(ownPlace).find(Boolean)
-  if (sendPlace) throw mistakeAt(sendPlace, AWAITED_SEND)
+  if (sendPlace) sources.warn(mistakeAt(sendPlace, AWAITED_SEND))
   let [readsName, hasRenamed] = [false, false]
   walk(program, (node, parent) => {
     const property = propertyOf(node, parent)
@@ -52,9 +51,11 @@ export function checkOutput(
     if (node.type !== 'MetaProperty' || node.meta.name !== 'import') return
     const place = (property === undefined || PLACES.includes(property)) && ownPlace(node)
     if (place)
-      throw mistakeAt(
-        place,
-        'import.meta cannot tell where this file is, because a bundle has no files; import what you need'
+      sources.warn(
+        mistakeAt(
+          place,
+          'import.meta cannot tell where this file is, because a bundle has no files; import what you need'
+        )
       )
   })
   if (readsName && hasRenamed)

@@ -18,7 +18,7 @@ export class Sources {
   /** What a deploy of the bundle reports. Each says what to do. */
   readonly warnings: BundleWarning[] = []
   readonly tsconfigs = new Tsconfigs(this)
-  /** The refusal for a bundle that reads the metadata of decorators, if tsconfig.json promises some. */
+  /** The warning for a bundle that reads the metadata of decorators, if tsconfig.json promises some. */
   lacksMetadata: SourceError | undefined
   /** The imports that are there only because of `verbatimModuleSyntax`. */
   readonly verbatim: string[] = []
@@ -33,6 +33,11 @@ export class Sources {
     this.root = dirname(main)
     this.#texts.set(main, Promise.resolve(text))
     this.#onImport = onImport
+  }
+
+  /** Reports a mistake that does not keep the code from running. */
+  warn({ message }: SourceError): void {
+    this.warnings.push({ kind: 'warning', message })
   }
 
   /** The path from the main file's folder, with forward slashes. */

@@ -35,7 +35,7 @@ export class Tsconfigs {
     this.#sources = sources
   }
 
-  /** The nearest one, or the one among its references that includes the file. @throws SourceError */
+  /** The nearest one, or the one among its references that includes the file. */
   async of(file: string): Promise<Tsconfig | undefined> {
     const path = nearest(file, NAME)
     if (path === undefined) return undefined
@@ -91,7 +91,9 @@ export class Tsconfigs {
         throw new SyntaxError('the file has to hold one JSON object')
       return items[0]
     } catch (error) {
-      throw syntaxError(this.#sources.nameOf(path), error)
+      const { message } = syntaxError(this.#sources.nameOf(path), error)
+      this.#sources.warnings.push({ kind: 'warning', message: `${message}, so its settings do not apply` })
+      return undefined
     }
   }
 }

@@ -4,7 +4,8 @@
 // The sandbox gives the state the prototype under `halley.prototype`. So `this` is an instance of the class in every handler, and nothing
 // is copied.
 //
-// With `halley.strict`, the sandbox refuses instances of other classes that would lose their methods or private fields.
+// With `halley.strict`, the sandbox warns of instances of other classes that lose their methods or private fields, and an unhandled rejection
+// fails the call.
 //
 // A method that returns `this` does not reveal the fields that were `#private`.
 //

@@ -8,7 +8,7 @@ import { type Binding, keyOf, type Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { IS_GENERATED } from '../bundle/typescript.ts'
 import { ArgumentChecks } from './arguments.ts'
-import { checkFieldTypes } from './field-types.ts'
+import { unstorableFields } from './field-types.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
 import { answersHttp, WITH_HTTP } from './http.ts'
 import { declaredIndexes } from './indexes.ts'
@@ -40,11 +40,14 @@ export async function compileClass(
   const chain = await finder.withBases(exported)
   checkFields(chain)
   checkInitialValues(chain)
-  sources.warnings.push(...(await surprisesIn(chain, (module, binding) => finder.follow(module, binding))))
+  sources.warnings.push(...surprisesIn(chain))
   for (const [{ path }, text] of renamePrivates(chain)) sources.rewritten.set(path, text)
   const names = new TypeNames()
   for (const { module } of chain) await names.read(module, sources, bundler)
-  await checkFieldTypes(chain, names, (module, binding) => finder.follow(module, binding))
+  for (const doubt of await unstorableFields(chain, names, (module, binding) =>
+    finder.follow(module, binding)
+  ))
+    sources.warn(doubt)
   const checks = new ArgumentChecks(names)
   const tableOf = async (isStatic: boolean): Promise<string> => {
     const entries = (await publicMethods(chain, sources, isStatic)).map(

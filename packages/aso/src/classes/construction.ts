@@ -7,13 +7,13 @@
 //
 // Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
 // absent fields are not new.
-import { classNameOf, TRIAL_PAYLOAD } from '@halley/model'
+import { isEarlierClass, TRIAL_PAYLOAD, WARNING_PREFIX } from '@halley/model'
 import { MIGRATION_HOOKS } from '../migrations.ts'
 
 // The function takes its globals from `globalThis`, because it is also added to finished bundles, whose own names may hide them.
 export const CONSTRUCTION = `
 function construction(Class, { optional, initialised }) {
-  const { Array, Date, Error, Map, Object, Promise, Proxy, Set, Uint8Array } = globalThis
+  const { Array, Date, Error, Function, Map, Object, Promise, Proxy, Set, Uint8Array } = globalThis
   const own = Class.prototype
   const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
   const invalid = (message) => Object.assign(new Error(message), { code: 'VALUE_INVALID' })
@@ -38,17 +38,32 @@ ${MIGRATION_HOOKS}
 
   const after = (result, finish) => (result instanceof Promise ? result.then(finish) : finish(result))
 
-  // A returned object replaces the state. That is a mistake, such as the result of a helper, if it drops a field that the class needs, or all.
+  const warn = (text) => {
+    try {
+      globalThis.comet.log('${WARNING_PREFIX}' + text)
+    } catch (error) {
+      if (error.code !== 'ACTIONS_EXCEEDED') throw error
+    }
+  }
+
+  const hasCode = (text, Owner = Class) => typeof Owner === 'function' && (Function.prototype.toString.call(Owner).includes(text) || hasCode(text, Object.getPrototypeOf(Owner)))
+
+  // A returned object replaces the state, and may leave out fields to clear them. If the class uses none of its properties, it is the result
+  // of a helper, and would wipe the instance.
   const checked = (handler, result, state, fields, added = []) => {
     if (result === undefined || result === null || result === state) return result
     if (!isObject(result))
       throw invalid(handler + ' returned ' + (Array.isArray(result) ? 'an array' : 'a ' + typeof result) + ', which cannot be the new state; return nothing to store this, or null to refuse')
     const held = fields.filter((field) => Object.hasOwn(state, field) && state[field] !== undefined)
     const missing = held.filter((field) => !Object.hasOwn(result, field))
-    const isUnrelated = Object.keys(result).length > 0 && !Object.keys(result).some((field) => fields.includes(field) || Object.hasOwn(state, field))
-    const field = missing.find((field) => isUnrelated || !(optional.includes(field) || added.includes(field)))
-    if (field === undefined) return result
-    throw invalid(handler + ' returned an object without the field ' + field + ', and it would replace the whole state; return nothing to store this, or include the field')
+    const names = Object.keys(result)
+    const isUsed = (name) => fields.includes(name) || Object.hasOwn(state, name) || hasCode('this.' + name)
+    const lacking = (field) => handler + ' returned an object without the field ' + field
+    if (missing.length > 0 && names.length > 0 && !names.some(isUsed))
+      throw invalid(lacking(missing[0]) + ' or any other, and it would replace the whole state; return nothing to store this')
+    const field = missing.find((field) => !optional.includes(field) && !added.includes(field))
+    if (field !== undefined) warn(lacking(field) + ', which is now cleared; return nothing to keep all fields, or return the field as undefined to clear it')
+    return result
   }
 
   const construct = () => {
@@ -114,8 +129,14 @@ ${MIGRATION_HOOKS}
       for (const name of hiding.filter((name) => Object.hasOwn(next, name))) {
         const [value, { get }] = [next[name], memberOf(name)]
         delete next[name]
-        if (!read.includes(name) && !(get && get.call(next) === value))
-          throw invalid('the stored field ' + name + ' is now ' + (get ? 'a getter' : 'a method') + ', so its value would be lost; let onUpgrade(previous) take it from previous' + (/^[a-z_$][\\w$]*$/i.test(name) ? '.' + name : "['" + name + "']") + ', or delete it')
+        if (read.includes(name) || (get && get.call(next) === value)) continue
+        const clash = 'the stored field ' + name + ' is now ' + (get ? 'a getter' : 'a method')
+        const access = /^[a-z_$][\\w$]*$/i.test(name) ? '.' + name : "['" + name + "']"
+        const advice = '; let onUpgrade(previous) take it from previous' + access + ', or delete it'
+        // Calls of clients reach a hidden method, but those of the class itself do not.
+        if (get || access[0] !== '.' || hasCode('this' + access + '(')) throw invalid(clash + ', so its value would be lost' + advice)
+        define(next, name, value)
+        warn(clash + ', and stays in the state' + advice)
       }
       for (const field of lost)
         if (!Object.hasOwn(next, field))
@@ -162,7 +183,7 @@ const EARLIER_END =
 
 /** A class that an earlier release has compiled, with the onUpgrade of this one. Any other code is returned as it is. */
 export function withCurrentUpgrade(code: string): string {
-  if (classNameOf(code) === undefined || code.includes(TRIAL_PAYLOAD)) return code
+  if (!isEarlierClass(code)) return code
   return code.replace(
     EARLIER_END,
     (end, optional, object) =>

@@ -1,7 +1,8 @@
-// Refuses a field whose declared type cannot be stored, so that the deploy fails and not the calls of users.
+// Finds the fields whose declared type cannot be stored, so that the deploy warns of them. Such a class may still work: it may keep only the
+// data of an instance, or clear the field before each call ends.
 //
 // There is no type checker, so a type is followed only through the author's files (types.ts), and to the classes of packages. Whatever
-// cannot be read there counts as storable; the sandbox refuses such a value when it occurs.
+// cannot be read there counts as storable; the sandbox reports such a value when it occurs.
 import type { Class, Node, TSTypeReference } from '@babel/types'
 import { type Binding, childrenOf, keyOf, type Module } from '../bundle/module.ts'
 import { SourceError } from '../errors.ts'
@@ -19,12 +20,12 @@ const ABSENT = new Set<Node['type']>(['TSNullKeyword', 'TSUndefinedKeyword'])
 
 type FindClass = (module: Module, binding: Binding) => Promise<Declared | undefined>
 
-/** @throws SourceError */
-export async function checkFieldTypes(
+export async function unstorableFields(
   chain: readonly Declared[],
   names: TypeNames,
   findClass: FindClass
-): Promise<void> {
+): Promise<SourceError[]> {
+  const doubts: SourceError[] = []
   for (const { module, node } of chain) {
     const scope = { module, generics: genericsOf(node) }
     for (const member of node.body.body) {
@@ -36,12 +37,15 @@ export async function checkFieldTypes(
       const { typeParameters } = member.value?.type === 'NewExpression' ? member.value : {}
       const found = await search.first([member.typeAnnotation, ...(typeParameters?.params ?? [])], scope)
       if (found !== undefined)
-        throw module.mistake(
-          member,
-          `the field ${name} is declared to hold ${found}, which cannot be stored; keep its data in plain objects, arrays, strings, numbers, Date, Map or Set`
+        doubts.push(
+          module.mistake(
+            member,
+            `the field ${name} is declared to hold ${found}, which cannot be stored as such; keep its data in plain objects, arrays, strings, numbers, Date, Map or Set`
+          )
         )
     }
   }
+  return doubts
 }
 
 /** The names after `new` in the assignments to a field. */

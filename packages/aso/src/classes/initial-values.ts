@@ -8,6 +8,9 @@ import { type Declared, fieldOf, withoutTypes } from './fields.ts'
 
 const NOT_FINITE = /^[+-]?(?:Infinity|NaN|Number\.(?:NaN|(?:POSI|NEGA)TIVE_INFINITY))$/
 
+/** The sandbox stores these as plain objects, with a warning. */
+const CONVERTED = /^(?:URL|URLSearchParams|Text(?:En|De)coder)$/
+
 const CONSTANT = 'keep it in a constant outside the class, or in a static field'
 const NO_VALUE_YET = 'use null for a value that is not there yet'
 
@@ -17,6 +20,8 @@ export function checkInitialValues(chain: readonly Declared[]): void {
   const creators = members.filter(
     (member) => member.type === 'ClassMethod' && ['constructor', 'onPut'].includes(keyOf(member) ?? '')
   )
+  // The object that onPut returns replaces the initial values.
+  if (creators.some(returnsValue)) return
   const initial = chain.flatMap(({ module, node }) =>
     node.body.body.flatMap((one) => settingsIn(one, module))
   )
@@ -31,6 +36,11 @@ export function checkInitialValues(chain: readonly Declared[]): void {
     const [what, advice] = problem
     throw module.mistake(value, `the field ${name} holds ${what}, which cannot be stored; ${advice}`)
   }
+}
+
+function returnsValue(node: Node): boolean {
+  if (node.type === 'ReturnStatement') return Boolean(node.argument) && node.argument?.type !== 'NullLiteral'
+  return childrenOf(node).some(returnsValue)
 }
 
 /** The value that a member gives a field, or those that the constructor always assigns. */
@@ -107,7 +117,9 @@ function problemIn(typed: Node, module: Module, constants: Map<string, Node>): P
       if (callee === 'Date' && node.arguments.some((part) => isNoTime(part, module)))
         return ['an invalid Date', NO_VALUE_YET]
       if (callee === 'Map' || callee === 'Set') return first(node.arguments)
-      return NOT_VALUES.test(callee) ? [`an instance of ${callee}`, CONSTANT] : undefined
+      return NOT_VALUES.test(callee) && !CONVERTED.test(callee)
+        ? [`an instance of ${callee}`, CONSTANT]
+        : undefined
     }
     default:
       return undefined

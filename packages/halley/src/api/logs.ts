@@ -7,7 +7,7 @@
 //
 // Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones are dropped. If all objects together
 // have too many, the object that logged least recently loses its lines.
-import { bareKey, type Failure, LruMap, orderedKey } from '@halley/model'
+import { bareKey, type Failure, LruMap, orderedKey, WARNING_PREFIX } from '@halley/model'
 import type { Effect } from '@halley/node'
 import type { Invocation } from '@halley/objects'
 import type { Outcome, StoredOutcome } from '@halley/sandbox'
@@ -29,6 +29,12 @@ const LINE_OVERHEAD = 512
 /** Classes for which the node remembers that it has dropped lines. */
 const CLASSES = 256
 
+/** A method that is called all the time would fill the log with its warning. So each is logged once in this time. */
+const WARNING_MS = 600_000
+
+/** Warnings for which the node remembers when it has logged them. */
+const WARNINGS = 1_024
+
 type Rejected = Extract<Effect, { type: 'sandbox.rejected' }>
 
 type Listener = (key: string, line: Omit<LogLine, 'seq'>) => void
@@ -47,6 +53,7 @@ export class Logs {
   readonly #byKey = new Map<string, ObjectLog>()
   /** The number of the last dropped line, by the start of the keys up to their first slash. */
   readonly #lostUpTo = new LruMap<string, number>(CLASSES)
+  readonly #warnedAt = new LruMap<string, number>(WARNINGS)
   /** Is told of each failure, with its method or event. */
   onFailure?: (key: string, source: string, failure: Failure, at: number) => void
   #characters = 0
@@ -71,7 +78,8 @@ export class Logs {
       : (outcome.logs ?? [])
     if (outcome.ok && lines.length === 0) return
     const source = sourceOf(event, invocation)
-    for (const text of lines) this.#add(key, { ...source, text })
+    for (const text of lines)
+      if (!this.#isRepeatedWarning(key, source, text)) this.#add(key, { ...source, text })
     if (!outcome.ok)
       this.#addFailure(key, source, invocation ? namedFailure(outcome.error, invocation) : outcome.error)
   }
@@ -104,6 +112,16 @@ export class Logs {
     const lost =
       id === undefined ? (logs.#lostUpTo.peek(prefix) ?? 0) > after : logs.read(prefix + id, after).lost
     return { lines: lines.sort((a, b) => a.seq - b.seq), lost }
+  }
+
+  /** Warnings count as the same if they give the same advice for one method, in any instance of a class. */
+  #isRepeatedWarning(key: string, { event, method = event }: Source, text: string): boolean {
+    if (!text.startsWith(WARNING_PREFIX)) return false
+    const kind = `${key.split('/', 1)} ${method} ${text.slice(text.lastIndexOf(';') + 1)}`
+    const now = this.#now()
+    if (Math.abs(now - (this.#warnedAt.peek(kind) ?? -Infinity)) < WARNING_MS) return true
+    this.#warnedAt.set(kind, now)
+    return false
   }
 
   #addFailure(key: string, source: Source, failure: Failure): void {

@@ -142,6 +142,8 @@ function removedHandlers(before: Succeeded, after: Succeeded): string[] {
 
 async function fieldWarnings(before: Tried, after: Tried): Promise<string[]> {
   const { added } = planOf(before, after)
+  const deleted = await deletedFields(before, after)
+  const isDeclared = (field: string) => planOf(before, after).fields.includes(field)
   return [
     ...added
       .filter((field) => after.fields.optional.includes(field))
@@ -149,9 +151,10 @@ async function fieldWarnings(before: Tried, after: Tried): Promise<string[]> {
         (field) =>
           `existing instances get the initial value of the new optional field ${field}; if they should not, delete it in onUpgrade`
       ),
-    ...(await deletedFields(before, after)).map(
-      (field) =>
-        `${causeOfLoss(field, planOf(before, after), after.fields)}, so a rollback would fail for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
+    ...deleted.map((field) =>
+      isDeclared(field)
+        ? `onUpgrade leaves instances without the field ${field}; if it should, declare the field as optional`
+        : `${causeOfLoss(field, planOf(before, after), after.fields)}, so a rollback would fail for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
     )
   ]
 }
@@ -174,8 +177,15 @@ function planOf(from: Tried, to: Tried) {
 async function deletedFields(from: Tried, to: Tried): Promise<string[]> {
   const plan = planOf(from, to)
   const moved = plan.renamed.filter(([, name]) => plan.fields.includes(name))
-  const kept = [...plan.fields, ...moved.map(([field]) => field), ...from.fields.optional]
-  const gone = without(from.fields.valued, kept)
+  // Only an onUpgrade can take a field that both versions declare.
+  const safe = to.fields.hasOnUpgrade
+    ? [...to.fields.empty, ...to.fields.optional.filter((field) => plan.fields.includes(field))]
+    : plan.fields
+  const gone = without(from.fields.valued, [
+    ...safe,
+    ...moved.map(([field]) => field),
+    ...from.fields.optional
+  ])
   if (gone.length === 0) return []
   const upgraded = await to.upgrade({
     incoming: from.outcome.state,

@@ -13,6 +13,7 @@ import {
   EXCHANGE_BYTES,
   FORMS,
   hasRunHandlers,
+  isEarlierClass,
   isPlainObject,
   isWorkflow,
   loweredSandboxLimits,
@@ -23,7 +24,8 @@ import {
   RowTransaction,
   RUN_ROW_BYTES,
   unmarkUndefined,
-  type Value
+  type Value,
+  withoutUndefined
 } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Effect, FinishedInput, Node } from '@halley/node'
@@ -330,7 +332,7 @@ function translateOutcome(
     sandbox.drop(outcome.chain)
     return logRefusal(invocation, node, suspended)
   }
-  const encoded = withRows(outcomeOf(withMarks(outcome, node), invocation), rows)
+  const encoded = withRows(outcomeOf(withMarks(outcome, node, invocation), invocation), rows)
   if (willBeRerun(invocation, encoded) || invocation.isTrial) return encoded
   const translated = unlessTooNew(encoded, node)
   // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
@@ -355,14 +357,14 @@ function unlessTooNew<T extends Outcome | Waiting>(outcome: T, { checkTypes }: O
 /** Marks the undefined arguments of messages. Any member may have to deliver one, so they stay null until all know the mark. */
 function withMarks(
   outcome: Finished | Stored | Failed,
-  { readByAll }: OutcomeFacts
+  { readByAll }: OutcomeFacts,
+  { source }: Invocation
 ): Finished | Stored | Failed {
   if (!outcome.ok || !outcome.actions.some(({ type }) => type === 'send')) return outcome
   const marked = (action: Action): Action => {
     if (action.type !== 'send') return action
-    const args = markUndefined(
-      action.args.map((arg, index) => (action.undefinedAt?.includes(index) ? undefined : arg))
-    )
+    const absent = action.undefinedAt?.length && isEarlierClass(source) ? [] : action.undefinedAt
+    const args = markUndefined(action.args.map((arg, index) => (absent?.includes(index) ? undefined : arg)))
     const isSame = args.every((arg, index) => arg === action.args[index])
     return isSame || (readByAll?.() ?? Infinity) < FORMS.undefinedArguments ? action : { ...action, args }
   }
@@ -406,7 +408,7 @@ function eventOf(
   if (login?.claims !== undefined) shown.claims = decodeValue(login.claims, 'the set of claims')
   if (payload !== undefined) shown.payload = payloadOf(payload, source)
   const translated: Mutable<SandboxEvent> = { type: event, caller: shown, time, seed: seed() }
-  if (incoming !== undefined) translated.incoming = incomingOf(incoming, event)
+  if (incoming !== undefined) translated.incoming = incomingOf(incoming, event, source)
   if (siblings !== undefined) translated.siblings = siblings.map(siblingOf)
   if (neighbors !== undefined) translated.neighbors = describeNodes(neighbors, whereabouts)
   if (timer !== undefined) translated.timer = { ...timer }
@@ -416,10 +418,17 @@ function eventOf(
 /** The payload of an instance is `[method, ...arguments]`. */
 function payloadOf(payload: Uint8Array, source: string): Value {
   const value = decodeValue(payload, 'the payload', EXCHANGE_BYTES)
-  return Array.isArray(value) && classNameOf(source) !== undefined ? unmarkUndefined(value, UNDEFINED) : value
+  return Array.isArray(value) && classNameOf(source) !== undefined ? argumentsOf(value, source) : value
 }
 
-function incomingOf(incoming: Uint8Array, event: Invocation['event']): Value {
+function argumentsOf(marked: readonly Value[], source: string): Value[] {
+  const args = unmarkUndefined(marked, UNDEFINED)
+  return args.includes(UNDEFINED) && isEarlierClass(source)
+    ? withoutUndefined(unmarkUndefined<Value | undefined>(marked, undefined))
+    : args
+}
+
+function incomingOf(incoming: Uint8Array, event: Invocation['event'], source: string): Value {
   const value = decodeValue(
     incoming,
     'the incoming state',
@@ -427,7 +436,7 @@ function incomingOf(incoming: Uint8Array, event: Invocation['event']): Value {
   )
   const isMail = event === 'message' || event === 'answer'
   return isMail && isPlainObject(value) && Array.isArray(value.args)
-    ? { ...value, args: unmarkUndefined(value.args, UNDEFINED) }
+    ? { ...value, args: argumentsOf(value.args, source) }
     : value
 }
 

@@ -1,0 +1,37 @@
+// The programs of a release give the results that they gave then, both as it has compiled them and when they are compiled again.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { after, test } from 'node:test'
+import { gunzipSync } from 'node:zlib'
+import { readObject } from '@halley/aso'
+import { createTestNetwork } from '../../src/index.ts'
+import { PROGRAMS } from './programs.ts'
+import { compile, type Recording, start } from './run.ts'
+
+const recording: Recording = JSON.parse(
+  gunzipSync(readFileSync(new URL('687cd01b.json.gz', import.meta.url))).toString()
+)
+const [then, now] = [await start(createTestNetwork), await start(createTestNetwork)]
+after(() => Promise.all([then.network.close(), now.network.close()]))
+
+for (const [name, program] of Object.entries(PROGRAMS)) {
+  const { bundles, results } = recording[name]!
+  test(`${name}, as 0.2.0 has compiled it`, async () => {
+    assert.deepEqual(await then.run(name, bundles), results)
+  })
+  if (program.isOnlyBundle) continue
+  test(`${name}, compiled again`, async () => {
+    assert.deepEqual(await now.run(name, await compile(readObject, program)), results)
+  })
+}
+
+test('the log warns of what a later rule would have refused', () => {
+  const logOf = (name: string) => JSON.stringify(then.network.ordered.logs(`${name}/one`))
+  assert.match(logOf('upgrade-omits-field'), /warning: onUpgrade returned an object without the field draft/)
+  assert.match(JSON.stringify(now.network.logs('ignores-a-failed-host-call/one')), /warning: nothing awaited/)
+  assert.match(logOf('field-becomes-method'), /warning: the stored field draft is now a method/)
+  assert.match(
+    logOf('ignores-a-rejection'),
+    /warning: nothing awaited a promise, which was rejected with \\"no/
+  )
+})
