@@ -6,7 +6,7 @@ import { FORMS } from '@halley/model'
 import { counterCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'
 import { Nodes } from '../../halley/test/ordered-nodes.ts'
-import { peersAreKnownToLack, peersLack } from '../../membership/test/older-peers.ts'
+import { peersLack } from '../../membership/test/older-peers.ts'
 import { captured } from './captured.ts'
 
 test('rooms and earlier versions', async (t) => {
@@ -19,13 +19,12 @@ test('rooms and earlier versions', async (t) => {
   await node.room('board', 'b').ready
 
   await t.test('beside an older node, a room is neither deployed nor joined', async (t) => {
-    peersAreKnownToLack(t, FORMS.rooms)
+    peersLack(t, FORMS.rooms)
     await assert.rejects(node.classes.deploy('other', { code }), { code: 'ROOMS_UNSUPPORTED' })
     await assert.rejects(node.room('board', 'b').ready, { code: 'ROOMS_UNSUPPORTED' })
   })
 
-  await t.test('a member whose version is unknown, as when it is down, keeps nobody out', async (t) => {
-    peersLack(t, FORMS.rooms)
+  await t.test('once that node is updated, the room is joined', async () => {
     await node.room('board', 'b').ready
   })
 

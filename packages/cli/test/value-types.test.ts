@@ -10,7 +10,7 @@ import { classCode } from '../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { eventually, LIMIT_MS } from '../../../test/support/wait.ts'
 import { Nodes } from '../../halley/test/ordered-nodes.ts'
-import { peersAreKnownToLack } from '../../membership/test/older-peers.ts'
+import { peersLack } from '../../membership/test/older-peers.ts'
 import { captured } from './captured.ts'
 
 const BOARD = `export default class Board {
@@ -145,7 +145,7 @@ test('dates, maps and sets outside a node', async (t) => {
   })
 
   await t.test('beside an older node they are refused without effect, and all else works', async (t) => {
-    peersAreKnownToLack(t, FORMS.valueTypes)
+    peersLack(t, FORMS.valueTypes)
     const refusal = {
       code: 'VALUE_INVALID',
       message: /runs a version of Halley before 0.3.0; nothing was done/

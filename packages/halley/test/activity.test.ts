@@ -1,7 +1,7 @@
 // The bounds of a class's counts and logs, and what nodes accept from each other about them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FORMS, FRAME_BYTES, orderedKey } from '@halley/model'
+import { FRAME_BYTES, orderedKey } from '@halley/model'
 import fc from 'fast-check'
 import { ClassActivity } from '../src/activity/activity.ts'
 import { encodeJson, readInquiry, readReport } from '../src/activity/reports.ts'
@@ -53,8 +53,8 @@ function cluster(isTrusted: boolean, isAnswered = false) {
         },
         others: () =>
           new Map([
-            ['b', FORMS.activity],
-            ['old', FORMS.valueTypes]
+            ['b', true],
+            ['old', false]
           ]),
         send: (to, message) => {
           assert.ok(message.body.length < FRAME_BYTES)

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { FORMS } from '@halley/model'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { peersAreKnownToLack, peersLack } from '../../membership/test/older-peers.ts'
+import { peersLack } from '../../membership/test/older-peers.ts'
 import { Nodes } from './ordered-nodes.ts'
 
 const SITE = `import { http } from 'halley-dht/object'
@@ -37,7 +37,6 @@ test('requests and earlier versions', async (t) => {
 
   await t.test('beside an older node, nothing is stored or sent that it cannot read', async (t) => {
     peersLack(t, FORMS.requests)
-    peersAreKnownToLack(t, FORMS.requests)
     await assert.rejects(send(), { code: 'OUTBOX_UNSUPPORTED', message: /level 31/ })
     await assert.rejects(node.workflow('flow', 'a').start(), { code: 'CLASS_UNAVAILABLE' })
     await assert.rejects(post(100_000), { code: 'VALUE_TOO_LARGE' })

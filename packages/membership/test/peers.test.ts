@@ -11,6 +11,7 @@ function setUp(): { peers: Peers; take: () => PeersEffect[] } {
   const effects: PeersEffect[] = []
   const options = { ...MEMBERSHIP_DEFAULTS, probeAfterMs: 100, coordinatesEveryMs: 10_000 }
   const peers = new Peers({
+    cluster: 'open overlay',
     self: 'A',
     boot: 1,
     options,

@@ -1,36 +1,127 @@
 // Which forms may be used between which nodes.
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
-import { PeerVersions } from '../src/peers/versions.ts'
+import { describe, it } from 'node:test'
+import { FORMS, FORMS_OF_0_3_0, OWN_FORMS } from '@halley/model'
+import { PeerVersions, type PeerVersionsInit, type StoredVersions } from '../src/peers/versions.ts'
 
-const [OLD, NEW] = [
-  { version: '0.1.0', forms: 1 },
-  { version: '0.3.0', forms: 3 }
-]
+const OLD = { version: '0.2.0', forms: 20 }
+const NEW = { version: '0.3.0', forms: OWN_FORMS }
 
-test('a form may be used if all nodes read it', () => {
-  const versions = new PeerVersions()
-  versions.met('a', NEW)
-  versions.met('b', { version: '0.2.0', forms: 2 })
-  assert.equal(versions.formsOf(['a']), 3)
-  assert.equal(versions.formsOf(['a', 'b']), 2)
-  assert.deepEqual([versions.hasMetOlder(2), versions.hasMetOlder(3)], [false, true])
-  assert.equal(versions.formsOf(['a', 'b', 'never met']), 1)
+const MINUTE = 60_000
+
+function started(cluster: PeerVersionsInit['cluster'], stored?: StoredVersions): PeerVersions {
+  const versions = new PeerVersions({ self: 'self', cluster, stored })
+  versions.started(0)
+  return versions
+}
+
+function ringOf(others: readonly string[], stored?: StoredVersions): PeerVersions {
+  const versions = started('ring', stored)
+  versions.ringChanged(['self', ...others])
+  return versions
+}
+
+for (const cluster of ['ring', 'private overlay', 'open overlay'] as const)
+  describe(`versions in each kind of cluster: ${cluster}`, () => {
+    const withPeers = () => (cluster === 'ring' ? ringOf(['a', 'b']) : started(cluster))
+
+    it('a single node reads all that it writes', () => {
+      const versions = started(cluster)
+      assert.deepEqual([versions.readByAll(), versions.reads('self', OWN_FORMS)], [OWN_FORMS, true])
+    })
+
+    it('the level rises with the last upgrade, and falls with the first downgrade', () => {
+      const versions = withPeers()
+      const levels = (
+        [
+          ['a', OLD],
+          ['b', OLD],
+          ['a', NEW],
+          ['b', NEW],
+          ['a', OLD]
+        ] as const
+      ).map(([node, version]) => {
+        versions.met(node, version)
+        return versions.readByAll()
+      })
+      assert.deepEqual(levels, [20, 20, 20, OWN_FORMS, 20])
+      assert.deepEqual(versions.lacking(FORMS.workflows), ['a'])
+      assert.deepEqual(
+        [versions.reads('a', 20), versions.reads('a', 21), versions.reads('b', 21)],
+        [true, false, true]
+      )
+    })
+  })
+
+describe('versions in a ring', () => {
+  it('a member that is down keeps its level, also after a restart of this node', () => {
+    for (const version of [OLD, NEW]) {
+      const before = ringOf(['a'])
+      before.met('a', version)
+      before.lost('a', 0)
+      for (const versions of [before, ringOf(['a'], before.stored)]) {
+        versions.tick(1_000 * MINUTE)
+        assert.deepEqual([versions.readByAll(), versions.of('a')], [version.forms, version])
+      }
+    }
+  })
+
+  it('a member that was never met counts as 0.3.0, but gets no optional form before its handshake', () => {
+    const versions = ringOf(['a'])
+    assert.deepEqual([versions.readByAll(), versions.of('a')], [FORMS_OF_0_3_0, undefined])
+    assert.deepEqual([versions.reads('a', FORMS.workflows), versions.reads('a', FORMS.traced)], [true, false])
+    versions.met('a', NEW)
+    assert.equal(versions.reads('a', FORMS.traced), true)
+  })
+
+  it('a node counts from when it joins until it is removed', () => {
+    const versions = ringOf([])
+    versions.met('a', OLD)
+    assert.equal(versions.readByAll(), OWN_FORMS)
+    versions.ringChanged(['self', 'a'])
+    assert.deepEqual([versions.readByAll(), [...versions.stored]], [20, [['a', OLD]]])
+    versions.ringChanged(['self'])
+    assert.deepEqual([versions.readByAll(), [...versions.stored]], [OWN_FORMS, []])
+  })
+
+  it('no number of strangers makes the node forget a member', () => {
+    const versions = ringOf(['member'])
+    versions.met('member', OLD)
+    for (let at = 0; at < 10_000; at++) versions.met(`stranger ${at}`, NEW)
+    assert.equal(versions.of('stranger 0'), undefined)
+    assert.deepEqual(versions.of('member'), OLD)
+  })
 })
 
-test('a node that went back to an earlier version counts as what it runs now', () => {
-  const versions = new PeerVersions()
-  versions.met('a', NEW)
-  versions.met('a', OLD)
-  assert.equal(versions.formsOf(['a']), 1)
-})
+describe('versions in the overlay', () => {
+  it('a lost node of a private cluster counts for a minute, also after a restart of this node', () => {
+    const before = started('private overlay')
+    before.met('a', OLD)
+    before.lost('a', 0)
+    for (const versions of [started('private overlay', before.stored), before]) {
+      assert.equal(versions.deadline()?.at, MINUTE)
+      versions.tick(MINUTE - 1)
+      assert.equal(versions.readByAll(), 20)
+      versions.tick(MINUTE)
+      assert.deepEqual(
+        [versions.readByAll(), versions.stored.size, versions.deadline()],
+        [OWN_FORMS, 0, undefined]
+      )
+    }
+  })
 
-test('the nodes that were met last are remembered, however many there are', () => {
-  const versions = new PeerVersions()
-  for (let at = 0; at < 10_000; at++) {
-    versions.met('member', NEW)
-    versions.met(`stranger ${at}`, OLD)
-  }
-  assert.equal(versions.of('stranger 0'), undefined)
-  assert.deepEqual(versions.of('member'), NEW)
+  it('a node that returns within that minute is not forgotten', () => {
+    const versions = started('private overlay', new Map([['a', OLD]]))
+    versions.met('a', OLD)
+    versions.tick(MINUTE)
+    assert.equal(versions.readByAll(), 20)
+  })
+
+  it('a stranger in an open network counts only while it is connected, and is never stored', () => {
+    const versions = started('open overlay')
+    versions.met('a', OLD)
+    assert.deepEqual([versions.readByAll(), versions.stored.size], [20, 0])
+    versions.lost('a', 0)
+    assert.deepEqual([versions.readByAll(), versions.reads('a', 21)], [OWN_FORMS, false])
+  })
 })

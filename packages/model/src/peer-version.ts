@@ -87,7 +87,10 @@ export const FORMS = {
   activity: 35
 } as const
 
-const OWN_FORMS = Math.max(...Object.values(FORMS))
+/** The level of release 0.3.0. Only from this level on is a node sure to have `Intl` and `crypto.subtle`. */
+export const FORMS_OF_0_3_0 = 35
+
+export const OWN_FORMS = Math.max(...Object.values(FORMS))
 
 export function ownPeerVersion(version: string): PeerVersion {
   return { version, forms: OWN_FORMS }

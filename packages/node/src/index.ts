@@ -1,5 +1,12 @@
 // @halley/node: connects the cores into one node, and holds the request path. Start reading at request/plan.ts.
-export { isGossip, Ring, type RingStart, ringStatusOf } from '@halley/membership'
+export {
+  isGossip,
+  type PeerVersions,
+  Ring,
+  type RingStart,
+  ringStatusOf,
+  type StoredVersions
+} from '@halley/membership'
 export {
   ANNOUNCED,
   type Announcement,

@@ -8,7 +8,14 @@
 //                                                                    └──locate──► membership (if there is a ring) ──moved──► replication
 //
 // Requests for ordered objects leave the intake for ordered.ts instead of the origin, and those for owned keys for replication/owned.
-import { isGossip, Membership, type MembershipEffect, Peers, type PeersEffect } from '@halley/membership'
+import {
+  isGossip,
+  Membership,
+  type MembershipEffect,
+  Peers,
+  type PeersEffect,
+  type StoredVersions
+} from '@halley/membership'
 import {
   type Actor,
   type Caller,
@@ -45,7 +52,7 @@ import { Calls } from './calls.ts'
 import { countsOf, INVARIANT_COUNTS, type NodeCount } from './counts.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import { adapt, type PeerForms, undeliverable } from './older-peers.ts'
+import { adapt, undeliverable } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
 import { NO_DISK, Ordered } from './ordered.ts'
 import { Coordinator } from './request/coordinator.ts'
@@ -73,6 +80,8 @@ export interface NodeInit {
   readonly epoch?: number
   /** The stored record of when this node was running. Undefined for an empty disk. */
   readonly uptime?: UptimeRecord | undefined
+  /** The stored versions of the other members. */
+  readonly versions?: StoredVersions | undefined
   readonly options: NodeOptions
   /** If absent, signed requests are refused. */
   readonly verifier?: Verifier
@@ -116,7 +125,7 @@ export class Node {
   readonly #backgroundEvents: BackgroundEvents
   readonly #proofs: Proofs
   readonly #permissionLink: PermissionLink
-  readonly #forms: PeerForms
+  readonly #reads = (node: NodeId, form: number): boolean => this.peers.versions.reads(node, form)
   readonly #unmet = new UnmetPeers()
   readonly #calls: Calls
   readonly #watchers: Watchers
@@ -142,6 +151,7 @@ export class Node {
     secret,
     epoch = 0,
     uptime,
+    versions,
     options,
     verifier,
     disk = NO_DISK,
@@ -153,11 +163,19 @@ export class Node {
     const wall = (): Millis => this.#wall
     const agreedWall = (): Millis => wall() + this.clockAhead(this.#now, wall())
     const clockAhead = (): Millis => this.peers.clocks.suspectedAheadBy(this.#now, wall())
-    // Whether a peer is known to understand a protocol level (form), or known not to. Both are false for a peer that has not been met.
-    const reads = (node: NodeId, form: number): boolean => this.peers.versions.formsOf([node]) >= form
-    const lacks = (node: NodeId, form: number): boolean => this.peers.versions.lacks(node, form)
+    const reads = this.#reads
     const coordinates = (): Coordinate | undefined => this.peers.coordinates.own
-    this.peers = new Peers({ self, boot, options, wall, emit: (effect) => this.#onPeers(effect) })
+    const overlay = options.isPrivate ? 'private overlay' : 'open overlay'
+    const cluster = options.placement === 'ring' ? 'ring' : overlay
+    this.peers = new Peers({
+      self,
+      boot,
+      options,
+      wall,
+      cluster,
+      stored: versions,
+      emit: (effect) => this.#onPeers(effect)
+    })
     this.#replication = new Replication({
       self,
       actor,
@@ -169,7 +187,6 @@ export class Node {
       wall,
       clockAhead,
       reads,
-      lacks,
       isSigned: verifier?.isSigned,
       emit: (effect) => this.#onReplication(effect)
     })
@@ -211,7 +228,6 @@ export class Node {
       serve: (id, request, caller, via) => this.#coordinator.fromClient(id, request, caller, via),
       answer: (id, response) => this.#answered(id, response)
     })
-    this.#forms = { reads, lacks }
     this.#proofs = parts.proofs
     this.#permissionLink = parts
     this.#origin = origin
@@ -220,7 +236,7 @@ export class Node {
       boot,
       secret,
       disk,
-      lacks,
+      versions: this.peers.versions,
       electorate,
       indexes,
       isMisfit: () => this.#clusterMismatch !== undefined,
@@ -275,7 +291,7 @@ export class Node {
     })
     this.#sources = new SourceExchange({
       stored: sources,
-      readsHashes: (peer) => reads(peer, FORMS.codeByHash),
+      readsHashes: (peer) => this.peers.versions.hasMet(peer) && reads(peer, FORMS.codeByHash),
       send: parts.send,
       deliver: (from, message) => this.#receive(from, message, this.#now)
     })
@@ -309,6 +325,7 @@ export class Node {
   step(input: Input, now: Millis, wall = now): Effect[] {
     if (this.#startedAt === undefined) {
       this.#startedAt = now
+      this.peers.versions.started(now)
       this.#coordinator.repeats.missedUntil(now)
     }
     this.#now = now
@@ -437,6 +454,7 @@ export class Node {
       case 'peer.lost':
         if (!this.isDown(input.peer)) this.#coordinator.repeats.missedUntil(now)
         this.peers.lost(input.peer, now)
+        if (input.isDisconnected) this.peers.versions.lost(input.peer, now)
         this.membership?.lost(input.peer)
         this.#unmet.take(input.peer)
         this.#ordered.order.lost(input.peer)
@@ -518,7 +536,7 @@ export class Node {
     if (message.type === 'pong') this.#sendHeldMessages(from)
     // Only a peer that has completed the handshake, so that its version is known, may change the ring. A new node loses nothing: it is
     // asked for its members once it is connected.
-    if (message.type === 'members' && this.peers.versions.of(from) === undefined) return
+    if (message.type === 'members' && !this.peers.versions.hasMet(from)) return
     if (message.type === 'request') this.#coordinator.fromPeer(from, message)
     else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)
     else if (message.type === 'reply') this.#intake.replies.received(from, message, now)
@@ -621,6 +639,7 @@ export class Node {
     const replication = this.#replication
     switch (effect.type) {
       case 'moved':
+        this.peers.versions.ringChanged(membership.joined)
         replication.placementMoved()
         return replication.background(this.#now).rangesChanged(membership.ring, this.#now)
       case 'vacate':
@@ -640,8 +659,8 @@ export class Node {
   }
 
   #send(to: NodeId, message: Message): void {
-    const isVersionUnknown = message.type === 'ordered' && this.peers.versions.of(to) === undefined
-    const adapted = isVersionUnknown ? this.#unmet.hold(to, message) : adapt(to, message, this.#forms)
+    const isVersionUnknown = message.type === 'ordered' && !this.peers.versions.hasMet(to)
+    const adapted = isVersionUnknown ? this.#unmet.hold(to, message) : adapt(to, message, this.#reads)
     const next =
       'code' in adapted
         ? undeliverable(to, message, adapted)

@@ -49,34 +49,29 @@ export const GROUP_FORM = FORMS.codeByHash
 
 type RequestMessage = Message & { readonly type: 'request' }
 
-/** What is known about the versions of peers. For one that has not been met yet, both functions return false. */
-export interface PeerForms {
-  readonly reads: (peer: NodeId, form: number) => boolean
-  readonly lacks: (peer: NodeId, form: number) => boolean
-}
+type Reads = (peer: NodeId, form: number) => boolean
 
 /** The message as the peer can read it, or why the peer must not get it. */
-export function adapt(to: NodeId, message: Message, forms: PeerForms): Message | Failure {
-  const { lacks } = forms
-  if (message.type === 'pong' && !forms.reads(to, FORMS.clockOff)) {
+export function adapt(to: NodeId, message: Message, reads: Reads): Message | Failure {
+  if (message.type === 'pong' && !reads(to, FORMS.clockOff)) {
     const { wall: _, ...untimed } = message
     return untimed
   }
-  if (message.type === 'record' && message.full && !forms.reads(to, FORMS.full)) {
+  if (message.type === 'record' && message.full && !reads(to, FORMS.full)) {
     const { full: _, ...plain } = message
-    return adapt(to, plain, forms)
+    return adapt(to, plain, reads)
   }
   const adapted =
     message.type === 'request'
-      ? adaptRequest(to, message, forms)
+      ? adaptRequest(to, message, reads)
       : message.type === 'response'
-        ? { ...message, response: adaptResponse(to, message.response, forms) }
+        ? { ...message, response: adaptResponse(to, message.response, reads) }
         : message
   if ('code' in adapted) return adapted
-  if (concernsOwnedKey(adapted) && lacks(to, FORMS.owned)) return withoutOwnedKeys(to)
+  if (concernsOwnedKey(adapted) && !reads(to, FORMS.owned)) return withoutOwnedKeys(to)
   const isTooLarge =
-    (carriesLargeValue(adapted) && lacks(to, FORMS.largeValues)) ||
-    (carriesLargeObject(adapted) && lacks(to, FORMS.largeObjects))
+    (carriesLargeValue(adapted) && !reads(to, FORMS.largeValues)) ||
+    (carriesLargeObject(adapted) && !reads(to, FORMS.largeObjects))
   return isTooLarge ? tooLargeFor(to) : adapted
 }
 
@@ -86,43 +81,36 @@ function concernsOwnedKey(message: Message): boolean {
 }
 
 // A peer that has not been met yet gets the user and the id: without them, the request would do something else.
-function adaptRequest(
-  to: NodeId,
-  original: RequestMessage,
-  { reads, lacks }: PeerForms
-): RequestMessage | Failure {
-  const failure = loginRefusal(to, original.caller, lacks)
+function adaptRequest(to: NodeId, original: RequestMessage, reads: Reads): RequestMessage | Failure {
+  const failure = loginRefusal(to, original.caller, reads)
   if (failure !== undefined) return failure
-  if ('instance' in original.request && lacks(to, FORMS.classes)) return withoutClasses(to)
+  if ('instance' in original.request && !reads(to, FORMS.classes)) return withoutClasses(to)
   if (original.caller.attempt?.after !== undefined && !reads(to, FORMS.after)) return OUT_OF_TURN
   const message =
     'watching' in original.request && !reads(to, FORMS.watch) ? withoutWatching(original) : original
-  if (!lacks(to, FORMS.attempt)) return message
+  if (reads(to, FORMS.attempt)) return message
   const { attempt, proof, ...caller } = message.caller
   if (attempt?.elapsedMs) return OUTCOME_UNKNOWN
   if ('keeps' in message.request) return CANNOT_KEEP
-  if (proof === undefined || lacks(to, FORMS.proof)) return { ...message, caller }
+  if (proof === undefined || !reads(to, FORMS.proof)) return { ...message, caller }
   // The peer would take the flag of a checked get for a change to the signed request.
   const { via: _, ...forwarded } = message
   return { ...forwarded, caller: { ...caller, proof } }
 }
 
 /** A request with a login is not sent to a peer that cannot read it. Without its user, it would run as an anonymous one. */
-function loginRefusal(to: NodeId, caller: Caller, lacks: PeerForms['lacks']): Failure | undefined {
+function loginRefusal(to: NodeId, caller: Caller, reads: Reads): Failure | undefined {
   if (caller.login === undefined) return undefined
-  if (!lacks(to, FORMS.login)) return claimsRefusal(() => [to], caller, lacks)
+  if (reads(to, FORMS.login))
+    return claimsRefusal(caller, () => (reads(to, FORMS.largeClaims) ? undefined : to))
   const message = `${to} decides about the object, and runs a version of Halley below protocol level ${FORMS.login}, which would not see the user; nothing was done. Update that node`
   return { code: 'SIGN_IN_UNSUPPORTED', message }
 }
 
-/** @param readers the nodes that may get the request */
-export function claimsRefusal(
-  readers: () => readonly NodeId[],
-  { login }: Caller,
-  lacks: PeerForms['lacks']
-): Failure | undefined {
+/** @param findOlder returns a node that may get the request and cannot read large claims */
+export function claimsRefusal({ login }: Caller, findOlder: () => NodeId | undefined): Failure | undefined {
   if ((login?.claims?.length ?? 0) <= SMALL_CLAIMS_BYTES) return undefined
-  const older = readers().find((node) => lacks(node, FORMS.largeClaims))
+  const older = findOlder()
   if (older === undefined) return undefined
   const message = `the user's claims take more than ${SMALL_CLAIMS_BYTES} bytes, which ${older} cannot read, because it runs a version of Halley below protocol level ${FORMS.largeClaims}; nothing was done. Update that node`
   return { code: 'SIGN_IN_UNSUPPORTED', message }
@@ -139,7 +127,7 @@ const FORM_OF_FAILURE = new Map<string, number>([
   ['CLUSTER_MISMATCH', FORMS.clusterMismatch]
 ])
 
-function adaptResponse(to: NodeId, response: ClientResponse, { reads }: PeerForms): ClientResponse {
+function adaptResponse(to: NodeId, response: ClientResponse, reads: Reads): ClientResponse {
   if (!response.ok) {
     const form = FORM_OF_FAILURE.get(response.failure.code)
     if (form !== undefined && !reads(to, form))

@@ -1,6 +1,6 @@
 // Connects the `order` core, which replicates ordered objects with Raft, to the other cores. The `objects` core runs an ordered object's
 // events like any others, but their reads, writes and answers go to the group's leader instead of to replication and the coordinator.
-import type { Membership } from '@halley/membership'
+import type { Membership, PeerVersions } from '@halley/membership'
 import {
   type Caller,
   type ClientRequest,
@@ -29,7 +29,7 @@ import {
 import { REPLICATION_COUNTS, type Replication } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import { claimsRefusal, GROUP_FORM, type PeerForms } from './older-peers.ts'
+import { claimsRefusal, GROUP_FORM } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
 import type { Proofs } from './request/proofs.ts'
 
@@ -43,8 +43,7 @@ export interface OrderedInit {
   readonly replication: Pick<Replication, 'nodesOf'>
   readonly membership: () => Membership | undefined
   readonly proofs: Proofs
-  readonly reads: PeerForms['reads']
-  readonly lacks: PeerForms['lacks']
+  readonly versions: PeerVersions
   /** In a ring, its members replace the nodes of this. */
   readonly electorate: () => Electorate
   readonly isMisfit: () => boolean
@@ -75,9 +74,6 @@ const ABANDONED: ClientResponse = {
 
 const { ticksBegun, ticksPutOff } = REPLICATION_COUNTS
 
-/** Looking at all nodes is too slow for each request. */
-const FORMS_CHECK_MS = 100
-
 export class Ordered {
   /** What replication counts for always-writable objects. The node reports the sums. */
   readonly counts = new Counts({ ticksBegun, ticksPutOff })
@@ -88,10 +84,9 @@ export class Ordered {
   readonly #uncommittedTicks = new Set<number>()
   /** For each request that waits, the function that cancels it. */
   readonly #requests = new TransitMap<number, () => void>()
-  #sessions = { areRead: false, checkAt: Number.NEGATIVE_INFINITY }
 
   constructor(init: OrderedInit) {
-    const { self, objects, replication, membership, proofs, reads, lacks, now, nextTurn } = init
+    const { objects, replication, membership, proofs, versions, now, nextTurn } = init
     this.#init = init
     const hasLeft = (node: NodeId): boolean =>
       membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
@@ -99,17 +94,9 @@ export class Ordered {
       ...init,
       placement: {
         list: (group, found) => replication.nodesOf(groupName(group), now(), found),
-        isOutdated: (node) => node !== self && this.lacksGroups(node),
-        lacksManyGroups: (node) => node !== self && lacks(node, FORMS.manyGroups),
         sites: () => new Map(membership()?.members.map(({ id, weight, zone }) => [id, { weight, zone }])),
-        lacksCuts: (node) => node !== self && lacks(node, FORMS.cuts),
-        lacksDeadLetters: (node) => node !== self && lacks(node, FORMS.deadLetters),
-        lacksIndexes: (node) => node !== self && lacks(node, FORMS.indexes),
-        lacksRooms: (node) => node !== self && lacks(node, FORMS.rooms),
-        lacksRequests: (node) => node !== self && lacks(node, FORMS.requests),
-        readsPledges: (node) => node === self || reads(node, FORMS.pledges),
-        lacksPledges: (node) => node !== self && lacks(node, FORMS.pledges),
-        hasSessions: () => this.hasSessions,
+        versions,
+        isOutdated: (node) => this.lacksGroups(node),
         isMisfit: init.isMisfit,
         hasLeft
       },
@@ -139,24 +126,16 @@ export class Ordered {
     return this.#requests.size
   }
 
-  /** Whether no node is known to run a version without sessions. A late answer only costs some retries their result. */
-  get hasSessions(): boolean {
-    const { self, electorate, lacks, now } = this.#init
-    if (now() >= this.#sessions.checkAt) {
-      const nodes = [...electorate().nodes, ...this.#ringMembers]
-      const areRead = !nodes.some((node) => node !== self && lacks(node, FORMS.sessions))
-      this.#sessions = { areRead, checkAt: now() + FORMS_CHECK_MS }
-    }
-    return this.#sessions.areRead
-  }
-
-  /** Whether the other node is known to run a version that can be no member of this cluster's groups. */
+  /** Whether the other node runs a version that can be no member of this cluster's groups. */
   lacksGroups(node: NodeId): boolean {
-    return this.#init.lacks(node, (this.order.groups ?? 0) > FEW_GROUPS ? FORMS.manyGroups : GROUP_FORM)
+    return !this.#init.versions.reads(
+      node,
+      (this.order.groups ?? 0) > FEW_GROUPS ? FORMS.manyGroups : GROUP_FORM
+    )
   }
 
   get #ringMembers(): NodeId[] {
-    return this.#init.membership()?.members.flatMap(({ id, status }) => (status === 'joined' ? id : [])) ?? []
+    return this.#init.membership()?.joined ?? []
   }
 
   /** Why a member that is up must not leave the ring: the groups could not replace it, and would survive fewer failures without it. */
@@ -173,11 +152,12 @@ export class Ordered {
 
   /** Starts a request from one of this node's clients or watchers. */
   start(id: number, request: ClientRequest, caller: Caller): void {
-    const { electorate, lacks, answer } = this.#init
-    // Any node may lead the group, or pass the request on.
-    const readers = () => [...electorate().nodes, ...this.#ringMembers]
-    const isTooNew = caller.attempt?.after !== undefined && readers().some((node) => lacks(node, FORMS.after))
-    const failure = isTooNew ? OUT_OF_TURN : claimsRefusal(readers, caller, lacks)
+    const { versions, answer } = this.#init
+    // Any member may lead the group, or pass the request on.
+    const isTooNew = caller.attempt?.after !== undefined && versions.readByAll() < FORMS.after
+    const failure = isTooNew
+      ? OUT_OF_TURN
+      : claimsRefusal(caller, () => versions.lacking(FORMS.largeClaims)[0])
     if (failure !== undefined) return answer(id, { ok: false, failure })
     const cancel = this.order.request(request, caller, (response) => {
       this.#requests.delete(id)

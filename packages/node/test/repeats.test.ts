@@ -229,8 +229,7 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
   })
 
   it('is not sent to a node of an earlier version', () => {
-    const lacks = (_: string, form: number) => form > FORMS.checked
-    const forms = { lacks, reads: (peer: string, form: number) => !lacks(peer, form) }
+    const reads = (_: string, form: number) => form <= FORMS.checked
     const asking = (elapsedMs: number) => ({
       type: 'request' as const,
       id: 1,
@@ -238,9 +237,9 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
       via: 'checked' as const,
       caller: { id: 'A', proof: 'signed', attempt: { id: 'one', scope: '', elapsedMs } }
     })
-    assert.deepEqual(adapt('B', asking(1), forms), OUTCOME_UNKNOWN)
+    assert.deepEqual(adapt('B', asking(1), reads), OUTCOME_UNKNOWN)
     const readable = { type: 'request', id: 1, request: LOOK, caller: { id: 'A', proof: 'signed' } }
-    assert.deepEqual(adapt('B', asking(0), forms), readable)
+    assert.deepEqual(adapt('B', asking(0), reads), readable)
   })
 })
 
@@ -262,10 +261,9 @@ describe('a request that names its predecessor', () => {
   })
 
   it('is not sent to a node of an earlier version', () => {
-    const lacks = (_: string, form: number) => form >= FORMS.after
     const caller = { id: 'A', attempt: { ...AFTER, scope: '' } }
     const message = { type: 'request', id: 1, request: LOOK, caller } as const
-    const sent = adapt('B', message, { lacks, reads: (peer, form) => !lacks(peer, form) })
+    const sent = adapt('B', message, (_, form) => form < FORMS.after)
     assert.partialDeepStrictEqual(sent, { code: 'PRECONDITION_FAILED' })
   })
 })
@@ -348,8 +346,7 @@ it('a request with a login is refused, not sent to a node that would not see its
     request: LOOK,
     caller: { id: 'A', login: { user: 'ann' } }
   } as const
-  const sent = (forms: number) =>
-    adapt('B', request, { lacks: (_, form) => form > forms, reads: (_, form) => form <= forms })
+  const sent = (forms: number) => adapt('B', request, (_, form) => form <= forms)
   for (const forms of [1, FORMS.proof, FORMS.login - 1])
     assert.partialDeepStrictEqual(sent(forms), { code: 'SIGN_IN_UNSUPPORTED' })
   assert.deepEqual(sent(FORMS.login), request)
@@ -359,10 +356,7 @@ it('large claims are not sent to a node that cannot read them', () => {
   const sent = (bytes: number, forms: number) => {
     const caller = { id: 'A', login: { user: 'ann', claims: new Uint8Array(bytes) } }
     const request = { type: 'request', id: 1, request: LOOK, caller } as const
-    const adapted = adapt('B', request, {
-      lacks: (_, form) => form > forms,
-      reads: (_, form) => form <= forms
-    })
+    const adapted = adapt('B', request, (_, form) => form <= forms)
     return 'code' in adapted ? adapted.code : 'sent'
   }
   assert.deepEqual(

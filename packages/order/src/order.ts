@@ -25,6 +25,7 @@ import {
   createPrng,
   type Deadline,
   type Failure,
+  FORMS,
   type Key,
   LruMap,
   type Message,
@@ -247,7 +248,7 @@ export class Order {
   }
 
   #ownId(key: Key): OwnId {
-    const groups = this.#init.placement.hasSessions?.() ? this.groups : undefined
+    const groups = this.#init.placement.versions.readByAll() >= FORMS.sessions ? this.groups : undefined
     return this.#ownIds.next(groups === undefined ? undefined : groupOf(key, groups))
   }
 
@@ -420,12 +421,12 @@ export class Order {
 
   /** Answers a query in place of a node that could not read it. */
   #refuses(to: NodeId, { group, epoch, origin, id, query }: GroupMessageOf<'ask'>): boolean {
-    const { placement } = this.#init
-    let failure: Failure | false | undefined
-    if (query.kind === 'index') failure = placement.lacksIndexes?.(to) && NO_INDEXES
-    else if (needsRooms(query)) failure = placement.lacksRooms?.(to) && NO_ROOMS
-    else if (isDeadLetterQuery(query)) failure = placement.lacksDeadLetters?.(to) && NO_DEAD_LETTERS
-    else failure = needsCuts(query) && placement.lacksCuts?.(to) && NO_CUTS
+    const lacks = (form: number): boolean => !this.#init.placement.versions.reads(to, form)
+    let failure: Failure | false
+    if (query.kind === 'index') failure = lacks(FORMS.indexes) && NO_INDEXES
+    else if (needsRooms(query)) failure = lacks(FORMS.rooms) && NO_ROOMS
+    else if (isDeadLetterQuery(query)) failure = lacks(FORMS.deadLetters) && NO_DEAD_LETTERS
+    else failure = needsCuts(query) && lacks(FORMS.cuts) && NO_CUTS
     if (!failure) return false
     const result = { kind: 'response', response: { ok: false, failure }, isRecorded: false } as const
     this.#send(origin, { type: 'answer', group, epoch, origin, id, result })

@@ -7,8 +7,10 @@ import {
   type ClockSample,
   encodeValue,
   type Failure,
+  FORMS,
   NO_USAGE,
   type NodeId,
+  OWN_FORMS,
   orderedKey,
   type Sending,
   type Span
@@ -146,15 +148,12 @@ export class Cluster {
       placement: {
         list: (group, found) => found(this.listOf(group)),
         isOutdated: () => false,
-        lacksCuts: (node) => this.lackCuts && node !== self,
-        lacksDeadLetters: (node) => this.withoutDeadLetters.has(node) && node !== self,
-        lacksIndexes: (node) => this.withoutIndexes.has(node) && node !== self,
-        lacksRooms: (node) => this.older.has(node) && node !== self,
-        lacksManyGroups: (node) => this.withFewGroups.has(node),
-        readsPledges: (node) => !this.older.has(node),
-        lacksPledges: (node) => this.older.has(node),
+        versions: {
+          reads: (node, form) => node === self || !this.#lacks(node, form),
+          readByAll: () => OWN_FORMS,
+          hasMet: () => true
+        },
         hasLeft: (node) => this.left.has(node),
-        hasSessions: () => true,
         isMisfit: () => this.misfits.has(self)
       },
       electorate: () => ({ nodes: this.list, mayHaveForgotten: this.forgetful.has(self) }),
@@ -258,6 +257,14 @@ export class Cluster {
       input(core)
       core.flush()
     })
+  }
+
+  #lacks(node: NodeId, form: number): boolean {
+    if (form === FORMS.cuts) return this.lackCuts
+    if (form === FORMS.deadLetters) return this.withoutDeadLetters.has(node)
+    if (form === FORMS.indexes) return this.withoutIndexes.has(node)
+    if (form === FORMS.manyGroups) return this.withFewGroups.has(node)
+    return this.older.has(node)
   }
 }
 

@@ -1,6 +1,7 @@
 // Counterexamples of the models in test/model, replayed on one real core.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { OWN_FORMS } from '@halley/model'
 import type { Change } from '../src/disk/journal.ts'
 import { GROUP_SET_KEY, type GroupSet } from '../src/disk/layout.ts'
 import type { GroupMessage } from '../src/group-messages.ts'
@@ -36,8 +37,7 @@ function start(stored = new Map<string, Uint8Array>()) {
     placement: {
       list: (_, found) => found(['self', 'peer']),
       isOutdated: () => false,
-      readsPledges: () => true,
-      lacksPledges: () => false,
+      versions: { reads: () => true, readByAll: () => OWN_FORMS, hasMet: () => true },
       hasLeft: () => false,
       isMisfit: () => false
     },

@@ -68,10 +68,8 @@ export interface ReplicationInit {
   readonly wall: () => Millis
   /** How far the time that most nodes agree on is ahead of this node's wall clock. */
   readonly clockAhead?: () => Millis
-  /** Whether a node is known to support a protocol level, or form (see model/peer-version.ts). Default: true. */
+  /** Whether a node reads a protocol level, or form (see model/peer-version.ts). Default: true. */
   readonly reads?: (node: NodeId, form: number) => boolean
-  /** Whether a node is known not to support a protocol level. Default: false. */
-  readonly lacks?: (node: NodeId, form: number) => boolean
   /** Default: no signature is valid. */
   readonly isSigned?: EntryVerifierInit['isSigned'] | undefined
   readonly emit: (effect: ReplicationEffect) => void
@@ -117,7 +115,6 @@ export class Replication {
     wall,
     clockAhead = () => 0,
     reads = () => true,
-    lacks = () => false,
     isSigned = () => false,
     emit
   }: ReplicationInit) {
@@ -229,7 +226,7 @@ export class Replication {
     })
     this.#writes = new Writes({
       ...requestParts,
-      lacks,
+      reads,
       handoff: this.#background.handoff,
       stored: (key, record) => this.#extraCopies.stored(key, record)
     })

@@ -130,6 +130,8 @@ export interface Simulation {
   question(node: NodeId, question: OperatorQuery): { readonly report?: Report; readonly broken: boolean }
   /** The number of groups of ordered objects, if the node is up and knows that they were created. */
   groups(node: NodeId): number | undefined
+  /** The latest form that all members read, as the node sees it. */
+  readByAll(node: NodeId): number
   /** Lets time pass, or ends earlier if `stop` returns true. */
   advance(ms: Millis, stop?: () => boolean): void
   /**
@@ -320,6 +322,7 @@ export function createSimulation({
       return asked
     },
     groups: (node) => world.host(node).groups,
+    readByAll: (node) => world.host(node).readByAll,
     advance: (ms, stop) => world.agenda.run(world.agenda.now + ms, stop),
     skip,
     clock: (node) => world.host(node).reading,

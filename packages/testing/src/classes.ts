@@ -28,6 +28,7 @@ export function testClasses(
   return new NodeClasses({
     ...parts,
     isPrivate: true,
+    readByAll: () => simulation.readByAll(parts.self),
     cache: {
       read: (name) => cached.get(name),
       write: async (name, text) => void (text === null ? cached.delete(name) : cached.set(name, text))

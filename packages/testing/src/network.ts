@@ -163,6 +163,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
       whereabouts: () => new Map(names.map((name) => [name, addressOf(name)])),
       coordinates: simulation.coordinates(id),
       logs: logs.get(id),
+      readByAll: () => simulation.readByAll(id),
       dropsCache,
       operators
     })

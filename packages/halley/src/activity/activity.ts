@@ -1,14 +1,6 @@
 // `node.activity`: gathers the log lines and the counts of a class from all nodes. Each node keeps only its own (api/logs.ts, tally.ts), and
 // nothing travels until somebody asks. Logs may be private, so a node answers only the peers that may also export its objects.
-import {
-  bareKey,
-  type Failure,
-  FORMS,
-  instanceKey,
-  type Key,
-  type Message,
-  parseClassName
-} from '@halley/model'
+import { bareKey, type Failure, instanceKey, type Key, type Message, parseClassName } from '@halley/model'
 import { checked, HalleyError } from '../api/errors.ts'
 import { Logs } from '../api/logs.ts'
 import { usable } from '../calls/calls.ts'
@@ -31,8 +23,8 @@ export interface ActivityParts {
   readonly self: string
   readonly logs: Logs
   readonly catalog: () => Catalog
-  /** The other nodes, with the latest form that each reads; 0 for one that is down. */
-  readonly others: () => ReadonlyMap<string, number>
+  /** The other nodes, and whether each is up and reads inquiries. */
+  readonly others: () => ReadonlyMap<string, boolean>
   /** Undefined if the database is in memory. */
   readonly freeBytes: () => number | undefined
   readonly mayRead: (peer: string) => boolean
@@ -135,8 +127,8 @@ export class ClassActivity implements Activity {
     const reports = new Map([[self, this.#report(inquiryFor(self))]])
     const silent: string[] = []
     await Promise.all(
-      Array.from(others(), async ([node, forms]) => {
-        const report = forms >= FORMS.activity ? await this.#ask(node, inquiryFor(node)) : undefined
+      Array.from(others(), async ([node, answers]) => {
+        const report = answers ? await this.#ask(node, inquiryFor(node)) : undefined
         if (report === undefined) silent.push(node)
         else reports.set(node, report)
       })

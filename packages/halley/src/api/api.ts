@@ -441,7 +441,7 @@ export interface ProgramsView {
   readonly forms: number
   /** The latest form that this node and the others read. Later ones are not used. */
   readonly readByAll: number
-  /** How many members of the ring, or else connected nodes, run each version. Without a version: they have never been connected. */
+  /** How many other members (docs/operate/versions.md) run each version. Without a version: they have never been connected. */
   readonly others: readonly { readonly version?: string; readonly forms?: number; readonly nodes: number }[]
 }
 

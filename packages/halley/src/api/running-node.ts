@@ -238,7 +238,7 @@ export class RunningNode implements HalleyNode {
       limits,
       ...(deployedLimits && { deployedLimits }),
       // The versions of Halley that this node and its peers run.
-      programs: programsView(node, network),
+      programs: programsView(node.peers.versions),
       peers: network.peers().filter(({ connected }) => connected).length,
       ...(coordinates === undefined ? {} : { coordinates }),
       ...(clockAheadMs === 0 ? {} : { clockAheadMs }),

@@ -168,14 +168,13 @@ export class Calls {
     if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
     if (!Array.isArray(args))
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
-    const isTooNew =
-      args.includes(undefined) && (this.#parts.readByAll?.() ?? Infinity) < FORMS.undefinedArguments
+    const isTooNew = args.includes(undefined) && this.#parts.readByAll() < FORMS.undefinedArguments
     if (isTooNew && proof !== undefined)
       throw new HalleyError(
         'REQUEST_INVALID',
         'a signed call cannot have "undefined" arguments until all nodes are upgraded'
       )
-    if (method === HTTP_METHOD && (this.#parts.readByAll?.() ?? Infinity) >= FORMS.requests)
+    if (method === HTTP_METHOD && this.#parts.readByAll() >= FORMS.requests)
       return encodeCall(method, markUndefined(args), EXCHANGE_BYTES)
     return encodeCall(method, isTooNew ? withoutUndefined(args) : markUndefined(args))
   }
@@ -183,8 +182,7 @@ export class Calls {
   /** The client for the class's kind of object, and the version that the instance should have. */
   #route(name: string, key: string, found: ClassRecord | undefined) {
     const record = usable(name, found, this.#catalog.records)
-    if (record.isWorkflow && (this.#parts.readByAll?.() ?? Infinity) < FORMS.workflows)
-      throw errorOf(RUNS_PAUSED)
+    if (record.isWorkflow && this.#parts.readByAll() < FORMS.workflows) throw errorOf(RUNS_PAUSED)
     return {
       client: clientOf(this.#parts, record),
       terms: targetOf(record, key),

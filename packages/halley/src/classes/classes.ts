@@ -42,7 +42,8 @@ import { changesOf, type Version } from './changes.ts'
 import { NOTHING_TRIED, tryUpgrade } from './dry-run.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
-import type { ClassParts } from './parts.ts'
+import { codeRefusal } from './newer-globals.ts'
+import { type ClassParts, type GivenClassParts, withDefaults } from './parts.ts'
 import {
   type ClassRecord,
   type Description,
@@ -62,9 +63,6 @@ import { hashesIn, Sweeps, scan, scannerOf } from './sweep.ts'
 /** Between attempts to fetch the sources of a new catalog. */
 const PREFETCH_MS = 2_000
 
-/** Looking at all nodes is too slow for each call. */
-const FORMS_CHECK_MS = 100
-
 export class NodeClasses {
   readonly catalog: Catalog
   readonly sources: Sources
@@ -76,9 +74,9 @@ export class NodeClasses {
   readonly #parts: ClassParts
   readonly #queries: Queries
   readonly #sweeps: Sweeps
-  #sessions = { areRead: false, checkAt: Number.NEGATIVE_INFINITY }
 
-  constructor(parts: ClassParts) {
+  constructor(given: GivenClassParts) {
+    const parts = withDefaults(given)
     this.#parts = parts
     this.sources = new Sources(parts)
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
@@ -102,23 +100,13 @@ export class NodeClasses {
       instances: (name, options) => this.#instances(name, options),
       runs: async (name, options) => listRuns(this.api, await this.#workflow(name), options),
       countRuns: async (name) => countRuns(this.api, await this.#workflow(name)),
-      hasSessions: () => this.#hasSessions(),
+      hasSessions: () => parts.readByAll() >= FORMS.sessions,
       callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
       watchQuery: this.#queries.watch,
       fetch: httpCalls(this.catalog, call),
       call,
       watch
     }
-  }
-
-  #hasSessions(): boolean {
-    const { steady, readByAll } = this.#parts
-    if (steady() >= this.#sessions.checkAt)
-      this.#sessions = {
-        areRead: (readByAll?.() ?? Infinity) >= FORMS.sessions,
-        checkAt: steady() + FORMS_CHECK_MS
-      }
-    return this.#sessions.areRead
   }
 
   /** The version that the instance with this key should have when it gets a message, or why there is none. For a query, its answer. */
@@ -218,7 +206,9 @@ export class NodeClasses {
       throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
     this.#checkSize(Buffer.byteLength(source))
     if (isWorkflow(source)) this.#checkWorkflows()
-    const { self, wall, evaluate, isPrivate } = this.#parts
+    const { self, wall, evaluate, isPrivate, readByAll } = this.#parts
+    const tooNew = codeRefusal(readByAll(), [source])
+    if (tooNew !== undefined) throw errorOf(tooNew)
     const outcome = await evaluate({
       ...(isPrivate && { isDeployed: true }),
       ...{ key: name, source, hash: sha256(source), event: 'get', caller: { id: self } },
@@ -233,8 +223,7 @@ export class NodeClasses {
         'CODE_INVALID',
         'only an ordered class can have indexes, and this one is always-writable'
       )
-    if ((reply as { isRoom?: true } | null)?.isRoom && this.#parts.rooms?.hasOlderMember?.())
-      throw errorOf(NO_ROOMS)
+    if ((reply as { isRoom?: true } | null)?.isRoom && readByAll() < FORMS.rooms) throw errorOf(NO_ROOMS)
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))
       return { ordered, methods, ...indexed, ...(isWorkflow(source) && { isWorkflow: true }) }
@@ -248,13 +237,13 @@ export class NodeClasses {
     const { isPrivate, readByAll } = this.#parts
     if (!isPrivate)
       throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
-    if ((readByAll?.() ?? Infinity) < FORMS.workflows)
+    if (readByAll() < FORMS.workflows)
       throw new HalleyError('CODE_INVALID', 'workflows cannot be deployed until all nodes run this version')
   }
 
   #checkSize(used: number): void {
     const { isPrivate, readByAll } = this.#parts
-    const hasOlderNodes = (readByAll?.() ?? Infinity) < FORMS.largeClasses
+    const hasOlderNodes = readByAll() < FORMS.largeClasses
     const allowed = isPrivate && !hasOlderNodes ? DEPLOYED_CLASS_BYTES : CLASS_BYTES
     if (used <= allowed) return
     const condition = isPrivate ? ' until all nodes run this version' : ' in a cluster without a secret'

@@ -1,13 +1,27 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
 // real node and a simulated one (halley-dht/testing) each provide them.
-import type { Caller, Failure, GetRequest, MethodRun, Sibling, Timer } from '@halley/model'
+import {
+  type Caller,
+  type Failure,
+  FORMS,
+  type GetRequest,
+  type MethodRun,
+  OWN_FORMS,
+  type Sibling,
+  type Timer
+} from '@halley/model'
 import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/node'
 import type { Invocation, Outcome, Resumption, Waiting } from '@halley/objects'
 import type { Tally } from '../activity/tally.ts'
 import type { OrderedObjects } from '../api/api.ts'
 import type { Client, SignIn } from '../api/client.ts'
 
-export interface ClassParts {
+export interface ClassParts extends GivenClassParts {
+  readonly readByAll: () => number
+}
+
+/** The package exports this as `ClassParts`. Programs for earlier releases leave `readByAll` out, so here it has a default. */
+export interface GivenClassParts {
   readonly self: string
   /** Clients for always-writable and for ordered objects. The latter may use reserved keys, such as the catalog's. */
   readonly clients: { readonly plain: Client; readonly ordered: Client }
@@ -52,6 +66,15 @@ export interface ClassParts {
   readonly stopping: AbortSignal
 }
 
+export function withDefaults(given: GivenClassParts): ClassParts {
+  const { readByAll = () => OWN_FORMS } = given
+  const hasOlderMember = given.rooms?.hasOlderMember
+  return {
+    ...given,
+    readByAll: () => Math.min(readByAll(), hasOlderMember?.() ? FORMS.rooms - 1 : OWN_FORMS)
+  }
+}
+
 /** What query functions need, which run at the client's node without passing its cores. */
 export interface QueryParts {
   /** Like `evaluate`, but it logs, and continues a run that has waited. */
@@ -74,7 +97,7 @@ export interface RoomServices {
   readonly groups: () => number | undefined
   /** Absent in a node without an identity provider. */
   readonly signIn?: SignIn | undefined
-  /** Whether a member is known to run a version without rooms. One that is only down must not keep clients out. Default: none is. */
+  /** @deprecated Lowers `readByAll` below the level of rooms. Give that instead. */
   readonly hasOlderMember?: () => boolean
   /** Random bytes, for the id of a connection. */
   readonly random: (length: number) => Uint8Array

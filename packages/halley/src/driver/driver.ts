@@ -11,7 +11,6 @@ import {
   decodeMessage,
   encodeMessage,
   encodeMessageInPieces,
-  FIRST_RELEASE,
   FORMS,
   type GetRequest,
   type Key,
@@ -43,7 +42,6 @@ import type { NodeClasses } from '../classes/classes.ts'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 import type { Refusals } from '../health/refusals.ts'
 import { isWaitedFor, type RequestName, RequestTracer } from '../health/request-tracer.ts'
-import { memberLacking, readByAll } from '../health/versions.ts'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './adapters/clock.ts'
 import { storeDebts } from './adapters/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './adapters/disk.ts'
@@ -57,7 +55,7 @@ import { refusalLog } from './adapters/owned.ts'
 import { faultLog } from './adapters/peer-faults.ts'
 import { diskSources } from './adapters/sources.ts'
 import { Validators } from './adapters/validators.ts'
-import { requestHasTypes, type TypesCheck, typesRefusal } from './adapters/value-types.ts'
+import { requestRefusal } from './adapters/value-types.ts'
 import type { Poster } from './webhooks/poster.ts'
 
 export interface DriverInit extends HandlerParts {
@@ -121,7 +119,7 @@ export class Driver {
       this.#peerChanged({ type: 'peer.connected', peer, version })
       if (version.forms >= FORMS.classes) this.#announceTo(peer)
     },
-    onDisconnected: (peer) => this.#peerChanged({ type: 'peer.lost', peer }),
+    onDisconnected: (peer) => this.#peerChanged({ type: 'peer.lost', peer, isDisconnected: true }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
     onProgress: (peer) => this.#progressed(peer),
     onMismatch: ({ clash, message, remedy }) =>
@@ -142,17 +140,12 @@ export class Driver {
   start(network: Network, ...first: readonly Input[]): void {
     this.#network = network
     const sources = diskSources(this.#init.storage)
-    sources.mayBegin = () => this.#isUpgraded(network)
+    // Until all members can store code by its hash, the disk keeps its old format, so that this node can still be rolled back.
+    sources.mayBegin = () => this.#init.node.peers.versions.readByAll() >= FORMS.codeByHash
     void sources.checkAll()
     this.#inputs.prepend([...first, ...startupInputs(this.#init)])
     this.feed({ type: 'placement.changed' })
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))
-  }
-
-  /** Whether all peers can store code by its hash. Until then the disk keeps its old format, so that this node can still be rolled back. */
-  #isUpgraded(network: Network): boolean {
-    const { versions } = this.#init.node.peers
-    return !network.peers().some(({ id }) => versions.lacks(id, FORMS.codeByHash))
   }
 
   /** Hands a client's request to the node. Resolves with its response. @param name the request's name in logs */
@@ -165,7 +158,7 @@ export class Driver {
     onWaiting?: () => void
   ): Promise<ClientResponse> {
     if (this.#stopped) return Promise.resolve(STOPPING)
-    const failure = this.checkTypes(() => requestHasTypes(request))
+    const failure = requestRefusal(this.#init.node.peers.versions, request)
     if (failure !== undefined) return Promise.resolve({ ok: false, failure })
     const since = steadyNow()
     const isTraced = name !== undefined && this.#tracer.begins(name)
@@ -222,38 +215,20 @@ export class Driver {
   announce(): void {
     const { versions } = this.#init.node.peers
     for (const { id, connected } of this.#network?.peers() ?? [])
-      if (connected && versions.formsOf([id]) >= FORMS.classes) this.#announceTo(id)
+      if (connected && versions.reads(id, FORMS.classes)) this.#announceTo(id)
   }
-
-  /** The latest form that all members read. */
-  readByAll(): number {
-    return this.#network === undefined ? FIRST_RELEASE.forms : readByAll(this.#init.node, this.#network)
-  }
-
-  /** Whether a member is known not to read the form. */
-  hasMemberLacking(form: number): boolean {
-    const { node } = this.#init
-    if (this.#network === undefined || !node.peers.versions.hasMetOlder(form)) return false
-    return memberLacking(node, this.#network, form) !== undefined
-  }
-
-  /** Refuses dates, maps and sets while a member cannot decode them. */
-  readonly checkTypes: TypesCheck = (hasTypes) =>
-    this.#network && typesRefusal(this.#init.node, this.#network, hasTypes)
 
   /** Sends a message of which the cores know nothing. */
   tell(peer: NodeId, message: Message): void {
     this.#network?.send(peer, encodeMessage(message))
   }
 
-  /** The members of the ring or the nodes that this one knows, with the latest form that each reads; 0 for one that is down. */
-  others(): Map<NodeId, number> {
+  /** The members of the ring or the nodes that this one knows, and whether each is up and reads inquiries about classes. */
+  others(): Map<NodeId, boolean> {
     const { node } = this.#init
-    const members = node.membership?.members.filter(({ status }) => status === 'joined')
-    const ids = (members ?? this.#network?.peers() ?? []).flatMap(({ id }) =>
-      id === this.#network?.self ? [] : id
-    )
-    return new Map(ids.map((id) => [id, node.isDown(id) ? 0 : node.peers.versions.formsOf([id])]))
+    const ids = node.membership?.joined ?? this.#network?.peers().map(({ id }) => id) ?? []
+    const answers = (id: NodeId): boolean => !node.isDown(id) && node.peers.versions.reads(id, FORMS.activity)
+    return new Map(ids.filter((id) => id !== this.#network?.self).map((id) => [id, answers(id)]))
   }
 
   #announceTo(peer: NodeId): void {
@@ -497,7 +472,7 @@ export class Driver {
     if (this.#pendingRpcs.size >= MAX_TRACKED_RPCS) this.#pendingRpcs.clear()
     if (isWaitedFor(message)) this.#pendingRpcs.set(message.id, { type: message.type, at: steadyMs() })
     const { versions } = this.#init.node.peers
-    const traceMessage = this.#tracer.sent(to, message, request, () => versions.formsOf([to]))
+    const traceMessage = this.#tracer.sent(to, message, request, () => versions.reads(to, FORMS.traced))
     this.#init.counters.add('messagesSent', traceMessage === undefined ? 1 : 2)
     if (traceMessage !== undefined) network.send(to, encodeMessage(traceMessage))
     if (network.send(to, ...encodeMessageInPieces(message))) return

@@ -84,11 +84,10 @@ export function loweredRevisions(
 }
 
 /** The warning if there are workflows, and a member runs a version without them. */
-export function pausedRuns(groups: readonly GroupView[], isOlder: (node: string) => boolean): string[] {
-  const older = new Set(groups.flatMap(({ members }) => members.map(({ node }) => node)).filter(isOlder))
-  if (older.size === 0) return []
+export function pausedRuns(older: readonly string[]): string[] {
+  if (older.length === 0) return []
   return [
-    `all runs of workflows pause, because a version before 0.3.0 cannot run them${named('update', [...older])}`
+    `all runs of workflows pause, because a version before 0.3.0 cannot run them${named('update', older)}`
   ]
 }
 

@@ -152,7 +152,7 @@ export class Health {
     const snapshot = this.#snapshotOf(monitored)
     const lowering = loweredRevisions(
       groups,
-      (id) => node.peers.versions.lacks(id, FORMS.raised),
+      (id) => !node.peers.versions.reads(id, FORMS.raised),
       monitored.hasRaisedRevisions
     )
     const text = copiesText(copies)
@@ -181,9 +181,7 @@ export class Health {
         ...warnings,
         ...(verdict?.warning === undefined ? [] : [verdict.warning]),
         ...(lowering === undefined ? [] : [lowering]),
-        ...(monitored.hasWorkflows?.()
-          ? pausedRuns(groups, (id) => node.peers.versions.lacks(id, FORMS.workflows))
-          : []),
+        ...(monitored.hasWorkflows?.() ? pausedRuns(node.peers.versions.lacking(FORMS.workflows)) : []),
         ...this.#otherWarnings()
       ]
     }

@@ -12,7 +12,6 @@ import {
   type ClientRequest,
   type ClientResponse,
   type Failure,
-  FORMS,
   LruMap,
   type Message,
   type Millis,
@@ -137,12 +136,17 @@ export class RequestTracer {
    * A message is sent.
    *
    * @param request the traced request that it belongs to, if there is one
-   * @param forms the other node's protocol level
+   * @param readsTraces whether the other node reads that message
    * @returns the message that has to go before it, if any
    */
-  sent(to: NodeId, message: Message, request: string | undefined, forms: () => number): Message | undefined {
+  sent(
+    to: NodeId,
+    message: Message,
+    request: string | undefined,
+    readsTraces: () => boolean
+  ): Message | undefined {
     if (this.#receivedRpcs.size > 0) this.#answered(to, message)
-    if (request === undefined || !isWaitedFor(message) || forms() < FORMS.traced) return undefined
+    if (request === undefined || !isWaitedFor(message) || !readsTraces()) return undefined
     this.#sentRpcs.set(nameOf(to, message), request)
     return { type: 'traced', id: message.id, request }
   }

@@ -4,7 +4,9 @@ import { errorOf } from '../api/errors.ts'
 import type { Calls } from '../calls/calls.ts'
 import type { ClassParts, RoomServices } from '../classes/parts.ts'
 
-export interface RoomParts extends RoomServices, Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping'> {
+export interface RoomParts
+  extends RoomServices,
+    Pick<ClassParts, 'self' | 'readByAll' | 'steady' | 'sleep' | 'stopping'> {
   readonly call: Calls['call']
 }
 

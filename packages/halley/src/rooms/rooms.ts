@@ -3,6 +3,7 @@
 import type { RoomError, RoomHandle } from '@halley/aso/room'
 import {
   CONNECTION_ID_CHARACTERS,
+  FORMS,
   instanceKey,
   JOIN_METHOD,
   type Key,
@@ -175,10 +176,10 @@ export class NodeRooms implements RoomCommands {
   }
 
   async #locate(name: string, id: string): Promise<{ readonly key: Key; readonly group: number }> {
-    const { groups, hasOlderMember } = this.#parts
+    const { groups, readByAll } = this.#parts
     const key = orderedKey(checked(() => instanceKey(name, id)))
     if (!usable(name, await this.#catalog.find(name), this.#catalog.records).ordered) throw notARoom(name)
-    if (hasOlderMember?.()) throw errorOf(NO_ROOMS)
+    if (readByAll() < FORMS.rooms) throw errorOf(NO_ROOMS)
     // The catalog may have come from this node's cache.
     if (groups() === undefined) await this.#catalog.read()
     return { key, group: groupOf(key, groups() ?? 1) }

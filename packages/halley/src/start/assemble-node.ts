@@ -65,7 +65,8 @@ import { checkRingStatus, portsInRing, ringStart, waitForRingPeer } from '../dri
 import { SandboxOnDemand } from '../driver/adapters/sandbox-on-demand.ts'
 import { isSigned } from '../driver/adapters/signatures.ts'
 import { diskSources } from '../driver/adapters/sources.ts'
-import { importHasTypes } from '../driver/adapters/value-types.ts'
+import { importHasTypes, typesRefusal } from '../driver/adapters/value-types.ts'
+import { VersionsFile } from '../driver/adapters/versions-file.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
 import { Counters } from '../driver/counters.ts'
 import { Driver } from '../driver/driver.ts'
@@ -110,6 +111,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   if (isWiped) await markForgetful(storage)
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
   const storedRing = membership.read()
+  const versionsFile = new VersionsFile(storage, storedRing, () => counters.add('addressBookFailures'))
   // Copies of always-writable objects, and memberships of the Raft groups of ordered objects.
   const heldCount = storage.count('record') + membersOn(orderDisk(storage))
   checkRingStatus(identity.id, storedRing, settings, options.rejoin === true, heldCount)
@@ -135,6 +137,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),
     uptime: readUptime(storage),
+    versions: versionsFile.initial,
     options: { ...settings, ...trust },
     disk: orderDisk(storage),
     sources: diskSources(storage),
@@ -143,6 +146,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     indexes: () => classes.indexes.wanted,
     verifier
   })
+  const { versions } = node.peers
   const requests = new OperatorRequests()
   const address = addressOf(options.listen?.[0])
   const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
@@ -194,10 +198,10 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     )
   const client = clientWith()
   const refusalOf = (query: Parameters<typeof importHasTypes>[0]) =>
-    driver.checkTypes(() => importHasTypes(query))
+    typesRefusal(versions, () => importHasTypes(query))
   // Beside an older node there are no rooms, and it could not read their connections.
   const readable = (query: RowQuery): RowQuery =>
-    query.kind === 'stage' && driver.hasMemberLacking(FORMS.rooms)
+    query.kind === 'stage' && versions.readByAll() < FORMS.rooms
       ? { ...query, rows: query.rows.filter(({ connection }) => !connection) }
       : query
   const { api: ordered, ...scans } = orderedObjects({
@@ -209,7 +213,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     logs,
     importCatalog: (value) => classes.arrivals.importCatalog(value),
     importing: (...step) => classes.arrivals.importing(...step),
-    raising: { wall: wallMs, mayRaise: () => driver.readByAll() >= FORMS.raised },
+    raising: { wall: wallMs, mayRaise: () => versions.readByAll() >= FORMS.raised },
     recovered: () => classes.arrivals.recovered(),
     groups: () => node.groups
   })
@@ -239,12 +243,11 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       secret: randomBytes(32).toString('hex')
     },
     isPrivate: trust.isPrivate === true,
-    readByAll: () => driver.readByAll(),
+    readByAll: () => versions.readByAll(),
     rooms: {
       ask: (group, query) => requests.room(group, query, feed),
       groups: () => node.groups,
       signIn: provider,
-      hasOlderMember: () => driver.hasMemberLacking(FORMS.rooms),
       random: randomBytes,
       count: (name) => counters.add(name)
     },
@@ -273,7 +276,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   })
   const network = await joinNetwork(options, cluster, addressBook, lastPorts, identity, driver)
   closers.push(() => network.stop())
-  closers.push(keepAddressBook(addressBook, electorate, network, node))
+  closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
   // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
   if (classes.catalog.records.size > 0) sandbox.warmUp()
@@ -464,10 +467,11 @@ const ADDRESS_BOOK_MS = 500
 /** By then a node has met the others that are up. */
 const SETTLED_MS = 60_000
 
-/** Keeps the address book and the electorate up to date. Returns a function that stops this, after a last update. */
+/** Keeps the address book, the electorate and the members' versions up to date. Returns a function that stops this, after a last update. */
 function keepAddressBook(
   addressBook: AddressBook,
   electorate: ElectorateFile,
+  versionsFile: VersionsFile,
   network: Network,
   node: Node
 ): () => Promise<void> {
@@ -475,7 +479,11 @@ function keepAddressBook(
   const write = async (): Promise<void> => {
     const peers = network.peers()
     const hasVote = node.groups === undefined && node.membership === undefined
-    await Promise.all([addressBook.write(peers), hasVote && electorate.update(peers, steadyMs() > settledAt)])
+    await Promise.all([
+      addressBook.write(peers),
+      hasVote && electorate.update(peers, steadyMs() > settledAt),
+      versionsFile.update(node.peers.versions.stored)
+    ])
   }
   void write()
   const end = every(ADDRESS_BOOK_MS, () => void write())

@@ -12,7 +12,7 @@ const OF_THE_CODE =
 /** A member of an earlier version would refuse the calls of a run. The event is repeated, like any that is not its handler's fault. */
 export const RUNS_PAUSED: Failure = {
   code: 'CLASS_UNAVAILABLE',
-  message: 'workflows pause until all nodes run a version that has them'
+  message: 'workflows pause until all nodes run a version that has them; "halley health" names the older ones'
 }
 
 /** @param readByAll the latest form that all members read */

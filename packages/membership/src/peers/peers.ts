@@ -14,11 +14,10 @@ import {
 import { PeerClocks } from './clocks.ts'
 import { Liveness, type LivenessEffect, type LivenessOptions } from './liveness.ts'
 import { type CoordinatesOptions, RoundTrips } from './round-trips.ts'
-import { PeerVersions } from './versions.ts'
+import { PeerVersions, type PeerVersionsInit } from './versions.ts'
 
-export interface PeersInit {
+export interface PeersInit extends PeerVersionsInit {
   readonly options: LivenessOptions & CoordinatesOptions
-  readonly self: NodeId
   /** A random number, new at each start. */
   readonly boot: number
   /** The wall clock (see model/time.ts). */
@@ -34,9 +33,10 @@ export class Peers {
   readonly liveness: Liveness
   readonly coordinates: RoundTrips
   readonly clocks: PeerClocks
-  readonly versions = new PeerVersions()
+  readonly versions: PeerVersions
 
-  constructor({ self, boot, options, wall, emit }: PeersInit) {
+  constructor({ self, boot, options, wall, emit, cluster, stored }: PeersInit) {
+    this.versions = new PeerVersions({ self, cluster, stored })
     const send = (to: NodeId, message: Message): void => emit({ type: 'message.send', to, message })
     this.liveness = new Liveness(options, (effect) => {
       if (effect.type === 'probe') send(effect.peer, { type: 'ping', id: 0 })
@@ -68,7 +68,7 @@ export class Peers {
     if (message.type === 'ping') {
       this.coordinates.answer(from, message.id)
       // Anybody can send a ping. Only nodes of the cluster are measured, and so only their clocks count.
-      if (this.versions.of(from) !== undefined) this.coordinates.connected(from, now)
+      if (this.versions.hasMet(from)) this.coordinates.connected(from, now)
       return true
     }
     if (message.type !== 'pong') return false
@@ -80,11 +80,12 @@ export class Peers {
   }
 
   deadline(): Deadline | undefined {
-    return earliest(this.liveness.deadline(), this.coordinates.deadline())
+    return earliest(this.liveness.deadline(), this.coordinates.deadline(), this.versions.deadline())
   }
 
   tick(now: Millis): void {
     this.liveness.tick(now)
     this.coordinates.tick(now)
+    this.versions.tick(now)
   }
 }

@@ -1,40 +1,163 @@
-// Records which version of Halley each peer announced when it was last connected (model/src/peer-version.ts). Newer versions add message
-// and record formats, numbered as protocol levels called forms. Before this node sends or stores such a format, it checks here that every
-// node that will see it can read it.
-import { FIRST_RELEASE, LruMap, type NodeId, type PeerVersion } from '@halley/model'
+// The one answer to "can the others read this?". Newer versions of Halley add formats of messages and records, numbered as protocol levels
+// called forms (model/src/peer-version.ts). Before a node sends such a format it asks `reads`, and before it stores one, `readByAll`.
+//
+// A node counts with the level that it announced last, so a downgrade lowers it. The members' levels are stored, so neither their being
+// down nor a restart of this node changes an answer. These are the members:
+//
+//   ring              the nodes that have joined, until they leave or are removed
+//   private overlay   the connected nodes, and those that were lost less than a minute ago; then the overlay forgets them, too
+//   open overlay      the connected nodes. Nothing is stored, so a stranger has no influence once it is gone
+import {
+  type Deadline,
+  FORMS,
+  FORMS_OF_0_3_0,
+  LruMap,
+  type Millis,
+  type NodeId,
+  OWN_FORMS,
+  type PeerVersion
+} from '@halley/model'
 
-/** Nodes remembered: twice as many as a ring may have members, so that other nodes rarely evict a member. */
+export type StoredVersions = ReadonlyMap<NodeId, PeerVersion>
+
+export interface PeerVersionsInit {
+  readonly self: NodeId
+  readonly cluster: 'ring' | 'private overlay' | 'open overlay'
+  /** What `stored` was when the node last ran. */
+  readonly stored?: StoredVersions | undefined
+}
+
+/** Nodes whose handshake is remembered: twice as many as a ring may have members. */
 const NODES = 8_192
 
+/** How long a lost node remains a member of a private overlay. */
+const ABSENT_MS = 60_000
+
+/** These forms have a substitute that every version reads. So nothing is lost by using them only after a peer's handshake. */
+const OPTIONAL_FORMS: ReadonlySet<number> = new Set([
+  FORMS.clockOff,
+  FORMS.traced,
+  FORMS.clusterMismatch,
+  FORMS.watch,
+  FORMS.written,
+  FORMS.copied,
+  FORMS.withCopy,
+  FORMS.checked,
+  FORMS.full,
+  FORMS.after,
+  FORMS.activity
+])
+
 export class PeerVersions {
+  readonly #init: PeerVersionsInit
   readonly #met = new LruMap<NodeId, PeerVersion>(NODES)
-  #lowest = Number.POSITIVE_INFINITY
+  /** The other members. One that this node has never met has no version. */
+  #members: Map<NodeId, PeerVersion | undefined>
+  /** When each lost member of a private overlay is forgotten, the earliest first. */
+  readonly #absent = new Map<NodeId, Millis>()
+  /** Derived from the members on demand, because each request asks. */
+  #summary: { readonly readByAll: number; readonly stored: StoredVersions } | undefined
+
+  constructor(init: PeerVersionsInit) {
+    this.#init = init
+    this.#members = new Map(init.cluster === 'open overlay' ? [] : init.stored)
+    this.#members.delete(init.self)
+  }
+
+  /** Whether the node reads the form. */
+  reads(node: NodeId, form: number): boolean {
+    if (node === this.#init.self) return true
+    return formsOf(this.of(node)) >= form && (!OPTIONAL_FORMS.has(form) || this.hasMet(node))
+  }
+
+  /** The latest form that this node and all other members read. */
+  readByAll(): number {
+    return this.#summarize().readByAll
+  }
+
+  /** The members that keep `readByAll` below the form. */
+  lacking(form: number): NodeId[] {
+    return this.members.filter((node) => formsOf(this.of(node)) < form)
+  }
+
+  /** The other members. */
+  get members(): NodeId[] {
+    return [...this.#members.keys()]
+  }
+
+  /** The version that the node announced last, perhaps before this node's start. */
+  of(node: NodeId): PeerVersion | undefined {
+    return this.#members.get(node) ?? this.#met.get(node)
+  }
+
+  /** Whether the node has completed a handshake since the start. */
+  hasMet(node: NodeId): boolean {
+    return this.#met.get(node) !== undefined
+  }
+
+  /** What the disk should hold. It is the same object until something changes. */
+  get stored(): StoredVersions {
+    return this.#summarize().stored
+  }
+
+  started(now: Millis): void {
+    for (const node of this.members) this.lost(node, now)
+  }
 
   met(node: NodeId, version: PeerVersion): void {
-    this.#lowest = Math.min(this.#lowest, version.forms)
     this.#met.set(node, version)
+    if (this.#init.cluster === 'ring' && !this.#members.has(node)) return
+    this.#members.set(node, version)
+    this.#absent.delete(node)
+    this.#summary = undefined
   }
 
-  /** Undefined if the node was not connected since the start. */
-  of(node: NodeId): PeerVersion | undefined {
-    return this.#met.get(node)
+  lost(node: NodeId, now: Millis): void {
+    const { cluster } = this.#init
+    if (cluster === 'ring' || !this.#members.has(node) || this.#absent.has(node)) return
+    if (cluster === 'open overlay') this.#forget(node)
+    else this.#absent.set(node, now + ABSENT_MS)
   }
 
-  /** False if no node that was connected since the start has lacked the form. It costs less than asking about each. */
-  hasMetOlder(form: number): boolean {
-    return this.#lowest < form
+  ringChanged(joined: readonly NodeId[]): void {
+    const others = joined.filter((node) => node !== this.#init.self)
+    this.#members = new Map(others.map((node) => [node, this.of(node)]))
+    this.#summary = undefined
   }
 
-  /** The latest form that all of these nodes read. A node that has not connected yet may run the first release. */
-  formsOf(nodes: readonly NodeId[]): number {
-    return Math.min(...nodes.map((node) => (this.of(node) ?? FIRST_RELEASE).forms))
+  deadline(): Deadline | undefined {
+    if (this.#absent.size === 0) return undefined
+    const [at] = this.#absent.values()
+    return { at: at as Millis, reason: 'forget the version of a lost node' }
   }
 
-  /**
-   * Whether the node is known not to read the form. Use this for forms that are harmless to a node that cannot read them. With `formsOf`,
-   * one node that has not connected since the start, perhaps because it is down, would disable them for all.
-   */
-  lacks(node: NodeId, form: number): boolean {
-    return (this.of(node)?.forms ?? form) < form
+  tick(now: Millis): void {
+    for (const [node, at] of this.#absent) if (at <= now) this.#forget(node)
   }
+
+  #forget(node: NodeId): void {
+    this.#members.delete(node)
+    this.#absent.delete(node)
+    this.#summary = undefined
+  }
+
+  #summarize() {
+    if (this.#summary !== undefined) return this.#summary
+    const stored = new Map<NodeId, PeerVersion>()
+    let readByAll = OWN_FORMS
+    for (const [node, version] of this.#members) {
+      readByAll = Math.min(readByAll, formsOf(version))
+      if (version !== undefined && this.#init.cluster !== 'open overlay') stored.set(node, version)
+    }
+    this.#summary = { readByAll, stored }
+    return this.#summary
+  }
+}
+
+/**
+ * A node that was never met counts as 0.3.0, the last release that stored no levels. With a lower guess, a member that is down would pause
+ * the workflows at a new node, and at one that has just been upgraded from 0.3.0.
+ */
+function formsOf(version: PeerVersion | undefined): number {
+  return version?.forms ?? FORMS_OF_0_3_0
 }

@@ -220,6 +220,11 @@ export class Membership {
     return this.#members.all()
   }
 
+  /** The ids of the members that have not left. */
+  get joined(): NodeId[] {
+    return this.#members.joined().map(({ id }) => id)
+  }
+
   /** 64 hex digits, which are equal at two nodes that have the same records. */
   get digest(): string {
     return sha256(this.#members.digest())

@@ -6,7 +6,7 @@
 //
 // The assignment depends only on the lists of all groups, and not on who is up or busy. Each leader computes the same one without asking
 // anybody, so groups do not move back and forth.
-import { type Millis, type NodeId, REPLICAS } from '@halley/model'
+import { FORMS, type Millis, type NodeId, REPLICAS } from '@halley/model'
 
 /** How a ring's operator has described a node. */
 export interface Site {
@@ -18,8 +18,12 @@ export interface Site {
 export interface Topology {
   /** The preference list of a group. `found` is called later if that takes a lookup. */
   list(group: number, found: (list: readonly NodeId[]) => void): void
-  /** Whether the node is known to run a version that reads at most FEW_GROUPS groups, and does not balance them. */
-  lacksManyGroups?(node: NodeId): boolean
+  /** Which protocol levels the other nodes read (packages/membership/src/peers/versions.ts). */
+  readonly versions: {
+    reads(node: NodeId, form: number): boolean
+    readByAll(): number
+    hasMet(node: NodeId): boolean
+  }
   /** The weights and zones of a ring's members. */
   sites?(): ReadonlyMap<NodeId, Site>
 }
@@ -170,7 +174,7 @@ export class Assignment {
     const isSame = lists.every((list, group) => sameNodes(list, this.#lists[group]))
     if (!isSame) this.#nodes = [...new Set(lists.flat())]
     // An older leader wants the first nodes of the list, and would undo each move.
-    const isBalanced = !this.#nodes.some((node) => placement.lacksManyGroups?.(node))
+    const isBalanced = this.#nodes.every((node) => placement.versions.reads(node, FORMS.manyGroups))
     const sites = placement.sites?.()
     const conditions = JSON.stringify([isBalanced, [...(sites ?? [])]])
     this.#isSteady = isSame && conditions === this.#conditions

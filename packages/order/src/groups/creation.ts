@@ -11,7 +11,7 @@
 //
 // The node that generated the cluster's id, its maker, is asked first. Nodes before form 21 let only the maker create the groups, so they
 // count as pledged to it.
-import type { Millis, NodeId, Prng } from '@halley/model'
+import { FORMS, type Millis, type NodeId, type Prng } from '@halley/model'
 import type { Journal } from '../disk/journal.ts'
 import { FEW_GROUPS, GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge, unlessDamaged } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupMessageOf } from '../group-messages.ts'
@@ -87,7 +87,7 @@ export class Creation {
     const { self, placement, now, creationFacts, create } = this.#init
     const { creator, isAlone } = creationFacts()
     // The sender is a candidate itself.
-    if (from !== self && creator !== self && !placement.lacksPledges(from)) return
+    if (from !== self && creator !== self && !this.#lacksPledges(from)) return
     if ((isAlone && creator !== self) || placement.hasLeft(self) || this.#hasRecord) return
     if (this.#hasWon) return create()
     if (this.#tooOld.length > 0) return
@@ -113,8 +113,8 @@ export class Creation {
 
   /** A node has said that it knows of no groups. */
   blank(from: NodeId): void {
-    const { self, placement, creationFacts, now } = this.#init
-    if (!placement.lacksPledges(from)) return
+    const { self, creationFacts, now } = this.#init
+    if (!this.#lacksPledges(from)) return
     const { creator } = creationFacts()
     if (creator === self && this.#round !== undefined) this.#count(this.#round, from, false)
     // Such a maker needs no pledges.
@@ -166,7 +166,7 @@ export class Creation {
     for (const node of nodes) round.voters.add(node)
     for (const node of nodes) {
       if (round.pledges.has(node)) continue
-      if (placement.readsPledges(node)) send(node, { type: 'claim', round: round.number })
+      if (this.#hasMet(node) && !this.#lacksPledges(node)) send(node, { type: 'claim', round: round.number })
       else if (!placement.isOutdated(node)) send(node, { type: 'find', creates: false })
       else if (creationFacts().creator === self) round.pledges.set(node, false)
     }
@@ -211,12 +211,21 @@ export class Creation {
     create()
   }
 
+  /** Only a handshake tells how a node votes: its stored level may be out of date, and a wrong guess could create the groups twice. */
+  #hasMet(node: NodeId): boolean {
+    return node === this.#init.self || this.#init.placement.versions.hasMet(node)
+  }
+
+  #lacksPledges(node: NodeId): boolean {
+    return this.#hasMet(node) && !this.#init.placement.versions.reads(node, FORMS.pledges)
+  }
+
   /** The nodes that could not read so many groups. One of them might create its own. */
   get #tooOld(): NodeId[] {
     const { groups, placement } = this.#init
     return groups <= FEW_GROUPS
       ? []
-      : this.#electorate.nodes.filter((node) => placement.lacksManyGroups?.(node))
+      : this.#electorate.nodes.filter((node) => !placement.versions.reads(node, FORMS.manyGroups))
   }
 
   get #isIdle(): boolean {

@@ -19,21 +19,6 @@ import { type Assignment, mayHaveOutsider, type Topology } from './assignment.ts
 export interface Placement extends Topology {
   /** Whether the node is known to run a version without ordered objects. */
   isOutdated(node: NodeId): boolean
-  /** Whether the node is known to run a version without consistent snapshots (objects/consistent-snapshots.ts). */
-  lacksCuts?(node: NodeId): boolean
-  /** Likewise for dead letters (outbox/dead-letters.ts). */
-  lacksDeadLetters?(node: NodeId): boolean
-  /** Likewise for indexes (indexes/server.ts). */
-  lacksIndexes?(node: NodeId): boolean
-  /** The same for rooms. */
-  lacksRooms?(node: NodeId): boolean
-  /** The same for the requests of workflows. */
-  lacksRequests?(node: NodeId): boolean
-  /** Whether no node is known to run a version without sessions (objects/sessions.ts). */
-  hasSessions?(): boolean
-  /** Whether the node is known to read the messages of creation.ts, or known not to. Both are false for a node that has not been met. */
-  readsPledges(node: NodeId): boolean
-  lacksPledges(node: NodeId): boolean
   /** Whether the node has left the ring, or is leaving it. */
   hasLeft(node: NodeId): boolean
   /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */

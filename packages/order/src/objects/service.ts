@@ -17,6 +17,7 @@ import {
   type Commit,
   type Dot,
   type Failure,
+  FORMS,
   isGetOrCall,
   type Key,
   type Millis,
@@ -91,7 +92,7 @@ export interface ServiceInit
   readonly self: NodeId
   readonly journal: Journal
   readonly indexing: IndexParts
-  readonly placement: Pick<Placement, 'lacksCuts' | 'lacksDeadLetters' | 'lacksRequests'>
+  readonly placement: Pick<Placement, 'versions'>
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** The state is damaged. Returns whether another member will take over. */
@@ -195,8 +196,7 @@ export class Service {
       ...init,
       store: this.#store,
       isOver: () => this.#isOver,
-      lacksRequests: () =>
-        allVoters(init.leader.members).some((one) => init.placement.lacksRequests?.(nodeOf(one))),
+      lacksRequests: () => !this.#votersRead(FORMS.requests),
       isPaused: () => this.#cuts.isPaused,
       begin: (outboxEvent) => {
         const run = {
@@ -614,11 +614,11 @@ export class Service {
 
   /** @throws Damaged */
   #outboxResult(query: OutboxQuery): OutboxResult | Failure {
-    const { leader, log, placement } = this.#init
+    const { log } = this.#init
     const { view } = this.#store
     switch (query.kind) {
       case 'step':
-        if (allVoters(leader.members).some((member) => placement.lacksCuts?.(nodeOf(member)))) return NO_CUTS
+        if (!this.#votersRead(FORMS.cuts)) return NO_CUTS
         return { kind: 'count', count: Number(this.#cuts.advance(query)) }
       case 'sends':
         return {
@@ -648,14 +648,18 @@ export class Service {
       }
       case 'revive': {
         // An older leader would change the Idempotency-Key, and tell the sender of a second failure.
-        if (allVoters(leader.members).some((member) => placement.lacksDeadLetters?.(nodeOf(member))))
-          return NO_DEAD_LETTERS
+        if (!this.#votersRead(FORMS.deadLetters)) return NO_DEAD_LETTERS
         const count = this.#diskFailure([], false) ?? this.#outbox.revive(query, () => log.last.index + 1)
         return typeof count === 'number' ? { kind: 'count', count } : count
       }
       case 'discard':
         return { kind: 'count', count: this.#outbox.discard(query.serials) }
     }
+  }
+
+  #votersRead(form: number): boolean {
+    const { leader, placement } = this.#init
+    return allVoters(leader.members).every((member) => placement.versions.reads(nodeOf(member), form))
   }
 
   #serveRows(requester: Requester, query: RowQuery): void {

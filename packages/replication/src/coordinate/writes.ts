@@ -49,8 +49,8 @@ export interface WritesInit {
   readonly handoff: Handoff
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node is known not to support a protocol level, or form (see model/peer-version.ts). */
-  readonly lacks: (node: NodeId, form: number) => boolean
+  /** Whether the node reads a protocol level, or form (see model/peer-version.ts). */
+  readonly reads: (node: NodeId, form: number) => boolean
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
   readonly now: () => Millis
@@ -203,7 +203,7 @@ export class Writes {
     for (const { content } of edits) {
       if (content === undefined || !hasLargeValue({ siblings: [content] })) continue
       const form = content.code === undefined ? FORMS.largeValues : FORMS.largeObjects
-      const olderNodes = list.filter((node) => this.#init.lacks(node, form))
+      const olderNodes = list.filter((node) => !this.#init.reads(node, form))
       if (olderNodes.length > 0) return tooLargeFor(content, olderNodes)
     }
     return undefined

@@ -7,7 +7,14 @@
 //
 // Faults make the disk slow, full or broken, and damage copies.
 import type { Key, Membership, Millis, NodeId, Prng } from '@halley/model'
-import { type Effect, type Input, type OrderChange, type StoredSources, withoutMembers } from '@halley/node'
+import {
+  type Effect,
+  type Input,
+  type OrderChange,
+  type StoredSources,
+  type StoredVersions,
+  withoutMembers
+} from '@halley/node'
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
 import { draw, type Latency, steady } from './latency.ts'
@@ -73,6 +80,7 @@ export class Disk {
   /** When the node last recorded that it was up. */
   uptime: Extract<Effect, { type: 'storage.remember' }>['uptime'] | undefined
   membership: Membership | undefined
+  versions: StoredVersions | undefined
   /** The highest epoch of any copy. */
   epoch = 0
   #copies = new Map<Key, Copy>()
@@ -164,7 +172,7 @@ export class Disk {
    * and then stored as it was, which may be damaged as well.
    */
   backUp({ from = this, isNoticed = true }: { from?: Disk; isNoticed?: boolean } = {}): () => void {
-    const { index, timers, uptime, membership, epoch } = from
+    const { index, timers, uptime, membership, versions, epoch } = from
     const order = from.order.copy()
     // As a real node does when it starts on a backup, a copy, or files that were overwritten.
     if (isNoticed) order.apply(withoutMembers(order))
@@ -173,6 +181,7 @@ export class Disk {
       timers: timers.copy(),
       uptime,
       membership,
+      versions,
       epoch,
       order,
       isReplaced: isNoticed || this.isReplaced

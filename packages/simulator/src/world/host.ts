@@ -10,7 +10,8 @@ import {
   type Deadline,
   type IndexEntry,
   type Millis,
-  type NodeId
+  type NodeId,
+  OWN_FORMS
 } from '@halley/model'
 import {
   type ClientInput,
@@ -20,6 +21,7 @@ import {
   InputQueue,
   type NodeInit,
   type NodeOptions,
+  type PeerVersions,
   type RingStart,
   type Way
 } from '@halley/node'
@@ -38,7 +40,10 @@ export interface NodeLike {
   readonly groups?: number | undefined
   readonly counts?: Readonly<Record<string, number>>
   readonly waysTaken?: ReadonlySet<Way>
-  readonly peers?: { readonly coordinates: { readonly own: Coordinate | undefined } }
+  readonly peers?: {
+    readonly coordinates: { readonly own: Coordinate | undefined }
+    readonly versions: PeerVersions
+  }
 }
 
 export type Build = (init: NodeInit) => NodeLike
@@ -105,6 +110,11 @@ export class Host {
     return this.#node?.groups
   }
 
+  /** The latest form that all members read. A node that is down refuses requests for that reason, not for their forms. */
+  get readByAll(): number {
+    return this.#node?.peers?.versions.readByAll() ?? OWN_FORMS
+  }
+
   get counts(): NodeLike['counts'] {
     return this.#node?.counts
   }
@@ -139,6 +149,7 @@ export class Host {
       secret: `${id} ${drawn}`,
       epoch: this.disk.epoch,
       uptime: this.disk.uptime,
+      versions: this.disk.versions,
       options,
       disk: this.disk.order,
       sources: this.disk.sources,
@@ -191,6 +202,8 @@ export class Host {
   crash(forGood = false): void {
     const { id, trace } = this.#init
     this.#earlierWays = this.ways
+    // A real node stores them within half a second of each change.
+    this.disk.versions = this.#node?.peers?.versions.stored ?? this.disk.versions
     this.#node = undefined
     this.#deadline = undefined
     this.#inbox = new InputQueue()

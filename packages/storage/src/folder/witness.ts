@@ -81,6 +81,11 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
   }
 }
 
+/** Whether release 0.3.0 or a later one has written to the database. */
+export function hasWitness(storage: Storage): boolean {
+  return storedCount(storage) > 0
+}
+
 /** A batch that only removes must stay so, because a full disk still takes it. */
 function hasRoomForCount(changes: readonly Change[]): boolean {
   return (

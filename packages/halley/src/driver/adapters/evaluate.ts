@@ -59,7 +59,6 @@ import type { Logs } from '../../api/logs.ts'
 import type { Operators } from '../../auth/operators.ts'
 import { HeldLog } from '../../calls/held-log.ts'
 import { namedFailure } from '../../calls/method-names.ts'
-import { readByAll } from '../../health/versions.ts'
 import { countRunEvent } from '../../workflows/counts.ts'
 import { evaluateRun } from '../../workflows/events.ts'
 import type { GetCache } from '../caches/get-cache.ts'
@@ -147,8 +146,8 @@ export function run(
     whereabouts,
     recollections: getCache,
     dropsCache: parts.dropsCache,
-    readByAll: () => readByAll(node, network),
-    checkTypes: (hasTypes: () => boolean) => typesRefusal(node, network, hasTypes)
+    readByAll: () => node.peers.versions.readByAll(),
+    checkTypes: (hasTypes: () => boolean) => typesRefusal(node.peers.versions, hasTypes)
   }
   const found = evaluateJob(sandbox, asked, later, facts)
   return found instanceof Promise ? found.then(answer) : answer(found)

@@ -1,30 +1,31 @@
-// Keeps dates, maps and sets out of a cluster while one of its members cannot decode them (FORMS.valueTypes). Values come from clients,
-// from handlers and from imports, so these three are checked.
+// Keeps dates, maps and sets out of a cluster while one of its members cannot decode them (FORMS.valueTypes), and likewise code that such a
+// member would run differently. Values come from clients, from handlers and from imports, so these three are checked.
 //
-// A member counts only if it is known to be older. Otherwise a node that is down when another one restarts would stop every class with a
-// Date. An older node that does get such a value keeps its bytes, and fails the requests that would decode them.
+// An older node that does get such a value keeps its bytes, and fails the requests that would decode them.
 import { type ClientRequest, type Failure, FORMS, hasValueTypes, type ObjectRecord } from '@halley/model'
-import type { Network } from '@halley/network'
-import type { Node, OutboxQuery, RowQuery } from '@halley/node'
+import type { OutboxQuery, PeerVersions, RowQuery } from '@halley/node'
 import type { Succeeded, Waiting } from '@halley/objects'
-import { memberLacking } from '../../health/versions.ts'
+import { codeRefusal } from '../../classes/newer-globals.ts'
 
-/** @param hasTypes reads the values, so it is called only if an older node has been seen */
+/** @param hasTypes reads the values, so it is called only if a member is older */
 export type TypesCheck = (hasTypes: () => boolean) => Failure | undefined
 
-export function typesRefusal(
-  own: Node,
-  network: Pick<Network, 'self' | 'peers'>,
-  hasTypes: () => boolean
-): Failure | undefined {
-  if (!own.peers.versions.hasMetOlder(FORMS.valueTypes) || !hasTypes()) return undefined
-  const node = memberLacking(own, network, FORMS.valueTypes)
-  if (node === undefined) return undefined
+export function typesRefusal(versions: PeerVersions, hasTypes: () => boolean): Failure | undefined {
+  if (versions.readByAll() >= FORMS.valueTypes || !hasTypes()) return undefined
+  const [node] = versions.lacking(FORMS.valueTypes)
   const message = `a Date, a Map or a Set cannot be stored or passed yet, because ${node} runs a version of Halley before 0.3.0; nothing was done. Update that node`
   return { code: 'VALUE_INVALID', message }
 }
 
-export function requestHasTypes(request: ClientRequest): boolean {
+/** Why a client's request has to wait until all members are upgraded. */
+export function requestRefusal(versions: PeerVersions, request: ClientRequest): Failure | undefined {
+  const failure = typesRefusal(versions, () => requestHasTypes(request))
+  if (failure !== undefined || request.op !== 'put') return failure
+  const restored = request.restored?.siblings.map(({ code }) => code?.source) ?? []
+  return codeRefusal(versions.readByAll(), [request.code, ...restored])
+}
+
+function requestHasTypes(request: ClientRequest): boolean {
   if ('payload' in request && hasValueTypes(request.payload)) return true
   return request.op === 'put' && (hasValueTypes(request.value) || recordHasTypes(request.restored))
 }

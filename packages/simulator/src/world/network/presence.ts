@@ -165,7 +165,11 @@ export class Presence {
     this.#trace.add(node, { type: what, peer })
     host.take({ type: 'placement.changed', lost: what === 'lost' })
     const version = { ...OWN_VERSION, forms: this.#options.forms?.[peer] ?? OWN_VERSION.forms }
-    host.take(what === 'connected' ? { type: 'peer.connected', peer, version } : { type: 'peer.lost', peer })
+    host.take(
+      what === 'connected'
+        ? { type: 'peer.connected', peer, version }
+        : { type: 'peer.lost', peer, isDisconnected: true }
+    )
   }
 
   #isReported(): boolean {
