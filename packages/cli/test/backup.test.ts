@@ -122,7 +122,7 @@ test('revisions are raised only if they have to be, and older nodes fail an impo
   const load = async ({ node, url }: typeof source, hasOlderPeer: boolean, ...args: string[]) => {
     const proxy = await startProxy(t, url)
     const status = JSON.stringify({
-      programs: { forms: FORMS.raised, others: [{ forms: FORMS.raised - 1 }] }
+      programs: { forms: FORMS.raised, readByAll: FORMS.raised - 1, others: [{ forms: FORMS.raised - 1 }] }
     })
     proxy.handle = (path, response, pass) =>
       hasOlderPeer && path === '/v1/status'

@@ -4,10 +4,11 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { FORMS, OWN_FORMS } from '@halley/model'
-import { openLmdbStorage } from '@halley/storage'
+import { openLmdbStorage, witnessed } from '@halley/storage'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
-import { Peers } from '../../membership/src/peers/peers.ts'
+import { announces } from '../../membership/test/older-peers.ts'
+import { downgradeFolder, findOversized } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
 const OLD = { version: '0.2.0', forms: FORMS.full }
@@ -32,6 +33,18 @@ async function leaveAs(release: '0.2.0' | '0.3.0', folder: string): Promise<void
   await storage.close()
   if (release === '0.3.0') return
   for (const name of readdirSync(folder)) if (name.startsWith('halley.witness')) rmSync(join(folder, name))
+}
+
+/** Writes to the folder as 0.3.0 does, which advances the witness. */
+async function writeAsRelease(folder: string): Promise<void> {
+  const options = {
+    folder,
+    whenCopied: () => assert.fail('the folder is no copy'),
+    onFailure: assert.ifError
+  }
+  const storage = await witnessed(await openLmdbStorage({ folder }), options)
+  await storage.write([{ space: 'meta', key: Buffer.from('tried'), value: Buffer.from('1') }])
+  await storage.close()
 }
 
 test('a ring of one version, with a member down', async (t) => {
@@ -61,6 +74,14 @@ test('a ring of one version, with a member down', async (t) => {
     await hasAllFeatures('upgraded')
   })
 
+  await t.test('and one that has been downgraded to 0.3.0 in between', async () => {
+    await nodes.stop('a')
+    await downgradeFolder(nodes.folderOf('a'))
+    await writeAsRelease(nodes.folderOf('a'))
+    await nodes.start('a')
+    await hasAllFeatures('returned')
+  })
+
   await t.test('on the folder of 0.2.0, the member counts as that version until it connects', async () => {
     await nodes.stop('a')
     await leaveAs('0.2.0', nodes.folderOf('a'))
@@ -72,6 +93,17 @@ test('a ring of one version, with a member down', async (t) => {
     await nodes.start('c')
     await until(() => nodes.at('a').status().programs.readByAll === OWN_FORMS, 'the member to be met')
   })
+
+  await t.test(
+    'after a downgrade below 0.3.0, the versions that were stored before no longer count',
+    async () => {
+      await nodes.stop('c')
+      await nodes.stop('a')
+      await downgradeFolder(nodes.folderOf('a'))
+      await nodes.start('a')
+      assert.equal(nodes.at('a').status().programs.readByAll, OLD.forms)
+    }
+  )
 })
 
 for (const placement of ['ring', 'xor'] as const)
@@ -80,23 +112,19 @@ for (const placement of ['ring', 'xor'] as const)
     await startCluster(nodes)
     const code = await classCode(`export default class Shop { price() { return ${PRICE} } }`)
     const object = await classCode(`export default { onGet() { return ${PRICE} } }`)
+    await nodes.at('a').classes.deploy('till', { code })
+    await nodes.at('a').put('tag', { code: object })
     const older = nodes.at('c').id
     const level = (): number => nodes.at('a').status().programs.readByAll
 
     await nodes.stop('c')
-    const { connected } = Peers.prototype
-    const downgrade = t.mock.method(
-      Peers.prototype,
-      'connected',
-      function (this: Peers, peer: string, now: number, version?: typeof OLD) {
-        connected.call(this, peer, now, peer === older ? OLD : version)
-      }
-    )
+    const endDowngrade = announces(t, older, OLD)
     await nodes.start('c')
     await until(() => level() === OLD.forms, 'the downgrade to be noticed')
     await nodes.stop('c')
-    downgrade.mock.restore()
+    endDowngrade()
     await nodes.stop('a')
+    assert.deepEqual((await findOversized(nodes.folderOf('a'))).newerGlobals, ['Shop', 'tag'])
     await nodes.start('a')
 
     const node = nodes.at('a')
@@ -110,6 +138,7 @@ for (const placement of ['ring', 'xor'] as const)
     await assert.rejects(node.workflow('flow', 'a').start(), { code: 'CLASS_UNAVAILABLE' })
     const { warnings } = await node.health()
     assert.match(warnings.join('\n'), new RegExp(`workflows pause.*\\(update: ${older}\\)`))
+    assert.match(warnings.join('\n'), new RegExp(`lacks Intl.*\\(classes: till\\) \\(update: ${older}\\)`))
 
     // A ring waits for a member until the operator removes it.
     if (placement === 'ring') await node.leave(older)
@@ -120,5 +149,5 @@ for (const placement of ['ring', 'xor'] as const)
     )
     await eventually(() => node.classes.deploy('shop', { code }))
     assert.equal((await eventually(() => node.classes.call('shop', 'a', 'price'))).value, '1.234,5')
-    assert.doesNotMatch((await node.health()).warnings.join('\n'), /workflows pause/)
+    assert.doesNotMatch((await node.health()).warnings.join('\n'), /workflows pause|lacks Intl/)
   })

@@ -95,6 +95,16 @@ test('a run awaits calls, sleeps and signals, and three days pass in a moment', 
   assert.deepEqual((await node.ordered.failed.list()).sends, [])
 })
 
+test('a ring runs workflows, and passes undefined, when one member is down and another restarts', async (t) => {
+  const body = 'return await ledger.echo(undefined, 1)'
+  const { network, node, run } = await start(t, body, '', { placement: 'ring' })
+  network.nodes[2]!.crash()
+  node.crash()
+  node.restart()
+  await network.advance('10s')
+  assert.deepEqual(await run.run(null), ['absent', 1])
+})
+
 test('a short sleep is short, and a loop of restarts is slow', async (t) => {
   const { network, run } = await start(
     t,

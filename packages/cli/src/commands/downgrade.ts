@@ -22,7 +22,7 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       const { downgradeFolder, findOversized, findRooms, findValueTypes, surveyCopies } = await import(
         'halley'
       )
-      const { objects, values, classes = [], workflows = [] } = await findOversized(folder)
+      const { objects, values, classes = [], workflows = [], newerGlobals = [] } = await findOversized(folder)
       const warn = (keys: readonly string[], heading: string): void => {
         if (keys.length > 0)
           terminal.err([heading, ...keys.map((key) => `  ${printableLine(key)}`)].join('\n'))
@@ -32,6 +32,10 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
         'Versions without --max-code remove these objects, whose code is over 64 KiB or whose state is over 100 KiB:'
       )
       warn(values, 'Version 0.1.0 removes these values, which are over 100 KiB:')
+      warn(
+        newerGlobals,
+        'Versions before 0.3.0 lack Intl, locales, crypto.subtle and onRequest, so this code fails there or gives other results:'
+      )
       const refuse = (found: readonly string[], harm: string, remedy: string, keys = found): void => {
         if (found.length === 0 || force) return
         const message = `${harm}, so nothing was changed; start the node and ${remedy} with --force`

@@ -57,7 +57,7 @@ export async function raiseRevisions(
   const lowest = here?.lowest ?? 0
   if (lowest >= reached) return 'higher'
   const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
-  if (programs === undefined || [programs, ...programs.others].some(({ forms = 0 }) => forms < FORMS.raised))
+  if (programs === undefined || programs.readByAll < FORMS.raised)
     return lowest < revision ? 'lower' : 'unknown'
   await retries.ask({ method: 'POST', path: '/v1/cuts', body: { leaseMs: 0, above: reached + MARGIN } })
   return 'higher'

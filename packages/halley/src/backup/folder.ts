@@ -19,10 +19,12 @@ import {
 import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/node'
 import type { Change, Entry, Storage } from '@halley/storage'
 import { HalleyError, publicError } from '../api/errors.ts'
+import { needsNewerGlobals } from '../classes/newer-globals.ts'
 import { readCopy, writeCopy } from '../driver/adapters/disk.ts'
 import { orderDisk } from '../driver/adapters/order-disk.ts'
 import { diskSources } from '../driver/adapters/sources.ts'
 import { recordHasTypes } from '../driver/adapters/value-types.ts'
+import { forgetVersions } from '../driver/adapters/versions-file.ts'
 import { type ExportedObject, type ExportPage, exported } from './format.ts'
 import { exportSends, FIRST_SENDS, flawOf } from './outbox.ts'
 import { entriesOf } from './rows.ts'
@@ -210,6 +212,8 @@ export interface Oversized {
   readonly classes?: readonly string[]
   /** The names of workflows, which earlier versions cannot run. */
   readonly workflows?: readonly string[]
+  /** The names of classes, and the keys of objects, whose code needs `Intl`, `crypto.subtle` or `onRequest`. Earlier versions lack these. */
+  readonly newerGlobals?: readonly string[]
 }
 
 /**
@@ -222,9 +226,11 @@ export async function findOversized(folder: string): Promise<Oversized> {
   try {
     storage = await openLmdbStorage({ folder })
     const [objects, values]: [Key[], Key[]] = [[], []]
+    const newerGlobals = classesIn(storage, (source) => needsNewerGlobals(source) && !isWorkflow(source))
     for (const [key, record] of mergedRecords([storage], new Set())) {
       if (record.siblings.some(({ code, state }) => isLargeObject(code?.source, state))) objects.push(key)
       else if (hasLargeValue(record)) values.push(key)
+      if (record.siblings.some(({ code }) => needsNewerGlobals(code?.source))) newerGlobals.push(key)
     }
     const classes = classesIn(storage, (source) => Buffer.byteLength(source) > CLASS_BYTES)
     const workflows = classesIn(storage, isWorkflow)
@@ -232,7 +238,8 @@ export async function findOversized(folder: string): Promise<Oversized> {
       objects,
       values,
       ...(classes.length > 0 && { classes }),
-      ...(workflows.length > 0 && { workflows })
+      ...(workflows.length > 0 && { workflows }),
+      ...(newerGlobals.length > 0 && { newerGlobals })
     }
   } catch (error) {
     throw publicError(error)
@@ -323,6 +330,7 @@ export async function downgradeFolder(folder: string): Promise<number> {
     }
     await storage.write(batch)
     await diskSources(storage).clear()
+    await forgetVersions(storage)
     return copies
   } catch (error) {
     throw publicError(error)

@@ -1,6 +1,7 @@
-// Refuses code that asks for `Intl`, `crypto.subtle` or `Request` and `Response` while a member runs a version without them. That member would fail the code's events,
+// Finds code that asks for `Intl`, `crypto.subtle` or `Request` and `Response`. A member before 0.3.0 would fail the events of such code,
 // or sort and format differently, so a result would depend on the node that computes it.
 import { type Failure, FORMS_OF_0_3_0 } from '@halley/model'
+import type { ClassRecord } from './record.ts'
 
 /** The comment by which a bundle asks for them (model/src/bundle.ts). */
 const ASKS_FOR_THEM = /^\/\/ halley globals: .*\b(?:intl|subtle|http)\b/m
@@ -16,7 +17,20 @@ export function codeRefusal(
   readByAll: number,
   sources: readonly (string | undefined)[]
 ): Failure | undefined {
-  return readByAll < FORMS_OF_0_3_0 && sources.some((source = '') => ASKS_FOR_THEM.test(source))
-    ? TOO_NEW
-    : undefined
+  return readByAll < FORMS_OF_0_3_0 && sources.some(needsNewerGlobals) ? TOO_NEW : undefined
+}
+
+export function needsNewerGlobals(source: string | undefined): boolean {
+  return source !== undefined && ASKS_FOR_THEM.test(source)
+}
+
+/** The classes whose latest version needs them, by the sources that this node has cached. Workflows pause instead of failing. */
+export function classesWithNewerGlobals(
+  records: ReadonlyMap<string, ClassRecord>,
+  cached: (hash: string) => string | undefined
+): string[] {
+  return [...records]
+    .filter(([, { isWorkflow, state }]) => !isWorkflow && state !== 'removed')
+    .filter(([, { versions }]) => versions.slice(-1).some(({ hash }) => needsNewerGlobals(cached(hash))))
+    .map(([name]) => name)
 }

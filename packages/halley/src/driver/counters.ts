@@ -47,7 +47,7 @@ const DRIVER_COUNTS = {
   malformedMessages:
     'messages from peers that could not be decoded. The peer runs another version, or lies: `halley peers` lists the peers',
   addressBookFailures:
-    'times the addresses of other nodes, or the id of the cluster, could not be written to the disk. Make room on the disk, or replace it',
+    'times the addresses or versions of other nodes, or the id of the cluster, could not be written to the disk. Make room on the disk, or replace it',
   corruptHints: 'hints found damaged on the disk at the start. Replace the disk',
   corruptDebts:
     'stored budget overdrafts found damaged on the disk at the start: they are forgiven. Replace the disk',

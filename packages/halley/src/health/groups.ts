@@ -91,6 +91,15 @@ export function pausedRuns(older: readonly string[]): string[] {
   ]
 }
 
+/** The warning if classes need globals that a member lacks, as after its downgrade. Finding the classes reads their sources. */
+export function missingGlobals(older: readonly string[], findClasses: () => readonly string[]): string[] {
+  const classes = older.length === 0 ? [] : findClasses()
+  if (classes.length === 0) return []
+  return [
+    `a version before 0.3.0 lacks Intl, locales, crypto.subtle and onRequest, so calls that it runs fail or give other results${named('classes', classes)}${named('update', older)}`
+  ]
+}
+
 /** No node can tell whether another one will return, so the operator has to. */
 const LOST_REMEDY =
   'Bring the missing nodes back, and the groups continue by themselves. Only if their data is gone for good, see "halley recover", which can lose acknowledged writes'

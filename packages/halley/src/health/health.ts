@@ -2,7 +2,7 @@
 // asks.
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
-import { bareKey, FORMS, type Millis, type Quorum } from '@halley/model'
+import { bareKey, FORMS, FORMS_OF_0_3_0, type Millis, type Quorum } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { GroupView, Node } from '@halley/node'
 import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness } from '../api/api.ts'
@@ -20,7 +20,7 @@ import {
   type Snapshot,
   type UntimedEvent
 } from './event-monitor.ts'
-import { judgeGroups, loweredRevisions, pausedRuns } from './groups.ts'
+import { judgeGroups, loweredRevisions, missingGlobals, pausedRuns } from './groups.ts'
 import { GroupsMonitor } from './groups-monitor.ts'
 import { Refusals } from './refusals.ts'
 
@@ -47,6 +47,7 @@ interface MonitoredNode {
   /** Whether an import has raised the revisions. This reads the logs of all groups. */
   readonly hasRaisedRevisions: () => boolean
   readonly hasWorkflows?: () => boolean
+  readonly classesWithNewerGlobals: () => readonly string[]
   readonly groupsInBackground: () => Promise<readonly GroupView[]>
 }
 
@@ -182,6 +183,7 @@ export class Health {
         ...(verdict?.warning === undefined ? [] : [verdict.warning]),
         ...(lowering === undefined ? [] : [lowering]),
         ...(monitored.hasWorkflows?.() ? pausedRuns(node.peers.versions.lacking(FORMS.workflows)) : []),
+        ...missingGlobals(node.peers.versions.lacking(FORMS_OF_0_3_0), monitored.classesWithNewerGlobals),
         ...this.#otherWarnings()
       ]
     }

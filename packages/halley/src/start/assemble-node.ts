@@ -47,6 +47,7 @@ import { Operators } from '../auth/operators.ts'
 import type { Provider } from '../auth/sign-in/provider.ts'
 import { publishPrice, publishRun } from '../calls/method-runs.ts'
 import { NodeClasses } from '../classes/classes.ts'
+import { classesWithNewerGlobals } from '../classes/newer-globals.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { AddressBook, byNode } from '../driver/adapters/address-book.ts'
 import { randomDrops } from '../driver/adapters/cached.ts'
@@ -112,6 +113,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
   const storedRing = membership.read()
   const versionsFile = new VersionsFile(storage, storedRing, () => counters.add('addressBookFailures'))
+  // After any other write, a start that fails would leave a folder that no longer shows which release it came from.
+  await versionsFile.update(versionsFile.initial)
   // Copies of always-writable objects, and memberships of the Raft groups of ordered objects.
   const heldCount = storage.count('record') + membersOn(orderDisk(storage))
   checkRingStatus(identity.id, storedRing, settings, options.rejoin === true, heldCount)
@@ -295,6 +298,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       hasRaisedRevisions: () => groupsOnDisk([orderDisk(storage)])?.isRaised === true,
       hasWorkflows: () =>
         classes.catalog.records.values().some(({ isWorkflow, state }) => isWorkflow && state !== 'removed'),
+      classesWithNewerGlobals: () => classesWithNewerGlobals(classes.catalog.records, classParts.cache.read),
       groupsInBackground: () => requests.surveyInBackground(feed)
     })
   )

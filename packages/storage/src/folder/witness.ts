@@ -44,7 +44,7 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
     const [, count, born] = NAME.exec(name) ?? []
     return born === undefined ? [] : [{ path: join(folder, name), count: Number(count), born }]
   })
-  let count = storedCount(storage)
+  let count = witnessCount(storage)
   const isOlder = found.some((witness) => witness.count > count)
   const isCopy = found.some(({ path, born }) => born !== '0' && ![born, '0'].includes(birthOf(path, folder)))
   if (isOlder || isCopy) await whenCopied(isOlder)
@@ -81,11 +81,6 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
   }
 }
 
-/** Whether release 0.3.0 or a later one has written to the database. */
-export function hasWitness(storage: Storage): boolean {
-  return storedCount(storage) > 0
-}
-
 /** A batch that only removes must stay so, because a full disk still takes it. */
 function hasRoomForCount(changes: readonly Change[]): boolean {
   return (
@@ -95,8 +90,8 @@ function hasRoomForCount(changes: readonly Change[]): boolean {
   )
 }
 
-/** A damaged count cannot show that the database is current. */
-function storedCount(storage: Storage): number {
+/** The count in the database. Releases before 0.3.0 leave it as it is. A damaged one is 0: it cannot show that the database is current. */
+export function witnessCount(storage: Storage): number {
   try {
     return Number(Buffer.from(storage.read('meta', KEY) ?? []).toString())
   } catch (error) {

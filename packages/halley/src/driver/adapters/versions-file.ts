@@ -1,10 +1,13 @@
 // Stores the versions of the cluster's members (packages/membership/src/peers/versions.ts), so that a restarted node knows what those
-// that are down can read. Earlier releases never look this entry up.
+// that are down can read. Earlier releases never look these entries up.
 import { FORMS, formatPeerVersion, type Membership, type PeerVersion, parsePeerVersion } from '@halley/model'
 import type { StoredVersions } from '@halley/node'
-import { hasWitness, type Storage, StorageError } from '@halley/storage'
+import { type Storage, StorageError, witnessCount } from '@halley/storage'
 
 const KEY = new TextEncoder().encode('versions')
+
+/** The witness count at the last `halley downgrade`. If it has not risen since, no release from 0.3.0 on has run on the folder. */
+const DOWNGRADE_KEY = new TextEncoder().encode('downgraded')
 
 /** A ring that a release before 0.3.0 has left may still have members of that release. 0.2.0 ends with this form. */
 const BEFORE_0_3_0: PeerVersion = { version: 'unknown', forms: FORMS.full }
@@ -23,9 +26,10 @@ export class VersionsFile {
   constructor(storage: Storage, ring: Membership | undefined, onFailure: () => void) {
     this.#storage = storage
     this.#onFailure = onFailure
-    const stored = read(storage)
+    const lines = read(storage, KEY).matchAll(/^(\S+) (.+)$/gm)
+    const stored = new Map(lines.map(([, node = '', version = '']) => [node, parsePeerVersion(version)]))
     this.#written = { versions: stored, text: textOf(stored) }
-    const older = hasWitness(storage) ? [] : (ring?.members ?? [])
+    const older = witnessCount(storage) > Number(read(storage, DOWNGRADE_KEY)) ? [] : (ring?.members ?? [])
     this.initial = new Map([...older.map(({ id }) => [id, BEFORE_0_3_0] as const), ...stored])
   }
 
@@ -43,17 +47,29 @@ export class VersionsFile {
   }
 }
 
+/** Before a downgrade. The earlier release would not update the versions, so they would be wrong after the next upgrade. */
+export function forgetVersions(storage: Storage): Promise<void> {
+  return storage.write([
+    { space: 'meta', key: KEY, value: null },
+    {
+      space: 'meta',
+      key: DOWNGRADE_KEY,
+      value: Buffer.from(String(witnessCount(storage))),
+      usesReserve: true
+    }
+  ])
+}
+
 /** A line for each member: its id, a space, and the version as the member announced it. */
 function textOf(versions: StoredVersions): string {
   return Array.from(versions, ([node, version]) => `${node} ${formatPeerVersion(version)}\n`).join('')
 }
 
-function read(storage: Storage): StoredVersions {
+function read(storage: Storage, key: Uint8Array): string {
   try {
-    const lines = new TextDecoder().decode(storage.read('meta', KEY)).matchAll(/^(\S+) (.+)$/gm)
-    return new Map(lines.map(([, node = '', version = '']) => [node, parsePeerVersion(version)]))
+    return new TextDecoder().decode(storage.read('meta', key))
   } catch (error) {
     if (!(error instanceof StorageError)) throw error
-    return new Map()
+    return ''
   }
 }
