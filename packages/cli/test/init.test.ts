@@ -4,7 +4,6 @@ import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promis
 import { join, resolve } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import manifest from '../../../package.json' with { type: 'json' }
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { LAUNCHER } from '../../../test/support/program.ts'
 import { captured } from './captured.ts'
@@ -69,7 +68,8 @@ test('the project depends on the Halley that made it', async (t) => {
 /** Runs the script `prepare` in a folder with the package's files, and these others. */
 async function prepare(t: TestContext, others: string[], env: NodeJS.ProcessEnv = {}) {
   const folder = temporaryFolder(t)
-  const shipped = manifest.files.filter((path) => /^\w.*\.\w+$/.test(path))
+  const manifest = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'))
+  const shipped = manifest.files.filter((path: string) => /^\w.*\.\w+$/.test(path))
   for (const path of [...shipped, ...others]) await cp(join(ROOT, path), join(folder, path))
   await cp(join(ROOT, 'package.json'), join(folder, 'package.json'))
   await mkdir(join(folder, 'dist/program'), { recursive: true })
