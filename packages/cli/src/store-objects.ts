@@ -100,7 +100,7 @@ export async function storeObjects(
     })
 }
 
-async function* skipThrough(
+export async function* skipThrough(
   key: string,
   objects: AsyncIterable<ObjectToStore>
 ): AsyncGenerator<ObjectToStore> {
@@ -185,7 +185,7 @@ class Upload {
   }
 }
 
-function withLocation(error: unknown, { key, line }: ObjectToStore): unknown {
+export function withLocation(error: unknown, { key, line }: ObjectToStore): unknown {
   if (!(error instanceof CliError)) return error
   const where = line === undefined ? key : `line ${line} (${key})`
   return new CliError(error.code, `${where}: ${error.message}`, { ...error.details, key, line }, error)

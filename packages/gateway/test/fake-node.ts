@@ -300,8 +300,12 @@ export class FakeNode implements HalleyNode {
     return { databaseBytes: 5_000_000, freedBytes: 12_345_678 }
   }
 
-  import(key: string, versions: readonly ExportedVersion[], options?: { readonly ifAbsent?: boolean }) {
-    this.asked.push({ op: 'import', key, versions, options })
+  import(
+    key: string,
+    versions: readonly ExportedVersion[],
+    options?: { readonly ifAbsent?: boolean; readonly dryRun?: boolean }
+  ) {
+    if (!options?.dryRun) this.asked.push({ op: 'import', key, versions, options })
     return this.putting()
   }
 

@@ -23,6 +23,7 @@ export type {
   HalleyNode,
   HealthView,
   HintsView,
+  ImportOptions,
   MemberView,
   ObjectStore,
   OrderedObjects,

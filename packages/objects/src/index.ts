@@ -15,8 +15,9 @@ export { OBJECTS_COUNTS } from './counts.ts'
 export type { CallEffect, ObjectsEffect } from './effects.ts'
 export { nextUpgradeRun } from './events/class-upgrade.ts'
 export { NOT_UPGRADED } from './events/instance.ts'
-export { NO_CALLS, NO_LOCAL, replicaRefusal } from './events/ordered.ts'
+export { NO_CALLS, NO_LOCAL, OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from './events/ordered.ts'
 export { ONLY_ORDERED } from './events/outbox.ts'
+export { firstTimers } from './events/timers.ts'
 export {
   batchOf,
   type Decision,

@@ -149,6 +149,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
         ((await report(wait, { type: 'order.outbox', group, query })) as Report<'operator.outbox'>).result,
       logs,
       importCatalog: (value) => time.during(classes.arrivals.importCatalog(value)),
+      admit: (...entry) => time.during(classes.arrivals.admit(...entry)),
       importing: (...step) => time.during(classes.arrivals.importing(...step)),
       raising: { wall: () => simulation.clock(id), mayRaise: () => true },
       recovered: () => time.during(classes.arrivals.recovered()),

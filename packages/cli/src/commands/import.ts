@@ -1,7 +1,8 @@
-// halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is read twice, so that nothing
+// halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is checked first, so that nothing
 // is written if it has an error. A pipe is imported as it arrives, and an error ends the import there.
 import type { Command } from 'commander'
 import { keysArgument } from '../arguments.ts'
+import { checkImport } from '../exports/check.ts'
 import { readExport } from '../exports/read.ts'
 import { example } from '../options.ts'
 import { printable } from '../print.ts'
@@ -26,6 +27,13 @@ export function addImport(program: Command, terminal: Terminal): void {
         : await Contents.of(readExport(file, selection, () => {}))
       const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
       const retries = new Retries(options, terminal)
+      if (contents)
+        await checkImport(
+          readExport(file, selection, () => {}),
+          contents,
+          retries,
+          options
+        )
       if (contents?.hashes.size && !options.json)
         for (const { name } of await upgradingAgain(contents, await deployedClasses(retries), retries))
           warn(

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { classArgument, collectValues, keysArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
+import { checkImport } from '../exports/check.ts'
 import { readExport } from '../exports/read.ts'
 import { example, refuseFlags } from '../options.ts'
 import { Retries } from '../retries.ts'
@@ -93,6 +94,7 @@ async function restore(
     )
   }
   for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
+  await checkImport(untilDamage(lines()), contents, retries, options)
   // A resumed restore has its save already, and --if-absent replaces nothing.
   if (options.after === undefined && !options.ifAbsent)
     await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal)

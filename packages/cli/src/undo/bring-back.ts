@@ -10,6 +10,7 @@ import type { ClassView, Disks, InstancesPage, Status } from 'halley'
 import { ask, objectPath } from '../ask.ts'
 import { checkComplete, classPath } from '../classes.ts'
 import { CliError } from '../errors.ts'
+import { checkImport } from '../exports/check.ts'
 import { HeldCut } from '../exports/cut.ts'
 import { grouped, plural } from '../print.ts'
 import { earlierRelease, RELEASES_PATH } from '../project/release.ts'
@@ -89,6 +90,7 @@ export async function bringBack(
     effects.push({ name: view.name, code: showCode(view, now(view)), restored, deleted })
   }
   const saved = [...classes, ...code]
+  for (const view of saved) checkKind(view, now(view))
   // The new page would call methods that the earlier code lacks.
   const release =
     action === 'undo' && saved.length > 0 ? await earlierRelease(options, [...saved, ...present]) : undefined
@@ -113,6 +115,7 @@ export async function bringBack(
     }
   }
   await checkRoom(lines(), retries)
+  await checkImport(lines(), contents, retries, options)
   const existing = (views: readonly ClassView[]) =>
     views.flatMap((view) => now(view) ?? []).filter(({ state }) => state !== 'removing')
   await saveFirst(action, { classes: existing(classes), code: existing(code), keys }, options, terminal)
@@ -141,6 +144,14 @@ export async function bringBack(
   }
   terminal.out(options.json ? JSON.stringify({ ...plan, changed: true }) : `the ${action} is complete`)
   return true
+}
+
+/** @throws CliError CONFLICT if the name has gone to a class whose instances cannot take the earlier code */
+function checkKind(saved: ClassView, now: ClassView | undefined): void {
+  if (now === undefined || now.state === 'removing') return
+  if (now.ordered === saved.ordered && now.isWorkflow === saved.isWorkflow) return
+  const message = `the class ${saved.name} is of another kind now, so nothing was changed; remove it first`
+  throw new CliError('CONFLICT', message)
 }
 
 function isInstanceOf({ name, ordered }: ClassView, key: string): boolean {

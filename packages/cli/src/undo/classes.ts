@@ -86,6 +86,10 @@ export class Contents {
     }
   }
 
+  get hasClasses(): boolean {
+    return Object.keys(this.#catalog).length > 0
+  }
+
   /** Undefined unless the class took calls at that time. */
   classNamed(name: string): ClassView | undefined {
     const record = Object.hasOwn(this.#catalog, name) ? this.#catalog[name] : undefined

@@ -59,9 +59,12 @@ const EXPORT: RouteDescription = {
 const BATCH_OBJECTS = 128
 
 const IMPORT: RouteDescription = {
-  does: 'Stores an object from an export in place of the current one. No handler runs.',
+  does: 'Stores an object from an export in place of the current one. No handler runs. A value without an `owner` under the key of an instance [becomes that instance](../operate/backup.md#initial-data).',
   right: 'operate',
-  query: { ifNoneMatch: '`*`: only if there is no object' },
+  query: {
+    ifNoneMatch: '`*`: only if there is no object',
+    dryRun: '`true`: only check the body, and store nothing'
+  },
   headers: {
     'Halley-Keep-Revisions':
       '`true`: do not [raise the revisions](../operate/backup.md#revisions) of ordered objects first, as for an export of this cluster'
@@ -137,11 +140,13 @@ export function exportRoutes(node: HalleyNode): Route[] {
       about: IMPORT,
       bodyLimit: BODY_LIMIT,
       answer: async (call) => {
-        const { ifNoneMatch } = readQuery(call)
+        const query = readQuery(call)
+        const { ifNoneMatch } = query
         if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
           throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
         const options = {
           ifAbsent: ifNoneMatch === '*',
+          ...(readFlag(query, 'dryRun') && { dryRun: true }),
           keepRevisions: call.headers['halley-keep-revisions'] === 'true'
         }
         const { objects, ...one } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
@@ -198,13 +203,14 @@ async function exportPage(
 
 interface ImportOptions {
   readonly ifAbsent: boolean
+  readonly dryRun?: boolean
   readonly keepRevisions: boolean
 }
 
 async function importOne(node: HalleyNode, properties: Record<string, unknown>, options: ImportOptions) {
   const { key, ordered, versions, ...rows } = readObject(properties)
-  if (!ordered)
-    return { versions: (await node.import(key, versions, { ifAbsent: options.ifAbsent })).versions }
+  const { keepRevisions: _, ...others } = options
+  if (!ordered) return { versions: (await node.import(key, versions, others)).versions }
   const result = await node.ordered.import(key, versions, { ...rows, ...options })
   return { versions: result.versions, revision: result.revision, flaw: result.flaw }
 }

@@ -91,7 +91,10 @@ const CUTS: RouteDescription = {
 const SENDS: RouteDescription = {
   does: 'Puts the `sends` of an export back into the outboxes, after its objects. One that waits already is skipped.',
   right: 'operate',
-  body: { sends: 'as `GET /v1/export` has them, in that order' },
+  body: {
+    sends: 'as `GET /v1/export` has them, in that order',
+    dryRun: '`true`: only check them, and store nothing'
+  },
   statuses: { 200: 'they are durable' },
   errors: ['a body', 'SEND_INVALID', 'OUTBOX_FULL', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/sends -d '{"sends": []}'`
@@ -148,8 +151,8 @@ export function outboxRoutes(ordered: OrderedObjects): Route[] {
       about: SENDS,
       bodyLimit: BODY_LIMITS.object,
       answer: async (call) => {
-        const { sends } = readProperties(call, 'an import needs a body: {"sends": […]}')
-        await ordered.importSends(sends as ExportedSend[])
+        const { sends, dryRun = false } = readProperties(call, 'an import needs a body: {"sends": […]}')
+        await ordered.importSends(sends as ExportedSend[], { dryRun: dryRun !== false })
         return { status: 200, body: {} }
       }
     }

@@ -161,15 +161,12 @@ export interface HalleyNode {
    */
   compact(): Promise<Compacted>
   /**
-   * Stores an object from an export in place of the existing one. No handler runs.
+   * Stores an object from an export in place of the existing one. No handler runs. A value without an `owner` under the key of an
+   * instance [becomes that instance](../operate/backup.md#initial-data).
    * @returns no versions if all had expired, and nothing was written
    * @throws HalleyError PRECONDITION_FAILED with `ifAbsent`, if there is an object
    */
-  import(
-    key: string,
-    versions: readonly ExportedVersion[],
-    options?: { readonly ifAbsent?: boolean }
-  ): Promise<WriteResult>
+  import(key: string, versions: readonly ExportedVersion[], options?: ImportOptions): Promise<WriteResult>
   peers(): PeerView[]
   /**
    * This node's network coordinate, learned from measured round trips. The distance between two coordinates estimates the round trip time
@@ -249,13 +246,13 @@ export interface OrderedObjects extends ObjectStore {
   import(
     key: string,
     versions: readonly ExportedVersion[],
-    options?: { readonly ifAbsent?: boolean; readonly keepRevisions?: boolean } & ExportedRows
+    options?: ImportOptions & { readonly keepRevisions?: boolean } & ExportedRows
   ): Promise<WriteResult>
   /**
    * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with `isImport` for the whole import: timers then
    * wait, and a send that is imported twice is recognised.
    */
-  importSends(sends: readonly ExportedSend[]): Promise<void>
+  importSends(sends: readonly ExportedSend[], options?: Pick<ImportOptions, 'dryRun'>): Promise<void>
   /**
    * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the databases, where `readCopies` finds them.
    * `export` takes its own.
@@ -272,6 +269,13 @@ export interface OrderedObjects extends ObjectStore {
    * If no node knows of any groups, this one creates them. With `dryRun` it only says what it would do.
    */
   recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
+}
+
+export interface ImportOptions {
+  /** Only if there is no object. */
+  readonly ifAbsent?: boolean
+  /** Only checks the input, and stores nothing. */
+  readonly dryRun?: boolean
 }
 
 export interface CancelOptions {

@@ -316,17 +316,17 @@ export class Client {
   async restore(
     key: string,
     versions: readonly ExportedVersion[],
-    { ifAbsent = false }: { readonly ifAbsent?: boolean } = {},
+    { ifAbsent = false, dryRun = false }: { readonly ifAbsent?: boolean; readonly dryRun?: boolean } = {},
     staged?: string
   ): Promise<WriteResult> {
-    this.#counters.add('puts')
+    if (!dryRun) this.#counters.add('puts')
     const request = checked(() => {
       if (versions.length === 0 && staged === undefined)
         throw new HalleyError('REQUEST_INVALID', 'there are no versions to store')
       const record = recordOf(versions, this.#quorum, this.#node.now(), staged)
       return restoreRequest(this.#key(key), record, ifAbsent ? { noneMatch: '*' } : {})
     })
-    if (request.restored?.siblings.length === 0)
+    if (dryRun || request.restored?.siblings.length === 0)
       return {
         versions: [],
         context: encodeContext(request.key, {}),

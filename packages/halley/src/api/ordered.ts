@@ -16,20 +16,13 @@ import {
 } from '@halley/model'
 import { type GroupView, groupOf, type Listed, type Listing, type Page } from '@halley/node'
 import { type ExportedObject, type ExportPage, exported } from '../backup/format.ts'
+import { importOrdered } from '../backup/import.ts'
 import { BAD_CURSOR, exportOrdered } from '../backup/ordered.ts'
-import { importSends, isSendId } from '../backup/outbox.ts'
+import { importSends, isSendId, readSendLines } from '../backup/outbox.ts'
 import { type RaiseParts, revisionRaiser } from '../backup/revisions.ts'
-import {
-  type AskRows,
-  exportRows,
-  isRowsCursor,
-  listRows,
-  type RowsCursor,
-  stageRows
-} from '../backup/rows.ts'
+import { type AskRows, exportRows, isRowsCursor, listRows, type RowsCursor } from '../backup/rows.ts'
 import { type AskOutbox, askEachGroup, askFor, takeCut, withRaisedRevision } from '../backup/snapshot.ts'
 import type { Arrivals } from '../classes/arrivals.ts'
-import { CATALOG_KEY } from '../classes/catalog.ts'
 import type { ClassParts, Scan } from '../classes/parts.ts'
 import type { CancelOptions, ExportOneOptions, OrderedObjects, Recovery } from './api.ts'
 import type { Client } from './client.ts'
@@ -54,6 +47,8 @@ export interface OrderedParts {
   /** Runs each other step of an import, and is told of a recovery. Both may bring outdated instances of classes. */
   readonly importing?: Arrivals['importing']
   readonly recovered?: Arrivals['recovered']
+  /** Checks an entry of an import against the classes. Default: it is stored as it is. */
+  readonly admit?: Arrivals['admit']
   /** Without these, an import leaves the revisions as they are. */
   readonly raising?: RaiseParts
   /** The number of groups, if the node knows that they were created. */
@@ -78,6 +73,7 @@ export function orderedObjects({
   importCatalog,
   importing = (step) => step(),
   recovered = async () => {},
+  admit = async (_, versions) => ({ versions }),
   raising,
   groups: knownGroupCount
 }: OrderedParts): { readonly api: OrderedObjects } & Pick<
@@ -90,6 +86,16 @@ export function orderedObjects({
   const groupCount = async (): Promise<number> => knownGroupCount() ?? (await groups()).length
   const raise =
     raising && revisionRaiser(raising, (above) => takeCut(outbox, groupCount, { leaseMs: 0, above }))
+  const hasGroups = async (): Promise<boolean> => (await groupCount()) > 0
+  const importParts = {
+    client: clientWith(orderedKey),
+    rows,
+    hasGroups,
+    importCatalog,
+    importing,
+    admit,
+    raise
+  }
   const list = async (group: number, listing: Listing): Promise<Page> => {
     const page = await ask(group, listing)
     if ('code' in page) throw errorOf(page)
@@ -253,16 +259,8 @@ export function orderedObjects({
     delete: client.delete.bind(client),
     inspect: client.inspect.bind(client),
     source: client.source.bind(client),
-    import: async (key, versions, options = {}) => {
-      const fullKey = checkedOrderedKey(key)
-      const flaw = options.keepRevisions === true ? undefined : await raise?.()
-      const store = async () =>
-        clientWith(orderedKey).restore(key, versions, options, await stageRows(rows, fullKey, options))
-      const result = await (key === CATALOG_KEY
-        ? importCatalog(versions.at(-1)?.value ?? null)
-        : importing(store, fullKey, versions))
-      return flaw === undefined ? result : { ...result, flaw }
-    },
+    import: async (key, versions, options) =>
+      importOrdered(importParts, checkedOrderedKey(key), key, versions, options),
     rows: async (key, options = {}) => listRows(rows, checkedOrderedKey(key), options),
     logs: (key, after): Logged => logs.read(checkedOrderedKey(key), after),
     lookup: async (key) => {
@@ -279,7 +277,10 @@ export function orderedObjects({
         prefixes && [RESERVED_PREFIX, ...prefixes]
       )
     },
-    importSends: (sends) => importing(() => importSends(outbox, groupCount, sends)),
+    importSends: async (lines, { dryRun = false } = {}) => {
+      const sends = readSendLines(lines)
+      if (!dryRun) await importing(() => importSends(outbox, groupCount, sends))
+    },
     cut: (options) => takeCut(outbox, groupCount, options),
     cancel,
     failed: failedSends(outbox, groupCount),
@@ -310,7 +311,7 @@ export function orderedObjects({
     }))
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
   }
-  return { api, scanOrdered, listRows: api.rows, hasGroups: async () => (await groupCount()) > 0 }
+  return { api, scanOrdered, listRows: api.rows, hasGroups }
 }
 
 function checkedOrderedKey(key: string): Key {

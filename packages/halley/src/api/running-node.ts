@@ -25,6 +25,7 @@ import {
   exportPage,
   pageQuery
 } from '../backup/format.ts'
+import { importAlwaysWritable } from '../backup/import.ts'
 import type { CallOptions, Classes, QueryOptions, RunOptions } from '../classes/api.ts'
 import type { Arrivals } from '../classes/arrivals.ts'
 import { objectOf, queriesOf } from '../classes/object.ts'
@@ -43,6 +44,7 @@ import type {
   HalleyNode,
   HealthView,
   HintsView,
+  ImportOptions,
   OrderedObjects,
   PeerView,
   Readiness,
@@ -349,13 +351,14 @@ export class RunningNode implements HalleyNode {
     return { databaseBytes, freedBytes: Math.max(0, before - databaseBytes) }
   }
 
-  import(
-    key: string,
-    versions: readonly ExportedVersion[],
-    options?: { readonly ifAbsent?: boolean }
-  ): Promise<WriteResult> {
+  import(key: string, versions: readonly ExportedVersion[], options?: ImportOptions): Promise<WriteResult> {
     const { arrivals, client } = this.#parts
-    return arrivals.importing(() => client.restore(key, versions, options), key, versions)
+    return importAlwaysWritable(
+      { client, admit: arrivals.admit, importing: arrivals.importing },
+      key,
+      versions,
+      options
+    )
   }
 
   /** Resolves when this node has left the ring (`leave`) and has handed over all its copies. */

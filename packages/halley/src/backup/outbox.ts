@@ -183,16 +183,20 @@ function decoded(value: EncodedValue): Value {
 /** Of the sends in one entry of a log. */
 const ENTRY_BYTES = 512 * 1024
 
-/** Puts the sends into the outboxes of their senders' groups, in their order. @throws HalleyError REQUEST_INVALID, SEND_INVALID, … */
-export async function importSends(
-  ask: AskOutbox,
-  groupCount: () => Promise<number>,
-  lines: readonly ExportedSend[]
-): Promise<void> {
-  const sends = checked(() => {
+/** @throws HalleyError REQUEST_INVALID, SEND_INVALID */
+export function readSendLines(lines: readonly ExportedSend[]): (SavedSend | DeadLetter)[] {
+  return checked(() => {
     if (!Array.isArray(lines)) throw invalid('"sends" has to be a list')
     return lines.map((line) => (line?.failure === undefined ? savedSend(line) : deadLetter(line)))
   })
+}
+
+/** Puts the sends into the outboxes of their senders' groups, in their order. */
+export async function importSends(
+  ask: AskOutbox,
+  groupCount: () => Promise<number>,
+  sends: readonly (SavedSend | DeadLetter)[]
+): Promise<void> {
   const resend = async (group: number, part: (SavedSend | DeadLetter)[]) => {
     const letters = part.filter((send) => 'failedAt' in send)
     await askFor('count', ask(group, { kind: 'resend', sends: part.filter((send) => !('failedAt' in send)) }))

@@ -164,12 +164,17 @@ export function entriesOf(
 
 // ── import ──
 
-/**
- * Stages the rows of one entry of an export: the group stores them aside until the object itself is imported. Returns the token that names
- * all rows so far; undefined if the object has none.
- * @throws HalleyError CONFLICT, ROWS_FULL, REQUEST_INVALID, VALUE_INVALID, VALUE_TOO_LARGE
- */
-export async function stageRows(ask: AskRows, key: Key, entry: ExportedRows): Promise<string | undefined> {
+/** The rows of one entry of an export. The group stores them aside until the object itself is imported. */
+export interface RowsPart {
+  /** Names all rows of the object so far. */
+  readonly token: string
+  readonly after?: string | undefined
+  /** Absent in an entry that has only the state. */
+  readonly rows?: RowsPage['rows']
+}
+
+/** Undefined if the object has no rows. @throws HalleyError REQUEST_INVALID, VALUE_INVALID, VALUE_TOO_LARGE */
+export function rowsPart(entry: ExportedRows): RowsPart | undefined {
   const { rows, series = '', part = 0 } = entry
   const encoded = checked(() => {
     if (
@@ -182,12 +187,24 @@ export async function stageRows(ask: AskRows, key: Key, entry: ExportedRows): Pr
     return rows && encodeRows(rows)
   })
   const after = part === 0 ? undefined : stagingToken(series, part - 1)
-  if (encoded === undefined) return after
+  if (encoded === undefined) return after === undefined ? undefined : { token: after }
   // Rows in the entry of their object have no series. Their content tells them from those of a concurrent import.
   const name = entry.series ?? sha256(encodeValue(encoded, 'the rows', Number.POSITIVE_INFINITY))
-  const token = stagingToken(name, part)
-  await askOrThrow(ask, { kind: 'stage', key, after, token, rows: encoded })
-  return token
+  return { token: stagingToken(name, part), after, rows: encoded }
+}
+
+/** @throws HalleyError CONFLICT if an earlier part is missing, ROWS_FULL */
+export async function stageRows(
+  ask: AskRows,
+  key: Key,
+  { token, after, rows = [] }: RowsPart
+): Promise<void> {
+  await askOrThrow(ask, { kind: 'stage', key, after, token, rows })
+}
+
+/** @throws HalleyError CONFLICT unless all rows up to this token are staged */
+export function confirmRows(ask: AskRows, key: Key, token: string): Promise<void> {
+  return stageRows(ask, key, { token, after: token })
 }
 
 /** A part becomes one entry of a log. */

@@ -2,12 +2,13 @@
 //
 // The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can come after
 // the instance. The importing node says in the catalog that it is at work, and renews that. If it dies, the other nodes stop waiting.
-import { CodedError, parseStub, type Value } from '@halley/model'
+import { CodedError, orderedKey, parseStub, type Value } from '@halley/model'
 import type { WriteResult } from '../api/requests.ts'
 import type { ExportedVersion } from '../backup/format.ts'
-import type { Catalog } from './catalog.ts'
+import { CATALOG_KEY, type Catalog, merged } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, latestOf, reopened } from './record.ts'
+import type { Admitted, Seeds } from './seeds.ts'
 
 /** An import counts as over when nothing has come for this long. */
 const QUIET_MS = 2_000
@@ -20,23 +21,33 @@ const CATALOG_WAIT_MS = 1_000
 export class Arrivals {
   readonly #parts: ClassParts
   readonly #catalog: Catalog
+  readonly #seeds: Seeds
   /** The classes to sweep, and when the catalog was last told. */
   readonly #due = new Map<string, number>()
   #inFlight = 0
   #lastAt = Number.NEGATIVE_INFINITY
   #isRunning = false
 
-  constructor(parts: ClassParts, catalog: Catalog) {
+  constructor(parts: ClassParts, catalog: Catalog, seeds: Seeds) {
     this.#parts = parts
     this.#catalog = catalog
+    this.#seeds = seeds
+  }
+
+  /** Checks an entry of an import against the classes, and changes nothing. @param key marked as ordered, if the object is */
+  readonly admit = async (key: string, versions: readonly ExportedVersion[]): Promise<Admitted> => {
+    if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions)
+    if (await this.#parts.hasGroups())
+      merged((await this.#catalog.read()).records, versions.at(-1)?.value ?? null)
+    return { versions }
   }
 
   /** Runs one step of an import. @param key marked as ordered, if the object is */
-  async importing<T>(
+  readonly importing = async <T>(
     step: () => Promise<T>,
     key = '',
     versions: readonly ExportedVersion[] = []
-  ): Promise<T> {
+  ): Promise<T> => {
     this.#inFlight++
     try {
       const name = this.#classToSweep(key, versions)
@@ -72,10 +83,9 @@ export class Arrivals {
   }
 
   #classToSweep(key: string, versions: readonly ExportedVersion[]): string | undefined {
-    // The import itself refuses what is malformed.
-    const target = typeof key === 'string' && Array.isArray(versions) ? this.#catalog.classOf(key) : undefined
+    const target = this.#catalog.classOf(key)
     if (target === undefined) return undefined
-    const stubs = versions.flatMap((one) => (typeof one?.code === 'string' && parseStub(one.code)) || [])
+    const stubs = versions.flatMap(({ code }) => parseStub(code) ?? [])
     return stubs.some(({ version, hash }) => version !== target.version || hash !== target.hash)
       ? this.#catalog.nameOf(key)
       : undefined

@@ -161,18 +161,10 @@ export class Catalog {
   }
 
   /** Adds the classes of an exported catalog. Replacing it would drop later classes, and count versions twice. */
-  async import(
-    value: Value,
-    change: (name: string, record: ClassRecord) => ClassRecord = (_, record) => record
-  ): Promise<WriteResult> {
+  async import(value: Value, change?: Change): Promise<WriteResult> {
     for (;;) {
       const { records, context } = await this.read()
-      const merged = new Map(records)
-      for (const [name, other] of recordsOf(value as object)) {
-        const record = imported(name, records.get(name), other)
-        if (record !== undefined) merged.set(name, change(name, record))
-      }
-      const written = await this.#write(merged, context)
+      const written = await this.#write(merged(records, value, change), context)
       if (written !== undefined) return written
     }
   }
@@ -211,6 +203,18 @@ export class Catalog {
         await cache.write(CACHE_KEY, JSON.stringify({ revision, records: toJson(records as Value) }))
     })
   }
+}
+
+type Change = (name: string, record: ClassRecord) => ClassRecord
+
+/** The records with the classes of an exported catalog. @throws HalleyError CONFLICT */
+export function merged(own: Records, value: Value, change: Change = (_, record) => record): Records {
+  const records = new Map(own)
+  for (const [name, other] of recordsOf(value as object)) {
+    const record = imported(name, own.get(name), other)
+    if (record !== undefined) records.set(name, change(name, record))
+  }
+  return records
 }
 
 interface Snapshot {

@@ -56,6 +56,7 @@ import {
   versionReader,
   viewOf
 } from './record.ts'
+import { Seeds } from './seeds.ts'
 import { Sources } from './sources.ts'
 import { Stragglers } from './stragglers.ts'
 import { hashesIn, Sweeps, scan, scannerOf } from './sweep.ts'
@@ -81,7 +82,7 @@ export class NodeClasses {
     this.sources = new Sources(parts)
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
     this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
-    this.arrivals = new Arrivals(parts, this.catalog)
+    this.arrivals = new Arrivals(parts, this.catalog, new Seeds(parts, this.catalog, this.sources))
     this.stragglers = new Stragglers(parts, this.catalog)
     this.indexes = new Indexes(parts, this.catalog)
     const { call, watch } = new Calls(parts, this.catalog)
@@ -268,7 +269,7 @@ export class NodeClasses {
   }
 
   async #remove(name: string): Promise<void> {
-    checked(() => parseClassName(name))
+    await this.#findRecord(name, true)
     await this.catalog.update(name, (record) =>
       record?.state === 'removing'
         ? record
@@ -361,7 +362,9 @@ export class NodeClasses {
 
   async #findRecord(name: string, mayBeRemoving = false): Promise<ClassRecord> {
     checked(() => parseClassName(name))
-    const { records } = await this.catalog.read()
+    // Reading the catalog would create the Raft groups in a cluster that has none.
+    const hasCatalog = this.catalog.revision > 0 || (await this.#parts.hasGroups())
+    const { records } = hasCatalog ? await this.catalog.read() : this.catalog
     const record = records.get(name)
     return mayBeRemoving && record?.state === 'removing' ? record : usable(name, record, records)
   }

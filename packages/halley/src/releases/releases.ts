@@ -124,9 +124,10 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       throw new HalleyError('RELEASE_UNKNOWN', 'there is no earlier release to return to')
     const deployed = await classes.list()
     const steps = release.classes.flatMap(({ name, hash }) => {
-      const versions = deployed.find((view) => view.name === name)?.versions ?? []
+      const { versions = [], state } = deployed.find((view) => view.name === name) ?? {}
       const version = versions.findLast((one) => one.hash === hash)
-      if (version !== undefined) return version === versions.at(-1) ? [] : { name, ...version }
+      if (version !== undefined && version === versions.at(-1)) return []
+      if (version !== undefined && state !== 'removing') return { name, ...version }
       const message = `the cluster no longer has the code that ${name} had in release ${release.number}, so nothing was changed; deploy that code again`
       throw new HalleyError('CLASS_UNKNOWN', message)
     })

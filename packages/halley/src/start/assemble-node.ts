@@ -215,6 +215,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     outbox: async (group, query) => refusalOf(query) ?? requests.outbox(group, query, feed),
     logs,
     importCatalog: (value) => classes.arrivals.importCatalog(value),
+    admit: (...entry) => classes.arrivals.admit(...entry),
     importing: (...step) => classes.arrivals.importing(...step),
     raising: { wall: wallMs, mayRaise: () => versions.readByAll() >= FORMS.raised },
     recovered: () => classes.arrivals.recovered(),

@@ -186,7 +186,8 @@ function codeOf(terms: ClassVersion): { readonly source: string; readonly hash: 
 
 const NOT_AN_INSTANCE: Failure = {
   code: 'NOT_AN_INSTANCE',
-  message: 'the key of this instance is taken by an object that does not belong to the class'
+  message:
+    'the key of this instance is taken by an object that does not belong to the class. Delete that object; if it was imported before the class was deployed, import it again'
 }
 
 const KEY_OF_A_CLASS: Failure = {

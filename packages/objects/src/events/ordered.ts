@@ -23,8 +23,7 @@ export function orderedStep(ctx: EventContext, decide: (ctx: EventContext) => St
 function requestRefusal({ request, live: [version] }: EventContext): Failure | undefined {
   if (request.op !== 'put') return undefined
   if (request.quorum !== undefined) return OWN_QUORUM
-  if ((request.restored?.siblings.length ?? 0) > 1)
-    return unsupported('has one version, and the export has several. Merge them first')
+  if ((request.restored?.siblings.length ?? 0) > 1) return SEVERAL_VERSIONS
   const { context, conditions, update } = request
   if (context === undefined || conditions?.match !== undefined) return undefined
   // Elsewhere such a put would become a sibling. Here it would silently overwrite what the client has not seen.
@@ -73,7 +72,9 @@ export const NO_CALLS = unsupported(
   'cannot use comet.get, put, delete or lookup, because its event may still be discarded. Send a message with comet.send, or let the client make the call'
 )
 
-const OWN_QUORUM = unsupported(
+export const SEVERAL_VERSIONS = unsupported('has one version, and the export has several. Merge them first')
+
+export const OWN_QUORUM = unsupported(
   "has the cluster's N copies and needs a majority of them. Leave out n, r and w"
 )
 
