@@ -138,7 +138,7 @@ test('small objects are imported in batches, and alone where a batch fails', asy
         .sort(),
       keys.toSorted()
     )
-    return proxy.seen.length
+    return proxy.seen.filter((request) => !request.includes('dryRun')).length
   }
   assert.ok((await importAll()) < 30)
   // As an older node answers a batch.

@@ -108,7 +108,7 @@ test('an object that had its key before the class comes back as it was, and a se
   assert.deepEqual(await call('issue/1', 'read'), ['early', 'open', 0, null, 1])
 })
 
-test('an instance from another cluster works without the code that it had there', async (t) => {
+test('an instance from another cluster works at once, with the code of this one', async (t) => {
   const [there, here] = [await cluster(t), await cluster(t)]
   for (const edition of [1, 2])
     await there.node.classes.deploy('counter', { code: await counterCode(edition) })
@@ -116,8 +116,31 @@ test('an instance from another cluster works without the code that it had there'
   await there.call('counter/a', 'add')
   const lines = await there.exported()
   assert.equal((await here.halley('import', here.write(lines), 'counter/a')).code, 0)
-  await until(async () => (await here.call('counter/a', 'edition').catch(() => undefined)) === 3)
-  assert.equal(await here.call('counter/a', 'add'), 2)
+  assert.deepEqual([await here.call('counter/a', 'edition'), await here.call('counter/a', 'add')], [3, 2])
+})
+
+test('named keys bring the code and the classes that they need, and no others', async (t) => {
+  const waiting = (result: string) =>
+    classCode(`import { comet } from 'halley-dht/object'
+      export default async function flow() { await comet.receive('go'); return '${result}' }`)
+  const there = await cluster(t)
+  await there.node.classes.deploy('flow', { code: await waiting('there') })
+  for (const name of ['counter', 'other'])
+    await there.node.classes.deploy(name, { code: await counterCode(1) })
+  await Promise.all([there.call('counter/a', 'add'), there.node.workflow('flow', 'a').start()])
+  const lines = await there.exported()
+  for (const command of ['import', 'restore']) {
+    const { node, halley, write, call } = await cluster(t)
+    await node.classes.deploy('flow', { code: await waiting('here') })
+    assert.equal((await halley(command, write(lines), 'flow/a', 'counter/a')).out, 'imported 2 objects')
+    const run = node.workflow('flow', 'a')
+    await run.signal('go', 1)
+    assert.deepEqual([await run.result(), await call('counter/a', 'add')], ['there', 2])
+    assert.deepEqual(
+      (await node.classes.list()).map(({ name }) => name),
+      ['counter', 'flow']
+    )
+  }
 })
 
 test('a refused request does not create the groups', async (t) => {
@@ -203,7 +226,7 @@ test('a refused request changes nothing', async (t) => {
     [/line 500 \(bad\).*unknown property "vlaue"/, after({ key: 'bad', vlaue: 1 }, good)],
     [/line 3 .*"expiresAt"/, after({ key: 'bad', value: 1, expiresAt: 'soon' })],
     [/only an ordered object has rows/, after({ key: 'bad', value: 1, rows })],
-    [/part 0 of its rows is missing/, after({ key: 'bad', ordered: true, series: 'a', part: 1, value: 1 })],
+    [/part 0 has to come before/, after({ key: 'bad', ordered: true, series: 'a', part: 1, value: 1 })],
     [/a send has to have/, after({ send: 'a', from: 'seat' })],
     [/no "value"/, after({ key: 'bad' }, foreign)],
     [/no "value"/, () => command('restore', write([...foreign, { key: 'bad' }]))],
@@ -223,6 +246,15 @@ test('a refused request changes nothing', async (t) => {
     [/no field "titel"; its fields are title, /, seed({ titel: 'a' })],
     [/no field "read"/, seed({ read: true })],
     [/labels of issue holds a Set/, seed({ labels: ['a'] })],
+    [/labels of issue holds a Set/, seed({ labels: null })],
+    [/votes of issue holds a number/, seed({ votes: '5' })],
+    [/title of issue holds a string/, seed({ title: 7 })],
+    [/"handlers" of an instance/, seed({}, { ...unknownCode, handlers: [], owner: 'a' })],
+    [/would block an instance of issue/, seed({ title: 'a' }, { owner: 'a' })],
+    [
+      /code of this run is neither/,
+      after({ key: 'flow/1', ordered: true, value: {}, ...unknownCode, owner: 'a' })
+    ],
     [/no version of the class/, seed({}, unknownCode)],
     [/no version of the class/, seed({}, { code: 'export default {}', handlers: [] })],
     [/instance of a class/, () => ordered.put('issue/9', { value: {} })],

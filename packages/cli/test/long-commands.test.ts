@@ -161,7 +161,7 @@ test('an export to a folder is refused before it begins', async (t) => {
 test('a failed import says where to resume', async (t) => {
   const { proxy, run, file, stored } = await served(t, false)
   await writeFile(file, LINES.join('\n'))
-  refuse(proxy, () => proxy.seen.length > 2)
+  refuse(proxy, () => proxy.seen.filter((request) => !request.includes('dryRun')).length > 2)
   const { after } = JSON.parse((await run('import', file, '--json', '--no-save')).err).error
   refuse(proxy, () => false)
   const resumed = JSON.parse((await run('import', file, `--after=${after}`, '--json')).out)
@@ -218,7 +218,7 @@ test("the timeout of Node's global agent does not end a request", async (t) => {
   proxy.handle = (_path, _response, pass) => setTimeout(pass, 100)
   await writeFile(file, LINES[0] as string)
   assert.equal((await run('import', file, '--no-save')).out, 'imported 1 object')
-  assert.equal(proxy.seen.length, 1)
+  assert.deepEqual(proxy.seen, ['POST /v1/import?dryRun=true', 'POST /v1/import'])
 })
 
 test('a request that may run a handler is sent once, and the error says that it may have run', async (t) => {

@@ -23,7 +23,6 @@ export type {
   HalleyNode,
   HealthView,
   HintsView,
-  ImportOptions,
   MemberView,
   ObjectStore,
   OrderedObjects,

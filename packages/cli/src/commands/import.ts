@@ -3,11 +3,12 @@
 import type { Command } from 'commander'
 import { keysArgument } from '../arguments.ts'
 import { checkImport } from '../exports/check.ts'
+import { prepareInstances } from '../exports/instances.ts'
 import { readExport } from '../exports/read.ts'
 import { example } from '../options.ts'
 import { printable } from '../print.ts'
 import { Retries } from '../retries.ts'
-import { type StoreOptions, storeObjects, withStoreOptions } from '../store-objects.ts'
+import { type Selection, type StoreOptions, storeObjects, withStoreOptions } from '../store-objects.ts'
 import { isStream } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
 import { Contents, deployedClasses, isReserved, type Line, markedKeyOf } from '../undo/classes.ts'
@@ -22,18 +23,13 @@ export function addImport(program: Command, terminal: Terminal): void {
     .argument('[keys...]', 'only these objects', keysArgument)
     .action(async (file: string, keys: readonly string[] = [], options: StoreOptions & SaveOptions) => {
       const selection = { keys, ordered: options.ordered }
-      const contents = (await isStream(file))
-        ? undefined
-        : await Contents.of(readExport(file, selection, () => {}))
+      const read = (part: Selection = selection) => readExport(file, part, () => {})
+      const contents = (await isStream(file)) ? undefined : await Contents.of(read())
       const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
       const retries = new Retries(options, terminal)
-      if (contents)
-        await checkImport(
-          readExport(file, selection, () => {}),
-          contents,
-          retries,
-          options
-        )
+      if (contents) await checkImport(read(), contents, retries, options)
+      const readAll = keys.length > 0 ? () => read({ keys: [] }) : undefined
+      const addClasses = contents && (await prepareInstances(read(), contents, readAll, retries))
       if (contents?.hashes.size && !options.json)
         for (const { name } of await upgradingAgain(contents, await deployedClasses(retries), retries))
           warn(
@@ -43,6 +39,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       const isSaved = options.after === undefined && !options.ifAbsent
       const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
       const save = isSaved ? await saveFirst('import', scope, options, terminal) : undefined
+      await addClasses?.()
       const lines = readExport(file, selection, warn)
       await storeObjects(save && !contents ? noting(lines, save) : lines, { ...options, keys }, terminal)
     })

@@ -7,6 +7,7 @@ import type { Command } from 'commander'
 import { classArgument, collectValues, keysArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
 import { checkImport } from '../exports/check.ts'
+import { prepareInstances } from '../exports/instances.ts'
 import { readExport } from '../exports/read.ts'
 import { example, refuseFlags } from '../options.ts'
 import { Retries } from '../retries.ts'
@@ -55,7 +56,8 @@ export function addRestore(program: Command, terminal: Terminal): void {
       const lines = await readerOf(backup, { keys, ordered: options.ordered })
       if (options.class === undefined) {
         refuseFlags(command, ['dryRun'], 'needs --class')
-        return restore(command, lines, { ...options, keys }, terminal)
+        const readAll = keys.length > 0 ? await readerOf(backup, { keys: [] }) : undefined
+        return restore(command, lines, readAll, { ...options, keys }, terminal)
       }
       if (keys.length > 0) command.error('error: name either keys or --class')
       refuseFlags(command, ['keepCode', 'ifAbsent', 'after', 'ordered'], 'cannot be used with --class')
@@ -79,6 +81,7 @@ export function addRestore(program: Command, terminal: Terminal): void {
 async function restore(
   command: Command,
   lines: () => AsyncIterable<Line>,
+  readAll: (() => AsyncIterable<Line>) | undefined,
   options: RestoreCommand & Selection,
   terminal: Terminal
 ): Promise<void> {
@@ -95,9 +98,12 @@ async function restore(
   }
   for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
   await checkImport(untilDamage(lines()), contents, retries, options)
+  const readIntact = readAll && (() => untilDamage(readAll()))
+  const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries)
   // A resumed restore has its save already, and --if-absent replaces nothing.
   if (options.after === undefined && !options.ifAbsent)
     await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal)
+  await addClasses()
   await bringBackCode(earlier, contents, options, retries)
   for (const [at, view] of options.json ? [] : earlier.entries())
     terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, changed[at])}`)

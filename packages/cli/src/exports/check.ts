@@ -5,6 +5,7 @@ import { type Retries, resumable } from '../retries.ts'
 import { isRowsPart, type ObjectToStore, skipThrough, withLocation } from '../store-objects.ts'
 import { type Contents, classOf, deployedClasses, type Line } from '../undo/classes.ts'
 import { Batches } from './batches.ts'
+import { lacksDryRuns } from './instances.ts'
 
 const PATH = '/v1/import?dryRun=true'
 
@@ -44,13 +45,6 @@ export async function checkImport(
   }
 }
 
-function lacksDryRuns(error: unknown): boolean {
-  return (
-    error instanceof CliError &&
-    (error.code === 'ROUTE_UNKNOWN' || /unknown (?:query parameter|property) "dryRun"/.test(error.message))
-  )
-}
-
 async function* objectsOf(
   lines: AsyncIterable<Line>,
   sends: object[],
@@ -74,7 +68,7 @@ async function checkOfOrder(contents: Contents, retries: Retries): Promise<(line
     const refuse = (why: string) => withLocation(new CliError('FILE_INVALID', why), line)
     const { series, part } = object as { readonly series?: unknown; readonly part?: unknown }
     if (typeof part === 'number' && part > 0 && expected.get(key) !== `${series} ${part}`)
-      throw refuse(`part ${part - 1} of its rows is missing`)
+      throw refuse(`earlier parts of the rows are missing: part ${part - 1} has to come before this one`)
     if (isRowsPart(object)) return void expected.set(key, `${series} ${Number(part) + 1}`)
     expected.delete(key)
     const name = key.startsWith(RESERVED_PREFIX) ? '' : classOf(key)

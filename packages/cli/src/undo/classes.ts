@@ -15,7 +15,7 @@ import { isRowsPart, type ObjectToStore } from '../store-objects.ts'
 export type Line = ObjectToStore | SendToStore | Remark
 
 /** An object of an export, as far as it matters here. */
-interface Exported {
+export interface Exported {
   readonly key: string
   readonly ordered?: true
   readonly value?: unknown
@@ -96,6 +96,14 @@ export class Contents {
     return record?.state === 'current' || record?.state === 'upgrading' ? { ...record, name } : undefined
   }
 
+  /** What an import of this class alone stores: its sources, and then its part of the catalog. */
+  objectsOf({ name, ...record }: ClassView): Exported[] {
+    const sources = [...this.sources.values()].filter(({ key }) =>
+      record.versions.some(({ hash }) => key.startsWith(SOURCES + hash))
+    )
+    return [...sources, { key: `${RESERVED_PREFIX}classes`, ordered: true, value: { [name]: record } }]
+  }
+
   /** @throws CliError FILE_INVALID */
   async source(hash: string): Promise<string> {
     const source = await joined(hash, async (key) => this.sources.get(key))
@@ -105,7 +113,7 @@ export class Contents {
 }
 
 /** A file may be written by hand. The node refuses what is malformed. */
-function versionsOf(object: Exported): readonly ({ readonly code?: string } | null)[] {
+export function versionsOf(object: Exported): readonly ({ readonly code?: string } | null)[] {
   return Array.isArray(object.versions) ? object.versions : [object]
 }
 
@@ -164,15 +172,13 @@ export async function bringBackCode(
   target: Target,
   retries: Retries
 ): Promise<void> {
-  const store = (body: object) => retries.ask({ method: 'POST', path: '/v1/import', body })
   for (const view of saved) {
-    const { name, ...record } = view
+    const { name } = view
     const current = async () => (await deployedClasses(retries)).find((one) => one.name === name)
     while ((await current())?.state === 'removing') await setTimeout(POLL_MS)
     // Instances that were outdated then need the code of their versions.
-    for (const [key, source] of contents.sources)
-      if (view.versions.some(({ hash }) => key.startsWith(SOURCES + hash))) await store(source)
-    await store({ key: `${RESERVED_PREFIX}classes`, ordered: true, value: { [name]: record } })
+    for (const body of contents.objectsOf(view))
+      await retries.ask({ method: 'POST', path: '/v1/import', body })
     const now = await current()
     if (hasSameCode(view, now)) continue
     for (const [at, { version, hash }] of targetsOf(view).entries()) {

@@ -271,7 +271,7 @@ export interface OrderedObjects extends ObjectStore {
   recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
 }
 
-export interface ImportOptions {
+export type ImportOptions = {
   /** Only if there is no object. */
   readonly ifAbsent?: boolean
   /** Only checks the input, and stores nothing. */

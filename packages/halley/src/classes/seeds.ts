@@ -161,6 +161,8 @@ function check(name: string, record: ClassRecord, key: Key, version: ExportedVer
     )
   if (!isPlainObject(version.value))
     throw new HalleyError('VALUE_INVALID', `the value of an instance of ${name} is an object with its fields`)
+  if (stub !== undefined && !version.handlers?.includes('onGet'))
+    throw invalid('the "handlers" of an instance have to be as in an export')
   if (!isHandWritten(version)) return
   if (record.state === 'removing')
     throw new HalleyError('CONFLICT', `the class ${name} is being removed; deploy it again first`)
@@ -182,8 +184,8 @@ function stateOf(name: string, given: State, initial: State, fields: ClassFields
         'VALUE_INVALID',
         `the class ${name} has no field ${JSON.stringify(written)}; its fields are ${known.join(', ') || 'none'}`
       )
-    const [type, form] = FORMS.find(([type]) => initial[field] instanceof type) ?? []
-    if (type !== undefined && value !== null && !(value instanceof type))
+    const form = formOf(initial[field])
+    if (form !== undefined && formOf(value) !== form)
       throw new HalleyError('VALUE_INVALID', `the field ${field} of ${name} holds ${form}`)
     return [field, value]
   })
@@ -193,7 +195,13 @@ function stateOf(name: string, given: State, initial: State, fields: ClassFields
   throw new HalleyError('VALUE_INVALID', `the field ${missing} needs a value, because ${fields.failure}`)
 }
 
-/** Types that JSON makes easy to get wrong. The methods of the class would throw on another one. */
+/** Undefined for null, which says nothing about a field's type. On a value of another form, methods would throw, or add 1 to "5". */
+function formOf(value: Value | undefined): string | undefined {
+  if (value === undefined || value === null) return undefined
+  if (typeof value !== 'object') return `a ${typeof value}`
+  return FORMS.find(([type]) => value instanceof type)?.[1] ?? 'an object'
+}
+
 const FORMS: readonly (readonly [abstract new (...args: never[]) => object, string])[] = [
   [Array, 'an array'],
   [Date, 'a Date, which is written {"$object": ["Date", "2026-01-31T12:00:00Z"]}'],
