@@ -249,3 +249,15 @@ test('retries end with the patience, and at once where no node has ever answered
   assert.equal(attempts, 1)
   await assert.rejects(retries.run(failing('ECONNRESET')), { code: 'NODE_UNREACHABLE' })
 })
+
+test('always-writable objects are imported while the groups lack a majority', async (t) => {
+  const { proxy, run, file, stored } = await served(t, false)
+  const error = { code: 'NO_MAJORITY', message: 'no majority' }
+  proxy.handle = (path, response, pass) =>
+    path === '/v1/classes'
+      ? response.writeHead(503, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
+      : pass()
+  await writeFile(file, JSON.stringify({ key: 'users/1', value: 'Ada' }))
+  assert.equal((await run('import', file, '--no-save')).out, 'imported 1 object')
+  assert.deepEqual(await stored(), ['users/1'])
+})

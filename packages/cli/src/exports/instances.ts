@@ -1,9 +1,9 @@
 // Makes sure that the instances and runs of an import or a restore will work. The node sees one line at a time, so it cannot tell whether
 // their code is still to come.
-import { parseStub } from '@halley/model'
+import { isOrdered, parseStub } from '@halley/model'
 import type { ClassView } from 'halley'
 import { CliError } from '../errors.ts'
-import type { Retries } from '../retries.ts'
+import { isTransient, type Retries } from '../retries.ts'
 import { isRowsPart, type ObjectToStore, withLocation } from '../store-objects.ts'
 import {
   Contents,
@@ -26,10 +26,7 @@ export async function prepareInstances(
   readAll: (() => AsyncIterable<Line>) | undefined,
   retries: Retries
 ): Promise<() => Promise<void>> {
-  const mayHaveInstances = contents.keys.values().some((key) => classOf(key) !== '')
-  const deployed = new Map(
-    (mayHaveInstances ? await deployedClasses(retries) : []).map((view) => [view.name, view])
-  )
+  const deployed = new Map((await classesFor(contents, retries)).map((view) => [view.name, view]))
   const lacking = [...contents.hashes].flatMap(([name, hashes]) =>
     hashes.isSubsetOf(new Set(deployed.get(name)?.versions.map(({ hash }) => hash))) ? [] : name
   )
@@ -55,6 +52,17 @@ export async function prepareInstances(
       if (why !== undefined) throw withLocation(new CliError('CONFLICT', `${why}; nothing was changed`), line)
     }
   return () => send('/v1/import')
+}
+
+/** The deployed classes, if the objects may concern any. */
+async function classesFor({ keys, hashes }: Contents, retries: Retries): Promise<ClassView[]> {
+  if (keys.values().every((key) => classOf(key) === '')) return []
+  if (hashes.size > 0 || keys.values().some(isOrdered)) return deployedClasses(retries)
+  // Listing the classes needs a majority, and an import of always-writable objects must not.
+  return deployedClasses({ ask: (request) => retries.askAtMostOnce(request) }).catch((error: unknown) => {
+    if (!isTransient(error)) throw error
+    return []
+  })
 }
 
 export function lacksDryRuns(error: unknown): boolean {

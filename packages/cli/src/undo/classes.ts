@@ -143,7 +143,7 @@ export function deployedSource(retries: Retries, hash: string): Promise<string |
 }
 
 /** The classes of the cluster. A node of a version without classes has none. */
-export async function deployedClasses(retries: Retries): Promise<ClassView[]> {
+export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<ClassView[]> {
   try {
     return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
   } catch (error) {
