@@ -205,7 +205,7 @@ test('a refused request changes nothing', async (t) => {
   }
   const [one, rows] = [[{ value: 1 }], [{ key: 'a', value: 1 }]]
   const source = `halley:source/${sha256(await classCode(ISSUE))}`
-  const unknownCode = { code: stubOf({ version: 9, hash: sha256('') }), handlers: ['onGet'] }
+  const unknownCode = { code: stubOf({ version: 9, hash: sha256('other') }), handlers: ['onGet'] }
   const lostPage = [{ path: 'index.html', bytes: 1, pieces: [sha256('a')] }]
 
   const requests: [RegExp, () => Promise<unknown>][] = [
