@@ -10,6 +10,7 @@ import { classCode, counterCode, MERGING } from '../../../test/support/class-cod
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
 import { captured } from './captured.ts'
+import { startProxy } from './proxy.ts'
 
 const ISSUE = `import { comet, indexes, Refusal } from 'halley-dht/object'
 export default class Issue {
@@ -56,7 +57,7 @@ async function cluster(t: TestContext) {
     await node.classes.deploy('tally', { code: await counterCode(1, MERGING) })
     await node.classes.deploy('flow', { code: await classCode(FLOW) })
   }
-  return { folder, saves, node, halley, write, exported, call, deployAll }
+  return { folder, saves, node, url: gateway.url, halley, write, exported, call, deployAll }
 }
 
 test('a line that is written by hand becomes an instance, and undo takes it back', async (t) => {
@@ -83,6 +84,23 @@ test('a line that is written by hand becomes an instance, and undo takes it back
 
   assert.equal((await halley('undo', '--yes')).code, 0)
   assert.deepEqual([await ids(), await call('tally/a', 'read')], [[], 0])
+})
+
+test('a node of 0.3.0 gets plain objects, and no line that would block an instance', async (t) => {
+  const { node, url, write } = await cluster(t)
+  await node.classes.deploy('counter', { code: await counterCode(1) })
+  const proxy = await startProxy(t, url)
+  const error = { code: 'REQUEST_INVALID', message: 'unknown query parameter "dryRun"' }
+  proxy.handle = (path, response, pass) =>
+    path.includes('dryRun')
+      ? response.writeHead(400, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
+      : pass()
+  const run = (...lines: object[]) => captured('import', write(lines), '--no-save', '--node', proxy.url)
+  const plain = { key: 'other/1', ordered: true, value: 1 }
+  const { err } = await run(plain, { key: 'counter/a', ordered: true, value: { count: 5 } })
+  assert.match(err, /line 2 .*Update the node; nothing was changed/)
+  assert.equal((await node.ordered.get('other/1')).found, false)
+  assert.equal((await run(plain)).out, 'imported 1 object')
 })
 
 test('a class that needs a signed-in caller takes a line with the fields that depend on one', async (t) => {

@@ -5,9 +5,7 @@ import { type Retries, resumable } from '../retries.ts'
 import { isRowsPart, type ObjectToStore, skipThrough, withLocation } from '../store-objects.ts'
 import { type Contents, classOf, deployedClasses, type Line } from '../undo/classes.ts'
 import { Batches } from './batches.ts'
-import { lacksDryRuns } from './instances.ts'
-
-const PATH = '/v1/import?dryRun=true'
+import { DRY_RUN, lacksDryRuns } from './instances.ts'
 
 /** Lines in flight, and the characters after which fewer are. */
 const WINDOW = { lines: 128, characters: 1_000_000 }
@@ -23,10 +21,10 @@ export async function checkImport(
   retries: Retries,
   options: ConstructorParameters<typeof Batches>[0] & { readonly after?: string }
 ): Promise<void> {
-  const batches = new Batches(options, PATH)
+  const batches = new Batches(options, DRY_RUN)
   const checkOne = async (line: ObjectToStore): Promise<void> => {
     if ((await batches.send(line.object))?.versions !== undefined) return retries.answered()
-    await retries.ask({ method: 'POST', path: PATH, body: line.object }).catch((error: unknown) => {
+    await retries.ask({ method: 'POST', path: DRY_RUN, body: line.object }).catch((error: unknown) => {
       throw withLocation(error, line)
     })
   }

@@ -15,6 +15,8 @@ import {
   versionsOf
 } from '../undo/classes.ts'
 
+export const DRY_RUN = '/v1/import?dryRun=true'
+
 /**
  * Returns a function that stores the classes which named keys need, and of which the cluster lacks a version. Nothing changes until then.
  * @param readAll reads the whole file. Undefined unless keys were named
@@ -38,9 +40,11 @@ export async function prepareInstances(
   const send = async (path: string): Promise<void> => {
     for (const body of added) await retries.ask({ method: 'POST', path, body })
   }
-  await send('/v1/import?dryRun=true').catch((error: unknown) => {
-    if (!lacksDryRuns(error)) throw error
-  })
+  await isChecked(send(DRY_RUN))
+  // A node that has dry runs also makes instances of hand-written lines.
+  let probe: Promise<boolean> | undefined
+  const makesInstances = () =>
+    (probe ??= isChecked(retries.ask({ method: 'POST', path: DRY_RUN, body: { objects: [] } })))
   if (deployed.size > 0)
     for await (const line of lines) {
       if (!('object' in line) || isRowsPart(line.object)) continue
@@ -48,7 +52,7 @@ export async function prepareInstances(
       // A file with the class is the state of a cluster, and comes back as it was.
       if (view === undefined || view.state === 'removing' || (whole ?? contents).classNamed(view.name))
         continue
-      const why = await obstacleOf(line, view, retries)
+      const why = await obstacleOf(line, view, retries, makesInstances)
       if (why !== undefined) throw withLocation(new CliError('CONFLICT', `${why}; nothing was changed`), line)
     }
   return () => send('/v1/import')
@@ -65,6 +69,14 @@ async function classesFor({ keys, hashes }: Contents, retries: Retries): Promise
   })
 }
 
+/** Waits for a dry run. Resolves to false if the node is too old for one. */
+function isChecked(dryRun: Promise<unknown>): Promise<boolean> {
+  return dryRun.then(
+    () => true,
+    (error: unknown) => (lacksDryRuns(error) ? false : Promise.reject(error))
+  )
+}
+
 export function lacksDryRuns(error: unknown): boolean {
   return (
     error instanceof CliError &&
@@ -76,7 +88,8 @@ export function lacksDryRuns(error: unknown): boolean {
 async function obstacleOf(
   { key, object }: ObjectToStore,
   { name, ordered, isWorkflow, versions }: ClassView,
-  retries: Retries
+  retries: Retries,
+  makesInstances: () => Promise<boolean>
 ): Promise<string | undefined> {
   if (ordered !== ((object as Exported).ordered === true)) return undefined
   const [stub] = stubsOf(object as Exported)
@@ -87,7 +100,10 @@ async function obstacleOf(
     return 'the code of this run is neither in the cluster nor in the file. Name its key with the whole export'
   }
   // The node makes an instance of a version without an owner.
-  if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version })) return undefined
+  if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version }))
+    return (await makesInstances())
+      ? undefined
+      : `the node runs a version that would store this as a plain object, which blocks an instance of ${name}. Update the node`
   const path = `/v1/export?ordered=${ordered}&key=${encodeURIComponent(key)}`
   const [present] = (await retries.ask({ method: 'GET', path })).body.objects as Exported[]
   if (present !== undefined && stubsOf(present).length === 0) return undefined
