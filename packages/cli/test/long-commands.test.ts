@@ -167,7 +167,10 @@ test('a failed import says where to resume', async (t) => {
   const resumed = JSON.parse((await run('import', file, `--after=${after}`, '--json')).out)
   assert.equal(resumed.imported, KEYS.length - KEYS.indexOf(after) - 1)
   assert.deepEqual(await stored(), KEYS)
-  assert.match((await run('import', file, '--after', 'nowhere')).err, /to resume after \(KEY_ABSENT/)
+  assert.match(
+    (await run('import', file, '--after', 'nowhere')).err,
+    /to resume after; nothing was changed \(KEY_ABSENT/
+  )
 })
 
 test('a backup is resumed, and one that was killed is not restored', async (t) => {
