@@ -64,6 +64,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/arguments', 'packages/model/src/arguments.ts'],
   ['@halley/model/entries', 'packages/model/src/entries.ts'],
   ['@halley/model/sessions', 'packages/model/src/sessions.ts'],
+  ['@halley/model/spelling', 'packages/model/src/spelling.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],
   ['@halley/testing/trial', 'packages/testing/src/trial/index.ts']
 ])

@@ -4,6 +4,7 @@
 //   { "listen": ["/ip4/10.0.0.1/tcp/4001"], "secret-file": "secret", "workers": 4, "mdns": true }
 import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
+import { nearestName } from '@halley/model/spelling'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { CliError } from '../errors.ts'
 import { readText } from '../files.ts'
@@ -104,31 +105,11 @@ function pathOf(text: string, folder: string): string {
 }
 
 function unknown(name: string, flags: readonly Option[]): string {
-  const plain = (text: string): string =>
-    text
-      .slice(0, 64)
-      .toLowerCase()
-      .replace(/[^a-z]/g, '')
-  const typed = plain(name)
-  // A part of a name, as "secret" is of "secret-file", is nearer than its number of edits says.
-  const distanceTo = (other: string): number =>
-    editDistance(typed, other) /
-    (other.length > 3 && (other.includes(typed) || typed.includes(other)) ? 4 : 1)
-  const names = flags.map((flag) => flag.name())
-  const [nearest] = names.sort((a, b) => distanceTo(plain(a)) - distanceTo(plain(b)))
+  const nearest = nearestName(
+    name,
+    flags.map((flag) => flag.name())
+  )
   return `there is no setting ${JSON.stringify(name.slice(0, 64))}; the nearest one is "${nearest}"`
-}
-
-/** Levenshtein's distance. */
-function editDistance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, at) => at)
-  for (const letter of from) {
-    const next = [row[0]! + 1]
-    for (const [at, other] of [...to].entries())
-      next.push(Math.min(next[at]! + 1, row[at + 1]! + 1, row[at]! + Number(letter !== other)))
-    row = next
-  }
-  return row.at(-1) as number
 }
 
 /** The JSON schema of a file for the command, as text. */

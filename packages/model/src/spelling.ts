@@ -1,0 +1,125 @@
+// Finds unknown options, and the name that was meant. An option that would leave a node open is refused; any other gets a warning.
+//
+// This file imports nothing, because the client for browsers uses it.
+
+/** A table with an entry for each option of `Options`. The compiler keeps it complete. */
+export type OptionNames<Options> = Readonly<Record<keyof Options, true>>
+
+/** Longer names are cut, which bounds the work of a comparison. */
+const NAME_CHARACTERS = 64
+
+/** The most similar of `names`, however different it is. */
+export function nearestName(typed: string, names: readonly string[]): string | undefined {
+  const name = plain(typed)
+  // A part of a name, as "secret" is of "secret-file", is nearer than its number of edits says.
+  const distanceTo = (other: string): number =>
+    editDistance(name, other) / (other.length > 3 && (other.includes(name) || name.includes(other)) ? 4 : 1)
+  return [...names].sort((a, b) => distanceTo(plain(a)) - distanceTo(plain(b)))[0]
+}
+
+/** Whether two names differ only in case, in separators, and by a slip of the finger: two in a long name, and none in a very short one. */
+export function isNearMiss(typed: string, name: string): boolean {
+  const [from, to] = [plain(typed), plain(name)]
+  const slips = to.length < 4 ? 0 : to.length < 9 ? 1 : 2
+  return Math.abs(from.length - to.length) <= slips && editDistance(from, to) <= slips
+}
+
+/** The options without which a write would happen although it should not. None of them is near an ordinary word. */
+const CONDITIONS = ['ifAbsent', 'ifMatch', 'ifNoneMatch', 'dryRun', 'idempotencyKey']
+
+/** The condition of a write that `name` is a near miss of. Every request passes here, so the first letters rule out most names. */
+export function conditionLike(name: string): string | undefined {
+  return /^(if|dr|id)/i.test(name) ? CONDITIONS.find((condition) => isNearMiss(name, condition)) : undefined
+}
+
+/** An option that keeps strangers out, and that is not set. */
+export interface Protection {
+  /** What flags, settings files and other libraries call it. Near misses of these count too. */
+  readonly names: readonly string[]
+  /** What would happen without it, and what to write. */
+  readonly danger: string
+}
+
+/**
+ * Why the options have to be refused: an unknown one asks for a protection that would be missing. The message quotes no value, because that
+ * may be a secret.
+ */
+export function unsafeOption(
+  owner: string,
+  options: object,
+  known: object,
+  missing: readonly Protection[]
+): string | undefined {
+  // A protection may also be one level too deep, as in { network: { secret } }.
+  const paths = unknownOptions(options, known).flatMap(([name, value]) => [
+    { path: name, name, value },
+    ...Object.entries(value?.constructor === Object ? value : {}).map(([inner, held]) => ({
+      path: `${name}.${inner}`,
+      name: inner,
+      value: held
+    }))
+  ])
+  for (const { path, name, value } of paths) {
+    if (value === undefined || value === null || value === false) continue
+    const protection = missing.find(({ names }) => names.some((other) => isNearMiss(name, other)))
+    if (protection !== undefined) return `${owner} has no option ${quoted(path)}, so ${protection.danger}`
+  }
+  return undefined
+}
+
+/** A warning for each unknown option. These are not refused, because earlier releases accepted them. */
+export function optionWarnings(owner: string, options: object, known: object): string[] {
+  if (typeof options !== 'object')
+    return [`${owner} takes an object with options, and ignores a ${typeof options}`]
+  return unknownOptions(options, known).map(
+    ([name]) =>
+      `${owner} has no option ${quoted(name)}, and ignores it; the nearest one is "${nearestName(name, Object.keys(known))}"`
+  )
+}
+
+/** An option that is undefined counts as absent. */
+function unknownOptions(options: object, known: object) {
+  return Object.entries(options).filter(([name, value]) => value !== undefined && !Object.hasOwn(known, name))
+}
+
+function quoted(name: string): string {
+  return JSON.stringify(name.slice(0, NAME_CHARACTERS))
+}
+
+/** A program that makes up names must fill neither the console nor the memory. */
+const MAX_WARNINGS = 100
+
+/** A function that prints warnings for the author of a program, except those that it has printed before. */
+export function warnOnce(print: (line: string) => void): (warnings: readonly string[]) => void {
+  const printed = new Set<string>()
+  return (warnings) => {
+    for (const warning of warnings) {
+      if (printed.has(warning) || printed.size >= MAX_WARNINGS) continue
+      printed.add(warning)
+      print(`halley: ${warning}`)
+    }
+  }
+}
+
+function plain(text: string): string {
+  return text
+    .slice(0, NAME_CHARACTERS)
+    .toLowerCase()
+    .replace(/[^a-z\d]/g, '')
+}
+
+/** Levenshtein's distance, in which a swap of two neighbouring letters is one edit (optimal string alignment). */
+function editDistance(from: string, to: string): number {
+  let before: number[] = []
+  let row = Array.from({ length: to.length + 1 }, (_, at) => at)
+  for (const [line, letter] of [...from].entries()) {
+    const next = [line + 1]
+    for (const [at, other] of [...to].entries()) {
+      const swap = letter === to[at - 1] && other === from[line - 1] ? before[at - 1]! + 1 : Infinity
+      next.push(Math.min(next[at]! + 1, row[at + 1]! + 1, row[at]! + Number(letter !== other), swap))
+    }
+    before = row
+    row = next
+  }
+  return row.at(-1) as number
+}
