@@ -7,6 +7,7 @@
 import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { Quota } from '@halley/model'
+import type { OptionNames } from '@halley/model/spelling'
 import type { FastifyInstance } from 'fastify'
 import type { HalleyNode } from 'halley'
 import type { Endpoint } from './adapters/endpoint.ts'
@@ -29,6 +30,7 @@ import { connectionMetrics } from './connections/request-limits.ts'
 import { type Address, answerClientErrors, createServer, listen } from './connections/server.ts'
 import { errorAnswer, kindOf } from './errors/error-answers.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
+import { checkOptions } from './mistakes.ts'
 import { LastHour } from './monitoring/last-hour.ts'
 import { createMetrics, type ExternalMetric } from './monitoring/metrics.ts'
 import { type BackupState, backupMetrics, expiryMetric, Warnings } from './monitoring/warnings.ts'
@@ -63,6 +65,11 @@ export interface GatewayOptions extends Address {
   readonly onFault?: (fault: unknown) => void
 }
 
+const OPTION_NAMES: OptionNames<GatewayOptions> = {
+  ...{ host: true, port: true, names: true, tokens: true, tls: true, admin: true, page: true },
+  ...{ pageOptions: true, proxies: true, origins: true, connections: true, onNotice: true, onFault: true }
+}
+
 export interface Gateway {
   /** `http://127.0.0.1:7070` */
   readonly url: string
@@ -86,13 +93,14 @@ export interface Gateway {
   stop(): Promise<void>
 }
 
-/** @throws GatewayError PORT_IN_USE, LISTEN_FAILED, TOKENS_INVALID, CERTIFICATE_INVALID, PAGE_OPTIONS_INVALID */
+/** @throws GatewayError PORT_IN_USE, LISTEN_FAILED, TOKENS_INVALID, CERTIFICATE_INVALID, PAGE_OPTIONS_INVALID; HalleyError OPTION_UNKNOWN */
 export async function startGateway(node: HalleyNode, options: GatewayOptions): Promise<Gateway> {
   const { admin, page, names = [], connections: allowed = GATEWAY_LIMITS.connections } = options
   const {
     onFault = (fault) => console.error('halley gateway:', fault),
     onNotice = (line) => console.error('halley gateway:', line)
   } = options
+  for (const warning of checkOptions(options, OPTION_NAMES)) onNotice(warning)
   const { tokens, certificate, pageOptions } = await readFiles(options, onNotice)
   const isProxy = namedProxies(options.proxies ?? [])
   const hour = new LastHour(node)

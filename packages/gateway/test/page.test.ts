@@ -171,6 +171,8 @@ test('a page is served without a token by every node, and without a majority by 
     code: 'PAGE_OPTIONS_INVALID',
     message: /"operate"/
   })
+  writeFileSync(pageOptions, '{"nodes": ["https://a.example"], "tokn": "0123456789abcdef"}')
+  await assert.rejects(startGateway(nodes[2]!, options), { code: 'PAGE_OPTIONS_INVALID' })
   writeFileSync(pageOptions, '\uFEFF{"nodes": ["https://a.example"],\r\n"token": "fedcba9876543210"}')
   const gateway = await startGateway(nodes[2]!, options)
   t.after(() => gateway.stop())

@@ -68,8 +68,13 @@ export function parsePageOptions(text: string, tokens: Tokens | undefined): stri
   const options = parseJson(text, 'it')
   if (!isPlainObject(options) || options.nodes === undefined)
     throw new Error('it has to be JSON such as {"nodes": ["https://a.example.org:7070"], "token": "…"}')
-  const right = typeof options.token === 'string' ? tokens?.(options.token)?.right : undefined
-  if (right !== undefined && right !== 'call' && right !== 'owned')
-    throw new Error(`its token has the right "${right}", and every visitor could read it; use a call: token`)
+  // A token under a misspelt name is just as public.
+  for (const [, token = ''] of JSON.stringify(options).matchAll(/"((?:[^"\\]|\\.)*)"/g)) {
+    const right = tokens?.(token)?.right
+    if (right !== undefined && right !== 'call' && right !== 'owned')
+      throw new Error(
+        `its token has the right "${right}", and every visitor could read it; use a call: token`
+      )
+  }
   return text
 }

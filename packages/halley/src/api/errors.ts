@@ -23,8 +23,14 @@ export const LIBRARY_ERRORS = {
     advice: 'Start it with `--rejoin`, or with an empty folder.',
     retry: false
   },
+  OPTION_UNKNOWN: {
+    means: 'an option does not exist, and the node would run without the protection that it asks for',
+    advice: 'The message names the option to use.',
+    retry: false
+  },
   CLUSTER_INVALID: {
-    means: 'the name of the cluster is empty, too long or not printable, or a secret is empty',
+    means:
+      'the name of the cluster is empty, too long or not printable, or a secret is empty or not a string',
     advice: 'The message says what is allowed.',
     retry: false
   },

@@ -1,14 +1,15 @@
 // createNode, the entry point of the library.
 import type { HalleyNode } from '../api/api.ts'
+import { withoutMistakes } from './mistakes.ts'
 import type { CreateNodeOptions } from './options.ts'
 
 /**
  * Starts a node and joins the network.
  * @throws HalleyError FOLDER_IN_USE, FOLDER_OF_ANOTHER_NODE, PORT_IN_USE, BAD_MULTIADDR, QUORUM_INVALID,
- * PLACEMENT_INVALID, PLACEMENT_MISMATCH, NODE_LEFT, …
+ * OPTION_UNKNOWN, PLACEMENT_INVALID, PLACEMENT_MISMATCH, NODE_LEFT, …
  */
 export async function createNode(options: CreateNodeOptions = {}): Promise<HalleyNode> {
   // Loaded on demand, so that programs which use only simulated nodes do not load the code of network and disk.
   const { assembleNode } = await import('./assemble-node.ts')
-  return assembleNode(options)
+  return assembleNode(withoutMistakes(options))
 }

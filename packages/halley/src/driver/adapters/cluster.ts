@@ -136,7 +136,12 @@ export function clusterSettings({ cluster, secrets = [], secretOptional = false 
   if (name !== undefined && !isClusterName(name))
     throw invalid(`the name of a cluster has 1 to ${CLUSTER_NAME_CHARACTERS} characters on one line`)
   // Untyped JavaScript programs may pass a single secret instead of a list.
-  const texts = [secrets].flat().map(normalizeSecret)
+  const given = [secrets].flat()
+  if (given.some((secret) => typeof secret !== 'string'))
+    throw invalid(
+      'a secret has to be a string; one from an environment variable that is not set is undefined'
+    )
+  const texts = given.map(normalizeSecret)
   if (texts.includes('')) throw invalid('the secret is empty')
   if (texts.length > MAX_SECRETS) throw invalid(`${texts.length} secrets; at most ${MAX_SECRETS} are allowed`)
   if (secretOptional && texts.length === 0) throw invalid('a secret that is optional has to be given, too')

@@ -1,0 +1,54 @@
+// Unknown options of createNode, and values of the wrong type, as a program without types gives them.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { createNode, createOperatorKey, type LogEvent } from '../src/index.ts'
+
+const SECRET = 'a'.repeat(64)
+
+async function start(t: TestContext, options: object) {
+  const warnings: string[] = []
+  const log = ({ event, message }: LogEvent) => event === 'option-mistaken' && warnings.push(message)
+  const node = await createNode({ n: 1, log, ...options })
+  t.after(() => node.stop())
+  return { node, warnings }
+}
+
+test('an unknown option that would leave the node open is refused, without quoting its value', async (t) => {
+  const { publicKey } = createOperatorKey()
+  for (const options of [
+    ...['secret', 'Secrets', 'secerts', 'secretFile', 'secret_file', 'tokens', 'tls', 'allowList'].map(
+      (name) => ({ [name]: SECRET })
+    ),
+    { secret: '' },
+    { secret: SECRET, secrets: [] },
+    { network: { secrets: [SECRET] } },
+    { operatorKeys: [publicKey], revokeKeys: [publicKey] }
+  ])
+    await assert.rejects(start(t, options), {
+      code: 'OPTION_UNKNOWN',
+      message: /^createNode has no option (?!.*a{64})/
+    })
+  for (const secrets of [[undefined], [7], ''])
+    await assert.rejects(start(t, { secrets }), { code: 'CLUSTER_INVALID' })
+})
+
+test('any other unknown option is logged with the nearest name, and the node starts', async (t) => {
+  const { warnings } = await start(t, { bootstarp: [], dataDir: 'data', transports: [], secret: undefined })
+  assert.equal(warnings.length, 3)
+  assert.match(warnings[0]!, /no option "bootstarp".* "bootstrap"$/)
+  assert.match(warnings[1]!, /no option "dataDir".* "data"$/)
+  const closed = await start(t, { secrets: [SECRET], secret: SECRET })
+  assert.match(closed.warnings.join(), /no option "secret".* "secrets"$/)
+})
+
+test('without a log, the warning goes to the console', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
+  await start(t, { log: undefined, placment: 'ring' })
+  assert.match(String(warn.mock.calls[0]?.arguments[0]), /"placment".* "placement"$/)
+})
+
+test('the text "false" does not make the secret optional, and NaN lifts no limit', async (t) => {
+  const { node, warnings } = await start(t, { secrets: [SECRET], secretOptional: 'false', relay: Number.NaN })
+  assert.equal(node.status().cluster?.secret, 'required')
+  assert.match(warnings.join(), /"secretOptional".* read as false,.*"relay".* read as not set$/)
+})
