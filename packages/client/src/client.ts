@@ -6,6 +6,7 @@
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
 import type { RoomHandle, RoomOptions } from '@halley/aso/room'
 import { type AnyWorkflow, type Run, type RunMethods, runOf, type Workflow } from '@halley/aso/run'
+import type { OptionNames } from '@halley/model/spelling'
 import { Caller } from './caller.ts'
 import { Connection, type Transport } from './connection.ts'
 import { checked, HalleyError } from './errors.ts'
@@ -13,6 +14,7 @@ import { Hedging } from './hedging.ts'
 import { Instances } from './instances.ts'
 import { type JwtSource, Jwts } from './jwt.ts'
 import { KeySpace } from './key-space.ts'
+import { warnOfUnknown } from './limits.ts'
 import type { Memory } from './owned/memory.ts'
 import { OwnedKeys } from './owned/owned-keys.ts'
 import { gatewaySource } from './owned/source.ts'
@@ -41,8 +43,19 @@ export interface ClientOptions {
   readonly timeoutMs?: number
 }
 
+const OPTION_NAMES: OptionNames<ClientOptions> = {
+  nodes: true,
+  token: true,
+  user: true,
+  jwt: true,
+  cluster: true,
+  memory: true,
+  timeoutMs: true
+}
+
 /** @throws HalleyError REQUEST_INVALID if an entry of `nodes` is not an address */
 export function createClient(options: ClientOptions = {}): Client {
+  warnOfUnknown('createClient', options, OPTION_NAMES)
   return new Client(options)
 }
 

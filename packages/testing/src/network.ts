@@ -20,13 +20,16 @@ import {
   durationMs,
   HIGHEST_OBJECT_LIMITS,
   limitsByAuthor,
+  NODE_OPTIONS,
   type ObjectLimits,
+  optionFault,
   orderedKey,
   parseDuration,
   parseQuorum,
   sandboxLimits,
   type Value
 } from '@halley/model'
+import { isNearMiss, type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
 import { createSandbox, type Limits } from '@halley/sandbox'
 import { createSimulation, type Handle } from '@halley/simulator'
 import { evaluate, evaluateJob, type LogLine, Logs, Operators, type RoomHandle } from 'halley'
@@ -139,6 +142,7 @@ export interface TestNetwork extends AsyncDisposable {
  * a ring
  */
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
+  warn(mistakesIn(options))
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
   const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options
   const { story = true, strict = false, time: begin, webhooks = {} } = options
@@ -273,6 +277,35 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     close,
     [Symbol.asyncDispose]: close
   }
+}
+
+const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
+  ...{ nodes: true, seed: true, n: true, r: true, w: true, placement: true, strict: true, latencyMs: true },
+  ...{ coordinates: true, behindNat: true, time: true, loss: true, cacheLoss: true, story: true },
+  ...{ limits: true, operatorKeys: true, webhooks: true, servers: true }
+}
+
+const warn = warnOnce((line) => console.warn(line))
+
+/** With such a mistake, a test may pass without the faults or the restrictions that its author has asked for. */
+function mistakesIn(options: TestNetworkOptions): string[] {
+  const mistakes = optionWarnings('createTestNetwork', options, OPTION_NAMES)
+  const { placement = 'xor', webhooks = {}, servers = {} } = options
+  const fault = optionFault('placement', NODE_OPTIONS.placement, placement)
+  if (fault !== undefined) mistakes.push(`createTestNetwork: ${fault}`)
+  for (const name of ['loss', 'cacheLoss'] as const) {
+    const share = options[name] ?? 0
+    if (!(share >= 0 && share <= 1))
+      mistakes.push(`createTestNetwork: ${name} is ${share}; it must be from 0 to 1`)
+  }
+  // A destination may keep the test's own state beside its options, so only near misses are mistakes.
+  for (const [name, destination] of Object.entries({ ...webhooks, ...servers }))
+    for (const field of Object.keys(destination))
+      if (field !== 'classes' && isNearMiss(field.replace(/^class$/, 'classes'), 'classes'))
+        mistakes.push(
+          `the destination ${name} has no option "${field}", so all classes may use it; write "classes"`
+        )
+  return mistakes
 }
 
 /** How often `until` checks its condition, in simulated milliseconds. */

@@ -27,8 +27,9 @@ import {
   slotOf,
   standingOf
 } from '@halley/model/entries'
+import type { OptionNames } from '@halley/model/spelling'
 import { HalleyError, inDoubt } from '../errors.ts'
-import { checkKey } from '../limits.ts'
+import { checkKey, warnOfUnknown } from '../limits.ts'
 import { parseForeign } from '../link.ts'
 import type { Sent } from '../types.ts'
 import { newId, type User } from '../user.ts'
@@ -115,6 +116,7 @@ const ANSWER_BYTES = 2 * 1024 * 1024
 
 /** Owned keys through a node of the library. That node runs in the same program and has verified the signatures, so they are not checked again. */
 export function ownedKeys(node: { readonly owned: EntrySource }, options: OwnedKeysOptions = {}): OwnedKeys {
+  warnOfUnknown('ownedKeys', options, { user: true, memory: true } satisfies OptionNames<OwnedKeysOptions>)
   return new OwnedKeys(node.owned, options, { isValid: async () => true })
 }
 

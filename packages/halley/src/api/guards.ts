@@ -1,5 +1,6 @@
 // Catches mistakes in guards: the options that restrict a request, such as `ifMatch`. An untyped program may misspell one, or pass it to a
 // method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
+import { conditionLike } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
 
 const GUARDS = [
@@ -35,7 +36,7 @@ const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]
 export function checkGuards(options: object, ...lacking: string[]): void {
   for (const name of Object.keys(options)) {
     if (HARMLESS.has(name)) continue
-    const guard = BY_LOWER_CASE.get(name.toLowerCase().replace(/[-_]/g, ''))
+    const guard = BY_LOWER_CASE.get(name.toLowerCase().replace(/[-_]/g, '')) ?? conditionLike(name)
     const value = (options as Record<string, unknown>)[name]
     if (guard === undefined || value === undefined || value === false) continue
     if (guard === 'user' || lacking.includes(guard))
