@@ -1,16 +1,17 @@
 // --backup-every: a running node exports the whole cluster to a folder at intervals, and deletes older files so that they thin out.
 //
-// The names of the files are the only state. So the schedule survives a restart, and nodes that share a folder take turns.
+// The files are the only state. So the schedule survives a restart, and nodes that share a folder take turns.
 import { randomInt } from 'node:crypto'
-import { mkdir, readdir, rm, stat, statfs } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, rm, statfs } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
 import type { BackupState, Gateway } from '@halley/gateway'
 import type { HalleyNode, LogEvent } from 'halley'
 import type { ApiRequest, Reply } from './ask.ts'
+import { type Backup, backupFile, findBackups, tagOf } from './backup-files.ts'
 import { CliError } from './errors.ts'
 import { Collector } from './exports/collect.ts'
+import { readRevisions } from './exports/revisions.ts'
 import { openOutput } from './exports/write.ts'
 import { grouped, plural } from './print.ts'
 import { Retries } from './retries.ts'
@@ -20,6 +21,8 @@ export interface BackupOptions {
   readonly everyMs: number
   /** The age at which a backup is deleted. */
   readonly keepMs: number
+  /** Backups from before this time are never deleted. */
+  readonly sparedBefore?: number
 }
 
 const HOUR_MS = 3_600_000
@@ -27,6 +30,9 @@ const DAY_MS = 24 * HOUR_MS
 
 /** The latest backups that are all kept. */
 const LATEST = 6
+
+/** The latest backups that stay at any age. After a long outage, the one before the latest is all that is left of the time before. */
+const ALWAYS_KEPT = 2
 
 /** Of the others, the first of each period is kept, up to an age. */
 const TIERS = [
@@ -42,14 +48,11 @@ const PAUSE_MS = { first: 5_000, look: 60_000, failure: 300_000 }
 /** A backup leaves this much of its disk free, because the database may be on the same one. */
 const RESERVE_BYTES = 100_000_000
 
-const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z\.jsonl(\.part)?$/
-
-/** The times of the backups to delete. The latest one always stays. */
+/** The times of the backups to delete. */
 export function thinnedOut(times: readonly number[], keepMs: number): number[] {
   const sorted = times.toSorted((a, b) => a - b)
-  // Ages count from the latest backup, so a long outage deletes nothing.
   const latest = sorted.at(-1) ?? 0
-  return sorted.filter((at, index) => {
+  return sorted.slice(0, -ALWAYS_KEPT).filter((at, index) => {
     const isFirstOf = (periodMs: number): boolean =>
       index === 0 || Math.floor((sorted[index - 1] as number) / periodMs) < Math.floor(at / periodMs)
     const isInTier = TIERS.some(({ periodMs, ageMs }) => latest - at <= ageMs && isFirstOf(periodMs))
@@ -65,6 +68,8 @@ export class ScheduledBackups {
   readonly #end = new AbortController()
   readonly #running: Promise<void>
   #lastAt = 0
+  /** The id of the cluster's Raft groups, once it is known. */
+  #groups: string | undefined
   /** Why the last attempt has failed. */
   #failure: string | undefined
 
@@ -107,9 +112,12 @@ export class ScheduledBackups {
       let pauseMs = spread(Math.min(everyMs, PAUSE_MS.first))
       try {
         await mkdir(folder, { recursive: true, mode: 0o700 })
-        const files = await this.#files()
-        this.#lastAt = Math.max(0, ...files.keys())
-        if (!isFirst && wallMs() - this.#lastAt >= everyMs) await this.#backUp(files)
+        const backups = await this.#find()
+        this.#lastAt = Math.max(0, ...backups.flatMap(({ at, isComplete }) => (isComplete ? at : [])))
+        if (!isFirst && wallMs() - this.#lastAt >= everyMs) {
+          await this.#backUp()
+          await this.#thinOut(backups)
+        }
         if (!isFirst) pauseMs = Math.min(PAUSE_MS.look, Math.max(0, this.#lastAt + everyMs - wallMs()))
       } catch (error) {
         if (signal.aborted) return
@@ -128,25 +136,34 @@ export class ScheduledBackups {
     }
   }
 
-  /** The backups by their times. Removes what a killed node has left. A file from the future must not suspend the schedule. */
-  async #files(): Promise<Map<number, string>> {
-    const files = new Map<number, string>()
-    for (const name of await readdir(this.#options.folder)) {
-      const [, hour, minute, second, part] = NAME.exec(name) ?? []
-      const [at, file] = [Date.parse(`${hour}:${minute}:${second}Z`), join(this.#options.folder, name)]
-      if (part === undefined && at <= wallMs()) files.set(at, file)
-      else if (part !== undefined && wallMs() - (await stat(file)).mtimeMs > HOUR_MS) await rm(file)
-    }
-    return files
+  #find(): Promise<Backup[]> {
+    return findBackups(this.#options.folder, {
+      tag: tagOf(this.#node),
+      groups: async () => {
+        // The id never changes. While the groups cannot be reached, older files count as those of another cluster.
+        this.#groups ??= (await readRevisions(this.#retries).catch(unlessUnreachable))?.cluster
+        return this.#groups
+      }
+    })
   }
 
-  async #backUp(files: Map<number, string>): Promise<void> {
-    const { folder, keepMs } = this.#options
+  /** @param earlier the backups before the one that has just been written */
+  async #thinOut(earlier: readonly Backup[]): Promise<void> {
+    const { keepMs, sparedBefore = 0 } = this.#options
+    const backups = earlier.filter(({ at }) => at >= sparedBefore)
+    const times = backups.flatMap(({ at, isComplete }) => (isComplete ? at : []))
+    const due = new Set(thinnedOut([...new Set([...times, this.#lastAt])], keepMs))
+    for (const { at, file, isComplete } of backups)
+      if (isComplete ? due.has(at) : this.#lastAt - at > keepMs) await rm(file, { force: true })
+  }
+
+  async #backUp(): Promise<void> {
+    const { folder } = this.#options
     const { peers, quorum } = this.#node.status()
     // An export knows nothing of nodes that this one has not met since its start.
     if (peers < quorum.n - quorum.w) throw new Error('too few nodes are connected')
     const at = Math.floor(wallMs() / 1_000) * 1_000
-    const file = join(folder, `${new Date(at).toISOString().slice(0, 19).replaceAll(':', '-')}Z.jsonl`)
+    const file = backupFile(folder, at, tagOf(this.#node))
     const output = await openOutput(file, SILENT)
     try {
       const write: typeof output.write = async (lines) => {
@@ -169,9 +186,12 @@ export class ScheduledBackups {
     }
     this.#lastAt = at
     this.#failure = undefined
-    for (const old of thinnedOut([...files.set(at, file).keys()], keepMs))
-      await rm(files.get(old) as string, { force: true })
   }
+}
+
+function unlessUnreachable(error: unknown): undefined {
+  if (error instanceof CliError) return undefined
+  throw error
 }
 
 const SILENT = { out: () => {}, err: () => {}, colour: false }

@@ -1,0 +1,88 @@
+// The files of scheduled backups, and which of them are this cluster's. Several clusters may share a folder.
+//
+//   2026-05-01T03-00-00Z-5f1c0a9be2d4.jsonl    the time, and a tag of the cluster
+//   2026-05-01T03-00-00Z.jsonl                 from version 0.3.0. Its first line names the cluster's Raft groups, if there were any
+import { open, readdir, rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { wallMs } from '@halley/clock'
+import { sha256 } from '@halley/model'
+import type { HalleyNode } from 'halley'
+
+export interface Backup {
+  readonly at: number
+  readonly file: string
+  /** False if the file has been cut short since, or lacks objects. */
+  readonly isComplete: boolean
+}
+
+interface Owner {
+  readonly tag: string
+  /** The id of its Raft groups. Asked only if there is a file without a tag. */
+  readonly groups: () => Promise<string | undefined>
+}
+
+const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)Z(?:-([\da-f]+))?\.jsonl(\.part)?$/
+
+/** A draft that has not grown for this long was left by a node that was killed. */
+const ABANDONED_MS = 3_600_000
+
+/** The first and the last line of an export are shorter than this. */
+const LINE_BYTES = 512
+
+/**
+ * The name is part of the tag, because a cluster that was started on copies of another's data folders has that one's id. Without an id of
+ * the cluster, the node can vouch only for its own files.
+ */
+export function tagOf(node: HalleyNode): string {
+  const { id = 'none', name = '' } = node.status().cluster ?? {}
+  return sha256(`${id === 'none' ? node.id : id} ${name}`).slice(0, 12)
+}
+
+export function backupFile(folder: string, at: number, tag: string): string {
+  return join(folder, `${new Date(at).toISOString().slice(0, 19).replaceAll(':', '-')}Z-${tag}.jsonl`)
+}
+
+/** The owner's backups, without those from the future, which would suspend the schedule. Removes the owner's abandoned drafts. */
+export async function findBackups(folder: string, owner: Owner): Promise<Backup[]> {
+  const backups: Backup[] = []
+  let groups: Promise<string | undefined> | undefined
+  for (const name of await readdir(folder)) {
+    const [, hour, minute, second, tag, part] = NAME.exec(name) ?? []
+    const [at, file] = [Date.parse(`${hour}:${minute}:${second}Z`), join(folder, name)]
+    if (hour === undefined || !(at <= wallMs()) || (tag !== undefined && tag !== owner.tag)) continue
+    const ends = await endsOf(file)
+    if (ends === undefined) continue
+    if (tag === undefined) {
+      const [, cluster] = /^\{"halley":"export",[^\n]*"cluster":"([^"]+)"/.exec(ends.head) ?? []
+      if (cluster === undefined) continue
+      groups ??= owner.groups()
+      if (cluster !== (await groups)) continue
+    }
+    const [last] = /\n\{"end":true,[^\n]*\}\s*$/.exec(ends.tail) ?? []
+    if (part === undefined) backups.push({ at, file, isComplete: last?.includes('"incomplete"') === false })
+    else if (wallMs() - ends.changedAt > ABANDONED_MS) await rm(file, { force: true })
+  }
+  return backups
+}
+
+/** Undefined if it is not a file, belongs to another user, or has just been deleted by another node. */
+async function endsOf(file: string): Promise<{ head: string; tail: string; changedAt: number } | undefined> {
+  try {
+    const found = await stat(file)
+    if (!found.isFile()) return undefined
+    const handle = await open(file)
+    const textAt = async (position: number): Promise<string> => {
+      const { buffer, bytesRead } = await handle.read(Buffer.alloc(LINE_BYTES), { position })
+      return buffer.toString('latin1', 0, bytesRead)
+    }
+    try {
+      const [head, tail] = [await textAt(0), await textAt(Math.max(0, found.size - LINE_BYTES))]
+      return { head, tail, changedAt: found.mtimeMs }
+    } finally {
+      await handle.close()
+    }
+  } catch (error) {
+    if (/^(ENOENT|EACCES|EPERM|ESTALE)$/.test(String((error as NodeJS.ErrnoException).code))) return undefined
+    throw error
+  }
+}
