@@ -88,7 +88,7 @@ function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option
 }
 
 /** A duration in the largest unit that divides it: `7d`, `90s`. */
-function asTyped(ms: number): string {
+export function asTyped(ms: number): string {
   const unit = ['d', 'h', 'm', 's'].find((name) => ms % parseDuration(`1${name}`) === 0) ?? 'ms'
   return `${ms / parseDuration(`1${unit}`)}${unit}`
 }

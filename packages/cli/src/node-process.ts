@@ -21,6 +21,8 @@ import type { Terminal } from './terminal.ts'
 export interface NodeProcess extends CreateNodeOptions {
   readonly data: string
   readonly gateway: GatewayOptions
+  /** Mistakes in the flags and variables that do not keep the node from starting. */
+  readonly warnings?: readonly string[]
   readonly json: boolean
   /** The format of the log. */
   readonly logForm: LogFormat
@@ -49,7 +51,17 @@ const STOP_MS = 20_000
 
 /** Runs until `stop` is requested. @throws HalleyError, GatewayError, CliError STOP_SLOW */
 export async function runNode(options: NodeProcess, stop: StopRequest, terminal: Terminal): Promise<void> {
-  const { gateway: http, json, logForm, drainMs, bittorrent, backups, application, ...node } = options
+  const {
+    gateway: http,
+    json,
+    logForm,
+    drainMs,
+    bittorrent,
+    backups,
+    application,
+    warnings = [],
+    ...node
+  } = options
   const log = (event: LogEvent): void => terminal.err(logLine(event, logForm))
   const logNow = (entry: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...entry })
   const warn = (event: string, warning: string): void =>
@@ -58,6 +70,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
     logNow({ level: 'error', event: 'fault', message: faultText(fault), remedy: 'Please report it' })
   const warning = remoteFolder(options.data)
   if (warning !== undefined) warn('remote-folder', warning)
+  for (const mistake of warnings) warn('option-mistaken', mistake)
   const running = await createNode({ ...node, log })
   try {
     const gateway = await startGateway(running, {

@@ -55,15 +55,8 @@ import { addUndo } from './commands/undo.ts'
 import { addWatch } from './commands/watch.ts'
 import { explain } from './explain.ts'
 import { columns } from './print.ts'
+import { clientVariableWarnings, ENVIRONMENT } from './settings/variables.ts'
 import type { Terminal } from './terminal.ts'
-
-/** Environment variables, besides those that replace a flag. */
-export const ENVIRONMENT = {
-  HALLEY_COMMIT: 'commit of this build, for the metric halley_build_info',
-  HALLEY_DEBUG: 'if set, errors are shown with their stack',
-  NO_COLOR: 'if set, the output has no colours',
-  NODE_COMPILE_CACHE: 'folder for compiled code, which makes commands start faster'
-}
 
 /**
  * Runs one command. Nothing thrown leaves this function.
@@ -101,6 +94,11 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
       writeOut: (text) => terminal.out(text.trimEnd()),
       writeErr: (text) => terminal.err(text.trimEnd()),
       outputError: (text, write) => write(`${usageLine(text)}${dashAdvice(args)}`)
+    })
+    .hook('preAction', (_, command) => {
+      // With --json, programs read the standard error as JSON.
+      if (command.opts().json) return
+      for (const warning of clientVariableWarnings(command, process.env)) terminal.err(`halley: ${warning}`)
     })
   addDemo(program, terminal)
   addInit(program, terminal)

@@ -1,6 +1,14 @@
 // halley start: runs a node in the foreground. This module defines and checks its flags; node-process.ts runs it.
 import { join } from 'node:path'
-import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, parseDuration, TUNING_OPTIONS } from '@halley/model'
+import { wallMs } from '@halley/clock'
+import {
+  HTTP_OPTIONS,
+  LIMIT_OPTIONS,
+  NODE_OPTIONS,
+  parseDuration,
+  TUNING_OPTIONS,
+  trimPasted
+} from '@halley/model'
 import { type Command, Option } from 'commander'
 import type { CreateNodeOptions } from 'halley'
 import {
@@ -19,11 +27,12 @@ import {
   withBittorrent
 } from '../bittorrent.ts'
 import { readSecret } from '../files.ts'
-import { millisArgument, readFlags, readLimits, withFlags } from '../flags.ts'
+import { asTyped, millisArgument, readFlags, readLimits, withFlags } from '../flags.ts'
 import { LOG_FORMATS, type LogFormat } from '../log-line.ts'
 import type { HostedApplication } from '../node-process.ts'
 import { example, withJson } from '../options.ts'
 import { nodeSettingsOption, withSettings } from '../settings/settings.ts'
+import { variableFault, variableWarnings } from '../settings/variables.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 import { readWebhooks, webhooksOption } from '../webhooks.ts'
@@ -48,9 +57,16 @@ export interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly drain?: number
   readonly backupEvery?: number
   readonly backupFolder?: string
-  readonly backupKeep?: number
+  readonly backupKeep?: Keep
+  readonly config?: string
   readonly json?: boolean
   readonly lifeline?: boolean
+}
+
+interface Keep {
+  readonly ms: number
+  /** The number of minutes if it was written like `3m`, which may have been meant as months. */
+  readonly bareMinutes: number | undefined
 }
 
 const HTTP: HostPort = { host: '127.0.0.1', port: 7070 }
@@ -150,8 +166,8 @@ export function withStartFlags(command: Command): Command {
     )
     .option(
       '--backup-keep <duration>',
-      'age at which they are deleted; they thin out before that (1ms to 3650d; default: 30d)',
-      millisArgument
+      'age at which they are deleted, at least the interval; they thin out before that (1s to 3650d; default: 30d)',
+      keepArgument
     )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
   withJson(withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
@@ -195,7 +211,11 @@ export async function start(
     tlsFault(options) ??
     pageFault(options) ??
     originFault(options) ??
-    secretFault(options)
+    secretFault(options) ??
+    keepFault(options) ??
+    swallowedFault(command) ??
+    configFault(options) ??
+    variableFault(command, process.env)
   if (fault !== undefined) command.error(`error: ${fault}`)
   const { data, http, secretFile, json = false } = options
   // This comes first, so that a Ctrl-C during the start stops the node as soon as it has started.
@@ -212,6 +232,7 @@ export async function start(
       limits: readLimits(options),
       tuning: { ...application?.tuning, ...readFlags(TUNING_OPTIONS, options) },
       gateway: { ...http, ...gatewayOptions(options) },
+      warnings: [...keepWarnings(options), ...variableWarnings(command, process.env)],
       json,
       logForm: options.log ?? (json ? 'json' : 'text')
     }
@@ -230,13 +251,60 @@ export async function start(
   }
 }
 
+const BACKUP_EVERY_MS = parseDuration('1d')
+
 function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand) {
   if ((backupEvery ?? backupFolder ?? backupKeep) === undefined) return undefined
+  const everyMs = backupEvery ?? BACKUP_EVERY_MS
+  const keepMs = backupKeep?.ms ?? parseDuration('30d')
   return {
     folder: backupFolder ?? join(data, 'backups'),
-    everyMs: backupEvery ?? parseDuration('1d'),
-    keepMs: backupKeep ?? parseDuration('30d')
+    everyMs,
+    keepMs,
+    // A schedule that has run with these minutes before has left nothing older.
+    ...(backupKeep?.bareMinutes !== undefined && { sparedBefore: wallMs() - keepMs - 2 * everyMs })
   }
+}
+
+function keepArgument(text: string): Keep {
+  const ms = millisArgument(text)
+  return { ms, bareMinutes: /^[\d.,]+\s*m$/.test(trimPasted(text)) ? ms / 60_000 : undefined }
+}
+
+function keepFault({ backupEvery = BACKUP_EVERY_MS, backupKeep }: StartCommand): string | undefined {
+  if (backupKeep === undefined || backupKeep.ms >= backupEvery) return undefined
+  const { ms, bareMinutes } = backupKeep
+  const advice = bareMinutes === undefined ? '' : `; ${monthsAdvice(bareMinutes)}`
+  return `--backup-keep ${asTyped(ms)} is shorter than the interval of ${asTyped(backupEvery)} (--backup-every), so each backup would delete all earlier ones${advice}`
+}
+
+function keepWarnings({ backupKeep }: StartCommand): string[] {
+  const minutes = backupKeep?.bareMinutes
+  if (minutes === undefined) return []
+  return [
+    `--backup-keep ${minutes}m: ${monthsAdvice(minutes)}. Backups that were too old at the start stay, unless you write ${minutes}min`
+  ]
+}
+
+function monthsAdvice(count: number): string {
+  return `m means minutes, and months are written in days, such as ${Math.min(3_650, Math.ceil(30 * count))}d`
+}
+
+/** In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first. */
+function swallowedFault(command: Command): string | undefined {
+  for (const flag of command.options) {
+    const values: unknown[] = [command.getOptionValue(flag.attributeName())].flat()
+    const names = values.map((value) => String(value).replace(/=.*/s, ''))
+    const swallowed = command.options.find(({ long = '' }) => names.includes(long))
+    if (swallowed !== undefined) return `${flag.long} has no value, and would take ${swallowed.long} as one`
+  }
+  return undefined
+}
+
+function configFault({ config, secretFile, tokens }: StartCommand): string | undefined {
+  return config === '' && (secretFile ?? tokens) === undefined
+    ? '--config or HALLEY_CONFIG is empty, so the node would start without the secret and the tokens of a settings file; name the file, or leave it out'
+    : undefined
 }
 
 function tlsFault({ tlsCert, tlsKey }: StartCommand): string | undefined {

@@ -1,0 +1,108 @@
+// Finds environment variables that look like Halley's, but that nothing reads. The known ones come from the flags.
+//
+// Such a variable is refused if a node would run without the protection that it asks for. One that resembles any other flag gets a warning.
+// The rest are left alone, because scripts and webhooks may have variables of their own.
+import { isNearMiss } from '@halley/model/spelling'
+import type { Command, Option } from 'commander'
+
+/** Environment variables, besides those that replace a flag. */
+export const ENVIRONMENT = {
+  HALLEY_COMMIT: 'commit of this build, for the metric halley_build_info',
+  HALLEY_DEBUG: 'if set, errors are shown with their stack',
+  NO_COLOR: 'if set, the output has no colours',
+  NODE_COMPILE_CACHE: 'folder for compiled code, which makes commands start faster'
+}
+
+const PREFIX = /^halley_/i
+
+/** The flags that protect a node, and what else their variables may be taken to be called. The settings file may hold all the others. */
+const PROTECTIONS: Readonly<Record<string, readonly string[]>> = {
+  'secret-file': ['secret', 'secrets', 'secret-key', 'secret-path', 'cluster-secret', 'shared-secret'],
+  tokens: ['tokens-file', 'tokens-path', 'http-tokens'],
+  'tls-cert': ['tls', 'tls-cert-file', 'tls-certificate', 'tls-key', 'tls-key-file'],
+  'http-admin': [],
+  revoke: ['revoked-keys'],
+  config: ['config-file', 'config-path', 'settings']
+}
+
+interface Mistake {
+  readonly name: string
+  /** The flag that the variable resembles. */
+  readonly flag: Option
+}
+
+/** Why a node must not start with these variables. No message quotes a value, which may be a secret. */
+export function variableFault(command: Command, env: NodeJS.ProcessEnv): string | undefined {
+  const mistake = mistakesIn(command, env, command.options).find(
+    ({ name, flag }) =>
+      Object.hasOwn(PROTECTIONS, flag.name()) &&
+      !isSet(command, flag) &&
+      !/^(false|no|off|0)$/i.test(String(env[name]))
+  )
+  return (
+    mistake &&
+    `there is no variable ${mistake.name}, so the node would start without that protection; use ${waysToSet(mistake.flag)}`
+  )
+}
+
+/** The warnings for a node. */
+export function variableWarnings(command: Command, env: NodeJS.ProcessEnv): string[] {
+  const warnings = mistakesIn(command, env, command.options).map(warningOf)
+  // This is not refused, because a shell that starts one node often has the token for another.
+  if (env.HALLEY_TOKEN && command.getOptionValue('tokens') === undefined)
+    warnings.push(
+      'HALLEY_TOKEN is for commands that ask a node; this node requires no token without HALLEY_TOKENS or --tokens <file>'
+    )
+  return warnings
+}
+
+/** The warnings for a command that asks a node. With a misspelt HALLEY_NODE, it would act on the node of this machine. */
+export function clientVariableWarnings(command: Command, env: NodeJS.ProcessEnv): string[] {
+  const flags = command.options.filter(({ envVar }) => envVar !== undefined)
+  return flags.some(({ envVar }) => envVar === 'HALLEY_NODE')
+    ? mistakesIn(command, env, flags).map(warningOf)
+    : []
+}
+
+function mistakesIn(command: Command, env: NodeJS.ProcessEnv, flags: readonly Option[]): Mistake[] {
+  const known = knownVariables(command)
+  return Object.keys(env).flatMap((name) => {
+    // Windows ignores the case of a variable's name.
+    const isKnown = known.includes(process.platform === 'win32' ? name.toUpperCase() : name)
+    if (!PREFIX.test(name) || env[name] === '' || isKnown) return []
+    const flag = flags.find((one) => namesOf(one).some((other) => isNearMiss(bare(name), other)))
+    if (flag === undefined) return []
+    // A script may pass a variable of its own to the flag, as in --data "$HALLEY_DATA".
+    const isMisspelt = flag.envVar !== undefined && isNearMiss(bare(name), bare(flag.envVar))
+    return isMisspelt || !isSet(command, flag) ? { name, flag } : []
+  })
+}
+
+function isSet(command: Command, flag: Option): boolean {
+  return (command.getOptionValueSource(flag.attributeName()) ?? 'default') !== 'default'
+}
+
+function warningOf({ name, flag }: Mistake): string {
+  return `there is no variable ${name}, and it is ignored; use ${waysToSet(flag)}`
+}
+
+function namesOf(flag: Option): string[] {
+  return [flag.name(), bare(flag.envVar ?? flag.name()), ...(PROTECTIONS[flag.name()] ?? [])]
+}
+
+/** Those of all commands, because a shell that starts a node often asks it too. */
+function knownVariables(command: Command): string[] {
+  const within = ({ options, commands }: Command): string[] => [
+    ...options.flatMap(({ envVar }) => envVar ?? []),
+    ...commands.flatMap(within)
+  ]
+  return command.parent ? knownVariables(command.parent) : [...within(command), ...Object.keys(ENVIRONMENT)]
+}
+
+function bare(name: string): string {
+  return name.replace(PREFIX, '')
+}
+
+function waysToSet({ flags, envVar }: Option): string {
+  return envVar === undefined ? flags : `${envVar} or ${flags}`
+}
