@@ -43,8 +43,10 @@ export function keyText(key: string): string {
 
 /** All names that continue the prefix. */
 export function under(prefix: string): Span {
-  const last = prefix.charCodeAt(prefix.length - 1)
-  return { after: prefix, before: `${prefix.slice(0, -1)}${String.fromCharCode(last + 1)}` }
+  // The byte 255 has no successor, so the one before it is raised.
+  let last = prefix.length - 1
+  while (last > 0 && prefix[last] === '\xff') last--
+  return { after: prefix, before: prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1) }
 }
 
 /** A bound between this name and all earlier ones, if they end in UTF-8 text, which never has the byte 255. */

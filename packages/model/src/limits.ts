@@ -66,8 +66,14 @@ export const LARGE_SIBLINGS_BYTES = 4 * (PLAIN_VALUE_BYTES + KiB)
 /** The same as RECORD_BYTES for such a record: the siblings that both sides of a split network may accept, and the vector. */
 export const LARGE_RECORD_BYTES = 2 * LARGE_SIBLINGS_BYTES + 64 * KiB
 
-/** Largest frame between nodes, in bytes: one record or one request, and its envelope. */
-export const FRAME_BYTES = LARGE_RECORD_BYTES + 64 * KiB
+/** Largest value on the disk, in bytes. The largest record has 8.1 MiB. */
+export const STORED_VALUE_BYTES = 9 * 1024 * KiB
+
+/**
+ * Largest frame that a node reads, in bytes: whatever a disk can hold, and its envelope. Nodes of 0.3.0 read only LARGE_RECORD_BYTES and an
+ * envelope, so nothing larger is sent, except the entries that they have left in a Raft log.
+ */
+export const FRAME_BYTES = STORED_VALUE_BYTES + 64 * KiB
 
 /** The maximum number of handlers of an object. There are fewer than ten that a node calls. */
 export const HANDLERS = 32

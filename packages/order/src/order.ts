@@ -31,6 +31,7 @@ import {
   type Message,
   type Millis,
   type NodeId,
+  OUTCOME_UNKNOWN,
   sha256
 } from '@halley/model'
 import { type Condition, conditionOf } from './condition.ts'
@@ -71,7 +72,7 @@ import type { Backlog } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { isRoomResult, NO_ROOMS, needsRooms, type RoomQuery, type RoomResult } from './rooms/messages.ts'
-import { decodePacket, encodePackets } from './wire/group-messages.ts'
+import { decodePacket, encodePackets, whyUnreadable } from './wire/group-messages.ts'
 
 export type OrderEffect =
   | OutboxEffect
@@ -409,6 +410,7 @@ export class Order {
   // ── messages ──
 
   readonly #send = (to: NodeId, message: GroupMessage, mayWait = false): void => {
+    if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message)) return
     if (to === this.#init.self) return void this.#ownMessages.push(message)
     // A member that was downgraded could not read the message.
     if (this.#init.placement.isOutdated(to)) return
@@ -417,6 +419,27 @@ export class Order {
     if (messages === undefined) this.#outbox.set(to, [message])
     else messages.push(message)
     if (!mayWait || (messages?.length ?? 0) >= WAITING_MESSAGES) this.#urgent.add(to)
+  }
+
+  /**
+   * Sends a failure in place of a query or an answer that is beyond a limit of the decoder. What an import brings is checked at the leader's
+   * own node too, because it is stored as it is.
+   */
+  #isUnreadable(to: NodeId, message: GroupMessageOf<'ask' | 'answer'>): boolean {
+    const { group, epoch, origin, id } = message
+    const isAsk = message.type === 'ask'
+    if (to === this.#init.self && !(isAsk && IMPORTING.has(message.query.kind))) return false
+    const why = whyUnreadable(message)
+    if (why === undefined) return false
+    const failure: Failure = isAsk
+      ? { code: 'REQUEST_INVALID', message: `the request cannot be sent to its group: ${why}` }
+      : {
+          ...OUTCOME_UNKNOWN,
+          message: `the request may have taken effect, but its answer cannot be sent: ${why}`
+        }
+    const result = { kind: 'response', response: { ok: false, failure }, isRecorded: false } as const
+    this.#send(isAsk ? origin : to, { type: 'answer', group, epoch, origin, id, result })
+    return true
   }
 
   /** Answers a query in place of a node that could not read it. */
@@ -552,6 +575,8 @@ export class Order {
     return `${this.#init.secret} seat ${this.#drawn++}`
   }
 }
+
+const IMPORTING: ReadonlySet<Query['kind']> = new Set(['stage', 'resend', 'keep'])
 
 /** Answers to heartbeats that may wait for one node: those of all groups, twice. */
 const WAITING_MESSAGES = 128

@@ -2,7 +2,7 @@
 // has applied part of the batch. The LOG_ limits concern the write-ahead log (log/logged-engine.ts).
 
 import assert from 'node:assert/strict'
-import { KEY_BYTES, LARGE_RECORD_BYTES } from '@halley/model'
+import { KEY_BYTES, LARGE_RECORD_BYTES, STORED_VALUE_BYTES } from '@halley/model'
 import { StorageError } from './errors.ts'
 import type { Change } from './port.ts'
 
@@ -24,8 +24,8 @@ const ENGINE_KEY_MAX_BYTES = 1_978
 /** The longest stored key: a key of a user, and up to 512 bytes that the node adds (the id of a node, a region, a time). */
 export const KEY_MAX_BYTES = KEY_BYTES + 512
 
-/** The largest value. The largest record has 8.1 MiB; the rest is reserve. */
-export const VALUE_MAX_BYTES = 9 * MIB
+/** The largest value. It fits into a frame, so that a node can send whatever it has stored. */
+export const VALUE_MAX_BYTES = STORED_VALUE_BYTES
 
 /** The largest batch: three of the largest values with their keys. Its pages are in memory until the commit. */
 export const BATCH_MAX_BYTES = 28 * MIB

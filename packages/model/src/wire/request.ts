@@ -299,6 +299,9 @@ function readDelete(from: Reader, request: Mutable<DeleteRequest>): DeleteReques
   return request
 }
 
+/** More than any IP address has. A program that embeds a node may give other text. */
+const ADDRESS_CHARACTERS = 64
+
 const CALLER = {
   address: 1,
   coordinates: 2,
@@ -331,7 +334,7 @@ export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void 
       (attempt === undefined ? 0 : CALLER.attempt)
   )
   to.text(id)
-  if (address !== undefined) to.text(address)
+  if (address !== undefined) to.text(address.slice(0, ADDRESS_CHARACTERS))
   if (coordinates !== undefined) writeCoordinate(to, coordinates)
   if (object !== undefined) to.text(object)
   if (depth !== undefined) to.varint(depth)
@@ -344,7 +347,7 @@ export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void 
 export function readCaller(from: Reader): { readonly caller: Caller; readonly hasMore: boolean } {
   const flags = from.byte()
   const caller: Mutable<Caller> = { id: readNode(from) }
-  if (flags & CALLER.address) caller.address = from.text('the address', 64)
+  if (flags & CALLER.address) caller.address = from.text('the address', ADDRESS_CHARACTERS)
   if (flags & CALLER.coordinates) caller.coordinates = readCoordinate(from)
   if (flags & CALLER.object) caller.object = readKey(from)
   if (flags & CALLER.depth) caller.depth = from.varint('depth')

@@ -285,18 +285,25 @@ const DETAILS = 16
 
 const DETAIL_KINDS = ['text', 'number'] as const
 
-/** code · message · number of details + 1, or 0 · for each: name · kind (1 byte) · text, or float64 */
+/**
+ * code · message · number of details + 1, or 0 · for each: name · kind (1 byte) · text, or float64
+ *
+ * A failure may quote a client's input or a handler's text, so it is cut to what `readFailure` takes.
+ */
 export function writeFailure(to: Writer, { code, message, details }: Failure): void {
-  to.text(code)
-  to.text(message)
+  to.text(code.slice(0, CODE_CHARACTERS))
+  to.text(message.slice(0, MESSAGE_CHARACTERS))
   if (details === undefined) return to.varint(0)
   const entries = Object.entries(details)
+    .filter(([name]) => name !== '__proto__' && name.length <= MESSAGE_CHARACTERS && name.isWellFormed())
+    .slice(0, DETAILS)
   to.varint(entries.length + 1)
   for (const [name, detail] of entries) {
     to.text(name)
-    to.byte(typeof detail === 'number' ? 1 : 0)
-    if (typeof detail === 'number') to.float64(detail)
-    else to.text(detail)
+    const isNumber = typeof detail === 'number' && Number.isFinite(detail)
+    to.byte(Number(isNumber))
+    if (isNumber) to.float64(detail)
+    else to.text(String(detail).slice(0, MESSAGE_CHARACTERS))
   }
 }
 

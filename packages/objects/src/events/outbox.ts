@@ -8,6 +8,7 @@ import {
   decodeValue,
   type EncodedValue,
   EVENT_SENDS,
+  encodeValue,
   type Failure,
   type GetOrCall,
   hasRunHandlers,
@@ -20,7 +21,8 @@ import {
   SEND_ALLOWANCE,
   SEND_BYTES,
   type Send,
-  type Sending
+  type Sending,
+  VALUE_DEPTH
 } from '@halley/model'
 import { ownEdit } from '../edits.ts'
 import type { Invocation, Outcome } from '../invocation.ts'
@@ -76,8 +78,12 @@ const NO_ANSWER_HANDLER: Failure = {
 
 /** An answer that cannot be delivered fails its message. Otherwise the sender would get an error for a message that took effect. */
 function answerFailure(value: EncodedValue): Failure | undefined {
+  return failureOf(() => checkAnswer(decodeValue(value, 'the answer to a message', SEND_BYTES)))
+}
+
+function failureOf(check: () => void): Failure | undefined {
   try {
-    checkAnswer(decodeValue(value, 'the answer to a message', SEND_BYTES))
+    check()
     return undefined
   } catch (error) {
     if (!(error instanceof ModelError)) throw error
@@ -112,9 +118,16 @@ export function checkSends(
   const failure = !isOrdered(key)
     ? ONLY_ORDERED
     : forbidden === undefined
-      ? allowanceFailure(sendsOf([...outcomes, outcome]).length, allowanceOf(request, isRun))
+      ? (allowanceFailure(sendsOf([...outcomes, outcome]).length, allowanceOf(request, isRun)) ??
+        outcome.sends.map(nestingFailure).find(Boolean))
       : noDestination(forbidden.to, sender)
   return failure === undefined ? outcome : { ok: false, failure, usage: outcome.usage }
+}
+
+/** onMessage and onAnswer get the list of arguments as a field, so it is nested one level deeper there. Each level takes a byte at least. */
+function nestingFailure({ kind, method, content }: Send): Failure | undefined {
+  if (kind !== 'message' || content.length < VALUE_DEPTH) return undefined
+  return failureOf(() => encodeValue({ args: decodeValue(content) }, `the message ${method}`))
 }
 
 const ONLY_RUNS: Failure = {

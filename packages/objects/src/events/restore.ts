@@ -3,9 +3,10 @@
 //
 // The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an earlier object under this key. The
 // versions count as written now. With their old times they would look like copies that have missed a deletion.
+//
+// An export made after a partition may have more versions than a put may leave, so only the limits of a record apply.
 import { type Edit, EMPTY_VECTOR, type ObjectRecord, type PutRequest } from '@halley/model'
 import { contextAfter, newIncarnation } from '../edits.ts'
-import { siblingsFull } from '../size-limits.ts'
 import type { EventContext, Step } from '../step.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
@@ -19,8 +20,6 @@ export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectR
       content: { ...content, owner: content.owner ?? caller.id, born, writtenAt: now }
     }
   })
-  const full = siblingsFull(record, edits)
-  if (full !== undefined) return { do: 'fail', failure: full }
   return {
     do: 'commit',
     edits,

@@ -24,6 +24,7 @@ import {
   VOTE
 } from '../disk/layout.ts'
 import type { GroupMessage, GroupMessageBody, GroupMessageOf, GroupStatus } from '../group-messages.ts'
+import { ENTRY_LIMITS } from '../raft/entry-size.ts'
 import { Log } from '../raft/log.ts'
 import { allVoters, type MemberId, NO_MEMBERS, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
 import { type Checkpoint, HIGHEST_ADOPTED } from '../raft/messages.ts'
@@ -347,8 +348,10 @@ export class LocalGroups {
     this.#places.delete(index)
     // A purge removes the member first, and may not have finished.
     if (stored === undefined) return this.#purgeRest(index, 0)
-    const { epoch, member } = unlessDamaged(() => MEMBER.decode(stored)) ?? { epoch: 0 }
+    const found = unlessDamaged(() => MEMBER.decode(stored))
     const log = this.#readLog(index)
+    const epoch = found?.epoch ?? 0
+    const member = found && (found.member ?? this.#reinstate(index, epoch, log))
     const isWhole = member !== undefined && log !== undefined && !log.isCutShort
     const group = isWhole ? unlessDamaged(() => this.#build(index, epoch, member, log)) : undefined
     this.#touched.add(index)
@@ -359,6 +362,22 @@ export class LocalGroups {
     this.journal.write([[keys.member, MEMBER.encode({ epoch })]])
     counts.add('seatsLost')
     damaged(index)
+  }
+
+  /**
+   * A member of 0.3.0 took an oversized entry of its own for damage, and gave up its membership. If it was the only voter, no other can
+   * have continued the group, so it takes its place again.
+   */
+  #reinstate(index: number, epoch: number, log: Log | undefined): MemberId | undefined {
+    if (log === undefined || log.isCutShort) return undefined
+    const [member, ...others] = allVoters(log.configuration.members)
+    if (member === undefined || others.length > 0 || nodeOf(member) !== this.#init.self) return undefined
+    for (let at = log.base.index + 1; at <= log.last.index; at++) {
+      if (log.entry(at).changes.length <= ENTRY_LIMITS.changes) continue
+      this.journal.write([[groupKeys(index).member, MEMBER.encode({ epoch, member })]])
+      return member
+    }
+    return undefined
   }
 
   #readLog(index: number): Log | undefined {

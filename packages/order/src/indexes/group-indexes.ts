@@ -28,6 +28,7 @@ import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS, readVersion } from '../objects/format.ts'
 import { Codes } from '../objects/sources.ts'
 import type { Draft, Store } from '../objects/store.ts'
+import { ENTRY_ROOM, type EntrySize, isWithin, sizeOf } from '../raft/entry-size.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import type { Background } from './background.ts'
@@ -79,9 +80,6 @@ export interface Slot {
 
 /** What one step of a build or a sweep reads at most. It takes a few milliseconds. */
 const STEP = { instances: 200, keys: 1_000, bytes: 256 * 1024 }
-
-/** A log entry has to fit into a message. No call gets this far, but an import may. The index that has no room is then built again. */
-const LOG_ENTRY = { changes: 2 * INDEX_LIMITS.allEntries + 100, bytes: 3 * INDEX_LIMITS.allEntriesBytes }
 
 const CACHED = { pages: 4, entries: 8 }
 
@@ -226,10 +224,9 @@ export class GroupIndexes {
     return growth
   }
 
-  /** Adds what the next entry has to change in the indexes, because it changes this object. */
+  /** Adds what the next entry has to change in the indexes, because it changes this object. An index without room is built again. */
   update(changes: Change[], { key, before, after }: Draft): void {
-    const first = changes.length
-    let bytes = 0
+    let size: EntrySize | undefined
     for (const slot of this.#slotsOf(key)) {
       if (isSame(slot, before, after)) continue
       const { className, state, cursor } = slot.head
@@ -237,11 +234,12 @@ export class GroupIndexes {
       if (state === 'building' && textKey(id) > cursor) continue
       const [was, is] = [indexedIn(slot, id, before), indexedIn(slot, id, after)]
       const own = changes.length
+      size ??= sizeOf(changes)
       const totals = difference(changes, slot, slot.totals, id, was, is)
-      for (let at = own; at < changes.length; at++) bytes += changeBytes(changes[at] as Change)
-      if (bytes <= LOG_ENTRY.bytes && changes.length - first <= LOG_ENTRY.changes)
-        this.#commit(changes, slot, totals)
+      if (totals === undefined) continue
+      if (isWithin(sizeOf(changes.slice(own), size), ENTRY_ROOM)) this.#commit(changes, slot, totals)
       else changes.splice(own, changes.length, this.#drop(slot))
+      size = sizeOf(changes.slice(own), size)
     }
   }
 
@@ -276,7 +274,8 @@ export class GroupIndexes {
     this.#catalog = undefined
     slot.head = { ...slot.head, state: 'dropped' }
     this.#touch(slot)
-    return headChange(slot)
+    // A full entry must have room for this, and nobody reads the definition again.
+    return headChange({ ...slot, head: { ...slot.head, definition: { key: ['-'] }, cursor: '' } })
   }
 
   #touch(slot: Slot): void {

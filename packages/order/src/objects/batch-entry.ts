@@ -11,8 +11,8 @@
 import type { Key, Sibling } from '@halley/model'
 import { type Change, changeBytes } from '../disk/journal.ts'
 
-/** An entry takes no further call once it has this size, without the object. It has to fit into a message, like that of a single call. */
-const BYTES = 64 * 1024
+/** An entry takes no further call once it has this size, without the object. That leaves room for a last call, and for all indexes. */
+const FULL = { changes: 2_000, bytes: 64 * 1024 }
 
 export class BatchEntry {
   readonly key: Key
@@ -33,7 +33,7 @@ export class BatchEntry {
   }
 
   get isFull(): boolean {
-    return this.#bytes >= BYTES
+    return this.#bytes >= FULL.bytes || this.changes.size >= FULL.changes
   }
 
   write(version: Sibling, changes: readonly Change[]): void {

@@ -14,6 +14,7 @@ import { type Change, changeBytes, type Pair } from '../disk/journal.ts'
 import { format, isLocalDamage, LOST, unlessDamaged } from '../disk/layout.ts'
 import { CUT_DIGITS, CUT_STEPS, type CutStep } from '../group-messages.ts'
 import { OUTBOX_KEYS } from '../outbox/format.ts'
+import { ENTRY_ROOM, type EntrySize, isWithin, sizeOf } from '../raft/entry-size.ts'
 import { KEYS } from './format.ts'
 import type { Readable } from './view.ts'
 
@@ -39,9 +40,6 @@ const [PRESENT, ABSENT] = [0, 1]
 
 /** With more snapshots, the one whose lease ends first is given up. */
 const CUTS = 4
-
-/** An entry has to fit into a message. A snapshot for which it would have to save more is given up. */
-const SAVED_BYTES = 3 * 1024 * 1024
 
 /** Saved values that one entry removes, and the bytes that finding them may read. */
 const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
@@ -109,23 +107,32 @@ export class ConsistentSnapshots {
     return known !== undefined
   }
 
-  /** What an entry with these changes has to save. */
+  /** What an entry with these changes has to save. A snapshot for which the entry has no room is given up. */
   preserve(changes: readonly Change[]): Change[] {
     const { view } = this.#store
     const all: Change[] = []
-    let bytes = 0
+    let size: EntrySize | undefined
     for (const [cut, { step }] of this.#leases) {
       if (!isMarked(step)) continue
+      size ??= sizeOf(changes)
       const saved: Change[] = []
+      let grown = size
       for (const [key] of changes) {
         const name = KEYS.saved + cut + key
-        if (bytes > SAVED_BYTES || !PRESERVED.has(key.charAt(0)) || view.read(name) !== undefined) continue
-        saved.push([name, wrap(view.read(key))])
+        if (!PRESERVED.has(key.charAt(0)) || view.read(name) !== undefined) continue
+        const change: Change = [name, wrap(view.read(key))]
+        saved.push(change)
         this.#mayHaveSaved = true
-        bytes += changeBytes(saved.at(-1) as Change)
+        grown = sizeOf([change], grown)
+        if (!isWithin(grown, ENTRY_ROOM)) break
       }
-      if (bytes > SAVED_BYTES) this.#leases.delete(cut)
-      all.push(...(bytes > SAVED_BYTES ? [[KEYS.cut + cut, null] as const] : saved))
+      if (saved.length === 0 || isWithin(grown, ENTRY_ROOM)) {
+        size = grown
+        all.push(...saved)
+      } else {
+        this.#leases.delete(cut)
+        all.push([KEYS.cut + cut, null])
+      }
     }
     return all
   }

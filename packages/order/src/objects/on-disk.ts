@@ -80,7 +80,9 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
     sends: (group: number, after?: Serial) => pageOfSends(views[group] ?? EMPTY, { actor, group }, after),
     dead: (group: number, after?: Serial) => pageOfDeadLetters(views[group] ?? EMPTY, true, after),
     received: (key: Key, senders: number) =>
-      unlessDamaged(() => recordedIn(views[groupOf(key, views.length)] ?? EMPTY, key, senders)) ?? UNKNOWN
+      unlessDamaged(() =>
+        recordedIn(views[groupOf(key, views.length)] ?? EMPTY, key, senders, views.length)
+      ) ?? UNKNOWN
   }
 }
 

@@ -51,11 +51,13 @@ import { Inbox, recordedIn } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import type { OutboxEvent, OutboxParts } from '../outbox/parts.ts'
 import { pageOfSends } from '../outbox/saved.ts'
+import { type EntrySize, eventRoom, isWithin } from '../raft/entry-size.ts'
 import { allVoters, type MemberId, type Members, nodeOf } from '../raft/members.ts'
 import { isRoomQuery } from '../rooms/messages.ts'
 import { type RoomChanges, Rooms } from '../rooms/rooms.ts'
 import { ConsistentSnapshots, NO_CUTS, viewAt } from './consistent-snapshots.ts'
 import { EventAttachments, type Reading } from './event-attachments.ts'
+import { ANSWER } from './format.ts'
 import { stage, stagedFor } from './imports.ts'
 import { type IdentifiedRequest, identify, isNotKept, NO_ROOM, Receipts } from './receipts.ts'
 import { RowPages } from './row-pages.ts'
@@ -118,10 +120,10 @@ interface Run extends Reading {
   readonly outboxEvent?: OutboxEvent
   /** An earlier attempt was answered without an effect, so this one must have none. */
   isRerun?: true
-  draft?: Draft
+  draft?: Draft | undefined
   /** The event's messages and webhooks. */
-  sent?: { readonly key: Key; readonly born: string; readonly sending: Sending }
-  room?: RoomChanges
+  sent?: { readonly key: Key; readonly born: string; readonly sending: Sending } | undefined
+  room?: RoomChanges | undefined
   /** For the event of a connection that leaves. It gets no response if the event is discarded. */
   readonly ended?: (response?: ClientResponse) => void
   /** It is in its object's mailbox, or beyond. */
@@ -491,12 +493,37 @@ export class Service {
       this.#outbox.pending.roomFailure(key, bornBefore, sending, run.outboxEvent !== undefined) ??
       this.#diskFailure([], false)
     // A tick has no client who would see this.
-    if (failure !== undefined && failure !== ELSEWHERE && request.op === 'tick')
-      this.#init.transport.report(key, failure)
-    const written = failure ?? this.#commit(run, request, commit)
-    const born = run.draft?.after?.born ?? bornBefore
-    if (!('code' in written)) run.sent = { key, born, sending }
-    return written
+    const refused = (why: Failure): Failure => {
+      if (why !== ELSEWHERE && request.op === 'tick') this.#init.transport.report(key, why)
+      return why
+    }
+    if (failure !== undefined) return refused(failure)
+    const written = this.#commit(run, request, commit)
+    if ('code' in written) return written
+    run.sent = { key, born: run.draft?.after?.born ?? bornBefore, sending }
+    const tooLarge = this.#discardIfTooLarge(run, run.outboxEvent === undefined ? 0 : MAIL_BYTES)
+    return tooLarge === undefined ? written : refused(tooLarge)
+  }
+
+  /**
+   * Takes back the effects of an event that does not fit into an entry. Only sends can make it that large: state, code, rows and receipts
+   * take about 5 MiB at most.
+   * @param answerBytes what the entry stores of the event's answer
+   */
+  #discardIfTooLarge(run: Run, answerBytes: number): Failure | undefined {
+    if (run.sent === undefined) return undefined
+    const { key, born, sending } = run.sent
+    const { changes, bytes } = this.#outbox.sizeOf(key, born, sending)
+    if (isWithin({ changes, bytes }, FEW_SENDS)) return undefined
+    const size = this.#store.sizeWith(run.draft, { changes, bytes: bytes + answerBytes })
+    const room = eventRoom(this.#init.leader.members)
+    if (isWithin(size, room)) return undefined
+    run.draft = run.sent = run.room = undefined
+    run.actions.length = 0
+    const unit = size.bytes > room.bytes ? 'bytes' : 'changes'
+    const [used, allowed] = [size[unit], room[unit]]
+    const message = `the state, the rows, the sends and the result of the event take ${used} ${unit} together; ${allowed} are allowed. Nothing was changed`
+    return { code: 'VALUE_TOO_LARGE', message, details: { used, allowed } }
   }
 
   #withOutbox({ key }: EventRequest, response: ClientResponse | undefined): ClientResponse | undefined {
@@ -566,6 +593,11 @@ export class Service {
 
   #conclude(run: Run, request: EventRequest, response: ClientResponse | undefined): void {
     const { requester, identified, isRerun, draft, actions, outboxEvent, sent } = run
+    if (sent && identified && response) {
+      const receipt = ANSWER.encode({ response, capability: identified.caller.capability })
+      const failure = this.#discardIfTooLarge(run, identified.names.length * receipt.length)
+      if (failure !== undefined) return this.#conclude(run, request, { ok: false, failure })
+    }
     const { leader, counts, log } = this.#init
     const { room } = run
     if (room !== undefined) actions.push(() => this.rooms.committed(room))
@@ -626,7 +658,10 @@ export class Service {
           ...pageOfSends(viewAt(view, query.cut) ?? view, this.#init, query.afterSerial)
         }
       case 'received':
-        return { kind: 'received', ...recordedIn(viewAt(view, query.cut) ?? view, query.key, query.senders) }
+        return {
+          kind: 'received',
+          ...recordedIn(viewAt(view, query.cut) ?? view, query.key, query.senders, this.#init.groups)
+        }
       case 'resend':
         return (
           this.#diskFailure([], false) ??
@@ -738,6 +773,12 @@ export class Service {
 
 /** Entries that one heartbeat adds to remove expired receipts, and as many for garbage. That is faster than a group can issue them. */
 const SWEEPS = 4
+
+/** Sends of this size fit beside anything else that an event can write. */
+const FEW_SENDS: EntrySize = { changes: 2_000, bytes: 1024 * 1024 }
+
+/** More than the event of a message or an answer adds to its entry: the record of the answers to one delivery (outbox/inbox.ts). */
+const MAIL_BYTES = 256 * 1024
 
 /** Attempts that may wait for an earlier attempt at the same request. */
 const WAITING_ATTEMPTS = 16

@@ -33,6 +33,7 @@ import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { Listed, Listing, ObjectRevision, Page } from '../group-messages.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
+import { type EntrySize, sizeOf } from '../raft/entry-size.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
@@ -230,6 +231,12 @@ export class Store {
     this.#init.changed(draft.key, wakeTime(draft.after))
     if (draft.staged || (draft.before && draft.before.born !== draft.after?.born))
       this.#init.replaced(draft.key, draft.before?.born, draft.after?.born)
+  }
+
+  /** The size of an entry after the draft is added to it, without indexes and snapshots. */
+  sizeWith(draft: Draft | undefined, before: EntrySize): EntrySize {
+    if (draft === undefined) return before
+    return sizeOf([this.#objectChange(draft.key, draft.after), ...this.#changes(draft)], before)
   }
 
   /** Whether calls have joined an entry that is not in the log yet. */

@@ -9,6 +9,7 @@
 //   d serial          a dead letter: its id, its envelope and when it failed;  `k serial`: its content, context and answer
 //   m group key       the answers to the latest messages from that group to this object
 //   j group           the floor (low-water mark) of that group: it has recorded the answers to all its messages below this serial number
+//   M group key, J group   the same in a cluster with more than 256 groups, where a group's number takes two bytes
 import {
   type EncodedValue,
   EXCHANGE_BYTES,
@@ -35,7 +36,9 @@ export const OUTBOX_KEYS = {
   deadHead: 'd',
   deadBody: 'k',
   inbox: 'm',
-  floor: 'j'
+  floor: 'j',
+  wideInbox: 'M',
+  wideFloor: 'J'
 } as const
 
 /** Numbers the sends of a group: the index of their log entry and their position in it, in hex. Serial numbers compare as text. */

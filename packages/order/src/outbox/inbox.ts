@@ -45,9 +45,12 @@ import {
 import { type ClassResult, errorOf, isPassing, type OutboxParts } from './parts.ts'
 
 /** @throws Damaged */
-export function recordedIn(view: Readable, key: Key, senders: number): Recorded {
-  const bytes = view.read(recordKey(key, senders))
-  return { received: bytes === undefined ? [] : RECEIVED.decode(bytes), floor: floorIn(view, senders) }
+export function recordedIn(view: Readable, key: Key, senders: number, groups: number): Recorded {
+  const bytes = view.read(recordKey(key, senders, groups))
+  return {
+    received: bytes === undefined ? [] : RECEIVED.decode(bytes),
+    floor: floorIn(view, senders, groups)
+  }
 }
 
 /** Undefined if the message has not run. */
@@ -81,7 +84,7 @@ export class Inbox {
 
   /** @param reply must be held back until the log as it is then is committed */
   receive(delivery: Delivery, reply: (delivered: Delivered) => void): void {
-    const name = recordKey(delivery.key, delivery.group)
+    const name = recordKey(delivery.key, delivery.group, this.#parts.groups)
     const waiting = this.#running.get(name)
     if (waiting !== undefined) {
       if (waiting.length >= WAITING) reply({ answers: [], obstacle: REPEATED })
@@ -102,26 +105,42 @@ export class Inbox {
 
   #continue(batch: Batch): void {
     const { letters, answers, done } = batch
+    const { store, groups } = this.#parts
     let known: Recorded
     try {
-      known = recordedIn(this.#parts.store.view, batch.key, batch.group)
+      known = recordedIn(store.view, batch.key, batch.group, groups)
     } catch (error) {
       if (!(error instanceof Damaged)) throw error
       if (error.isLocal && this.#parts.damaged()) return done(RETIRING)
       // No member has the record, so any of these messages may have run.
       known = { received: letters.map(({ serial }) => [serial, FORGOTTEN]), floor: batch.floor }
-      this.#parts.store.append([
+      store.append([
         [batch.name, RECEIVED.encode(known.received)],
-        [floorKey(batch.group), FLOOR.encode(known.floor)]
+        [floorKey(batch.group, groups), FLOOR.encode(known.floor)]
       ])
     }
     for (const letter of letters.slice(answers.length)) {
       if (answers.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) >= SEND_BYTES) break
-      const answer = answerTo(letter.serial, known)
+      const answer = answerTo(letter.serial, known) ?? this.#sharedAnswer(batch, letter, known)
       if (answer === undefined) return this.#run(batch, letter, known.received)
       answers.push(answer)
     }
     done()
+  }
+
+  /**
+   * 0.3.0 kept one byte of a group's number, so two groups could share a record. It answers the messages that were in flight during the
+   * update, but says nothing about any other.
+   */
+  #sharedAnswer(
+    { key, group }: Batch,
+    { serial }: Letter,
+    { received, floor }: Recorded
+  ): Answer | undefined {
+    const { store, groups } = this.#parts
+    if (groups <= NARROW_GROUPS || received.length > 0 || floor !== '') return undefined
+    const shared = unlessDamaged(() => recordedIn(store.view, key, group % NARROW_GROUPS, NARROW_GROUPS))
+    return shared?.received.find(([one]) => one === serial)?.[1]
   }
 
   #run(batch: Batch, letter: Letter, received: Received): void {
@@ -183,11 +202,11 @@ export class Inbox {
 
   /** Removes some records of the group whose answers it has. */
   #sweep({ group, floor }: Delivery): void {
-    const { store } = this.#parts
+    const { store, groups } = this.#parts
     const sweep = this.#sweeps.get(group) ?? { deliveries: 0, after: undefined }
     this.#sweeps.set(group, sweep)
     if (++sweep.deliveries % SWEEP_EVERY !== 0) return
-    const span = under(recordsOf(group))
+    const span = under(keyOf('inbox', group, groups))
     const pairs = store.view.scan({ ...span, after: sweep.after ?? span.after })
     const changes: Change[] = []
     let left = 4 * SWEEP_EVERY
@@ -200,8 +219,8 @@ export class Inbox {
       break
     }
     if (changes.length === 0) return
-    if (floor > (unlessDamaged(() => floorIn(store.view, group)) ?? ''))
-      changes.push([floorKey(group), FLOOR.encode(floor)])
+    if (floor > (unlessDamaged(() => floorIn(store.view, group, groups)) ?? ''))
+      changes.push([floorKey(group, groups), FLOOR.encode(floor)])
     store.append(changes)
   }
 }
@@ -221,22 +240,28 @@ const FORGOTTEN: Answer = {
   )
 }
 
-function recordsOf(group: number): string {
-  return OUTBOX_KEYS.inbox + String.fromCharCode(group)
+/** Up to this many groups, the number of one is a single byte of a key. */
+const NARROW_GROUPS = 256
+
+function keyOf(table: 'inbox' | 'floor', group: number, groups: number): string {
+  if (groups <= NARROW_GROUPS) return OUTBOX_KEYS[table] + String.fromCharCode(group)
+  return (
+    OUTBOX_KEYS[table === 'inbox' ? 'wideInbox' : 'wideFloor'] + String.fromCharCode(group >> 8, group & 255)
+  )
 }
 
-function recordKey(key: Key, senders: number): string {
-  return recordsOf(senders) + textKey(bareKey(key))
+function recordKey(key: Key, senders: number, groups: number): string {
+  return keyOf('inbox', senders, groups) + textKey(bareKey(key))
 }
 
 /** @throws Damaged */
-function floorIn(view: Readable, group: number): Serial {
-  const bytes = view.read(floorKey(group))
+function floorIn(view: Readable, group: number, groups: number): Serial {
+  const bytes = view.read(floorKey(group, groups))
   return bytes === undefined ? '' : FLOOR.decode(bytes)
 }
 
-function floorKey(group: number): string {
-  return OUTBOX_KEYS.floor + String.fromCharCode(group)
+function floorKey(group: number, groups: number): string {
+  return keyOf('floor', group, groups)
 }
 
 function split(found: ClassResult | undefined): [instance: { instance?: InstanceTerms }, noClass?: Failure] {

@@ -47,6 +47,7 @@ import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import type { OutboxQuery } from '../group-messages.ts'
 import { groupOf } from '../groups/group-of.ts'
+import type { EntrySize } from '../raft/entry-size.ts'
 import { DeadLetters, KEPT_AT_ONCE } from './dead-letters.ts'
 import { Exchange } from './exchange.ts'
 import {
@@ -96,6 +97,9 @@ const GRACE_MS = 100
 
 /** How many sends one entry of the log cancels. */
 const CANCELLED = 200
+
+/** At most what storing or removing a send takes in an entry, besides its addresses, content and context. */
+const SEND_OVERHEAD: EntrySize = { changes: 4, bytes: 192 }
 
 export class Outbox {
   readonly pending: Pending
@@ -152,6 +156,16 @@ export class Outbox {
       this.#parts.touched()
     }
     return { changes: [...aborted, ...changes], committed }
+  }
+
+  /** At most what `add` puts into an entry. */
+  sizeOf(key: Key, born: string, { sends }: Sending): EntrySize {
+    const waiting = sends.some(({ isAbort }) => isAbort) ? [...this.pending.sentBy(key, born)] : []
+    const aborted = waiting.filter(({ envelope }) => envelope.kind === 'request').length
+    let bytes = (aborted + sends.length) * SEND_OVERHEAD.bytes
+    for (const { to, method, content, context } of sends)
+      bytes += Buffer.byteLength(key + to + method) + content.length + (context?.length ?? 0)
+    return { changes: (aborted + sends.length) * SEND_OVERHEAD.changes, bytes }
   }
 
   /** Why the group cannot store these sends, if so. */

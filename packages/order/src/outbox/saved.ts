@@ -44,7 +44,8 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
     const [first] = view.scan(under(prefix))
     return first !== undefined
   }
-  const hasReceived = hasAny(OUTBOX_KEYS.inbox) || hasAny(OUTBOX_KEYS.floor)
+  const { inbox, floor, wideInbox, wideFloor } = OUTBOX_KEYS
+  const hasReceived = [inbox, floor, wideInbox, wideFloor].some(hasAny)
   const sends: SendsPage['sends'][number][] = []
   let [seen, damaged, bytes, last] = [0, 0, 0, after]
   for (const [key, value] of view.scan({

@@ -244,10 +244,14 @@ export class Leader {
   append(changes: readonly Change[], members?: Members): number {
     this.unquiesce()
     const { term } = this
-    if (members !== undefined) this.#log.append({ term, changes, members })
-    else this.#log.append(changes.length === 0 ? emptyEntry(term) : { term, changes })
+    const plain = changes.length === 0 ? emptyEntry(term) : { term, changes }
+    const entry = members === undefined ? plain : { term, changes, members }
+    this.#log.append(entry)
+    const { index } = this.#log.last
+    if (this.#log.isOversized(index, entry) && allVoters(this.members).length > 1)
+      this.#init.broken(`send entry ${index}, which is too large`)
     this.#init.touched()
-    return this.#log.last.index
+    return index
   }
 
   /** Calls `release` when the log as it is now is committed. It is not called if the term ends before. */

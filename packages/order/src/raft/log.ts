@@ -22,6 +22,7 @@ import {
 } from '../disk/journal.ts'
 import { CHECKPOINT, Damaged, ENTRY, type GroupKeys, unlessDamaged } from '../disk/layout.ts'
 import { entryBytes } from '../wire/raft.ts'
+import { ENTRY_LIMITS, isWithin } from './entry-size.ts'
 import type { Members } from './members.ts'
 import type { Checkpoint, Entry, Position } from './messages.ts'
 
@@ -135,7 +136,12 @@ export class Log {
     return this.#item(index)?.entry ?? ENTRY.decode(this.#journal.disk.read(this.#entryKey(index)))
   }
 
-  /** The entries from an index on that fit into one message. Undefined if they were dropped, or are damaged. */
+  /** Whether the entry is beyond what members of 0.3.0 can read. Leaders of that release have written such entries. */
+  isOversized(index: number, { changes }: Entry): boolean {
+    return !isWithin({ changes: changes.length, bytes: this.bytesBetween(index - 1, index) }, ENTRY_LIMITS)
+  }
+
+  /** The entries from an index on that fit into one message. Undefined if a snapshot has to replace them: they were dropped, for example. */
   piece(from: number): Entry[] | undefined {
     if (from <= this.#base.index) return undefined
     const entries: Entry[] = []
@@ -143,7 +149,8 @@ export class Log {
     for (let index = from; index <= last; index++) {
       if (index > from && this.bytesBetween(from - 1, index) > this.#limits.pieceBytes) break
       const entry = unlessDamaged(() => this.entry(index))
-      if (entry === undefined) return undefined
+      if (entry === undefined || (index <= this.#checkpoint.index && this.isOversized(index, entry)))
+        return undefined
       entries.push(entry)
     }
     return entries

@@ -6,6 +6,7 @@ import {
   bareKey,
   type ClientResponse,
   KEY_BYTES,
+  LARGE_RECORD_BYTES,
   ModelError,
   type NodeId,
   orderedKey,
@@ -128,6 +129,21 @@ export function decodePacket(bytes: Uint8Array): Packet | undefined {
     return { groupSet, messages }
   } catch (error) {
     if (error instanceof WireError || error instanceof ModelError) return undefined
+    throw error
+  }
+}
+
+/** Why another node could not read the message, if so. It would drop the whole packet, with the messages of other groups. */
+export function whyUnreadable(message: GroupMessage): string | undefined {
+  writeGroupMessage(writer.begin(), message)
+  const bytes = writer.shared()
+  if (bytes.length > LARGE_RECORD_BYTES)
+    return `it takes ${bytes.length} bytes; at most ${LARGE_RECORD_BYTES} are allowed`
+  try {
+    readGroupMessage(new Reader(bytes))
+    return undefined
+  } catch (error) {
+    if (error instanceof WireError || error instanceof ModelError) return error.message
     throw error
   }
 }

@@ -9,6 +9,7 @@ import {
   Writer
 } from '@halley/model'
 import type { Change, Pair } from '../disk/journal.ts'
+import { READ_CHANGES } from '../raft/entry-size.ts'
 import { type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
 import {
   type Checkpoint,
@@ -22,7 +23,7 @@ import {
 /** Longest key of the state: an object's key, and what objects/format.ts puts in front of it. */
 const STATE_KEY_BYTES = KEY_BYTES + 64
 
-/** More entries, changes or pairs than any message has. */
+/** More entries or pairs than any message has. */
 const ITEMS = 10_000
 
 export function readCounter(from: Reader, name: string): number {
@@ -168,7 +169,7 @@ export function writeEntry(to: Writer, entry: Entry): void {
 export function readEntry(from: Reader): Entry {
   const start = from.at
   const term = readCounter(from, 'the term')
-  const places = from.list('changes', ITEMS, () => {
+  const places = from.list('changes', READ_CHANGES, () => {
     const [key, length] = [readChangedKey(from), from.varint('the value', 0, LARGE_RECORD_BYTES)]
     from.skip(length)
     return { key, length, end: from.at - start }

@@ -1,0 +1,51 @@
+// How large an entry of the log may be. Every member has to store it and receive it in one message, also a member that runs 0.3.0.
+//
+// The leader keeps to the limits while it puts an entry together. An event that does not fit is refused (objects/service.ts). An index
+// whose changes do not fit is built again, and a consistent snapshot that cannot save the former values is given up.
+import { LARGE_RECORD_BYTES, STORED_VALUE_BYTES } from '@halley/model'
+import { type Change, changeBytes } from '../disk/journal.ts'
+import { allVoters, type Members } from './members.ts'
+
+export interface EntrySize {
+  readonly changes: number
+  readonly bytes: number
+}
+
+/** A frame of 0.3.0 has 64 KiB more than the largest record. The other messages of the packet take at most half of that. */
+export const ENTRY_LIMITS: EntrySize = { changes: 10_000, bytes: LARGE_RECORD_BYTES + 32 * 1024 }
+
+/** Kept free for clocks and counters, and for the changes that drop indexes and snapshots. */
+const RESERVE: EntrySize = { changes: 100, bytes: 32 * 1024 }
+
+/** What the parts of an entry may take together. */
+export const ENTRY_ROOM: EntrySize = {
+  changes: ENTRY_LIMITS.changes - RESERVE.changes,
+  bytes: ENTRY_LIMITS.bytes - RESERVE.bytes
+}
+
+/** The entries of a sole voter only have to fit onto its disk. A member that joins later gets a snapshot in place of them (log.ts). */
+const SOLE_ROOM: EntrySize = { ...ENTRY_ROOM, bytes: STORED_VALUE_BYTES - RESERVE.bytes }
+
+/** What an event may take of an entry, without indexes and snapshots. */
+export function eventRoom(members: Members): EntrySize {
+  return allVoters(members).length === 1 ? SOLE_ROOM : ENTRY_ROOM
+}
+
+/** Leaders of 0.3.0 did not keep to the limits. They have made fewer than 25,000 changes, and saved each for up to four snapshots. */
+export const READ_CHANGES = 125_000
+
+/** At most what the lengths of a key and a value take. */
+const LENGTH_BYTES = 6
+
+const EMPTY: EntrySize = { changes: 0, bytes: 0 }
+
+/** The size of an entry with these changes, or of one that gets them in addition. */
+export function sizeOf(changes: readonly Change[], before = EMPTY): EntrySize {
+  let { bytes } = before
+  for (const change of changes) bytes += LENGTH_BYTES + changeBytes(change)
+  return { changes: before.changes + changes.length, bytes }
+}
+
+export function isWithin(size: EntrySize, limits: EntrySize): boolean {
+  return size.changes <= limits.changes && size.bytes <= limits.bytes
+}
