@@ -1,7 +1,7 @@
 // Objects without code may have values of 1 MiB. Handlers may not, and nodes of earlier versions cannot read them.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { FORMS, PLAIN_VALUE_BYTES, VALUE_BYTES } from '@halley/model'
+import { FORMS, PLAIN_VALUE_BYTES, RECORD_SIBLINGS, VALUE_BYTES } from '@halley/model'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { createOperatorKey, Operators, signCode } from '../src/auth/operators.ts'
 import type { HalleyError } from '../src/index.ts'
@@ -124,4 +124,13 @@ test('as long as a node near the object runs an earlier version, larger values a
   earlier(FORMS.largeValues)
   await client.put('k', { value, context: (await client.get('k')).context })
   assert.ok(same((await cluster.member(2).client.get('k')).value, value))
+})
+
+test('an import takes as many versions as an export can have', async () => {
+  await using cluster = three()
+  const { client } = cluster.member(0)
+  const versions = (length: number) => Array.from({ length }, (_, value) => ({ value }))
+  await client.restore('k', versions(RECORD_SIBLINGS))
+  await assert.rejects(client.restore('k', versions(RECORD_SIBLINGS + 1)), { code: 'REQUEST_INVALID' })
+  assert.equal((await client.get('k')).siblings?.length, RECORD_SIBLINGS)
 })

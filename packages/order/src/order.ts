@@ -80,7 +80,7 @@ export type OrderEffect =
   /** One atomic write, answered by `written` or `unwritten`. No other follows before that. */
   | { readonly type: 'order.write'; readonly changes: readonly Change[] }
   /** For the log. */
-  | { readonly type: 'order.damaged'; readonly group: number }
+  | { readonly type: 'order.damaged'; readonly group: number; readonly unreadable: string | undefined }
   | { readonly type: 'order.foreign'; readonly peer: NodeId }
 
 export interface OrderInit {
@@ -565,7 +565,7 @@ export class Order {
       send: this.#send,
       led: (group, epoch, term, leader) => this.#router.led(group, epoch, term, leader),
       seek: (group, stray) => this.#router.find(group, { creates: false, stray }),
-      damaged: (group) => emit({ type: 'order.damaged', group })
+      damaged: (group, unreadable) => emit({ type: 'order.damaged', group, unreadable })
     })
     if (this.#groupSet !== undefined) this.#members.adopt(this.#groupSet)
     this.#noticeGroupSet()

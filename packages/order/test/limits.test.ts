@@ -13,7 +13,7 @@ import {
   STORED_VALUE_BYTES,
   under
 } from '@halley/model'
-import { type Change, Journal } from '../src/disk/journal.ts'
+import { type Change, Journal, numberKey } from '../src/disk/journal.ts'
 import { groupKeys, MEMBER } from '../src/disk/layout.ts'
 import { groupOf } from '../src/groups/group-of.ts'
 import { KEYS, OBJECT } from '../src/objects/format.ts'
@@ -69,6 +69,23 @@ test('a single node that has given up its membership for another reason stays wi
   cluster.disks.get('a')?.apply([[groupKeys(0).member, MEMBER.encode({ epoch: 0 })]])
   cluster.start('a')
   assert.equal(cluster.request('a', GET).ok, false)
+})
+
+test('an intact entry that cannot be read is reported, and is kept for a version that can read it', () => {
+  const cluster = started(new Cluster(ALONE, ['a']))
+  const disk = cluster.disks.get('a') as MapDisk
+  appendOversized(disk)
+  const key =
+    groupKeys(0).log + numberKey(new Log(new Journal(disk), groupKeys(0), ORDER_DEFAULTS).last.index)
+  const entry = disk.read(key) as Uint8Array
+  disk.apply([[key, Uint8Array.of(...entry, 0)]])
+  assert.equal(new Log(new Journal(disk), groupKeys(0), ORDER_DEFAULTS).unreadable, '1 bytes are left over')
+  cluster.start('a')
+  assert.equal(cluster.request('a', GET).ok, false)
+  disk.apply([[key, entry]])
+  cluster.start('a')
+  cluster.pass(5_000)
+  assert.equal(outcomeOf(cluster.request('a', GET)), 'late')
 })
 
 test('a group that an oversized entry of 0.3.0 has stopped continues with it', () => {

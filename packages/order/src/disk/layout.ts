@@ -41,8 +41,8 @@ export class Damaged extends Error {
   /** The damage is this node's, so other members may have the value. Otherwise it was replicated as it is. */
   readonly isLocal: boolean
 
-  constructor(message: string, isLocal = false) {
-    super(message)
+  constructor(message: string, isLocal = false, cause?: unknown) {
+    super(message, { cause })
     this.isLocal = isLocal
   }
 }
@@ -96,7 +96,11 @@ export function format<T>(
         from.end()
         return value
       } catch (error) {
-        throw new Damaged(`a stored value is damaged: ${(error as Error).message}`, isLocalDamage(bytes))
+        throw new Damaged(
+          `a stored value is damaged: ${(error as Error).message}`,
+          isLocalDamage(bytes),
+          error
+        )
       }
     }
   }

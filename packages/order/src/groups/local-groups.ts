@@ -38,7 +38,8 @@ export interface LocalGroupsInit extends SharedParts {
   readonly unique: () => string
   /** A member or remains of this node hear from no leader. */
   readonly seek: (group: number, stray: GroupMessageOf<'find'>['stray']) => void
-  readonly damaged: (group: number) => void
+  /** @param unreadable why an intact entry of the log cannot be read, if that is the damage */
+  readonly damaged: (group: number, unreadable: string | undefined) => void
 }
 
 /** What the node has of a group. */
@@ -359,9 +360,10 @@ export class LocalGroups {
       return void this.#places.set(index, { is: 'member', epoch, group, leaderlessBeats: 0 })
     this.#places.set(index, { is: 'remains', epoch, log, leaderlessBeats: 0 })
     if (member === undefined) return
-    this.journal.write([[keys.member, MEMBER.encode({ epoch })]])
+    // An intact log keeps its member on the disk, so that a version that can read it continues with all its entries.
+    if (log?.unreadable === undefined) this.journal.write([[keys.member, MEMBER.encode({ epoch })]])
     counts.add('seatsLost')
-    damaged(index)
+    damaged(index, log?.unreadable)
   }
 
   /**

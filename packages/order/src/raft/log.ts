@@ -73,6 +73,8 @@ export class Log {
   #stateTicket: Ticket = 0
   /** The log could be read only up to `last`. Such a log must not vote, but is good enough for a recovery. */
   readonly isCutShort: boolean
+  /** Why the entry after `last` cannot be read, if its checksum is right. A later version may have written it. */
+  #unreadable: string | undefined
 
   /** Reads the log from the disk. @throws Damaged if its checkpoint cannot be read */
   constructor(journal: Journal, keys: GroupKeys, limits: LogLimits) {
@@ -90,11 +92,24 @@ export class Log {
     for (const [key, bytes] of this.#journal.disk.scan(under(this.#keys.log))) {
       const index = keyNumber(key, this.#keys.log.length)
       if (index <= this.#base.index) this.#journal.write([[key, null]])
-      else if (index === this.last.index + 1) this.#push(ENTRY.decode(bytes), bytes.length)
+      else if (index === this.last.index + 1) this.#push(this.#decode(bytes), bytes.length)
       else throw new Damaged('the log has a gap')
     }
     if (this.last.index < this.#checkpoint.index) throw new Damaged('the log ends before its checkpoint')
     return true
+  }
+
+  #decode(bytes: Uint8Array): Entry {
+    try {
+      return ENTRY.decode(bytes)
+    } catch (error) {
+      if (error instanceof Damaged && !error.isLocal) this.#unreadable = (error.cause as Error).message
+      throw error
+    }
+  }
+
+  get unreadable(): string | undefined {
+    return this.#unreadable
   }
 
   /** The last entry that was dropped. */

@@ -77,6 +77,15 @@ export async function dropMembers(storage: Storage): Promise<number> {
 
 /** The line for the log. */
 export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.foreign' }): UntimedEvent {
+  if (effect.type === 'order.damaged' && effect.unreadable !== undefined)
+    return {
+      level: 'error',
+      event: 'entry-unreadable',
+      message: `this node's log of group ${effect.group} of the ordered objects has an intact entry that this version of Halley cannot read (${effect.unreadable}), so the node does not serve that group`,
+      remedy:
+        'Start the version that wrote the entry, or a later one. Keep the data folder: "halley recover" would drop the entry and all after it',
+      details: { group: effect.group }
+    }
   if (effect.type === 'order.damaged')
     return {
       level: 'error',
