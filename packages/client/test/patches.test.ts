@@ -65,3 +65,33 @@ test('a patch cannot reach a prototype', () => {
   assert.throws(() => applyPatch({}, [move, add]), { code: 'ANSWER_INVALID' })
   assert.equal('polluted' in {}, false)
 })
+
+test('the work of a comparison is bounded, however long the paths are and however deep the values', (t) => {
+  const rows = (n: number) => Array.from({ length: 10_000 }, (_, id) => ({ id, n }))
+  const nested = (inner: unknown) => Array.from({ length: 60 }).reduce((item) => [item], inner)
+  const stringify = JSON.stringify
+  let written = 0
+  // A mock would record each call, which takes seconds.
+  t.after(() => Object.assign(JSON, { stringify }))
+  JSON.stringify = (json: unknown) => {
+    const text = stringify(json)
+    written += text.length
+    assert.ok(written < 12e6, 'the comparison has written too much')
+    return text
+  }
+  for (const make of [
+    (n: number) => ({ ['name'.repeat(100_000)]: rows(n) }),
+    (n: number) => nested(['text'.repeat(200_000), n])
+  ]) {
+    written = 0
+    assert.deepEqual(
+      differences(make(0), make(1)).map(({ op, path }) => [op, path]),
+      [['replace', '']]
+    )
+  }
+})
+
+test('a megabyte of rows still gets a small patch', () => {
+  const rows = Array.from({ length: 2_000 }, (_, id) => ({ id, note: 'n'.repeat(500) }))
+  assert.deepEqual(differences({ rows }, { rows: rows.slice(1) }), [{ op: 'remove', path: '/rows/0' }])
+})

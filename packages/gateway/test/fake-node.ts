@@ -1,4 +1,5 @@
 // A HalleyNode without a network: it answers what the test tells it to, and remembers what it was asked.
+import { DECODER } from '@halley/model'
 import {
   type Change,
   type CopiesView,
@@ -227,7 +228,7 @@ export class FakeNode implements HalleyNode {
   }
 
   get(key: string, options?: GetOptions) {
-    this.asked.push({ op: 'get', key, options: options && this.#unnamed(options) })
+    this.asked.push({ op: 'get', key, options: options && this.#unnamed(withoutDecoder(options)) })
     return this.getting()
   }
 
@@ -236,7 +237,7 @@ export class FakeNode implements HalleyNode {
   }
 
   watch(key: string, { signal, ...options }: WatchOptions = {}) {
-    this.asked.push({ op: 'watch', key, options })
+    this.asked.push({ op: 'watch', key, options: withoutDecoder(options) })
     return this.watching(signal)
   }
 
@@ -400,4 +401,10 @@ function noClass(name: string): never {
 
 function noRelease(): never {
   throw new HalleyError('RELEASE_UNKNOWN', 'a fake node has no releases')
+}
+
+/** The fake's results are values already, so it has no use for a decoder. */
+function withoutDecoder<T extends object>(options: T): T {
+  const { [DECODER]: _, ...others } = options as { readonly [DECODER]?: unknown }
+  return others as T
 }

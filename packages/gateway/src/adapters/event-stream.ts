@@ -15,6 +15,7 @@ import { HalleyError } from 'halley'
 import type { Answer, State } from '../call.ts'
 import type { Connections } from '../connections/connections.ts'
 import { errorAnswer } from '../errors/error-answers.ts'
+import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { Endpoint } from './endpoint.ts'
 
@@ -128,5 +129,5 @@ function formatError(error: unknown, onFault: (fault: unknown) => void): string 
 
 function formatEvent(change: State, onFault: (fault: unknown) => void): string {
   if (change.error !== undefined) return formatError(change.error, onFault)
-  return `id: ${change.tag}\ndata: ${JSON.stringify(change.body)}\n\n`
+  return `id: ${change.tag}\ndata: ${stringify(change.body)}\n\n`
 }

@@ -13,6 +13,7 @@ import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
 import type { Answer, Route } from '../call.ts'
 import { isGone, pendingDisconnects } from '../event-loop.ts'
+import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
 import { needOf } from '../routes/description.ts'
@@ -133,7 +134,7 @@ async function serve(
     metrics.answered(route.path, route.method, response.statusCode, (steadyMs() - startMs) / 1_000)
   })
   const send = ({ status, headers: own, body }: Answer) => {
-    const text = JSON.stringify(body)
+    const text = stringify(body)
     const head = ['cache-control', 'no-store', REQUEST_ID_HEADER, id]
     for (const name in own) head.push(name, own[name] as string)
     head.push('content-type', 'application/json; charset=utf-8')

@@ -18,6 +18,7 @@ import { deliverEarlyAnswers } from '../connections/early-answers.ts'
 import { chargeMemory } from '../connections/request-limits.ts'
 import { opensSocket } from '../connections/upgrades.ts'
 import { isGone, pendingDisconnects } from '../event-loop.ts'
+import { stringify } from '../json-text.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import { chooseRequestId, REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
 import { needOf, type RouteDescription } from '../routes/description.ts'
@@ -28,6 +29,7 @@ import { serveIncoming, withOriginal } from './incoming.ts'
 import type { Sockets } from './sockets.ts'
 
 export function serveHttp(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
+  app.setReplySerializer(stringify)
   admitRequests(app, endpoint)
   decodeBodies(app)
   dropAbandonedWrites(app)

@@ -12,6 +12,7 @@ import { steadyMs } from '@halley/clock'
 import type { WebSocket } from 'ws'
 import type { Connection, Connections } from '../connections/connections.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
+import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 
 const PIECES_PROTOCOL = 'halley.pieces'
@@ -62,7 +63,7 @@ export class Outbox {
   }
 
   send(answer: object): void {
-    this.sendText(JSON.stringify(answer))
+    this.sendText(stringify(answer))
   }
 
   /** @param text an answer as JSON */

@@ -95,8 +95,11 @@ async function fileAnswer(
  * would be stale for a year, so words and numbers do not count, as in `assets/Inter-SemiBold.woff2`.
  */
 export function isFingerprinted(path: string): boolean {
+  // One expression for both would search the rest of the path again for each such folder.
+  const folder = path.search(/(?:^|\/)assets\//)
+  if (folder < 0) return false
   const [, short, long] =
-    /(?:^|\/)assets\/.*[.-](?:([\w-]{8})|([0-9a-f]{16,64}))\.[\w.]{1,12}$/.exec(path) ?? []
+    /^\/?assets\/.*[.-](?:([\w-]{8})|([0-9a-f]{16,64}))\.[\w.]{1,12}$/.exec(path.slice(folder)) ?? []
   if (short === undefined) return long !== undefined && /[a-f]/.test(long)
   return /[A-Z]/.test(short) && !/^(?:[A-Z]?[a-z]{2,}|[A-Z]{2,}[_-]|[\d_-])+$/.test(short)
 }

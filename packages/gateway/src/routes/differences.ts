@@ -4,6 +4,7 @@
 // The first state of each connection is whole, unless the client has it already. So a client never has to catch up on missed patches.
 import { isPlainObject } from '@halley/model'
 import type { Call, State } from '../call.ts'
+import { JsonText } from '../json-text.ts'
 
 export type Operation =
   | { readonly op: 'add' | 'replace'; readonly path: string; readonly value: unknown }
@@ -28,28 +29,68 @@ async function* patched(states: AsyncIterable<State>, doubtful: unknown): AsyncG
       yield state
       continue
     }
-    const { value, ...rest } = state.body as { readonly value?: unknown }
+    const { value: shown, ...rest } = state.body as { readonly value?: unknown }
+    const value = shown instanceof JsonText ? comparable(shown) : shown
     const patch = last === undefined || value === undefined ? undefined : differences(last, value)
     last = state.tag === doubtful ? undefined : value
     yield patch === undefined || patch[0]?.path === '' ? state : { ...state, body: { patch, ...rest } }
   }
 }
 
+/** Comparing more values would hold the thread for over 50 ms, for each watcher. Such a result is sent whole. */
+const COMPARED_VALUES = 20_000
+
+function comparable({ text, values }: JsonText): unknown {
+  return values > COMPARED_VALUES ? undefined : JSON.parse(text)
+}
+
+/**
+ * What one comparison may still write, in characters of JSON. Each level of a value is written again, and each operation repeats its path,
+ * so the size of the values is no bound.
+ */
+interface Budget {
+  left: number
+}
+
+/** Enough for a megabyte of rows in a property of the result. Each text that is written costs VALUE_CHARACTERS besides its length. */
+const BUDGET_CHARACTERS = 8_000_000
+const VALUE_CHARACTERS = 32
+
 /** The operations that turn one JSON value into another, with the order of properties. They are never much longer than the new value. */
 export function differences(before: unknown, after: unknown, path = ''): Operation[] {
-  const text = JSON.stringify(after)
-  if (JSON.stringify(before) === text) return []
+  const budget = { left: BUDGET_CHARACTERS }
+  const patch = inValue(before, after, path, budget)
+  return budget.left < 0 ? [{ op: 'replace', path, value: after }] : patch
+}
+
+function inValue(before: unknown, after: unknown, path: string, budget: Budget): Operation[] {
+  if (budget.left < 0) return []
+  const text = textOf(after, budget)
+  if (textOf(before, budget) === text) return []
   let inside: Operation[] | undefined
-  if (Array.isArray(before) && Array.isArray(after)) inside = inArray(before, after, path)
-  else if (isPlainObject(before) && isPlainObject(after)) inside = inObject(before, after, path)
-  const isShorter = inside !== undefined && JSON.stringify(inside).length < text.length + path.length
+  if (Array.isArray(before) && Array.isArray(after)) inside = inArray(before, after, path, budget)
+  else if (isPlainObject(before) && isPlainObject(after)) inside = inObject(before, after, path, budget)
+  const longest = text.length + path.length
+  const isShorter =
+    inside !== undefined &&
+    inside.reduce((sum, operation) => sum + operation.path.length + SHORTEST_OPERATION, 0) < longest &&
+    textOf(inside, budget).length < longest
   return isShorter ? (inside as Operation[]) : [{ op: 'replace', path, value: after }]
+}
+
+const SHORTEST_OPERATION = JSON.stringify({ op: 'remove', path: '' }).length
+
+function textOf(json: unknown, budget: Budget): string {
+  const text = JSON.stringify(json)
+  budget.left -= VALUE_CHARACTERS + text.length
+  return text
 }
 
 function inObject(
   before: Record<string, unknown>,
   after: Record<string, unknown>,
-  base: string
+  base: string,
+  budget: Budget
 ): Operation[] {
   const pathOf = (name: string): string => `${base}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`
   const kept = Object.keys(before).filter((name) => Object.hasOwn(after, name))
@@ -66,7 +107,7 @@ function inObject(
     if (!isKept) patch.push({ op: 'add', path, value: after[name] })
     else {
       if (!isInPlace) patch.push({ op: 'move', from: path, path })
-      for (const operation of differences(before[name], after[name], path)) patch.push(operation)
+      for (const operation of inValue(before[name], after[name], path, budget)) patch.push(operation)
     }
   }
   return patch
@@ -75,8 +116,13 @@ function inObject(
 const INDEX = /^(?:0|[1-9]\d{0,8})$/
 
 /** One pass over both arrays. The result is the shortest for the usual changes of a page: items that come, go, change or move. */
-function inArray(before: readonly unknown[], after: readonly unknown[], base: string): Operation[] {
-  const [old, wanted] = [new Items(before), new Items(after)]
+function inArray(
+  before: readonly unknown[],
+  after: readonly unknown[],
+  base: string,
+  budget: Budget
+): Operation[] {
+  const [old, wanted] = [new Items(before, budget), new Items(after, budget)]
   const patch: Operation[] = []
   while (old.at < before.length || wanted.at < after.length) {
     const path = `${base}/${wanted.at}`
@@ -90,7 +136,7 @@ function inArray(before: readonly unknown[], after: readonly unknown[], base: st
       next !== undefined &&
       idOf(item) === idOf(next)
     if (untilWanted === 0 || isChanged) {
-      if (isChanged) for (const operation of differences(item, next, path)) patch.push(operation)
+      if (isChanged) for (const operation of inValue(item, next, path, budget)) patch.push(operation)
       old.take()
       wanted.take()
     } else if (item !== undefined && untilWanted >= untilThere) {
@@ -116,8 +162,8 @@ class Items {
   /** The remaining places of each item, the nearest last. */
   readonly #places = new Map<string | undefined, number[]>()
 
-  constructor(items: readonly unknown[]) {
-    this.#texts = items.map((item) => JSON.stringify(item))
+  constructor(items: readonly unknown[], budget: Budget) {
+    this.#texts = items.map((item) => textOf(item, budget))
     for (let at = items.length - 1; at >= 0; at--) {
       const places = this.#places.get(this.#texts[at]) ?? []
       places.push(at)

@@ -1,7 +1,17 @@
 // Chooses the JSON in which a client gets dates, maps and sets. Released clients would misread their forms, and other programs expect plain
 // JSON. So only a client that asks gets the forms, with a header, or for a whole WebSocket with a subprotocol.
-import { toJson, toPlainJson, type Value } from '@halley/model'
+import {
+  DECODER,
+  decodeResult,
+  encodedToJson,
+  PLAIN_VALUE_BYTES,
+  type ResultDecoder,
+  toJson,
+  toPlainJson,
+  type Value
+} from '@halley/model'
 import type { Call } from '../call.ts'
+import { JsonText } from '../json-text.ts'
 
 export const TYPES_HEADER = {
   'Halley-Types':
@@ -13,8 +23,26 @@ const TYPES_PROTOCOL = 'halley.types'
 
 export type JsonWriter = (value: Value) => unknown
 
-export function jsonWriterFor({ headers }: Call): JsonWriter {
-  return headers['halley-types'] === 'true' ? toJson : toPlainJson
+export function jsonWriterFor(call: Call): JsonWriter {
+  const write = takesTypes(call) ? toJson : toPlainJson
+  return (value) => (value instanceof JsonText ? value : write(value))
+}
+
+/** A result of up to this many bytes is decoded within a millisecond, whatever its shape. */
+const SMALL_RESULT_BYTES = 2_048
+
+/** Has the node give a large result as JSON text. Only the writer of `jsonWriterFor` may look at such a result. */
+export function resultsAsJson<Options extends object>(call: Call, options: Options): Options {
+  const decode: ResultDecoder = (bytes, what) => {
+    const isLarge = bytes.length > SMALL_RESULT_BYTES && bytes.length <= PLAIN_VALUE_BYTES
+    const written = isLarge ? encodedToJson(bytes, takesTypes(call)) : undefined
+    return written === undefined ? decodeResult(bytes, what) : (new JsonText(written) as unknown as Value)
+  }
+  return Object.assign(options, { [DECODER]: decode })
+}
+
+function takesTypes({ headers }: Call): boolean {
+  return headers['halley-types'] === 'true'
 }
 
 /** Whether the request that opens a WebSocket asks for the forms. */

@@ -11,13 +11,14 @@ import {
 } from '@halley/model'
 import { type CallOptions, type Classes, HalleyError, type QueryOptions } from 'halley'
 import type { Answer, Call, JoinedRooms, Route, State } from '../call.ts'
+import { stringify } from '../json-text.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, invalid, jsonOf, parseStrictJson, readQuery } from '../parsing/read-request.ts'
 import { requestIdOptions } from '../parsing/request-ids.ts'
 import { retryOptions, unquoted } from '../parsing/retries.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { withPatches } from './differences.ts'
-import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
 import { RETRY_HEADERS, WORK } from './objects.ts'
 import { PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
 
@@ -152,7 +153,7 @@ async function callMethod(classes: Classes, call: Call): Promise<Answer> {
   const [name = '', id = '', method = ''] = call.params
   checkCallable(method)
   const query = readQuery(call)
-  const options = readCall(call, query)
+  const options = resultsAsJson(call, readCall(call, query))
   const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
   const joined = call.headers['halley-connection']
   try {
@@ -185,12 +186,12 @@ async function* resultsOf(watch: Watch, call: Call, signal: AbortSignal): AsyncG
   const query = readQuery(call)
   const args = argumentsOf(parseStrictJson(query.args ?? '[]', 'the parameter "args"'), query)
   const options = { ...callerOptions(call, query), signal, ...(call.isVisitor() && { isVisitor: true }) }
-  const results = watch(args, options)
+  const results = watch(args, resultsAsJson(call, options))
   try {
     for await (const { value = null, revision, error } of results) {
       const body = { value: jsonWriterFor(call)(value), revision }
       yield error === undefined
-        ? { tag: sha256(JSON.stringify(body.value)).slice(0, 24), body }
+        ? { tag: sha256(stringify(body.value)).slice(0, 24), body }
         : { error: shown(error, call) }
     }
   } catch (error) {

@@ -30,7 +30,7 @@ import {
 } from '../parsing/read-request.ts'
 import { tagOf, type Versioned, versionHeaders } from '../parsing/tags.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
-import { type JsonWriter, jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { type JsonWriter, jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
 import { peek } from './peek.ts'
 
 // Descriptions that several routes share.
@@ -329,7 +329,7 @@ async function deploy(store: ObjectStore, call: Call): Promise<Answer> {
 
 async function get(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
-  const options = readGet(call)
+  const options = resultsAsJson(call, readGet(call))
   const isHead = call.method === 'HEAD'
   await endOfRound()
   const result = await (isHead ? peek(store, key, options) : store.get(key, options))

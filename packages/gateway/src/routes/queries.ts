@@ -13,7 +13,7 @@ import {
   readQuery
 } from '../parsing/read-request.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
-import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
 import { argumentsOf, shown, UNDEFINED_QUERY, WATCH_METHOD, watchAnswer } from './methods.ts'
 import { WORK } from './objects.ts'
 import { PATCH } from './watching.ts'
@@ -161,7 +161,8 @@ async function callQuery(classes: Classes, call: Call): Promise<Answer> {
   const query = readQuery(call)
   const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
   try {
-    const { value, usage } = await classes.callQuery(name, called, args, callerOptions(call, query))
+    const options = resultsAsJson(call, callerOptions(call, query))
+    const { value, usage } = await classes.callQuery(name, called, args, options)
     return { status: 200, body: { value: jsonWriterFor(call)(value), usage } }
   } catch (error) {
     throw shown(error, call)

@@ -9,7 +9,7 @@ import { readKey, readWatch } from '../parsing/read-request.ts'
 import { tagOf } from '../parsing/tags.ts'
 import { ACTING_QUERY, type RouteDescription } from './description.ts'
 import { withPatches } from './differences.ts'
-import { type JsonWriter, jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { type JsonWriter, jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
 
 export const WATCH_HEADERS = {
   'Last-Event-ID':
@@ -66,7 +66,7 @@ export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopp
         'version',
         statesOf(
           store.watch(readKey(call), {
-            ...readWatch(call),
+            ...resultsAsJson(call, readWatch(call)),
             signal: AbortSignal.any([stopping, call.signal()])
           }),
           jsonWriterFor(call)

@@ -12,6 +12,7 @@ import {
   capabilityOf,
   codeTooLarge,
   decodeContext,
+  decoderOf,
   decodeValue,
   durationMs,
   type EncodedValue,
@@ -40,6 +41,7 @@ import {
   parseQuorum,
   type Quorum,
   REQUEST_ID_CHARACTERS,
+  type ResultDecoder,
   restoreRequest,
   SIGNATURE_CHARACTERS,
   sha256,
@@ -209,7 +211,7 @@ export class Client {
       connection
     )
     if (response.op !== 'get') throw wrongResponse(response)
-    return resultOf(response, isOrdered(request.key))
+    return resultOf(response, isOrdered(request.key), decoderOf(options))
   }
 
   /** @param instance has the get upgrade or remove an instance of a class. It is not among the options, so that only classes/ can pass it */
@@ -230,7 +232,7 @@ export class Client {
       }
     })
     const waitMs = wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
-    return toGetResult(request.key, await this.#send(request, options, waitMs))
+    return toGetResult(request.key, await this.#send(request, options, waitMs), decoderOf(options))
   }
 
   watch(
@@ -247,11 +249,12 @@ export class Client {
     })
     const caller = callerOf(this.#self, others)
     const { jwt } = others
+    const decode = decoderOf(others)
     return abortable(
       (aborted) =>
         jwt === undefined
-          ? this.#changes(request, caller, aborted)
-          : this.#changesWhileValid(request, caller, jwt, aborted),
+          ? this.#changes(request, caller, decode, aborted)
+          : this.#changesWhileValid(request, caller, jwt, decode, aborted),
       signal
     )
   }
@@ -261,6 +264,7 @@ export class Client {
     request: GetRequest,
     caller: Caller,
     jwt: string,
+    decode: ResultDecoder,
     signal: AbortSignal
   ): AsyncGenerator<Change, void, void> {
     const { login } = await this.#signIn.verify(jwt)
@@ -268,7 +272,7 @@ export class Client {
     const signals = AbortSignal.any([signal, jwtEnded.signal])
     this.#signIn.follow(jwt, signals).catch((error) => jwtEnded.abort(error))
     try {
-      yield* this.#changes(request, { ...caller, login }, signals)
+      yield* this.#changes(request, { ...caller, login }, decode, signals)
       jwtEnded.signal.throwIfAborted()
     } finally {
       jwtEnded.abort()
@@ -278,6 +282,7 @@ export class Client {
   async *#changes(
     request: GetRequest,
     caller: Caller,
+    decode: ResultDecoder,
     signal: AbortSignal
   ): AsyncGenerator<Change, void, void> {
     const { key } = request
@@ -288,7 +293,7 @@ export class Client {
       if (seen === undefined) return
       const { response } = seen
       if (seen.isRefused && !response.ok) throw errorOf(response.failure)
-      if (response.ok) state = toGetResult(key, response)
+      if (response.ok) state = toGetResult(key, response, decode)
       yield response.ok ? state : { ...state, error: errorOf(response.failure) }
     }
   }
@@ -552,12 +557,16 @@ function encodedContext(key: Key, vector: VersionVector): Pick<GetResult, 'conte
   return { context: encodeContext(key, vector), ...(revision === undefined ? {} : { revision }) }
 }
 
-function toGetResult(key: Key, response: Exclude<ClientResponse, FailedResponse>): GetResult {
+function toGetResult(
+  key: Key,
+  response: Exclude<ClientResponse, FailedResponse>,
+  decode: ResultDecoder
+): GetResult {
   if (response.op !== 'get') throw wrongResponse(response)
   const { coordinator, usage, context } = response
   const answer = { ...encodedContext(key, context), usage, coordinator }
   const replies = response.replies.map(({ value, dot }) => ({
-    value: decodeValue(value, 'the reply', PLAIN_VALUE_BYTES),
+    value: decode(value, 'the reply'),
     version: showDot(dot)
   }))
   const last = replies.at(-1)

@@ -4,6 +4,8 @@
 import {
   CodedError,
   type ConnectionTerms,
+  DECODER,
+  decoderOf,
   decodeValue,
   type EncodedValue,
   EXCHANGE_BYTES,
@@ -39,6 +41,8 @@ const CREATORS = 10_000
 
 /** Errors that waiting cannot cure, so they end a watch. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
+
+const NO_RESULT = encodeValue(null)
 
 type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
 
@@ -116,16 +120,22 @@ export class Calls {
     options: WatchOptions
   ): ReturnType<Classes['watch']> {
     let lastResult: { readonly value: Value } | undefined
+    let lastBytes: EncodedValue | undefined
     let hasFailed = false
-    for await (const change of this.#changes(name, id, await payload, options)) {
-      const { value = null, revision } = change
+    // A result is decoded only if its bytes have changed.
+    const undecoded = { ...options, [DECODER]: (bytes: EncodedValue) => bytes }
+    for await (const change of this.#changes(name, id, await payload, undecoded)) {
+      const { revision } = change
+      const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
       if (change.error !== undefined) {
         const error = methodError(change.error, method)
         if (PERMANENT_ERRORS.test(error.code)) throw error
         hasFailed = true
         yield { ...lastResult, error }
-      } else if (hasFailed || lastResult === undefined || !isSame(lastResult.value, value)) {
+      } else if (hasFailed || lastBytes === undefined || Buffer.compare(lastBytes, bytes) !== 0) {
+        const value = decoderOf(options)(bytes, 'the reply')
         lastResult = { value }
+        lastBytes = bytes
         hasFailed = false
         yield { value, ...(revision === undefined ? {} : { revision }) }
       }
@@ -230,8 +240,4 @@ export function usable(name: string, record: ClassRecord | undefined, all: Recor
     'CLASS_UNKNOWN',
     `there is no class or workflow ${name}${similar ? `, but there is ${similar[0]}` : ''}`
   )
-}
-
-function isSame(a: Value, b: Value): boolean {
-  return Buffer.compare(encodeValue(a), encodeValue(b)) === 0
 }

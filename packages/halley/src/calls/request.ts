@@ -2,13 +2,12 @@
 import {
   type ClientResponse,
   type ConnectionTerms,
-  decodeValue,
   type EncodedValue,
   encodeValue,
   type InstanceTerms,
   OUT_OF_TURN,
   PAYLOAD_BYTES,
-  PLAIN_VALUE_BYTES,
+  type ResultDecoder,
   type Value
 } from '@halley/model'
 import { checked, HalleyError } from '../api/errors.ts'
@@ -39,10 +38,11 @@ export function encodeCall(method: string, args: readonly Value[], limit = PAYLO
 /** @param isOrdered whether the instance has a revision, which is the only entry of its context */
 export function resultOf(
   { replies, context, usage, coordinator }: Extract<ClientResponse, { op: 'get' }>,
-  isOrdered: boolean
+  isOrdered: boolean,
+  decode: ResultDecoder
 ): CallResult {
   const reply = replies.at(-1)
-  const value = reply === undefined ? null : decodeValue(reply.value, 'the result', PLAIN_VALUE_BYTES)
+  const value = reply === undefined ? null : decode(reply.value, 'the result')
   const revision = isOrdered ? Object.values(context)[0] : undefined
   return revision === undefined ? { value, usage, coordinator } : { value, revision, usage, coordinator }
 }

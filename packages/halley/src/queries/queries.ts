@@ -2,10 +2,9 @@
 // the code; run.ts runs a function, and watches.ts shares runs among watchers.
 import {
   type Caller,
-  decodeValue,
+  decoderOf,
   type EncodedValue,
   markUndefined,
-  PLAIN_VALUE_BYTES,
   parseClassName,
   sha256,
   type Value
@@ -78,7 +77,8 @@ export class Queries {
     const functions = this.#catalog.records.get(className)?.queries
     if (functions !== undefined)
       tally?.called(className, functions, name, steady() - since, 'error' in result)
-    if ('value' in result) return { value: decoded(result.value), usage: result.usage }
+    if ('value' in result)
+      return { value: decoderOf(options)(result.value, 'the result'), usage: result.usage }
     throw (result as { error: HalleyError }).error
   }
 
@@ -95,6 +95,7 @@ export class Queries {
     signal: AbortSignal
   ): ReturnType<Classes['watchQuery']> {
     const { stopping } = this.#parts
+    const decode = decoderOf(options)
     const asked = await asking
     const claimed = await this.#callerOf(options)
     const caller = this.#proven(asked, claimed)
@@ -152,8 +153,8 @@ export class Queries {
         if (error !== undefined && PERMANENT_ERRORS.test(error.code)) throw error
         if ('value' in result) value = result.value
         yield error === undefined
-          ? { value: decoded(value as EncodedValue) }
-          : { ...(value && { value: decoded(value) }), error }
+          ? { value: decode(value as EncodedValue, 'the result') }
+          : { ...(value && { value: decode(value, 'the result') }), error }
       }
     } finally {
       left.abort()
@@ -272,8 +273,4 @@ function askedOf(className: string, name: string, args: readonly (Value | undefi
   if (!Array.isArray(args))
     throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a query function are an array')
   return { className, name, payload: encodeCall(name, markUndefined(args)) }
-}
-
-function decoded(result: EncodedValue): Value {
-  return decodeValue(result, 'the result', PLAIN_VALUE_BYTES)
 }

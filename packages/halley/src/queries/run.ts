@@ -7,6 +7,7 @@ import {
   type EncodedValue,
   encodeValue,
   type Failure,
+  FieldReader,
   type IndexDefinition,
   type IndexDefinitions,
   type IndexItem,
@@ -116,14 +117,18 @@ export async function runFunction(
     const message = `${name} is a query function, so it cannot send, set timers or write; nothing was done. Do that in a method of an instance`
     return { error: new HalleyError('METHOD_WRITES', message) }
   }
-  const reply = outcome.reply && decodeValue(outcome.reply, 'the result', PLAIN_VALUE_BYTES)
-  const { value = null, needs } = { ...(reply as { value?: Value; needs?: unknown }) }
+  // The result stays encoded, because building a large one would hold the thread.
+  const [value = NULL, encodedNeeds = NULL] = REPLY.encoded(outcome.reply ?? NULL)
+  const needs = decodeValue(encodedNeeds, 'the result', PLAIN_VALUE_BYTES)
   const needed = hidden.filter((one) => Array.isArray(needs) && needs.includes(one))
   if (needed.length > 0) return { needs: needed }
   // The sandbox reports the clock only for a run that has waited.
   const isFleeting = !hasAsked || outcome.hasReadClock === true || failures.length > 0
-  return { value: encodeValue(value, 'the result', PLAIN_VALUE_BYTES), usage: outcome.usage, isFleeting }
+  return { value, usage: outcome.usage, isFleeting }
 }
+
+const REPLY = new FieldReader(['value', 'needs'])
+const NULL = encodeValue(null)
 
 const ONLY_QUERIES: Failure = {
   code: 'FOREIGN_KEY',

@@ -39,6 +39,14 @@ export class FieldReader {
     return fields
   }
 
+  /** The bytes of each field, in the order of the names. */
+  encoded(state: EncodedValue): (EncodedValue | undefined)[] {
+    const places = this.#find(state)
+    return this.#names.map((_, at) =>
+      places[2 * at] === 0 ? undefined : new Uint8Array(state.subarray(places[2 * at], places[2 * at + 1]))
+    )
+  }
+
   #find(state: EncodedValue): Places {
     const names = this.#encoded
     const places: Places = []

@@ -8,11 +8,11 @@ import { VALUE_DEPTH } from '../limits.ts'
 
 // Each CBOR item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits are its argument (a number or a
 // length) if that is below 24; 24, 25, 26 and 27 say that the argument follows in 1, 2, 4 or 8 bytes.
-const [UNSIGNED, NEGATIVE, BYTES, TEXT, ARRAY, MAP, TAGGED] = [0, 1, 2, 3, 4, 5, 6]
-const [FALSE, TRUE, NULL, HALF, SINGLE, DOUBLE] = [0xf4, 0xf5, 0xf6, 0xf9, 0xfa, 0xfb]
+export const MAJOR = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6 } as const
+export const SIMPLE = { false: 0xf4, true: 0xf5, null: 0xf6, half: 0xf9, single: 0xfa, double: 0xfb } as const
 
 export const TAG = { date: 1, set: 258, map: 259 } as const
-const [BIGINT, NEGATIVE_BIGINT] = [2, 3]
+export const [BIGINT, NEGATIVE_BIGINT] = [2, 3]
 
 /** Up to this length, a loop copies text or bytes faster than a call of native code. */
 const SHORT = 32
@@ -48,7 +48,7 @@ function encodeBytes(value: Uint8Array): Uint8Array | undefined {
   if (length >= TWO_TO_32) return undefined
   const head = length < 24 ? 1 : length < 0x100 ? 2 : length < 0x10000 ? 3 : 5
   const bytes = new Uint8Array(head + length)
-  bytes[0] = (BYTES << 5) | (head === 1 ? length : head === 2 ? 24 : head === 3 ? 25 : 26)
+  bytes[0] = (MAJOR.bytes << 5) | (head === 1 ? length : head === 2 ? 24 : head === 3 ? 25 : 26)
   for (let index = head - 1, rest = length; index > 0; index--, rest >>>= 8) bytes[index] = rest
   bytes.set(value, head)
   return bytes
@@ -62,11 +62,11 @@ function write(value: unknown, level: number): boolean {
     case 'number':
       return writeNumber(value)
     case 'boolean':
-      return writeByte(value ? TRUE : FALSE)
+      return writeByte(value ? SIMPLE.true : SIMPLE.false)
     case 'bigint':
       return writeBigint(value)
     case 'object':
-      if (value === null) return writeByte(NULL)
+      if (value === null) return writeByte(SIMPLE.null)
       return Array.isArray(value) ? writeItems(value, level + 1) : writeObject(value, level + 1)
     default:
       return false
@@ -105,15 +105,17 @@ function writeWord(word: number, bytes: number): true {
 /** A float takes 16, 32 or 64 bits: the fewest that hold it exactly. */
 function writeNumber(value: number): true {
   if (Number.isSafeInteger(value) && !Object.is(value, -0))
-    return value < 0 ? writeHead(NEGATIVE, -1 - value) : writeHead(UNSIGNED, value)
+    return value < 0 ? writeHead(MAJOR.negative, -1 - value) : writeHead(MAJOR.unsigned, value)
   if (Math.fround(value) !== value && !Number.isNaN(value)) {
     FLOAT.setFloat64(0, value)
-    return writeByte(DOUBLE) && writeWord(FLOAT.getInt32(0), 4) && writeWord(FLOAT.getInt32(4), 4)
+    return writeByte(SIMPLE.double) && writeWord(FLOAT.getInt32(0), 4) && writeWord(FLOAT.getInt32(4), 4)
   }
   FLOAT.setFloat32(0, value)
   const bits = FLOAT.getInt32(0)
   const half = Number.isNaN(value) ? 0x7e00 : halfOf(bits)
-  return half < 0 ? writeByte(SINGLE) && writeWord(bits, 4) : writeByte(HALF) && writeWord(half, 2)
+  return half < 0
+    ? writeByte(SIMPLE.single) && writeWord(bits, 4)
+    : writeByte(SIMPLE.half) && writeWord(half, 2)
 }
 
 /** The bits of a single float as a half float, or -1. Of the subnormal ones, the general encoder writes only powers of two. */
@@ -129,9 +131,9 @@ function halfOf(bits: number): number {
 }
 
 function writeBigint(value: bigint): true {
-  writeHead(TAGGED, value < 0n ? NEGATIVE_BIGINT : BIGINT)
+  writeHead(MAJOR.tag, value < 0n ? NEGATIVE_BIGINT : BIGINT)
   const hex = (value < 0n ? -1n - value : value).toString(16)
-  writeHead(BYTES, Math.ceil(hex.length / 2))
+  writeHead(MAJOR.bytes, Math.ceil(hex.length / 2))
   for (let end = 2 - (hex.length % 2); end <= hex.length; end += 2)
     writeByte((end < 2 ? 0 : digitAt(hex, end - 2) << 4) | digitAt(hex, end - 1))
   return true
@@ -151,7 +153,7 @@ function writeText(text: string): boolean {
     // Each half of a surrogate pair takes two bytes.
     if (unit >= 0x80) length += unit < 0x800 || (unit & 0xf800) === 0xd800 ? 1 : 2
   }
-  writeHead(TEXT, length)
+  writeHead(MAJOR.text, length)
   reserve(length)
   for (let index = 0; index < text.length; index++) {
     const point = text.codePointAt(index) as number
@@ -171,14 +173,14 @@ function writeLongText(text: string): true {
   reserve(5 + 3 * text.length)
   const start = writeAt + 5
   const { written } = UTF8.encodeInto(text, target.subarray(start))
-  writeHead(TEXT, written)
+  writeHead(MAJOR.text, written)
   target.copyWithin(writeAt, start, start + written)
   writeAt += written
   return true
 }
 
 function writeBytes(bytes: Uint8Array): true {
-  writeHead(BYTES, bytes.length)
+  writeHead(MAJOR.bytes, bytes.length)
   reserve(bytes.length)
   target.set(bytes, writeAt)
   writeAt += bytes.length
@@ -187,7 +189,7 @@ function writeBytes(bytes: Uint8Array): true {
 
 function writeItems(items: readonly unknown[], level: number): boolean {
   if (level > VALUE_DEPTH) return false
-  writeHead(ARRAY, items.length)
+  writeHead(MAJOR.array, items.length)
   for (let index = 0; index < items.length; index++) if (!write(items[index], level)) return false
   return true
 }
@@ -198,7 +200,7 @@ function writeObject(value: object, level: number): boolean {
   if (level > VALUE_DEPTH) return false
   const names = Object.keys(value)
   const head = writeAt
-  writeHead(MAP, names.length)
+  writeHead(MAJOR.map, names.length)
   const body = writeAt
   let count = 0
   for (const name of names) {
@@ -212,7 +214,7 @@ function writeObject(value: object, level: number): boolean {
   // The head of a lower count may be shorter.
   const end = writeAt
   writeAt = head
-  writeHead(MAP, count)
+  writeHead(MAJOR.map, count)
   if (writeAt < body) target.copyWithin(writeAt, body, end)
   writeAt += end - body
   return true
@@ -222,7 +224,7 @@ function writeBuiltIn(value: object, level: number): boolean {
   if (value instanceof Uint8Array) return writeBytes(value)
   if (value instanceof Date)
     return (
-      !Number.isNaN(value.getTime()) && writeHead(TAGGED, TAG.date) && writeNumber(value.getTime() / 1000)
+      !Number.isNaN(value.getTime()) && writeHead(MAJOR.tag, TAG.date) && writeNumber(value.getTime() / 1000)
     )
   return (
     level <= VALUE_DEPTH &&
@@ -231,15 +233,15 @@ function writeBuiltIn(value: object, level: number): boolean {
 }
 
 function writeSet(set: ReadonlySet<unknown>, level: number): boolean {
-  writeHead(TAGGED, TAG.set)
-  writeHead(ARRAY, set.size)
+  writeHead(MAJOR.tag, TAG.set)
+  writeHead(MAJOR.array, set.size)
   for (const member of set) if (!write(member, level)) return false
   return true
 }
 
 function writeMap(map: ReadonlyMap<unknown, unknown>, level: number): boolean {
-  writeHead(TAGGED, TAG.map)
-  writeHead(MAP, map.size)
+  writeHead(MAJOR.tag, TAG.map)
+  writeHead(MAJOR.map, map.size)
   for (const [key, item] of map) if (!write(key, level) || !write(item, level)) return false
   return true
 }
@@ -268,7 +270,7 @@ let readAt = 0
 
 /** The decoded value, which shares no memory with `bytes`. Undefined if the general decoder has to read them, or if they are malformed. */
 export function decodeFast(bytes: Uint8Array): Fast | undefined {
-  if (bytes[0]! >> 5 === BYTES) return decodeBytes(bytes)
+  if (bytes[0]! >> 5 === MAJOR.bytes) return decodeBytes(bytes)
   source = bytes
   readAt = 0
   const value = read(0)
@@ -294,25 +296,31 @@ function read(level: number): Fast | typeof UNSUPPORTED {
   const major = first >> 5
   // Major type 7 has the simple values and the floats.
   if (major === 7)
-    return first === NULL ? null : first === TRUE ? true : first === FALSE ? false : readFloat(first)
+    return first === SIMPLE.null
+      ? null
+      : first === SIMPLE.true
+        ? true
+        : first === SIMPLE.false
+          ? false
+          : readFloat(first)
   const argument = readArgument(first & 0x1f)
   if (argument < 0 || readAt > source.length) return UNSUPPORTED
-  if (major === UNSIGNED) return argument
-  if (major === NEGATIVE) return argument < Number.MAX_SAFE_INTEGER ? -1 - argument : UNSUPPORTED
-  if (major === TAGGED) return readTagged(argument, level)
+  if (major === MAJOR.unsigned) return argument
+  if (major === MAJOR.negative) return argument < Number.MAX_SAFE_INTEGER ? -1 - argument : UNSUPPORTED
+  if (major === MAJOR.tag) return readTagged(argument, level)
   // Each item takes at least one byte.
   if (readAt + argument > source.length) return UNSUPPORTED
-  if (major === BYTES) return readBytes(argument)
-  if (major === TEXT) return readText(argument)
+  if (major === MAJOR.bytes) return readBytes(argument)
+  if (major === MAJOR.text) return readText(argument)
   if (level >= VALUE_DEPTH) return UNSUPPORTED
-  return major === ARRAY ? readItems(argument, level + 1) : readObject(argument, level + 1)
+  return major === MAJOR.array ? readItems(argument, level + 1) : readObject(argument, level + 1)
 }
 
 function readFloat(first: number): number | typeof UNSUPPORTED {
-  const length = first === HALF ? 2 : first === SINGLE ? 4 : first === DOUBLE ? 8 : 0
+  const length = first === SIMPLE.half ? 2 : first === SIMPLE.single ? 4 : first === SIMPLE.double ? 8 : 0
   if (length === 0 || readAt + length > source.length) return UNSUPPORTED
   for (let index = 0; index < length; index++) FLOAT.setUint8(index, source[readAt++] as number)
-  if (first !== HALF) return first === SINGLE ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0)
+  if (first !== SIMPLE.half) return first === SIMPLE.single ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0)
   const half = FLOAT.getUint16(0)
   const exponent = (half >> 10) & 0x1f
   const mantissa = half & 0x3ff
@@ -323,14 +331,14 @@ function readFloat(first: number): number | typeof UNSUPPORTED {
 
 function readTagged(tag: number, level: number): Fast | typeof UNSUPPORTED {
   const major = (source[readAt] as number) >> 5
-  if (tag === TAG.date) return major === TAGGED ? UNSUPPORTED : readDate()
+  if (tag === TAG.date) return major === MAJOR.tag ? UNSUPPORTED : readDate()
   const count = readArgument((source[readAt++] as number) & 0x1f)
   if (count < 0 || readAt + count > source.length) return UNSUPPORTED
-  if (major === BYTES && tag === BIGINT) return readMagnitude(count)
-  if (major === BYTES && tag === NEGATIVE_BIGINT) return -1n - readMagnitude(count)
+  if (major === MAJOR.bytes && tag === BIGINT) return readMagnitude(count)
+  if (major === MAJOR.bytes && tag === NEGATIVE_BIGINT) return -1n - readMagnitude(count)
   if (level >= VALUE_DEPTH) return UNSUPPORTED
-  if (major === ARRAY && tag === TAG.set) return readSet(count, level + 1)
-  return major === MAP && tag === TAG.map ? readMap(count, level + 1) : UNSUPPORTED
+  if (major === MAJOR.array && tag === TAG.set) return readSet(count, level + 1)
+  return major === MAJOR.map && tag === TAG.map ? readMap(count, level + 1) : UNSUPPORTED
 }
 
 function readDate(): Date | typeof UNSUPPORTED {

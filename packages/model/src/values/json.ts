@@ -41,7 +41,12 @@ function write(value: Value, builtIn: (value: BuiltIn) => unknown): unknown {
   const written: Record<string, unknown> = {}
   for (const name of names)
     setOwn(written, name, write((value as Record<string, Value>)[name] as Value, builtIn))
-  return names.length === 1 && READERS.has(names[0] as string) ? { $object: written } : written
+  return names.length === 1 && isFormName(names[0] as string) ? { $object: written } : written
+}
+
+/** Whether an object with only this property would be taken for a form such as `$bytes`. */
+export function isFormName(name: string): boolean {
+  return READERS.has(name)
 }
 
 /** An assignment to `__proto__` would change the prototype. */
@@ -50,16 +55,23 @@ function setOwn<T>(object: Record<string, T>, name: string, value: T): void {
   else Object.defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true })
 }
 
-const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
+const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/='
+const PADDING = 64
 
-function base64Of(bytes: Uint8Array): string {
+export function base64Of(bytes: Uint8Array, start = 0, end = bytes.length): string {
   // A Buffer costs as much as converting a dozen bytes here, and a value may have half a million byte arrays.
-  if (bytes.length > 9) return Buffer.from(bytes).toString('base64')
+  if (end - start > 12)
+    return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('base64')
   let text = ''
-  for (let at = 0; at < bytes.length; at += 3) {
-    const bits = ((bytes[at] as number) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
-    for (let digit = 0; digit < 4; digit++)
-      text += at + digit > bytes.length ? '=' : BASE64[(bits >> (18 - 6 * digit)) & 63]
+  for (let at = start; at < end; at += 3) {
+    const [second, third] = [at + 1 < end ? bytes[at + 1] : 0, at + 2 < end ? bytes[at + 2] : 0]
+    const bits = ((bytes[at] as number) << 16) | ((second as number) << 8) | (third as number)
+    text += String.fromCharCode(
+      BASE64.charCodeAt(bits >> 18),
+      BASE64.charCodeAt((bits >> 12) & 63),
+      BASE64.charCodeAt(at + 1 < end ? (bits >> 6) & 63 : PADDING),
+      BASE64.charCodeAt(at + 2 < end ? bits & 63 : PADDING)
+    )
   }
   return text
 }

@@ -7,7 +7,7 @@
 //   259    a Map, as a map in its order. Objects are compared by identity, so two of its keys may have the same bytes
 import { decode, type EncodeOptions, encode, objectToTokens, Token, Type } from 'cborg'
 import { ModelError } from '../errors.ts'
-import { VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
+import { PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
 import { dateAt, decodeFast, encodeFast, TAG } from './fast-value.ts'
 
 export type Value =
@@ -51,6 +51,18 @@ export function withinSize(bytes: EncodedValue, what: string, max: number): Enco
 export function decodeValue(bytes: EncodedValue, what = 'the value', max = VALUE_BYTES): Value {
   const value = decodeFast(withinSize(bytes, what, max))
   return value === undefined ? decodeAny(bytes, what) : value
+}
+
+/** Turns the result of a request into what its caller gets. @param what as for `decodeValue` */
+export type ResultDecoder = (bytes: EncodedValue, what: string) => Value
+
+export const decodeResult: ResultDecoder = (bytes, what) => decodeValue(bytes, what, PLAIN_VALUE_BYTES)
+
+/** The key of a ResultDecoder among the options of a get, a call or a watch. It is for a caller that only passes results on. */
+export const DECODER = Symbol('decoder')
+
+export function decoderOf(options: object): ResultDecoder {
+  return (options as { readonly [DECODER]?: ResultDecoder })[DECODER] ?? decodeResult
 }
 
 /** Whether a value has a Date, a Map or a Set, which earlier releases cannot decode (FORMS.valueTypes). It reads only the heads of items. */
