@@ -27,6 +27,8 @@ export interface Parameter {
   readonly declared: string
   /** Absent if the type checks nothing. */
   readonly accepts?: (arg: unknown) => boolean
+  /** What an argument in the form of plain JSON becomes. */
+  readonly convert?: (arg: unknown) => unknown
   readonly isOptional?: true
   draw(prng: Prng): unknown
 }
@@ -91,12 +93,15 @@ const PARAMETERS: readonly Parameter[] = [
   },
   {
     declared: ': Date',
-    accepts: (arg) => arg instanceof Date,
+    accepts: (arg) => arg instanceof Date && !Number.isNaN(arg.getTime()),
+    convert: (arg) => (isNumber(arg) ? new Date(arg) : arg),
     draw: (prng) => new Date(prng.below(2 ** 31) * 999)
   },
   {
     declared: ': Map<string, number>',
     accepts: (arg) => arg instanceof Map && [...arg].every(([key, item]) => isText(key) && isNumber(item)),
+    convert: (arg) =>
+      Array.isArray(arg) && arg.every((one) => Array.isArray(one) && one.length === 2) ? new Map(arg) : arg,
     draw: (prng) => new Map(some(prng, 3, () => [text(prng), number(prng)]))
   },
   { declared: ': unknown', draw: anything },

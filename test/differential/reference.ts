@@ -163,8 +163,8 @@ export class Reference {
     }
     if (args.slice(parameters.length).some((arg) => arg !== undefined)) wrong()
     if (parameters.slice(args.length).some(({ isOptional }) => !isOptional)) wrong()
-    return parameters.map(({ accepts = () => true, isOptional }, at) => {
-      const arg = args[at]
+    return parameters.map(({ accepts = () => true, convert, isOptional }, at) => {
+      const arg = convert ? convert(args[at]) : args[at]
       return accepts(arg) ? arg : isOptional && (arg ?? null) === null ? undefined : wrong()
     })
   }

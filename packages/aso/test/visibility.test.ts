@@ -30,6 +30,8 @@ it('a compiled base class has the public methods of its declarations or its sour
     { 'lib/m.d.ts': DTS },
     { 'lib/m.ts': SOURCE },
     { 'lib/m.js': mapped },
+    { 'tsconfig.json': '{ "compilerOptions": { "outDir": "lib" } }', 'src/m.ts': SOURCE },
+    { 'tsconfig.json': '{ "compilerOptions": { "outDir": "lib", "rootDir": "a" } }', 'a/m.ts': SOURCE },
     { 'lib/m.js.map': '{ "sources": ["../src/m.ts"] }', 'src/m.ts': SOURCE },
     { 'lib/m.js': 'var a=class{list(){}promote(){}};export{a as Members}', 'lib/m.d.ts': DTS },
     {

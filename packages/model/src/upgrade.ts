@@ -46,6 +46,8 @@ export type UpgradePlan = {
   readonly lost: string[]
   /** The fields that were accessors. The same holds for these. */
   readonly converted: string[]
+  /** Those of both lists whose values no field can have taken over. Unless rows may have, they get their initial values, with a warning. */
+  readonly unkept: string[]
 }
 
 /**
@@ -87,11 +89,11 @@ export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | un
 export function upgradeInput(
   previous: Readonly<Record<string, unknown>>,
   initial: EncodedValue,
-  { added }: UpgradePlan,
+  { added, unkept }: UpgradePlan,
   { hasOnUpgrade }: ClassFields
 ): EncodedValue {
   const values = Object.entries(decodeValue(initial, 'the state', PLAIN_VALUE_BYTES) ?? {})
-  const fresh = Object.fromEntries(values.filter(([field]) => added.includes(field)))
+  const fresh = Object.fromEntries(values.filter(([field]) => [...added, ...unkept].includes(field)))
   const encoded = (state: object) => encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
   const both = hasOnUpgrade ? encoded({ ...previous, ...fresh }) : undefined
   // The sandbox accepts no larger state. The handler then has to make the copy.
@@ -142,7 +144,17 @@ export function planUpgrade(
   const newSetters = setters.filter((name) => !formerSetters.includes(name))
   renamed.push(...renamedFields(left, [...fields, ...newSetters]).filter(([, to]) => newSetters.includes(to)))
   const goneSetters = formerSetters.filter((name) => !setters.includes(name)).map(bare)
-  const plan: UpgradePlan = { fields, added: [], renamed, lost: [], converted: [] }
+  const plan: UpgradePlan = { fields, added: [], renamed, lost: [], converted: [], unkept: [] }
+  // A field that leaves the class may hold the value of one that returns, as in a rollback after a rename.
+  const isAnyLeaving =
+    former === undefined ||
+    [...stored, ...formerFields].some(
+      (name) => !fields.includes(name) && !renamed.some(([from]) => from === name)
+    )
+  const returns = (field: string, list: string[]): void => {
+    list.push(field)
+    if (!isAnyLeaving) plan.unkept.push(field)
+  }
   /** The names that a field may have had, with any visibility. */
   const namesOf = (field: string): string[] => [
     field,
@@ -161,9 +173,9 @@ export function planUpgrade(
       continue
     const isOptional = next.optional.includes(field)
     const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
-    if (mark === '+' && !isOptional && !wasDeclared) plan.lost.push(field)
+    if (mark === '+' && !isOptional && !wasDeclared) returns(field, plan.lost)
     if (mark !== undefined || (isOptional && wasDeclared !== false)) continue
-    if (goneSetters.includes(bare(field))) plan.converted.push(field)
+    if (goneSetters.includes(bare(field))) returns(field, plan.converted)
     // The filter may be wrong, so the author has to decide.
     else if (mayHave(filter, encodeURIComponent(bare(field)))) plan.lost.push(field)
     else plan.added.push(field)

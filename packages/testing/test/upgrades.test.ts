@@ -150,6 +150,17 @@ test('a rollback after a rename fails by name, also in another cluster, until on
   assert.doesNotMatch(JSON.stringify(await shop.node.ordered.inspect('shop/one')), /balance/)
 })
 
+test('a rollback after a rename does not bring back a value that was used up under its new name', async () => {
+  await using shop = await start('n = 0; add() { this.n++ }')
+  await shop.deploy(`gift = 'FREE'`)
+  await shop.call('add')
+  await shop.deploy(
+    `coupon = 'FREE'; onUpgrade({ gift }) { this.coupon = gift; delete this.gift } take() { delete this.coupon }`
+  )
+  await shop.call('take')
+  assert.match(await shop.rollback(), /removed the field gift/)
+})
+
 test('a member that changes its kind keeps its value, or the upgrade fails by name', async () => {
   const edits: [members: string, expected: number | RegExp][] = [
     ['#count = 0; read() { return this.#count }', 7],
@@ -341,13 +352,15 @@ test('an object that a handler returns replaces the state, unless the class uses
     /onPut returned an object without the field balance/
   )
   await assert.rejects(put('onPut() { return false }'), /onPut returned a boolean/)
-  await put('onPut() { return { balance: 1 } } onUpdate(incoming) { return { ...incoming } }')
+  await put(
+    'onPut() { return { balance: 1 } } onUpdate(incoming) { return incoming.isOdd ? { ok: true } : { ...incoming } }'
+  )
   await assert.rejects(
-    ordered.put('single', { value: { ok: true } }),
+    ordered.put('single', { value: { isOdd: true } }),
     /onUpdate returned an object without the field balance/
   )
-  await ordered.put('single', { value: { balance: 2 } })
-  assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { balance: 2 })
+  await ordered.put('single', { value: { other: 2 } })
+  assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { other: 2 })
 })
 
 test('two fields that differ only in their visibility get their own values back', async () => {

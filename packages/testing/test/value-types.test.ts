@@ -91,9 +91,9 @@ test('arguments are copied at once and checked, and ISO text stands for a Date',
   await lot.open('2999-01-31T12:00:00+01:00' as never)
   assert.deepEqual((await lot.view()).endsAt, new Date('2999-01-31T11:00:00Z'))
   const wrong = { code: 'ARGUMENTS_INVALID' }
-  for (const endsAt of ['soon', '2999-02-30', '2999-01-31T12:00', 5, {}])
+  for (const endsAt of ['soon', '2999-02-30', '2999-01-31T12:00', 1e20, {}])
     await assert.rejects(lot.open(endsAt as never), wrong)
-  for (const given of [['oak'], new Set([1]), new Map()]) await assert.rejects(lot.tag(given as never), wrong)
+  for (const given of [[1], new Set([1]), new Map()]) await assert.rejects(lot.tag(given as never), wrong)
   await assert.rejects(lot.tag(tags, new Map() as never), wrong)
 })
 

@@ -10,7 +10,7 @@ import { keyOf, syntaxError } from './module.ts'
 
 export interface Tsconfig {
   readonly path: string
-  /** Its own `compilerOptions` and the inherited ones. `outDir` is absolute. */
+  /** Its own `compilerOptions` and the inherited ones. `outDir` and `rootDir` are absolute. */
   readonly options: Readonly<Record<string, unknown>>
   /** Absolute patterns. */
   readonly files?: readonly string[]
@@ -69,7 +69,8 @@ export class Tsconfigs {
       }
     }
     const options = recordOf(json.compilerOptions)
-    if (typeof options.outDir === 'string') options.outDir = absolute(options.outDir)
+    for (const name of ['outDir', 'rootDir'])
+      if (typeof options[name] === 'string') options[name] = absolute(options[name])
     const lists = ['files', 'include', 'exclude'].filter((list) => list in json)
     return {
       ...inherited,

@@ -28,10 +28,22 @@ export const isRecord = (value) => typeof value === 'object' && value !== null &
 
 export const isTable = (value) => isRecord(value) && !(value instanceof Map || value instanceof Set || value instanceof Date)
 
-// The ISO text of a day, or of a time with its zone. JavaScript would read February 30 as a day in March.
-export const toDate = (value) => {
-  const found = typeof value === 'string' && /^(\\d{4}-\\d\\d-(\\d\\d))(?:T[\\d:.]{5,18}(?:Z|[+-]\\d\\d:\\d\\d))?$/.exec(value)
-  return found && new Date(found[1]).getUTCDate() === +found[2] && !isNaN(new Date(value)) ? new Date(value) : value
+// Each returns a value that it cannot convert as it is.
+export const fromJson = {
+  // Milliseconds, or the ISO text of a day or of a time with its zone. JavaScript would read February 30 as a day in March.
+  Date(value) {
+    const found = typeof value === 'string' && /^(\\d{4}-\\d\\d-(\\d\\d))(?:T[\\d:.]{5,18}(?:Z|[+-]\\d\\d:\\d\\d))?$/.exec(value)
+    const isTime = found ? new Date(found[1]).getUTCDate() === +found[2] : typeof value === 'number'
+    return isTime && !isNaN(new Date(value)) ? new Date(value) : value
+  },
+  Set: (value) => (Array.isArray(value) ? new Set(value) : value),
+  Map: (value) => (Array.isArray(value) && value.every((entry) => Array.isArray(entry) && entry.length === 2) ? new Map(value) : value),
+  // Converts one property or item, or all if there is no key.
+  parts(value, convert, key) {
+    if (Array.isArray(value) || (isTable(value) && !(value instanceof Uint8Array)))
+      for (const name of key === undefined ? Object.keys(value) : [key]) if (Object.hasOwn(value, name)) value[name] = convert(value[name])
+    return value
+  }
 }
 
 export const uncounted = (check) => (args) => (globalThis.comet[Symbol.for('halley.uncounted')] ?? ((work) => work()))(() => check(args))

@@ -13,6 +13,7 @@ import type {
 } from '@babel/types'
 import { keyOf, type Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
+import { Conversions } from './conversions.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
 /** The test that every value passes. */
@@ -36,9 +37,11 @@ export class ArgumentChecks {
   readonly functions: string[] = []
   readonly #functionNames = new Map<Node, string>()
   readonly #names: TypeNames
+  readonly #conversions: Conversions
 
   constructor(names: TypeNames) {
     this.#names = names
+    this.#conversions = new Conversions(names, this.functions, (type, scope) => this.#test(type, 'v', scope))
   }
 
   /**
@@ -60,16 +63,16 @@ export class ArgumentChecks {
     )
     const checks = parameters.map(({ type, isRest }, index) => {
       const value = isRest ? `a.slice(${index})` : `a[${index}]`
-      const test = this.#test(type, value, scope)
-      if (test === ANY) return ''
-      // Programs that speak plain JSON send a Date as text.
-      const isDate = this.#names
-        .alternatives(type, scope)
-        .some((one) => one.scope.module.textOf(one.node) === 'Date')
-      const convert = isDate ? `if (!(${test})) ${value} = toDate(${value}); ` : ''
-      if (!mayBeOmitted[index]) return `${convert}if (!(${test})) return ${index};`
+      const fits = this.#test(type, value, scope)
+      if (fits === ANY) return ''
+      const convert = this.#conversions.of(type, scope)
+      const converting = isRest
+        ? `a.splice(${index}, a.length, ...${convert}(${value}))`
+        : `${value} = ${convert}(${value})`
+      const test = convert === undefined ? fits : `${fits} || (${converting}, ${fits})`
+      if (!mayBeOmitted[index]) return `if (!(${test})) return ${index};`
       // JSON has no undefined, so null stands for it where the type has no null.
-      return `${convert}if (${value} !== undefined && !(${test})) { if (${value} !== null) return ${index}; ${value} = undefined }`
+      return `if (${value} !== undefined && !(${test})) { if (${value} !== null) return ${index}; ${value} = undefined }`
     })
     const fewest = parameters.findLastIndex(({ isRest }, index) => !mayBeOmitted[index] && !isRest) + 1
     const most = parameters.at(-1)?.isRest ? 'Infinity' : parameters.length

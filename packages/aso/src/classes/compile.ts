@@ -14,9 +14,11 @@ import { answersHttp, WITH_HTTP } from './http.ts'
 import { declaredIndexes } from './indexes.ts'
 import { checkInitialValues } from './initial-values.ts'
 import { declaredLimits } from './limits.ts'
+import { changesPrevious } from './previous.ts'
 import { surprisesIn } from './surprises.ts'
 import { TypeNames } from './types.ts'
 import { publicMethods } from './visibility.ts'
+import { catchVoided } from './voided.ts'
 
 export interface CompiledClass {
   readonly name: string
@@ -26,7 +28,7 @@ export interface CompiledClass {
 }
 
 /**
- * Undefined if the main file's default export is not a class. Adds the files with private names to `sources.rewritten`.
+ * Undefined if the main file's default export is not a class. Adds the files that it edits to `sources.rewritten`.
  * @throws SourceError
  */
 export async function compileClass(
@@ -41,7 +43,9 @@ export async function compileClass(
   checkFields(chain)
   checkInitialValues(chain)
   sources.warnings.push(...surprisesIn(chain))
-  for (const [{ path }, text] of renamePrivates(chain)) sources.rewritten.set(path, text)
+  const edits = renamePrivates(chain)
+  catchVoided(chain, edits)
+  for (const [{ path }, text] of edits) sources.rewritten.set(path, text)
   const names = new TypeNames()
   for (const { module } of chain) await names.read(module, sources, bundler)
   for (const doubt of await unstorableFields(chain, names, (module, binding) =>
@@ -57,8 +61,9 @@ export async function compileClass(
   }
   const name = nameOf(exported)
   const indexes = declaredIndexes(chain, names)
+  const fields = { ...declaredFields(chain), ...(changesPrevious(chain) && { isShared: true }) }
   const adapted = (methods: string) =>
-    `adapt(Class, ${JSON.stringify(name)}, ${methods}, ${JSON.stringify(declaredFields(chain))})`
+    `adapt(Class, ${JSON.stringify(name)}, ${methods}, ${JSON.stringify(fields)})`
   const isRoom = chain.some(extendsRoom)
   checkRoom(chain, isRoom, sources)
   const table = await tableOf(false)
@@ -67,7 +72,7 @@ export async function compileClass(
   if (indexes !== undefined)
     object = `withQueries(adapt, ${object}, Class, ${JSON.stringify(name)}, ${JSON.stringify(indexes)}, ${await tableOf(true)})`
   const entry = `import Class from 'halley:main'
-    import { adapt, isRecord, isTable, toDate, uncounted } from 'halley:adapter'
+    import { adapt, fromJson, isRecord, isTable, uncounted } from 'halley:adapter'
     ${indexes === undefined ? '' : "import { withQueries } from 'halley:queries'"}${isRoom ? "\nimport { withRoom } from 'halley:room'" : ''}
     ${checks.functions.join('\n')}
     export default ${object}`

@@ -38,14 +38,15 @@ export async function isCompiled(
   return typed !== undefined && (await sources.tsconfigs.of(typed.path))?.options.allowJs !== true
 }
 
-/** The class as TypeScript has it: in the files beside this one, else in its source map, else in the types of its package. */
+/** The class as TypeScript has it: in the files beside this one, else in its source map, else in the types of its package, else in its project. */
 export async function originalsOf(declared: Declared, sources: Sources): Promise<Declared[]> {
   const { module, node } = declared
   const names = namesOf(module, node)
   for (const candidates of [
     () => withImports(typedFiles(module.path), sources),
     () => mappedSources(module, sources),
-    async () => withImports(await packageTypes(module.path, sources), sources)
+    async () => withImports(await packageTypes(module.path, sources), sources),
+    async () => withImports(await projectSource(module.path, sources), sources)
   ]) {
     const found = (await candidates()).flatMap((other, at) => {
       // Many files have a default export, so only that of the first one can stand for this class.
@@ -87,6 +88,17 @@ async function packageTypes(path: string, sources: Sources): Promise<string[]> {
   if (manifest === undefined) return []
   const named = (await sources.text(manifest)).matchAll(/"typ(?:es|ings)"\s*:\s*"([^"*]+)"/g)
   return [...named].flatMap(([, name = '']) => typedFiles(join(dirname(manifest), name)))
+}
+
+/** The file that `tsc` compiles to this path, as `src/cart.ts` to `dist/cart.js`. */
+async function projectSource(path: string, sources: Sources): Promise<string[]> {
+  const config = await sources.tsconfigs.of(path)
+  const { outDir, rootDir } = config?.options ?? {}
+  if (config === undefined || typeof outDir !== 'string' || !path.startsWith(outDir + sep)) return []
+  // Without a rootDir, it is the folder that all sources share.
+  const roots =
+    typeof rootDir === 'string' ? [rootDir] : ['.', 'src'].map((one) => join(dirname(config.path), one))
+  return roots.flatMap((root) => typedFiles(join(root, relative(outDir, path))))
 }
 
 /** The modules, and all that they import by relative paths. */

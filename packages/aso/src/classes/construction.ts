@@ -12,7 +12,7 @@ import { MIGRATION_HOOKS } from '../migrations.ts'
 
 // The function takes its globals from `globalThis`, because it is also added to finished bundles, whose own names may hide them.
 export const CONSTRUCTION = `
-function construction(Class, { optional, initialised }) {
+function construction(Class, { optional, initialised, isShared }) {
   const { Array, Date, Error, Function, Map, Object, Promise, Proxy, Set, Uint8Array } = globalThis
   const own = Class.prototype
   const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
@@ -46,18 +46,26 @@ ${MIGRATION_HOOKS}
     }
   }
 
+  const hasRows = () => {
+    try {
+      return globalThis.comet.rows.count() > 0
+    } catch (error) {
+      if (error.code !== 'ROWS_UNAVAILABLE') throw error
+    }
+  }
+
   const hasCode = (text, Owner = Class) => typeof Owner === 'function' && (Function.prototype.toString.call(Owner).includes(text) || hasCode(text, Object.getPrototypeOf(Owner)))
 
-  // A returned object replaces the state, and may leave out fields to clear them. If the class uses none of its properties, it is the result
-  // of a helper, and would wipe the instance.
-  const checked = (handler, result, state, fields, added = []) => {
+  // A returned object replaces the state, and may leave out fields to clear them. If the class uses none of its properties, and no put has
+  // sent them, it is the result of a helper, and would wipe the instance.
+  const checked = (handler, result, state, fields, added = [], incoming = {}) => {
     if (result === undefined || result === null || result === state) return result
     if (!isObject(result))
       throw invalid(handler + ' returned ' + (Array.isArray(result) ? 'an array' : 'a ' + typeof result) + ', which cannot be the new state; return nothing to store this, or null to refuse')
     const held = fields.filter((field) => Object.hasOwn(state, field) && state[field] !== undefined)
     const missing = held.filter((field) => !Object.hasOwn(result, field))
     const names = Object.keys(result)
-    const isUsed = (name) => fields.includes(name) || Object.hasOwn(state, name) || hasCode('this.' + name)
+    const isUsed = (name) => fields.includes(name) || Object.hasOwn(state, name) || Object.hasOwn(incoming, name) || hasCode('this.' + name)
     const lacking = (field) => handler + ' returned an object without the field ' + field
     if (missing.length > 0 && names.length > 0 && !names.some(isUsed))
       throw invalid(lacking(missing[0]) + ' or any other, and it would replace the whole state; return nothing to store this')
@@ -99,10 +107,11 @@ ${MIGRATION_HOOKS}
       if (Object.hasOwn(at, name) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, name)
   }
 
-  const upgrade = (state, initial, previous, { fields, added, renamed, lost, converted = [] }, caller) => {
-    // onUpgrade must see the previous state unchanged while it changes its own. Copying here costs instructions, so nodes supply the copy.
+  const upgrade = (state, initial, previous, { fields, added, renamed, lost, converted = [], unkept = [] }, caller) => {
+    // onUpgrade must see the previous state unchanged while it changes its own, unless it relies on sharing (previous.ts). Copying here costs
+    // instructions, so nodes supply the copy.
     const kept = isObject(previous) ? { ...previous } : {}
-    if (own.onUpgrade) for (const field of Object.keys(kept)) kept[field] = Object.hasOwn(state, field) ? state[field] : copy(kept[field])
+    if (own.onUpgrade && !isShared) for (const field of Object.keys(kept)) kept[field] = Object.hasOwn(state, field) ? state[field] : copy(kept[field])
     replace(state, kept)
     for (const field of added) if (Object.hasOwn(initial, field)) define(state, field, initial[field])
     for (const [from, to] of renamed)
@@ -124,7 +133,8 @@ ${MIGRATION_HOOKS}
 
     const finish = (result) => {
       if (result === null) return null
-      const next = checked('onUpgrade', result === given ? previous : result, state, fields, added) ?? state
+      const returned = checked('onUpgrade', result === given ? previous : result, state, fields, added) ?? state
+      const next = Object.isExtensible(returned) ? returned : { ...returned }
       for (const [from] of renamed) delete next[from]
       for (const name of hiding.filter((name) => Object.hasOwn(next, name))) {
         const [value, { get }] = [next[name], memberOf(name)]
@@ -138,6 +148,11 @@ ${MIGRATION_HOOKS}
         define(next, name, value)
         warn(clash + ', and stays in the state' + advice)
       }
+      for (const field of unkept)
+        if (!Object.hasOwn(next, field) && Object.hasOwn(initial, field) && !hasRows()) {
+          define(next, field, initial[field])
+          warn('the field ' + field + ' is back, and begins again with its initial value; set it in onUpgrade')
+        }
       for (const field of lost)
         if (!Object.hasOwn(next, field))
           throw invalid('an earlier version has removed the field ' + field + ', which must not begin again with its initial value; deploy this code with an onUpgrade that sets it')
@@ -160,7 +175,7 @@ ${MIGRATION_HOOKS}
     },
     onUpdate(incoming, caller) {
       if (!own.onUpdate) return null
-      return after(own.onUpdate.call(this, incoming, caller), (result) => (result === incoming ? result : checked('onUpdate', result, this, initialised)))
+      return after(own.onUpdate.call(this, incoming, caller), (result) => (result === incoming ? result : checked('onUpdate', result, this, initialised, [], incoming ?? {})))
     },
     onUpgrade(previous, caller) {
       const plan = caller?.payload
@@ -181,12 +196,16 @@ ${MIGRATION_HOOKS}
 const EARLIER_END =
   /,(\[(?:"[^"]*",?)*\])\);export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
 
+/** In those releases `this` and `previous` always shared their objects. That harmed only an onUpgrade which takes data out of one of them. */
+const EMPTIES_A_FIELD =
+  /this[.[][\w$."#[\]]+\.(?:length=0|splice\()|delete this(?:\.[\w$]+|\["#[\w$]+"\])[.[]/
+
 /** A class that an earlier release has compiled, with the onUpgrade of this one. Any other code is returned as it is. */
 export function withCurrentUpgrade(code: string): string {
   if (!isEarlierClass(code)) return code
-  return code.replace(
-    EARLIER_END,
-    (end, optional, object) =>
-      `${end}${object}.onUpgrade = (${CONSTRUCTION})(${object}[globalThis.Symbol.for('halley.prototype')].constructor, { optional: ${optional} }).onUpgrade\n`
-  )
+  return code.replace(EARLIER_END, (end, optional, object) => {
+    const own = `${object}[globalThis.Symbol.for('halley.prototype')]`
+    const fields = `{ optional: ${optional}, isShared: !${EMPTIES_A_FIELD}.test(${own}.onUpgrade) }`
+    return `${end}${object}.onUpgrade = (${CONSTRUCTION})(${own}.constructor, ${fields}).onUpgrade\n`
+  })
 }

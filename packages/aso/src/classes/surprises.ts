@@ -50,9 +50,7 @@ function descendantsOf(node: Node): Node[] {
 /** The call, if this is a statement that starts async code and ignores its promise. */
 function droppedPromise(node: Node, module: Module, asynchronous: readonly string[]): string | undefined {
   if (node.type !== 'ExpressionStatement') return undefined
-  const { expression } = node
-  const call =
-    expression.type === 'UnaryExpression' && expression.operator === 'void' ? expression.argument : expression
+  const call = node.expression
   if (call.type !== 'CallExpression') return undefined
   const [callee, [callback]] = [module.textOf(call.callee), call.arguments]
   if (asynchronous.includes(callee)) return `${callee}()`

@@ -38,7 +38,7 @@ export async function compileWorkflow(
     .replace(/(?<=.)\..*/, '')
     .replace(/\s/g, '-')
   const entry = `import * as exported from 'halley:main'
-    import { isRecord, isTable, toDate, uncounted } from 'halley:adapter'
+    import { fromJson, isRecord, isTable, uncounted } from 'halley:adapter'
     ${checks.functions.join('\n')}
     export default ${RUN}.define(exported.default, ${JSON.stringify(name)}, ${checked}, exported)`
   return { name, entry }

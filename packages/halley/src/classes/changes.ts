@@ -154,7 +154,7 @@ async function fieldWarnings(before: Tried, after: Tried): Promise<string[]> {
     ...deleted.map((field) =>
       isDeclared(field)
         ? `onUpgrade leaves instances without the field ${field}; if it should, declare the field as optional`
-        : `${causeOfLoss(field, planOf(before, after), after.fields)}, so a rollback would fail for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
+        : `${causeOfLoss(field, planOf(before, after), after.fields)}, so a rollback would fail or reset it for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
     )
   ]
 }

@@ -25,10 +25,29 @@ for (const [name, program] of Object.entries(PROGRAMS)) {
   })
 }
 
+test('a bundle of 0.2.0 can empty a field, and refill it from the previous state', async () => {
+  const [first, second] = recording['upgrade-returns-previous']!.bundles
+  const code = second!.replace(
+    'this.lines[0].count=1;return{...previous}',
+    'this.lines.length=0;for(const line of previous.lines)this.lines.push([line])'
+  )
+  const node = then.network.nodes[0]!
+  const one = node.object<{ use(): void; show(): unknown }>('refill', 'one')
+  await node.classes.deploy('refill', { code: first! })
+  await one.use()
+  await node.classes.deploy('refill', { code })
+  assert.deepEqual(await one.show(), { lines: [[{}]], calls: 1 })
+})
+
 test('the log warns of what a later rule would have refused', () => {
   const logOf = (name: string) => JSON.stringify(then.network.ordered.logs(`${name}/one`))
   assert.match(logOf('upgrade-omits-field'), /warning: onUpgrade returned an object without the field draft/)
   assert.match(JSON.stringify(now.network.logs('ignores-a-failed-host-call/one')), /warning: nothing awaited/)
+  assert.match(
+    JSON.stringify(now.network.ordered.logs('voids-a-rejection/one')),
+    /warning: a promise after void/
+  )
+  assert.match(logOf('field-returns'), /warning: the field draft is back/)
   assert.match(logOf('field-becomes-method'), /warning: the stored field draft is now a method/)
   assert.match(
     logOf('ignores-a-rejection'),

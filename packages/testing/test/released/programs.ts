@@ -43,6 +43,62 @@ export const PROGRAMS: Record<string, Program> = {
     ),
     calls: UPGRADED
   },
+  'upgrade-changes-previous': {
+    versions: editions(
+      ...[
+        '',
+        'onUpgrade(previous) { for (const line of previous.lines) line.count ??= 1; this.format = 2 }',
+        'onUpgrade({ lines }) { lines.forEach((line) => { delete line.old }); this.format = 3 }',
+        'onUpgrade(previous: any) { const all = previous.lines as unknown[]; all?.push(this.format) }',
+        'onUpgrade(previous) { Reflect.set(previous.lines[0], "isFirst", true) }'
+      ].map((handler) => `lines = [{ old: 1 }]; calls = 0; use() { this.calls++ } ${handler}`)
+    ),
+    calls: [['use'], ['edition'], ['show']]
+  },
+  'upgrade-returns-previous': {
+    versions: editions(
+      'lines = [{}]; calls = 0; use() { this.calls++ }',
+      'lines = []; use() {} onUpgrade(previous) { this.lines[0].count = 1; return { ...previous } }'
+    ),
+    calls: [['use'], ['edition'], ['show']],
+    isOnlyBundle: true
+  },
+  'upgrade-returns-frozen': {
+    versions: editions(
+      PROFILE,
+      `name = ''; write(name, draft) {} draft() {} onUpgrade({ name }) { return Object.freeze({ name, draft: 1 }) }`
+    ),
+    calls: UPGRADED
+  },
+  'field-returns': {
+    versions: editions(
+      ...[
+        'draft = 1; get size() { return 1 } set size(_) {}',
+        'get size() { return 1 } set size(_) {} onUpgrade({ draft, ...rest }) { return rest }',
+        'draft = []; size = 5'
+      ].map((members) => `calls = 0; use() { this.calls++ } ${members}`)
+    ),
+    calls: [['use'], ['edition'], ['show']]
+  },
+  'takes-dates-as-json': {
+    versions: [
+      classOf(
+        `at(at: Date, ...more: Date[]) { return [at, ...more].map(time) }
+        plan(plan: Plan, extra?: Partial<Plan>) { return [times(plan), extra?.at && time(extra.at)] }
+        table(all: Record<string, [Date, string]>, text: { at: string | Date; end: Date }) { return [time(all.a[0]), text.at] }
+        tags(tags: ReadonlySet<Date>, sizes: Map<string, number>) { return [[...tags].map(time), new Map(sizes).get('a')] }`,
+        `interface Timed { at: Date }
+        interface Plan extends Timed { steps: readonly Plan[] }
+        const time = (at) => new Date(at).getTime(), times = (plan) => [time(plan.at), plan.steps.map(times)]`
+      )
+    ],
+    calls: [
+      ['at', 5, '2026-01-31', 6],
+      ['plan', { at: '2026-01-31T12:00:00.000Z', steps: [{ at: 7, steps: [] }] }, { at: 8 }],
+      ['table', { a: [9, 'x'] }, { at: '2026-01-31', end: 10 }],
+      ['tags', [11, 12], [['a', 1]]]
+    ]
+  },
   'field-becomes-method': {
     versions: editions(PROFILE, `name = ''; write(name) { this.name = name } draft() { return 1 }`),
     calls: [['edition'], ['draft'], ['write', 'Ann', 'Dear Bob'], ['show']]
@@ -105,6 +161,15 @@ export const PROGRAMS: Record<string, Program> = {
     ],
     calls: [['add'], ['show']],
     isOnlyBundle: true
+  },
+  'voids-a-rejection': {
+    versions: [
+      classOf(
+        `n = 0; async #audit() { throw new Error('no') } add() { void this.#audit(); void (notify(this.n)); return ++this.n }`,
+        'const notify = async (n) => { throw n }'
+      )
+    ],
+    calls: [['add'], ['show']]
   },
   'takes-undefined': {
     versions: [

@@ -1,0 +1,115 @@
+// Generates the code that gives a method the dates, sets and maps that it declares, when its caller speaks plain JSON and has none of these.
+// It runs only for an argument that has failed its check (arguments.ts), and the check then runs again.
+import type { Node } from '@babel/types'
+import { keyOf } from '../bundle/module.ts'
+import type { Scope, Scoped, TypeNames } from './types.ts'
+
+/** A type within another one, and its place in a value: the value itself, all of its items or properties, or one of them. */
+interface Part extends Scoped {
+  readonly at: 'same' | 'all' | { readonly key: string | number }
+}
+
+export class Conversions {
+  readonly #functionNames = new Map<Node, string>()
+  readonly #names: TypeNames
+  readonly #functions: string[]
+  readonly #test: (type: Node, scope: Scope) => string
+
+  /**
+   * @param functions takes the generated declarations
+   * @param test gives an expression that is true if `v` has the type
+   */
+  constructor(names: TypeNames, functions: string[], test: (type: Node, scope: Scope) => string) {
+    this.#names = names
+    this.#functions = functions
+    this.#test = test
+  }
+
+  /** The name of the function that converts a value, or undefined if the type has nothing to convert. */
+  of(type: Node | undefined, scope: Scope): string | undefined {
+    if (type === undefined || !this.#hasAny({ node: type, scope }, new Set())) return undefined
+    const known = this.#functionNames.get(type)
+    if (known !== undefined) return known
+    const name = `toType${this.#functionNames.size}`
+    this.#functionNames.set(type, name)
+    const steps = this.#names.alternatives(type, scope).flatMap((one) => {
+      const inner = this.#partsOf(one).flatMap(({ node, scope, at }) => {
+        const convert = this.of(node, scope)
+        if (convert === undefined) return []
+        if (at === 'same') return `${convert}(v)`
+        return `fromJson.parts(v, ${convert}${at === 'all' ? '' : `, ${JSON.stringify(at.key)}`})`
+      })
+      const kind = kindOf(one)
+      return kind === undefined ? inner : [...inner, `fromJson.${kind}(v)`]
+    })
+    // Text stays text where the type allows that, as in `string | Date`.
+    this.#functions.push(
+      `const ${name} = (v) => (${this.#test(type, scope)}) ? v : (${steps.map((step) => `v = ${step}`).join(', ')});`
+    )
+    return name
+  }
+
+  #hasAny({ node, scope }: Scoped, seen: Set<Node>): boolean {
+    if (seen.has(node)) return false
+    seen.add(node)
+    return this.#names
+      .alternatives(node, scope)
+      .some((one) => kindOf(one) !== undefined || this.#partsOf(one).some((part) => this.#hasAny(part, seen)))
+  }
+
+  /** @param derived the interfaces that extend this one, to detect cycles */
+  #partsOf({ node, scope }: Scoped, derived: readonly Node[] = []): Part[] {
+    const part = (type: Node | null | undefined, at: Part['at']): Part[] =>
+      type ? [{ node: type, scope, at }] : []
+    const members = (all: readonly Node[]): Part[] =>
+      all.flatMap((member) => {
+        if (member.type === 'TSIndexSignature') return part(member.typeAnnotation?.typeAnnotation, 'all')
+        if (member.type !== 'TSPropertySignature') return []
+        const key = keyOf(member)
+        return key === undefined ? [] : part(member.typeAnnotation?.typeAnnotation, { key })
+      })
+    switch (node.type) {
+      case 'TSArrayType':
+        return part(node.elementType, 'all')
+      case 'TSTypeOperator':
+      case 'TSTypeAliasDeclaration':
+        return part(node.typeAnnotation, 'same')
+      case 'TSIntersectionType':
+        return node.types.flatMap((one) => part(one, 'same'))
+      case 'TSTupleType':
+        return node.elementTypes.flatMap((one, key) => {
+          if (one.type === 'TSNamedTupleMember') return part(one.elementType, { key })
+          return part(one.type === 'TSOptionalType' ? one.typeAnnotation : one, { key })
+        })
+      case 'TSTypeLiteral':
+        return members(node.members)
+      case 'TSInterfaceDeclaration': {
+        if (derived.includes(node)) return []
+        const bases = (node.extends ?? []).flatMap((one) => this.#names.declarationsOf(one.expression, scope))
+        return [
+          ...bases.flatMap((base) => this.#partsOf(base, [...derived, node])),
+          ...members(node.body.body)
+        ]
+      }
+      case 'TSTypeReference': {
+        const name = globalName({ node, scope })
+        const [first, second] = node.typeParameters?.params ?? []
+        if (/^(?:Readonly)?(?:Array|Set)$/.test(name)) return part(first, 'all')
+        if (name === 'Record') return part(second, 'all')
+        return /^(?:Readonly|Partial|Pick|Omit)$/.test(name) ? part(first, 'same') : []
+      }
+      default:
+        return []
+    }
+  }
+}
+
+function kindOf(type: Scoped): string | undefined {
+  return /^(?:Readonly)?(Date|Set|Map)$/.exec(globalName(type))?.[1]
+}
+
+/** Empty unless the type refers to a name that the file does not import. */
+function globalName({ node, scope: { module } }: Scoped): string {
+  const name = node.type === 'TSTypeReference' ? module.textOf(node.typeName) : ''
+  return module.imported(name) === undefined ? name : ''
+}

@@ -1,0 +1,88 @@
+// Finds out whether an onUpgrade migrates by changing the objects in `previous`, and not those in `this`. That works only if the two share
+// them. Any other onUpgrade gets a copy, so that it can empty a field and refill it from `previous` (construction.ts).
+import type { Node } from '@babel/types'
+import { keyOf, walk } from '../bundle/module.ts'
+import type { Declared } from './fields.ts'
+
+/** `sort` and `reverse` are missing, because code often calls them only to read in another order. */
+const CHANGING = /^(?:push|pop|shift|unshift|splice|fill|set|add|delete|clear)$/
+
+export function changesPrevious(chain: readonly Declared[]): boolean {
+  const handler = chain
+    .flatMap(({ node }) => node.body.body)
+    .filter((member) => member.type === 'ClassMethod')
+    .find((method) => !method.static && keyOf(method) === 'onUpgrade')
+  const [previous] = handler?.params ?? []
+  if (handler === undefined || previous === undefined) return false
+  /** The variables that hold `previous` or a part of it. */
+  const parts = new Set(namesIn(previous))
+  const isPart = (node: Node | null | undefined): boolean => {
+    if (node?.type === 'Identifier') return parts.has(node.name)
+    if (node?.type === 'LogicalExpression') return isPart(node.left)
+    if (node?.type === 'CallExpression') return isOfObject(node.callee, 'values') && isPart(node.arguments[0])
+    return (
+      !!node &&
+      ('object' in node ? isPart(node.object) : 'expression' in node && isPart(node.expression as Node))
+    )
+  }
+  // `previous` itself was never shared.
+  const isInner = (node: Node | undefined): boolean =>
+    isPart(node) &&
+    !(node?.type === 'Identifier' && previous.type === 'Identifier' && node.name === previous.name)
+  const bind = (pattern: Node | undefined): void => {
+    for (const name of pattern ? namesIn(pattern) : []) parts.add(name)
+  }
+  let [usesThis, isChanged] = [false, false]
+  walk(handler.body, (node) => {
+    usesThis ||= node.type === 'ThisExpression' || node.type === 'Super'
+    if (node.type === 'VariableDeclarator' && isPart(node.init)) bind(node.id)
+    if (node.type === 'ForOfStatement' && isPart(node.right)) bind(node.left)
+    const target = targetOf(node)
+    isChanged ||= target !== undefined && 'object' in target && isInner(target.object)
+    if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return
+    const {
+      callee,
+      arguments: [first]
+    } = node
+    isChanged ||= isOfObject(callee, 'assign') && isInner(first)
+    if (!('object' in callee) || !isPart(callee.object)) return
+    isChanged ||= CHANGING.test(methodOf(callee))
+    if (methodOf(callee) === 'forEach' && first !== undefined && 'params' in first) bind(first.params[0])
+  })
+  return isChanged || !usesThis
+}
+
+/** What an expression assigns to or deletes. */
+function targetOf(node: Node): Node | undefined {
+  if (node.type === 'AssignmentExpression') return node.left
+  const isDelete = node.type === 'UnaryExpression' && node.operator === 'delete'
+  return isDelete || node.type === 'UpdateExpression' ? node.argument : undefined
+}
+
+function methodOf(callee: Node): string {
+  return 'property' in callee && callee.property.type === 'Identifier' ? callee.property.name : ''
+}
+
+function isOfObject(callee: Node, method: string): boolean {
+  const isObject =
+    'object' in callee && callee.object.type === 'Identifier' && callee.object.name === 'Object'
+  return isObject && methodOf(callee) === method
+}
+
+/** The variables that a pattern declares. A rest element is a new object, so it does not count. */
+function namesIn(node: Node | null): string[] {
+  switch (node?.type) {
+    case 'Identifier':
+      return [node.name]
+    case 'AssignmentPattern':
+      return namesIn(node.left)
+    case 'ObjectPattern':
+      return node.properties.flatMap((one) => ('value' in one ? namesIn(one.value) : []))
+    case 'ArrayPattern':
+      return node.elements.flatMap(namesIn)
+    case 'VariableDeclaration':
+      return node.declarations.flatMap(({ id }) => namesIn(id))
+    default:
+      return []
+  }
+}
