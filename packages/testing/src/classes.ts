@@ -1,10 +1,13 @@
 // Connects classes (packages/halley/src/classes) to a node of the simulated test network. Their background work takes simulated time, but
 // does not make it pass: only a test that waits does. The announcement of a deploy arrives at once, even across a partition; reading the
 // catalog of classes then goes through the simulated network.
-import { EMPTY_RECORD, liveSiblings, merge } from '@halley/model'
+import { EMPTY_RECORD, liveSiblings, mayExport, merge, type PeerRules, type Quorum } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
 import { type Classes, type ClassParts, NodeClasses } from 'halley'
 import type { Time } from './time.ts'
+
+/** The rules of a private or an open network, which are the same for all its nodes. */
+export type Trust = PeerRules & { readonly isPrivate: boolean }
 
 export function testClasses(
   simulation: Simulation,
@@ -21,23 +24,26 @@ export function testClasses(
     | 'askIndex'
     | 'rooms'
     | 'queries'
-  >
+  > & { readonly trust: Trust; readonly quorum: Quorum }
 ): NodeClasses {
   const cached = new Map<string, string>()
   const wall = (): number => simulation.clock(parts.self)
+  // With no more nodes than copies, each node is a home of every key.
+  const listsAll = mayExport(parts.trust, parts.self) || simulation.nodes.length <= parts.quorum.n
   return new NodeClasses({
     ...parts,
-    isPrivate: true,
+    isPrivate: parts.trust.isPrivate,
     readByAll: () => simulation.readByAll(parts.self),
     cache: {
       read: (name) => cached.get(name),
       write: async (name, text) => void (text === null ? cached.delete(name) : cached.set(name, text))
     },
     scanPlain: async (prefix) => {
-      const keys = new Set(simulation.nodes.flatMap((node) => simulation.keys(node)))
+      const nodes = listsAll ? simulation.nodes : [parts.self]
+      const keys = new Set(nodes.flatMap((node) => simulation.keys(node)))
       const objects = [...keys].flatMap((key) => {
         const copies = key.startsWith(prefix)
-          ? simulation.nodes.map((node) => simulation.copy(node, key).record)
+          ? nodes.map((node) => simulation.copy(node, key).record)
           : []
         const live = liveSiblings(
           copies.reduce((all, copy) => merge(all, copy), EMPTY_RECORD),
@@ -52,7 +58,7 @@ export function testClasses(
               versions: live
             }
       })
-      return { objects, silent: [] }
+      return { objects, silent: simulation.nodes.filter((node) => !nodes.includes(node)) }
     },
     // The story shows the requests that failed.
     warn: () => {},

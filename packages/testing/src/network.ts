@@ -54,6 +54,13 @@ export interface TestNetworkOptions {
   readonly placement?: 'xor' | 'ring'
   /** With a ring: only the homes of an object count towards R and W, as with `halley start --strict`. Default: false. */
   readonly strict?: boolean
+  /**
+   * Whether the nodes follow the rules of an open network, which has no secret and which strangers can reach: all code has the limits of a
+   * stranger's, and a node shows its copies only to their other homes. Default: false.
+   */
+  readonly open?: boolean
+  /** With `open`: names of the nodes that may list and read all copies, as with `halley start --allow-export`; * for all. Default: none. */
+  readonly allowExport?: readonly string[]
   /** Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1. */
   readonly latencyMs?: number | ((from: string, to: string) => number)
   /**
@@ -157,6 +164,9 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     deployedLimits: { ...deployedSandboxLimits(deployedLimits), ...ofSandbox }
   })
   const names = Array.from({ length: count }, (_, at) => `n${at}`)
+  const { open = false, allowExport = [] } = options
+  const exporters = allowExport.map((name) => (name === '*' ? name : known('allowExport', name, names)))
+  const trust = { isPrivate: !open, limitsCopies: open, guardsCopies: open, exporters }
   const addressOf = (id: string): string => `10.0.0.${names.indexOf(id) + 1}`
   const drops = createPrng(`${seed} caches`)
   const dropsCache = (): boolean => drops.chance(options.cacheLoss ?? 0.1)
@@ -195,10 +205,10 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const simulation = createSimulation({
     seed,
     nodes: names,
-    options: { ...nodeOptions, destinationUrls, deployedLimits, isPrivate: true },
+    options: { ...nodeOptions, destinationUrls, deployedLimits, ...trust },
     latencyMs,
     coordinates,
-    behindNat: behindNat.map((name) => known(name, names)),
+    behindNat: behindNat.map((name) => known('behindNat', name, names)),
     loss,
     ...(begin === undefined ? {} : { time: moment(begin) }),
     handle,
@@ -224,7 +234,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   }
   const made = new Map(
     [...logs].map(([id, kept]) => {
-      const parts = { id, simulation, time, quorum, limits: ofObjects, logs: kept, announce }
+      const parts = { id, simulation, time, quorum, limits: ofObjects, logs: kept, announce, trust }
       const facts = { id, address: addressOf(id) }
       return [id, testNode({ ...parts, evaluate: (invocation) => evaluate(sandbox, invocation, facts) })]
     })
@@ -329,9 +339,9 @@ function millisOf(duration: string | number): number {
   return typeof duration === 'string' ? parseDuration(duration) : checkDuration(duration)
 }
 
-function known(name: string, names: readonly string[]): string {
+function known(option: string, name: string, names: readonly string[]): string {
   if (names.includes(name)) return name
-  throw new RangeError(`behindNat names ${name}, but the nodes are ${names[0]} to ${names.at(-1)}`)
+  throw new RangeError(`${option} names ${name}, but the nodes are ${names[0]} to ${names.at(-1)}`)
 }
 
 function moment(time: number): number {

@@ -25,7 +25,7 @@ import {
   queriesOf,
   workflowOf
 } from 'halley'
-import { awaited, testClasses } from './classes.ts'
+import { awaited, type Trust, testClasses } from './classes.ts'
 import { testRooms } from './rooms.ts'
 import type { Time } from './time.ts'
 
@@ -71,6 +71,7 @@ export interface TestNodeInit {
   readonly time: Time
   readonly quorum: Quorum
   readonly limits: ObjectLimits
+  readonly trust: Trust
   readonly logs: Logs
   readonly evaluate: ClassParts['evaluate']
   readonly announce: ClassParts['announce']
