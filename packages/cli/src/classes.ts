@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { type IndexStatus, isClassName, ModelError, type Value } from '@halley/model'
 import type { Command } from 'commander'
-import type { ClassView, MethodView } from 'halley'
+import type { ClassView, InstancesPage, MethodView } from 'halley'
 import { ask, type Target } from './ask.ts'
 import { shortId } from './commands/groups.ts'
 import { typedValue } from './dev/typed-value.ts'
@@ -101,6 +101,18 @@ export function warnOfStall(terminal: Terminal, { name, stalled }: ClassView): v
     )
 }
 
+/** Says that a listing misses instances. That is an error, unless an open network shows this node no more. @throws CliError INSTANCES_INCOMPLETE */
+export function reportMissing(
+  terminal: Terminal,
+  parts: readonly Pick<InstancesPage, 'silent' | 'isPartial'>[]
+): void {
+  if (parts.some(({ isPartial }) => isPartial))
+    terminal.err(
+      'note: this is partial. On an open network, a node sees only the instances of which it has copies, unless --allow-export names it at every node'
+    )
+  else checkComplete([...new Set(parts.flatMap(({ silent }) => silent))])
+}
+
 /** @throws CliError INSTANCES_INCOMPLETE */
 export function checkComplete(silent: readonly string[]): void {
   if (silent.length === 0) return
@@ -139,16 +151,22 @@ export function indexNames({ versions }: ClassView): string | undefined {
 /** A table of the indexes, and the instances that they cannot hold. Empty if there are no indexes. */
 export function showIndexes(indexes: readonly IndexStatus[]): string[] {
   if (indexes.length === 0) return []
-  const rows = indexes.map(({ name, definition, state, groups, scanned, stalled, entries, bytes }) => {
-    const progress = {
-      building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
-      replaced: indexes.some((one) => one.name === name && one.state === 'building')
-        ? 'serves until the new one is built'
-        : 'replaced; removed when no version needs it',
-      ready: 'ready'
-    }[state]
-    return [name, definition.key.join(', '), grouped(entries), grouped(bytes), progress].map(printableLine)
-  })
+  const rows = indexes.map(
+    ({ name, definition, state, groups, scanned, stalled, entries, bytes, silent }) => {
+      const progress = {
+        building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
+        replaced: indexes.some((one) => one.name === name && one.state === 'building')
+          ? 'serves until the new one is built'
+          : 'replaced; removed when no version needs it',
+        ready: 'ready'
+      }[state]
+      const seen = groups.all - (silent?.length ?? 0)
+      const shown = silent
+        ? `${seen === 0 ? 'unknown' : progress} (partial: ${seen} of ${plural(groups.all, 'group')})`
+        : progress
+      return [name, definition.key.join(', '), grouped(entries), grouped(bytes), shown].map(printableLine)
+    }
+  )
   const failed = indexes.flatMap(({ name, unindexed, failures }) =>
     unindexed === 0
       ? []

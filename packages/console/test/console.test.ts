@@ -27,8 +27,7 @@ async function startNodes(t: TestContext, count: number, ...options: string[]): 
     const words = [
       '--data',
       join(folder, `${at}`),
-      '--listen',
-      '/ip4/127.0.0.1/tcp/0',
+      ...(options.includes('--listen') ? [] : ['--listen', '/ip4/127.0.0.1/tcp/0']),
       '--http',
       '127.0.0.1:0'
     ]
@@ -662,6 +661,40 @@ test('the console queries the indexes of a class', { skip: NO_BROWSER, timeout: 
   await shows(1, 2)
   await ask('bids.user', '12')
   await shows(3)
+})
+
+test('on an open network, the console marks what its node cannot see, and shows no error', {
+  skip: NO_BROWSER,
+  timeout: 500_000
+}, async (t) => {
+  // A node that listens on a name counts as reachable by strangers.
+  const open = ['--listen', '/dns4/localhost/tcp/0', '--n', '1', '--r', '1', '--w', '1']
+  const [node = ''] = await startNodes(t, 2, ...open)
+  const code = await classCode(`import { comet, indexes } from 'halley-dht/object'
+    export default class Player {
+      score = 0
+      static indexes = indexes({ best: { key: ['score'] } })
+      win() { comet.rows.put('last', ++this.score) }
+    }`)
+  const headers = { 'content-type': 'text/javascript' }
+  await until(
+    async () => (await fetch(`${node}/v1/classes/player`, { method: 'PUT', body: code, headers })).ok
+  )
+  let id = 0
+  await until(async () => {
+    await send(node, 'POST', `/v1/classes/player/${++id}/win`)
+    return (await send(node, 'GET', `/v1/ordered/player%2F${id}/rows`)).status === 403
+  })
+  const page = await openConsole(t, node)
+  const marks = async (hash: string, ...parts: string[]) => {
+    await page.goto(`${node}/console#${hash}`)
+    for (const part of parts) await page.getByText(`This node cannot see ${part}`).first().waitFor()
+    assert.deepEqual(await page.locator('.problem').allInnerTexts(), [])
+  }
+  await marks('objects.class/player', 'all instances', 'the entries of', 'all ordered objects')
+  await shoot(page, 'open-class')
+  await marks(`objects.ordered/player%2F${id}`, 'the state', 'this.')
+  await shoot(page, 'open-instance')
 })
 
 test('the console pages through the rows of an object, and follows them', {

@@ -1,13 +1,21 @@
 // Connects classes (packages/halley/src/classes) to a node of the simulated test network. Their background work takes simulated time, but
 // does not make it pass: only a test that waits does. The announcement of a deploy arrives at once, even across a partition; reading the
 // catalog of classes then goes through the simulated network.
-import { EMPTY_RECORD, liveSiblings, mayExport, merge, type PeerRules, type Quorum } from '@halley/model'
+import {
+  EMPTY_RECORD,
+  liveSiblings,
+  mayExport,
+  merge,
+  type ObjectLimits,
+  type PeerRules,
+  type Quorum
+} from '@halley/model'
 import type { Simulation } from '@halley/simulator'
 import { type Classes, type ClassParts, NodeClasses } from 'halley'
 import type { Time } from './time.ts'
 
 /** The rules of a private or an open network, which are the same for all its nodes. */
-export type Trust = PeerRules & { readonly isPrivate: boolean }
+export type Trust = Required<PeerRules> & { readonly isPrivate: boolean }
 
 export function testClasses(
   simulation: Simulation,
@@ -24,7 +32,7 @@ export function testClasses(
     | 'askIndex'
     | 'rooms'
     | 'queries'
-  > & { readonly trust: Trust; readonly quorum: Quorum }
+  > & { readonly trust: Trust; readonly quorum: Quorum; readonly limits: ObjectLimits }
 ): NodeClasses {
   const cached = new Map<string, string>()
   const wall = (): number => simulation.clock(parts.self)
@@ -33,6 +41,7 @@ export function testClasses(
   return new NodeClasses({
     ...parts,
     isPrivate: parts.trust.isPrivate,
+    ...(!parts.trust.isPrivate && { open: { limits: parts.limits, exporters: parts.trust.exporters } }),
     readByAll: () => simulation.readByAll(parts.self),
     cache: {
       read: (name) => cached.get(name),
@@ -42,9 +51,7 @@ export function testClasses(
       const nodes = listsAll ? simulation.nodes : [parts.self]
       const keys = new Set(nodes.flatMap((node) => simulation.keys(node)))
       const objects = [...keys].flatMap((key) => {
-        const copies = key.startsWith(prefix)
-          ? nodes.map((node) => simulation.copy(node, key).record)
-          : []
+        const copies = key.startsWith(prefix) ? nodes.map((node) => simulation.copy(node, key).record) : []
         const live = liveSiblings(
           copies.reduce((all, copy) => merge(all, copy), EMPTY_RECORD),
           wall()

@@ -292,7 +292,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
 const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
   ...{ nodes: true, seed: true, n: true, r: true, w: true, placement: true, strict: true, latencyMs: true },
   ...{ coordinates: true, behindNat: true, time: true, loss: true, cacheLoss: true, story: true },
-  ...{ limits: true, operatorKeys: true, webhooks: true, servers: true }
+  ...{ limits: true, operatorKeys: true, webhooks: true, servers: true, open: true, allowExport: true }
 }
 
 const warn = warnOnce((line) => console.warn(line))

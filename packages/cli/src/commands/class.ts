@@ -9,10 +9,10 @@ import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { classArgument } from '../arguments.ts'
 import { ask, type Target } from '../ask.ts'
 import {
-  checkComplete,
   classPath,
   indexNames,
   latestVersion,
+  reportMissing,
   showClass,
   showIndexes,
   showKind,
@@ -65,7 +65,7 @@ function addStatus(parent: Command, terminal: Terminal): Command {
   const command = parent
     .command('status')
     .description(
-      'Count the instances of a class by version, name those whose upgrade or timers fail, and show the progress of its indexes. The exit code is 1 if an upgrade failed, or if nodes did not answer.'
+      'Count the instances of a class by version, name those whose upgrade or timers fail, and show the progress of its indexes. The exit code is 1 if an upgrade failed, or if nodes did not answer. On an open network, the answer may be marked as partial instead.'
     )
     .argument('<class>', 'name of the class', classArgument)
     .option('--wait', 'first wait until the idle instances have been upgraded, and the indexes are built')
@@ -82,12 +82,12 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       for (const { runs } of status.isWorkflow && !options.json ? await countRuns(options, name) : [])
         terminal.out(`\n${showCounts(runs)}. "halley run list ${name}" lists them.`)
       if (!options.json) warnOfStall(terminal, status)
-      const { failures, outdated, silent } = status
+      const { failures, outdated } = status
       if (failures.length > 0) {
         const message = `${plural(outdated, 'instance keeps', 'instances keep')} an earlier version; deploy a correction, or roll back`
         throw new CliError('UPGRADE_FAILED', message, { outdated })
       }
-      checkComplete(silent)
+      reportMissing(terminal, [status])
     })
   return example(
     command,
@@ -107,17 +107,17 @@ function addInstances(parent: Command, terminal: Terminal): Command {
     .action(async (name: string, options: NodeOptions & { outdated?: boolean }) => {
       const retries = new Retries(options, terminal)
       const query = new URLSearchParams(options.outdated ? { outdated: 'true' } : {})
-      const silent = new Set<string>()
+      const gaps: Omit<InstancesPage, 'instances'>[] = []
       for (;;) {
         const path = `${classPath(name, 'instances')}?${query}`
         const { body } = await retries.ask({ method: 'GET', path, silenceMs: COUNTING_MS })
-        const page = body as unknown as InstancesPage
-        for (const node of page.silent) silent.add(node)
-        for (const one of page.instances)
+        const { instances, ...page } = body as unknown as InstancesPage
+        gaps.push(page)
+        for (const one of instances)
           terminal.out(
             options.json ? JSON.stringify(one) : `${printableLine(one.id)}\tversion ${one.version}`
           )
-        if (page.next === undefined || !(await outputDrained())) return checkComplete([...silent])
+        if (page.next === undefined || !(await outputDrained())) return reportMissing(terminal, gaps)
         query.set('next', page.next)
       }
     })
@@ -207,7 +207,7 @@ function showStatus(status: ClassStatus): string {
   ])
   const failed = failures.map(({ id, code, message }) => [id, `${message} (${code})`].map(printableLine))
   return [
-    `${name} has ${plural(instances, noun)}${progress}`,
+    `${name} has ${status.isPartial ? 'at least ' : ''}${plural(instances, noun)}${progress}`,
     showClass(status),
     '',
     columns([['version', `${noun}s`, 'deployed', 'code'], ...rows]),

@@ -1,6 +1,6 @@
 // halley deploy --dry-run: has the node try each upgrade on copies of the real instances, and prints what would change and fail.
 import type { Difference, TriedUpgrade, UpgradeFailure } from 'halley'
-import { checkComplete, latestVersion, showWarnings } from '../classes.ts'
+import { latestVersion, reportMissing, showWarnings } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { columns, grouped, plural, printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
@@ -44,7 +44,7 @@ export async function dryRun(
     throw new CliError('UPGRADE_FAILED', `the upgrade would fail for ${plural(outdated, 'instance')}`, {
       outdated
     })
-  checkComplete([...new Set(results.flatMap(({ silent }) => silent))])
+  reportMissing(terminal, results)
 }
 
 const NOTHING: TriedUpgrade = {
@@ -70,6 +70,7 @@ async function tryAll(
     })
     sum = {
       ...page,
+      ...(sum.isPartial && { isPartial: true }),
       tried: sum.tried + page.tried,
       changed: sum.changed + page.changed,
       failed: sum.failed + page.failed,

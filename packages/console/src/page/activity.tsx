@@ -26,9 +26,10 @@ export function Activity({ view }: { readonly view: ClassView }) {
         {failures.length > 0 && <Failures view={view} failures={failures} />}
         {value !== undefined && failures.length === 0 && <p class="quiet">None since the nodes started.</p>}
         {silent.length > 0 && (
-          <p class="problem">
-            Failures and calls may be missing. No answer came from
-            {silent.map((id) => [' ', <NodeName key={id} id={id} />])}.
+          <p class="quiet">
+            <span class="badge">partial</span> Failures and calls may be missing. No answer came from
+            {silent.map((id) => [' ', <NodeName key={id} id={id} />])}. They are down, or keep these to
+            themselves, as on an open network.
           </p>
         )}
       </Card>

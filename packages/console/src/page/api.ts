@@ -106,10 +106,19 @@ export function jsonOf(text: string): string {
   }
 }
 
-/** The object's state and code, or undefined if there is none. This runs no handler, and creates no groups. @throws ApiError */
+/** What `exportOf` gives if an open network keeps the object from this node. */
+export const WITHHELD = Symbol('withheld')
+
+/** The object's state and code, undefined if there is none, or WITHHELD. This runs no handler, and creates no groups. @throws ApiError */
 export async function exportOf(name: string): Promise<Json> {
   const query = `key=${encodeURIComponent(bareKey(name))}${isOrdered(name) ? '&ordered=true&rows=false' : ''}`
-  return (await ask('GET', `/v1/export?${query}`)).body.objects[0]
+  try {
+    const { objects, silent } = (await ask('GET', `/v1/export?${query}`)).body
+    return objects[0] ?? (silent.length > 0 ? WITHHELD : undefined)
+  } catch (error) {
+    if ((error as ApiError).code !== 'NOT_A_HOME') throw error
+    return WITHHELD
+  }
 }
 
 const RIGHTS = ['none', 'monitor', 'read', 'write', 'operate']

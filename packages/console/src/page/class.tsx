@@ -7,7 +7,7 @@ import { type Access, type ApiError, ask, may } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
 import { Indexes } from './indexes.tsx'
 import { bareKey, isOrdered } from './keys.ts'
-import { Card, Dialog, Level, Name, NodeName, Problem } from './parts.tsx'
+import { Card, Dialog, Level, Name, NodeName, PartialView, Problem } from './parts.tsx'
 import { Runs } from './runs.tsx'
 import { grouped, plural, printable, relative } from './text.ts'
 
@@ -159,7 +159,7 @@ function Rollout({ view }: { readonly view: ClassView }) {
 }
 
 function Progress({ status }: { readonly status: ClassStatus }) {
-  const { versions, instances, outdated, percent, stable, state, failures, silent, stalled } = status
+  const { versions, instances, outdated, percent, stable, state, failures, stalled } = status
   const upgraded = versions.at(-1)?.instances ?? 0
   return (
     <>
@@ -213,17 +213,18 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           </ul>
         </div>
       )}
-      <Silent nodes={silent} />
+      <Silent {...status} />
     </>
   )
 }
 
-function Silent({ nodes }: { readonly nodes: readonly string[] }) {
-  if (nodes.length === 0) return null
+function Silent({ silent, isPartial }: Pick<InstancesPage, 'silent' | 'isPartial'>) {
+  if (isPartial) return <PartialView lacks="all instances" />
+  if (silent.length === 0) return null
   return (
     <p class="problem">
       Instances may be missing. No answer came from
-      {nodes.map((id) => [' ', <NodeName key={id} id={id} />])}.
+      {silent.map((id) => [' ', <NodeName key={id} id={id} />])}.
     </p>
   )
 }
@@ -338,7 +339,7 @@ function InstanceList({ view, query }: { readonly view: ClassView; readonly quer
   )
   if (value === undefined)
     return error === undefined ? <p class="quiet">Loading…</p> : <Problem error={error} />
-  const { instances, silent, next } = value
+  const { instances, next } = value
   const sorted = instances.toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }))
   const isNextShown = next !== undefined && max >= instances.length + LISTED
   return (
@@ -353,7 +354,7 @@ function InstanceList({ view, query }: { readonly view: ClassView; readonly quer
           </li>
         ))}
       </ul>
-      <Silent nodes={silent} />
+      <Silent {...value} />
       {isNextShown && <InstanceList view={view} query={{ ...query, next }} />}
       {!isNextShown && (max < instances.length || next !== undefined) && (
         <button type="button" onClick={() => setMax(max + LISTED)}>

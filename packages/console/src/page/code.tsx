@@ -5,7 +5,7 @@
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../worker/messages.ts'
 import { acting, asUser } from './acting.tsx'
-import { type Access, type ApiError, ask, exportOf, type Json, may, objectPath } from './api.ts'
+import { type Access, type ApiError, ask, exportOf, type Json, may, objectPath, WITHHELD } from './api.ts'
 import { differences } from './differences.ts'
 import { Editor } from './editor.tsx'
 import { linkTo } from './hooks.ts'
@@ -180,9 +180,9 @@ function readDraft(): Draft {
 
 /** The code of an object, and its state, if the token permits it. @throws ApiError */
 async function readObject(key: string, access: Access): Promise<{ readonly code: string } & TrialObject> {
-  if (!may(access, 'operate'))
+  const object = may(access, 'operate') ? await exportOf(key) : WITHHELD
+  if (object === WITHHELD)
     return { code: (await ask('GET', objectPath(key, '/source'))).body.sources.at(-1).source }
-  const object = await exportOf(key)
   const { code, value } = (object?.versions ?? [object]).at(-1) ?? {}
   if (code === undefined) return { code: '// This object has no code yet.\nexport default {\n}\n' }
   return { code, state: JSON.stringify(value) }

@@ -4,7 +4,7 @@ import type { ClassStatus } from 'halley'
 import { useState } from 'preact/hooks'
 import { ask, type Json, jsonOf } from './api.ts'
 import { useLoaded } from './hooks.ts'
-import { Card, Name, Problem } from './parts.tsx'
+import { Card, Name, PartialView, Problem } from './parts.tsx'
 import { bytes, grouped, jsonText, plural } from './text.ts'
 
 type Index = NonNullable<ClassStatus['indexes']>[number]
@@ -26,7 +26,8 @@ export function Indexes(props: Props) {
     RELOAD_MS
   )
   // An earlier definition serves until the new one is built.
-  const serving = all.filter(({ state }) => state !== 'building')
+  const serving = all.filter(({ state, silent }) => state !== 'building' && silent === undefined)
+  const unseen = all[0]?.silent?.length
   const index = serving.find(({ name }) => name === chosen) ?? serving[0]
   return (
     <Card title="Indexes">
@@ -53,7 +54,7 @@ export function Indexes(props: Props) {
                     <Name text={definition.key.join(', ')} />
                   </td>
                   <td>
-                    {state}
+                    {unseen === groups.all ? 'unknown' : state}
                     {state === 'building' &&
                       `: ${groups.ready} of ${plural(groups.all, 'group')}, ${plural(scanned, 'instance')} read`}
                     {stalled !== undefined && <Name text={`; stalled: ${stalled}`} />}
@@ -65,6 +66,9 @@ export function Indexes(props: Props) {
             </tbody>
           </table>
         </div>
+        {unseen !== undefined && (
+          <PartialView lacks={`the entries of ${plural(unseen, 'group')}, so it cannot run queries`} />
+        )}
         {index !== undefined && (
           <>
             <fieldset class="events">

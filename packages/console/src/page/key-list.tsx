@@ -6,7 +6,7 @@ import { summaryOf } from './class.tsx'
 import { linkTo, linkToClass, useLoaded } from './hooks.ts'
 import { keyIn } from './keys.ts'
 import { type Entry, listEntries, parentOf } from './listing.ts'
-import { KeyName, Name, Problem } from './parts.tsx'
+import { KeyName, Name, PartialView, Problem } from './parts.tsx'
 import { bytes, grouped, plural, relative } from './text.ts'
 
 export const REFRESH_MS = 5_000
@@ -33,7 +33,12 @@ export function ClassList(props: {
 /** The entries of one key space. The spaces load separately, so that a group without a majority does not hold up the other keys. */
 function useEntries(isOrdered: boolean, prefix: string, pages: number) {
   const read = async (after: string) =>
-    (await ask('GET', `/v1/${isOrdered ? 'ordered' : 'keys'}?${new URLSearchParams({ prefix, after })}`)).body
+    (
+      await ask(
+        'GET',
+        `/v1/${isOrdered ? 'ordered?partial&' : 'keys?'}${new URLSearchParams({ prefix, after })}`
+      )
+    ).body
   const { previous, error } = useLoaded(() => listEntries(read, prefix, pages), [prefix, pages], REFRESH_MS, {
     isCostly: true
   })
@@ -104,6 +109,7 @@ export function KeyList(props: {
           More
         </button>
       )}
+      {ordered.isPartial && <PartialView lacks="all ordered objects" />}
       {!!plain.unread && (
         <p class="problem">The copies of {plural(plain.unread, 'key')} are damaged at this node.</p>
       )}

@@ -15,6 +15,8 @@ export interface KeysPage {
   readonly keys: readonly Listed[]
   /** Keys whose stored copy is damaged. */
   readonly unread: readonly string[]
+  /** The groups that an open network keeps from this node. */
+  readonly silent?: readonly string[]
   readonly next?: string
 }
 
@@ -32,6 +34,7 @@ export interface Listing {
   /** The number of objects whose stored copy cannot be read. */
   readonly unread: number
   readonly hasMore: boolean
+  readonly isPartial: boolean
 }
 
 /** The limits of one page of the list. Each click on "More" adds a page. */
@@ -58,11 +61,13 @@ export async function listEntries(
   const entries = new Map<string, Entry>()
   let after: string | undefined = ''
   let unread = 0
+  let isPartial = false
   const maxRequests = pagesShown * PER_PAGE.requests
   const maxEntries = pagesShown * PER_PAGE.entries
   for (let requests = 0; requests < maxRequests && entries.size < maxEntries; requests++) {
     const page: KeysPage = await read(after)
     unread += page.unread.length
+    isPartial ||= page.silent !== undefined
     for (const listed of page.keys) {
       const name = groupOf(listed.key) ?? listed.key
       const { first = listed, count = 0, isCut = false } = entries.get(name) ?? {}
@@ -77,7 +82,7 @@ export async function listEntries(
     entries.set(group.name, { ...group, isCut: true })
     after = group.name + LAST
   }
-  return { entries: [...entries.values()], unread, hasMore: after !== undefined }
+  return { entries: [...entries.values()], unread, hasMore: after !== undefined, isPartial }
 }
 
 /** The prefix one level up: `a/b/` → `a/`. */

@@ -6,7 +6,7 @@ import { wallMs } from '@halley/clock'
 import { Fragment } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
-import { type Access, ApiError, ask, exportOf, type Json, may, objectPath, watch } from './api.ts'
+import { type Access, ApiError, ask, exportOf, type Json, may, objectPath, WITHHELD, watch } from './api.ts'
 import type { Instance } from './class.tsx'
 import { Connections } from './connections.tsx'
 import { type Difference, differences } from './differences.ts'
@@ -15,7 +15,7 @@ import { linkTo, linkToClass, useLoaded } from './hooks.ts'
 import { isOrdered } from './keys.ts'
 import { Methods } from './methods.tsx'
 import { Outbox } from './outbox.tsx'
-import { Card, Dialog, KeyName, Level, Meter, Name, NodeName, Problem } from './parts.tsx'
+import { Card, Dialog, KeyName, Level, Meter, Name, NodeName, PartialView, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { Rows } from './rows.tsx'
 import { bytes, duration, grouped, jsonText, printable, relative } from './text.ts'
@@ -123,12 +123,16 @@ function Contents({ name, access, reload, shown, isInstance }: ShownPart & { rea
       {isActive && !isInstance && <Get name={name} access={access} handlers={handlers} reload={reload} />}
       {versions === undefined ? (
         <Card title="State">
-          <p class="quiet">
-            The object keeps its state to itself.{' '}
-            {access.isPublic
-              ? 'The address for operators shows it.'
-              : 'A token with the right “operate” shows it.'}
-          </p>
+          {may(access, 'operate') ? (
+            <PartialView lacks="the state" />
+          ) : (
+            <p class="quiet">
+              The object keeps its state to itself.{' '}
+              {access.isPublic
+                ? 'The address for operators shows it.'
+                : 'A token with the right “operate” shows it.'}
+            </p>
+          )}
         </Card>
       ) : (
         <Versions name={name} shown={shown} versions={versions} access={access} reload={reload} />
@@ -191,7 +195,7 @@ async function load(name: string, access: Access): Promise<ObjectState> {
   const isActive = live.some(({ codeHash }: Json) => codeHash !== undefined)
   const about = { inspection: { ...inspection, versions: live }, context, handlers, isActive }
   const found = may(access, 'operate') ? await exportOf(name) : undefined
-  if (found !== undefined) return { ...about, versions: found.versions ?? [found] }
+  if (found !== undefined && found !== WITHHELD) return { ...about, versions: found.versions ?? [found] }
   if (handlers.includes('onGet')) return { ...about, versions: undefined }
   const { body } = await ask('GET', objectPath(name))
   return { ...about, versions: body.siblings ?? [body] }

@@ -9,6 +9,7 @@ import { grouped, printable, shortId } from './text.ts'
 /** Shows an error, with advice on what to do. */
 export function Problem({ error }: { readonly error: ApiError | undefined }) {
   if (error === undefined) return null
+  if (error.code === 'NOT_A_HOME' && error.details?.method === undefined) return <PartialView lacks="this" />
   // A method chooses its own codes, so Halley's advice does not apply.
   const remedy =
     error.details?.method === undefined && Object.hasOwn(REMEDIES, error.code)
@@ -25,6 +26,16 @@ export function Problem({ error }: { readonly error: ApiError | undefined }) {
         </p>
       )}
     </div>
+  )
+}
+
+/** Marks what an open network keeps from this node. That is no fault, so it does not look like one. */
+export function PartialView({ lacks }: { readonly lacks: string }) {
+  return (
+    <p class="quiet">
+      <span class="badge">partial</span> This node cannot see {lacks}. On an open network, nodes show what
+      they store only to its other homes, and to those that <code>--allow-export</code> names.
+    </p>
   )
 }
 

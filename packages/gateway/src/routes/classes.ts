@@ -8,7 +8,11 @@ import { invalid, readFlag, readProperties, readQuery } from '../parsing/read-re
 import type { RouteDescription } from './description.ts'
 
 const PATH = { class: 'name of the class' }
-const SILENT = 'nodes that did not answer, so that instances may be missing'
+const SILENT = {
+  silent: 'nodes that did not answer, so that instances may be missing',
+  isPartial:
+    '`true` if some are `silent` because the network is open, and this node may list only its own part'
+}
 const VIEW = {
   name: 'name of the class',
   ordered: 'whether its instances are ordered objects',
@@ -61,7 +65,7 @@ const TRY_UPGRADE: RouteDescription = {
       'of each kind: `what`, `change` and the number of `instances`; and of one example its `id`, the `path` that differs, `before` and `after`',
     failures: 'of each kind: `code`, `message`, the number of `instances`, and the `id` of one',
     skipped: 'ids of the instances whose rows are too large to try',
-    silent: SILENT,
+    ...SILENT,
     next: 'present if there is another page'
   },
   example: 'http://127.0.0.1:7070/v1/classes/seats/try-upgrade --data-binary @seats.compiled.js'
@@ -105,7 +109,7 @@ const STATUS: RouteDescription = {
     failingTimers:
       'of up to 20 of them: the `id` of the instance, `name`, `failures`, and when the retry is `due`',
     indexes: 'if the class has indexes: as `GET /v1/indexes/{class}` lists them',
-    silent: SILENT
+    ...SILENT
   },
   errors: ['a class', 'an index'],
   example: 'http://127.0.0.1:7070/v1/classes/seats'
@@ -122,7 +126,7 @@ const INSTANCES: RouteDescription = {
   statuses: { 200: 'there is such a class' },
   answer: {
     instances: 'of each: `id` and `version`',
-    silent: SILENT,
+    ...SILENT,
     next: 'present if there is another page'
   },
   errors: ['a class'],

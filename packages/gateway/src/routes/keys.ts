@@ -29,11 +29,15 @@ const KEYS: RouteDescription = {
 const ORDERED_KEYS: RouteDescription = {
   does: 'Lists the keys of the ordered objects of the whole cluster, a page at a time.',
   right: 'operate',
-  query: PAGE,
+  query: {
+    ...PAGE,
+    partial: '`true`: on an open network, leave out the groups that refuse this node instead of failing'
+  },
   statuses: { 200: 'always' },
   answer: {
     keys: 'as for `GET /v1/keys`, each with its `revision`',
     unread: 'keys whose objects are damaged',
+    silent: 'with `partial`: the groups that were left out, if any',
     next: NEXT
   },
   errors: ['KEY_INVALID', 'NO_MAJORITY'],
@@ -53,7 +57,11 @@ export function keysRoutes(node: HalleyNode): Route[] {
 }
 
 async function list(store: ObjectStore, call: Call): Promise<Answer> {
-  const { limit, ordered: _, ...query } = readQuery(call)
-  const body = await store.keys({ ...query, ...(limit === undefined ? {} : { limit: Number(limit) }) })
+  const { limit, ordered: _, partial: __, ...query } = readQuery(call)
+  const body = await store.keys({
+    ...query,
+    ...(limit !== undefined && { limit: Number(limit) }),
+    ...(readFlag(readQuery(call), 'partial') && { partial: true })
+  })
   return { status: 200, body }
 }

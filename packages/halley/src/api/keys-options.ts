@@ -9,6 +9,8 @@ export interface KeysOptions {
   readonly after?: string
   /** The maximum number of keys in a page, 1 to 1,000. Default: 100. */
   readonly limit?: number
+  /** For ordered objects on an open network: leaves out the groups that refuse this node, instead of failing. Default: false. */
+  readonly partial?: boolean
 }
 
 const DEFAULT_LIMIT = 100
@@ -19,7 +21,7 @@ export function checkKeysOptions({
   prefix = '',
   after = '',
   limit = DEFAULT_LIMIT
-}: KeysOptions): Required<KeysOptions> {
+}: KeysOptions): Required<Omit<KeysOptions, 'partial'>> {
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_KEYS)
     throw new ModelError('REQUEST_INVALID', `"limit" has to be a whole number from 1 to ${MAX_KEYS}`)
   for (const text of [prefix, after]) if (text !== '') parseKey(text)

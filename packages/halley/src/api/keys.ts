@@ -37,6 +37,8 @@ export interface KeysPage {
   readonly keys: readonly ListedKey[]
   /** Keys whose copies at this node are damaged. */
   readonly unread: readonly string[]
+  /** With `partial`: the groups that were left out, if any, as `group 3`. */
+  readonly silent?: readonly string[]
   /** Present if there may be further keys, even if this page has none: the `after` of the next page. */
   readonly next?: string
 }

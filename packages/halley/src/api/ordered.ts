@@ -112,7 +112,11 @@ export function orderedObjects({
       limit: Math.min(limit, 16 + Math.ceil((2 * limit) / length)),
       withRecords: false
     }
-    const pages = await askEachGroup(length, (group) => list(group, listing))
+    const answers = await askEachGroup(length, (group) =>
+      options.partial ? unlessRefused(list(group, listing)) : list(group, listing)
+    )
+    const pages = answers.filter((page) => page !== undefined)
+    const silent = answers.flatMap((page, group) => (page === undefined ? `group ${group}` : []))
     const objects = pages.flatMap((page) => page.objects).sort((a, b) => byBytes(a.key, b.key))
     // The merged page ends at the earliest key at which any group's page was cut, because that group may have more keys right after it.
     const pageEnds = [
@@ -135,6 +139,7 @@ export function orderedObjects({
           }
         }),
       unread: pages.flatMap(({ unread }) => unread).filter(isCovered),
+      ...(silent.length > 0 && { silent }),
       ...(next === undefined ? {} : { next })
     }
   }
@@ -292,10 +297,7 @@ export function orderedObjects({
     recover
   }
   const scanOrdered: Scan = async (prefix, cursor, withRecords = false) => {
-    const page = await scanGroups(cursor, { prefix, withRecords }).catch((error: HalleyError) => {
-      if (error.code !== 'NOT_A_HOME') throw error
-      return undefined
-    })
+    const page = await unlessRefused(scanGroups(cursor, { prefix, withRecords }))
     if (page === undefined) {
       const { group } = readCursor(cursor)
       const next = group + 1 < (await groupCount()) ? cursorOf({ group: group + 1, after: '' }) : undefined
@@ -312,6 +314,14 @@ export function orderedObjects({
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
   }
   return { api, scanOrdered, listRows: api.rows, hasGroups }
+}
+
+/** Undefined if the group lists its objects only for its members, as on an open network. */
+function unlessRefused(page: Promise<Page>): Promise<Page | undefined> {
+  return page.catch((error: HalleyError) => {
+    if (error.code !== 'NOT_A_HOME') throw error
+    return undefined
+  })
 }
 
 function checkedOrderedKey(key: string): Key {

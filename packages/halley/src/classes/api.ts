@@ -122,6 +122,8 @@ export interface TriedUpgrade {
   readonly skipped: readonly string[]
   /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
+  /** Some are `silent` because the network is open, and this node may list only its own part. */
+  readonly isPartial?: true
   /** Present if there is another page. */
   readonly next?: string
 }
@@ -228,6 +230,8 @@ export interface ClassStatus extends ClassView {
   readonly indexes?: readonly IndexStatus[]
   /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
+  /** Some are `silent` because the network is open, and this node may list only its own part. */
+  readonly isPartial?: true
 }
 
 export interface InstancesOptions {
@@ -241,6 +245,8 @@ export interface InstancesPage {
   readonly instances: readonly { readonly id: string; readonly version: number }[]
   /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
+  /** Some are `silent` because the network is open, and this node may list only its own part. */
+  readonly isPartial?: true
   /** Present if there is another page. */
   readonly next?: string
 }

@@ -43,6 +43,7 @@ import { NOTHING_TRIED, tryUpgrade } from './dry-run.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
 import { codeRefusal } from './newer-globals.ts'
+import { openWarnings, partialMark } from './open-network.ts'
 import { type ClassParts, type GivenClassParts, withDefaults } from './parts.ts'
 import {
   type ClassRecord,
@@ -154,16 +155,18 @@ export class NodeClasses {
     const { code, dryRun } = options
     const { description, before, after, change } = await this.#plan(name, options, isRollback)
     const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
-    const changes = await changesOf(this.#parts, name, former, { ...description, code })
+    const next = { ...description, code }
+    const changes = await changesOf(this.#parts, name, former, next)
+    const warnings = [...(changes.warnings ?? []), ...openWarnings(this.#parts, next, former === undefined)]
     const record = dryRun ? after : await this.sources.store(code, () => this.catalog.update(name, change))
-    return { ...viewOf(name, record), ...changes }
+    return { ...viewOf(name, record), ...changes, warnings }
   }
 
   async #tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade> {
     const { before, after } = await this.#plan(name, { ...options, dryRun: true })
-    return takesCalls(before) && !before.isWorkflow
-      ? tryUpgrade(this.#parts, this.sources, name, after, options)
-      : NOTHING_TRIED
+    if (!takesCalls(before) || before.isWorkflow) return NOTHING_TRIED
+    const tried = await tryUpgrade(this.#parts, this.sources, name, after, options)
+    return { ...tried, ...partialMark(this.#parts, tried.silent) }
   }
 
   /** Checks a deploy before anything is stored, so that one that is refused leaves no source behind. */
@@ -315,7 +318,8 @@ export class NodeClasses {
       failures,
       ...failingTimers.status,
       ...(indexes.length > 0 && { indexes }),
-      silent: [...silent]
+      silent: [...silent],
+      ...partialMark(this.#parts, [...silent])
     }
   }
 
@@ -325,13 +329,15 @@ export class NodeClasses {
   ): Promise<InstancesPage> {
     const instances: { id: string; version: number }[] = []
     let silent: readonly string[] = []
+    let next: string | undefined
     for await (const page of this.#instancePages(name, await this.#findRecord(name, true), from)) {
       for (const { id, version, isOutdated } of page.instances)
         if (isOutdated || !outdated) instances.push({ id, version })
       silent = [...new Set([...silent, ...page.silent])]
-      if (page.next !== undefined && instances.length >= PAGE) return { instances, silent, next: page.next }
+      next = page.next
+      if (instances.length >= PAGE) break
     }
-    return { instances, silent }
+    return { instances, silent, ...partialMark(this.#parts, silent), ...(next !== undefined && { next }) }
   }
 
   async *#instancePages(name: string, record: ClassRecord, from?: string, withTimers = false) {

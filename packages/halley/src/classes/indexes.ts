@@ -119,14 +119,29 @@ export class Indexes {
   async statusOf(className: string, record: ClassRecord): Promise<IndexStatus[]> {
     const all = [...this.#variantsOf(className, record)].flatMap(([name, variants]) =>
       variants.map(async ({ id, definition }, at): Promise<IndexStatus> => {
-        const { ready, all, count, scanned, bytes, unindexed, stalled, entries } = await this.#ask({
+        const {
+          ready,
+          all,
+          count,
+          scanned,
+          bytes,
+          unindexed,
+          stalled,
+          entries,
+          refused = []
+        } = await this.#ask({
           op: 'status',
           id
         })
         return {
-          ...{ name, definition, state: at > 0 ? 'replaced' : ready === all ? 'ready' : 'building' },
+          ...{
+            name,
+            definition,
+            state: at > 0 ? 'replaced' : ready + refused.length === all ? 'ready' : 'building'
+          },
           ...{ groups: { ready, all }, scanned, entries: count, bytes, unindexed },
           ...(stalled !== undefined && { stalled }),
+          ...(refused.length > 0 && { silent: refused.map((group) => `group ${group}`) }),
           failures: entries.map(([id, reason]) => ({
             id: keyText(id),
             reason: Buffer.from(reason).toString()
@@ -282,16 +297,20 @@ export class Indexes {
 
   async #finishReplacing(name: string): Promise<void> {
     const { sleep, warn } = this.#parts
+    const longer = (ms: number): number => Math.min(2 * ms, 60 * CHECK_MS)
     this.#replacing.add(name)
     for (let pauseMs = CHECK_MS; this.#isReplacing(name); await sleep(pauseMs)) {
       const record = this.#catalog.records.get(name) as ClassRecord
       const { version } = latestOf(record)
       try {
-        if ((await this.statusOf(name, record)).some(({ state }) => state === 'building')) continue
-        await this.#catalog.update(name, (now) => now && withIndexed(now, version))
+        const all = await this.statusOf(name, record)
+        // On an open network, this is left to a node that may ask all groups.
+        if (all.some(({ silent }) => silent)) pauseMs = longer(pauseMs)
+        else if (all.every(({ state }) => state !== 'building'))
+          await this.#catalog.update(name, (now) => now && withIndexed(now, version))
       } catch (error) {
         if (!(error instanceof CodedError)) throw error
-        pauseMs = Math.min(2 * pauseMs, 60 * CHECK_MS)
+        pauseMs = longer(pauseMs)
         if (this.#isReplacing(name))
           warn(`the class ${name} keeps its replaced indexes for now: ${error.message}`)
       }

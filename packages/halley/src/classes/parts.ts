@@ -6,6 +6,7 @@ import {
   FORMS,
   type GetRequest,
   type MethodRun,
+  type ObjectLimits,
   OWN_FORMS,
   type Sibling,
   type Timer
@@ -43,6 +44,8 @@ export interface GivenClassParts {
   readonly queries?: QueryParts
   /** Whether no stranger can run a node, so that classes have the limits of deployed code. Default: false. */
   readonly isPrivate?: boolean
+  /** On an open network: the limits of all code, and the nodes that may list all copies. */
+  readonly open?: { readonly limits: ObjectLimits; readonly exporters: readonly string[] }
   /** The latest form that all members read. Default: this node's own. */
   readonly readByAll?: () => number
   /** Texts that survive a restart. A failed write only costs the next start a read over the network. */

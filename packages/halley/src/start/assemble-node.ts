@@ -247,6 +247,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       secret: randomBytes(32).toString('hex')
     },
     isPrivate: trust.isPrivate === true,
+    ...(!trust.isPrivate && { open: { limits: settings.limits, exporters: trust.exporters } }),
     readByAll: () => versions.readByAll(),
     rooms: {
       ask: (group, query) => requests.room(group, query, feed),

@@ -117,6 +117,8 @@ export interface IndexStatus {
   /** The instances that it cannot hold, and the first few of them. */
   readonly unindexed: number
   readonly failures: readonly { readonly id: string; readonly reason: string }[]
+  /** On an open network: the groups that refused this node, as `group 3`. The state and the counts are those of the others. */
+  readonly silent?: readonly string[]
 }
 
 /** Checks definitions from an untrusted source. @throws ModelError REQUEST_INVALID */

@@ -1,5 +1,6 @@
 // Asks all groups a question about an index, with one request for each node that is known to lead some, and joins the answers. A group
 // that such a node has missed is asked by itself, so that the router looks for its leader. If any group does not answer, the question fails.
+// Only a status leaves out the groups that refuse this node.
 import type { Failure, NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
 import {
@@ -20,6 +21,7 @@ export function askAllGroups(
   done: (answer: IndexAnswer | Outcome) => void
 ): void {
   const results: IndexResult[] = []
+  const refused: number[] = []
   const cancels = new Set<() => void>()
   const stamps =
     question.op === 'watch' ? Array.from({ length: count }, (_, at) => question.stamps[at] ?? 0) : []
@@ -30,6 +32,12 @@ export function askAllGroups(
   const end = (answer: IndexAnswer | Outcome): void => {
     for (const cancel of cancels) cancel()
     done(answer)
+  }
+
+  const endIfAnswered = (): void => {
+    if (cancels.size > 0 && !(hasChanged && urgent === 0)) return
+    refused.sort((a, b) => a - b)
+    end({ ...joined(question, results), all: count, stamps, ...(refused.length > 0 && { refused }) })
   }
 
   const ask = (groups: readonly number[], resume?: string): void => {
@@ -43,6 +51,12 @@ export function askAllGroups(
       (outcome) => {
         cancels.delete(cancel)
         urgent -= Number(isUrgent)
+        if (question.op === 'status' && isRefusal(outcome)) {
+          // A leader refuses a request for its first group.
+          refused.push(groups[0] as number)
+          for (const group of groups.slice(1)) ask([group])
+          return endIfAnswered()
+        }
         if (!('kind' in outcome) || outcome.kind !== 'indexed') return end(outcome)
         const isAsked = (group: number): boolean => groups.includes(group)
         // Each further request is for fewer groups or entries, whatever the node says.
@@ -61,8 +75,7 @@ export function askAllGroups(
           }
         for (const group of outcome.missed) ask([group])
         if (outcome.rest.length > 0) ask(outcome.rest, outcome.resume)
-        if (cancels.size === 0 || (hasChanged && urgent === 0))
-          end({ ...joined(question, results), all: count, stamps })
+        endIfAnswered()
       }
     )
     cancels.add(cancel)
@@ -75,6 +88,10 @@ export function askAllGroups(
     else if (!byNode.get(leader)?.push(group)) byNode.set(leader, [group])
   }
   for (const groups of byNode.values()) ask(groups)
+}
+
+function isRefusal(outcome: Outcome): boolean {
+  return 'response' in outcome && !outcome.response.ok && outcome.response.failure.code === 'NOT_A_HOME'
 }
 
 function joined(question: IndexQuestion, results: readonly IndexResult[]): PartialAnswer {

@@ -151,6 +151,8 @@ export interface PartialAnswer {
 export interface IndexAnswer extends PartialAnswer {
   /** Their number. */
   readonly all: number
+  /** The groups that a status leaves out, because they show their indexes only to their members. */
+  readonly refused?: readonly number[]
 }
 
 export const EMPTY_ANSWER: PartialAnswer = {
