@@ -28,6 +28,7 @@ const SLOW: readonly string[] = [
   'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
   'test/differential/many.test.ts',
   'packages/testing/test/workflow-faults.test.ts',
+  'test/open/*.test.ts',
   'test/queries/simulated.test.ts',
   'test/released/journals/continue.test.ts',
   'test/pages/classes.test.ts'

@@ -1,0 +1,40 @@
+// Runs the tests of features a second time, with `open: true` for each test network. The files stay as they are: a module hook gives them
+// replacements.ts. If a new test fails only here, and the manual says that it would, name it in features.ts.
+import assert from 'node:assert/strict'
+import { globSync } from 'node:fs'
+import { registerHooks } from 'node:module'
+import { test } from 'node:test'
+import { pathToFileURL } from 'node:url'
+import { FEATURES } from './features.ts'
+import { state } from './replacements.ts'
+
+const REPLACED = ['node:test', import.meta.resolve('@halley/testing')]
+const replacements = import.meta.resolve('./replacements.ts')
+
+registerHooks({
+  resolve(specifier, context, next) {
+    const found = next(specifier, context)
+    return REPLACED.includes(found.url) ? next(replacements, context) : found
+  }
+})
+
+// Node starts tests as soon as it finds them. This one makes the others wait until every file is loaded.
+const loaded = Promise.withResolvers<void>()
+test('the files load, and each exception names a test', async () => {
+  await loaded.promise
+  const exceptions = FEATURES.flatMap(({ except = {} }) => Object.keys(except))
+  assert.deepEqual(state.matched, new Set(exceptions))
+})
+
+async function load(): Promise<void> {
+  for (const feature of FEATURES)
+    for (const file of globSync(feature.files).sort()) {
+      // Tests run in the order in which they were found, so this one begins those of the file.
+      test(file, () => {
+        state.feature = feature
+      })
+      state.feature = feature
+      await import(pathToFileURL(file).href)
+    }
+}
+await load().then(loaded.resolve, loaded.reject)
