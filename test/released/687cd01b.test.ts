@@ -1,7 +1,6 @@
 // Real nodes start on the data folders that two networks of 687cd01b left: `xor` was stopped, and `ring` was killed. They must serve all
-// that the archive's expected.json lists, and finish what was pending. Its section `about` explains each entry.
+// that the archive's expected.json lists, and finish what was pending.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -12,8 +11,8 @@ import { type TestContext, test } from 'node:test'
 import { createClient, createUser } from '@halley/client'
 import type { Value } from '@halley/model'
 import { acquainted, Processes } from '../force/processes.ts'
-import { temporaryFolder } from '../support/folder.ts'
-import { eventually, LIMIT_MS } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
+import { PENDING_MS, PLACEMENTS, type Placement, unpack, withShiftedClock } from './archive.ts'
 
 interface Expected {
   readonly values: Record<string, Value>
@@ -61,13 +60,7 @@ interface Body {
   }[]
 }
 
-const PLACEMENTS = ['xor', 'ring'] as const
-type Placement = (typeof PLACEMENTS)[number]
-
 const DAY_MS = 86_400_000
-
-/** Timers and messages wait for the lease of an import. A minute of it is left, because it does not run while its group is down. */
-const PENDING_MS = 60_000 + LIMIT_MS
 
 for (const placement of PLACEMENTS)
   test(`the ${placement} network of 687cd01b`, async (t) => {
@@ -201,8 +194,7 @@ for (const placement of PLACEMENTS)
 
 /** Unpacks a network and starts its nodes, two minutes after they ended by all clocks. `webhooks` has what the shop receives. */
 async function open(t: TestContext, placement: Placement) {
-  const folder = temporaryFolder(t)
-  execFileSync('tar', ['xzf', join(import.meta.dirname, '687cd01b.tar.gz')], { cwd: folder })
+  const folder = unpack(t, '687cd01b')
   const expected = JSON.parse(readFileSync(join(folder, 'expected.json'), 'utf8')) as Expected
   const { port, openAt } = expected.networks[placement]
 
@@ -221,8 +213,7 @@ async function open(t: TestContext, placement: Placement) {
   const trueNow = Date.now
   const shiftMs = openAt - trueNow()
   t.mock.method(Date, 'now', () => trueNow() + shiftMs)
-  const preload = new URL('./shifted-clock.ts', import.meta.url)
-  const within = ['env', `CLOCK_SHIFT_MS=${shiftMs}`, `NODE_OPTIONS=--import=${preload}`]
+  const within = withShiftedClock(shiftMs)
 
   const processes = await Processes.create()
   t.after(() => processes.close())
