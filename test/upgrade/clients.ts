@@ -178,13 +178,15 @@ export class Clients {
     url: string,
     end: number
   ): Promise<{ missing: readonly Promised[]; seen: string }> {
+    const retryUntil = steadyMs() + RETRY_MS
     for (;;) {
       const answer = await this.once({ method: 'GET', path: key, fine: [404] }, url)
       const shown = typeof answer === 'string' ? undefined : shownIn(answer)
       const values = shown?.map(({ value }) => value) ?? []
       const versions = shown?.map(({ version }) => String(version)) ?? []
       const missing = promised.filter(({ holds }) => shown === undefined || !holds(values, versions))
-      if (missing.length === 0 || steadyMs() > end)
+      // A read that fails shows no loss, so it is retried even if the time to converge is up.
+      if (missing.length === 0 || steadyMs() > (shown === undefined ? retryUntil : end))
         return { missing, seen: shown === undefined ? `${answer}` : JSON.stringify(shown) }
       await setTimeout(200)
     }

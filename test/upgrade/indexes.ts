@@ -1,5 +1,5 @@
-// Downgrades a killed node that has an index. The earlier version changes the instances without their entries, and yet the index has to
-// equal them after the next upgrade.
+// Downgrades a killed node that has an index. A version without indexes changes the instances without their entries, and yet the index
+// has to equal them after the next upgrade.
 import type { Processes } from '../force/processes.ts'
 import { classCode } from '../support/class-code.ts'
 import { LAUNCHER } from '../support/program.ts'
@@ -15,7 +15,7 @@ export default class Player {
   play(score: number) { this.score = score }
 }`
 
-/** Returns the faults. @param released the launcher of a version with classes, and without indexes */
+/** Returns the faults. @param released the launcher of a version with classes */
 export async function downgradeIndex(
   processes: Processes,
   name: string,

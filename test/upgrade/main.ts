@@ -4,8 +4,8 @@
 //
 //   --placement ring|xor    only this one
 //
-// If the earlier version has ordered objects and classes, these are in use throughout. Otherwise they are set up during the upgrade.
-// Every second node is killed, and the others are stopped cleanly.
+// If the earlier version has ordered objects, classes and workflows, these are in use throughout. Without classes, they are set up during
+// the upgrade. Every second node is killed, and the others are stopped cleanly.
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -22,10 +22,11 @@ import { Ledger } from './ledger.ts'
 import { load } from './load.ts'
 import { Network } from './network.ts'
 import { MEMBERS, OrderedObjects } from './ordered.ts'
-import { releasedLauncher } from './released.ts'
+import { isModern, releasedLauncher } from './released.ts'
+import { Runs } from './runs.ts'
 import { downgradeSession } from './sessions.ts'
 
-const EARLIER = ['2a835b8', 'e101958', '687cd01b']
+const EARLIER = ['2a835b8', 'e101958', '687cd01b', 'be430ab1']
 const PLACEMENTS = ['ring', 'xor']
 
 /** How long the load runs while nothing is replaced, before and after. */
@@ -41,6 +42,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
   const ordered = new OrderedObjects(network)
   const classes = new Classes(network)
   const ledger = new Ledger(network)
+  const runs = isModern(released[1]) ? new Runs(network) : undefined
   const hasClasses = (await network.ask(0, 'GET', 'classes')).error === undefined
   if (hasClasses) await classes.deploy(0, false)
   const begin = (step: string): void => {
@@ -52,6 +54,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
     begin(`none is ${version}`)
     const working = load(clients, [`a-${version}`, `b-${version}`], () => over)
     const booking = hasClasses && ledger.work(() => over).catch((error) => network.faults.push(`${error}`))
+    const running = runs?.work(() => over).catch((error) => network.faults.push(`${error}`))
     await setTimeout(CALM_MS)
     for (const [at, name] of network.names.entries()) {
       const how = at % 2 === 0 ? 'stop' : 'kill'
@@ -73,7 +76,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
     begin(`all are ${version}`)
     await setTimeout(CALM_MS)
     over = true
-    await Promise.all([working, booking])
+    await Promise.all([working, booking, running])
     begin('all is read at every node')
     await clients.check()
   }
@@ -86,6 +89,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
   say(`\n${released[0]}, placement ${placement}`)
   for (const line of table([...clients.tallies, total])) say(line)
   if (hasClasses) say(`  ${ledger.count} calls of an ordered instance, each with a row and a message`)
+  if (runs) say(`  ${runs.count} runs of a workflow, each with two calls, a sleep and a race`)
   for (const [remark, times] of [...clients.remarks].sort((a, b) => b[1] - a[1])) say(`  ${times} ${remark}`)
   for (const [loss, seen] of [...clients.losses].slice(0, 20)) say(`LOST ${loss}; ${seen.join(', ')}`)
   for (const fault of faults) say(`FAULT ${fault}`)

@@ -2,14 +2,11 @@
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../force/processes.ts'
-import { freePort } from '../support/program.ts'
+import { freePorts } from '../support/program.ts'
 import { eventually, LIMIT_MS, until } from '../support/wait.ts'
 import { prepareFolder } from './released.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
-
-/** Outgoing sockets are not bound to this address, where the system has it, so a node's ports stay free while it is down. */
-const HOST = process.platform === 'linux' ? '127.0.0.3' : '127.0.0.1'
 
 interface Place {
   readonly listen: string
@@ -23,6 +20,8 @@ interface Place {
 interface Body {
   readonly value?: unknown
   readonly error?: { readonly code: string }
+  readonly state?: string
+  readonly result?: unknown
   readonly counters?: { readonly malformedMessages: number }
   readonly instances?: number
   readonly outdated?: number
@@ -44,8 +43,10 @@ export class Network {
 
   static async start(processes: Processes, placement: string, launcher: string): Promise<Network> {
     const network = new Network(processes, placement)
+    // Outgoing sockets never get these ports, so they stay free while a node is down.
+    let port = await freePorts(2 * NAMES.length)
     for (const name of NAMES) {
-      const [listen, http] = [`/ip4/${HOST}/tcp/${await freePort(HOST)}`, `${HOST}:${await freePort(HOST)}`]
+      const [listen, http] = [`/ip4/127.0.0.1/tcp/${port++}`, `127.0.0.1:${port++}`]
       network.#places.set(name, { listen, http, said: '' })
     }
     for (const name of NAMES) await network.#start(name, launcher)
@@ -86,7 +87,8 @@ export class Network {
   }
 
   expect(what: string, found: unknown, expected: unknown): void {
-    if (!isDeepStrictEqual(found, expected)) this.faults.push(`${what} is ${found}, not ${expected}`)
+    if (!isDeepStrictEqual(found, expected))
+      this.faults.push(`${what} is ${JSON.stringify(found)}, not ${JSON.stringify(expected)}`)
   }
 
   async expectAllUnderstood(): Promise<void> {
@@ -107,7 +109,7 @@ export class Network {
     at: number | 'any',
     method: string,
     path: string,
-    body: object | string,
+    body?: object | string,
     refusal?: string
   ): Promise<Body> {
     const id = crypto.randomUUID()

@@ -1,13 +1,12 @@
 // Installs a released version as its users have it: its files from the git history, with its own dependencies. The result is cached in a
 // temporary folder, since installing takes most of the time.
 import { execFile, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { SHARED_CODE_CHARACTERS } from '@halley/model'
 import type { Processes } from '../force/processes.ts'
-import { LAUNCHER } from '../support/program.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -28,10 +27,16 @@ export async function releasedLauncher(name: string, signal: AbortSignal): Promi
   return join(folder, 'packages/cli/bin/halley.js')
 }
 
+/** Whether the launcher is of 0.3.0 or later, which have workflows, sessions and today's format of folders. */
+export function isModern(launcher: string): boolean {
+  const { version } = JSON.parse(readFileSync(join(launcher, '../../../../package.json'), 'utf8'))
+  return version.localeCompare('0.3.0', 'en', { numeric: true }) >= 0
+}
+
 /** Does what the manual asks for before an earlier version starts on a node's folder. */
 export async function prepareFolder(processes: Processes, name: string, launcher: string): Promise<void> {
   const folder = processes.folderOf(name)
-  if (launcher === LAUNCHER || !existsSync(folder)) return
+  if (isModern(launcher) || !existsSync(folder)) return
   const { code, err } = await processes.run('downgrade', folder)
   if (code !== 0) throw new Error(`halley downgrade failed for ${name}: ${err}`)
 }
@@ -72,8 +77,15 @@ async function install(commit: string, folder: string, signal: AbortSignal): Pro
     await run('git', ['archive', '--output', files, commit], { cwd: ROOT, signal })
     await run('tar', ['xf', files], { cwd: draft, signal })
     rmSync(files)
-    // Fail fetches after a minute instead of hanging.
-    const words = ['ci', '--no-audit', '--no-fund', '--loglevel=error', '--fetch-timeout=60000']
+    // Most packages are in npm's cache, from this checkout. Other fetches fail after a minute instead of hanging.
+    const words = [
+      'ci',
+      '--no-audit',
+      '--no-fund',
+      '--loglevel=error',
+      '--prefer-offline',
+      '--fetch-timeout=60000'
+    ]
     await run('npm', words, { cwd: draft, signal, shell: process.platform === 'win32' }).catch((error) => {
       if (signal.aborted) throw error
       const said = String((error as { stderr?: string }).stderr ?? error).trim()

@@ -1,10 +1,11 @@
-// Downgrades a killed node between a numbered call and its retry. The earlier version cannot see the session's answer, and must not run
-// the call again.
+// Downgrades a killed node between a numbered call and its retry. The earlier version must not run the call again, even if it cannot
+// see the session's answer.
 import { elapsedOfRetry, Numbering } from '@halley/model'
 import type { Processes } from '../force/processes.ts'
 import { counterCode } from '../support/class-code.ts'
 import { LAUNCHER } from '../support/program.ts'
 import { eventually } from '../support/wait.ts'
+import { isModern } from './released.ts'
 
 const ALONE = ['--n', '1', '--r', '1', '--w', '1']
 
@@ -45,6 +46,6 @@ export async function downgradeSession(
   await replace(LAUNCHER)
   seen.push(await retry(first), await retry(second), await add(session.begin().id, 0))
   await processes.stop(node)
-  const wanted = '1,unknown,2,2,1,2,3'
+  const wanted = `1,${isModern(released) ? 1 : 'unknown'},2,2,1,2,3`
   return seen.join() === wanted ? [] : [`across a downgrade, a session got ${seen} instead of ${wanted}`]
 }
