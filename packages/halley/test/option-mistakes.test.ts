@@ -52,3 +52,8 @@ test('the text "false" does not make the secret optional, and NaN lifts no limit
   assert.equal(node.status().cluster?.secret, 'required')
   assert.match(warnings.join(), /"secretOptional".* read as false,.*"relay".* read as not set$/)
 })
+
+test('a value of the wrong type that earlier releases ignored does not keep the node from starting', async (t) => {
+  const { warnings } = await start(t, { strict: 'true' })
+  assert.match(warnings.join(), /"strict".* read as false$/)
+})

@@ -3,7 +3,7 @@
 // An unknown option is refused if the node would run without the protection that it asks for. Every other mistake is a warning, because
 // earlier releases started in spite of it.
 import { wallMs } from '@halley/clock'
-import { NODE_OPTIONS } from '@halley/model'
+import { NODE_OPTIONS, type OptionTable } from '@halley/model'
 import {
   type OptionNames,
   optionWarnings,
@@ -80,7 +80,11 @@ export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
       `the option "${name}" of createNode takes ${type}; it was read as ${read(value) ?? 'not set'}`
     )
   }
-  for (const name of SWITCHES) correct(name, 'true or false', switchOf)
+  for (const name of SWITCHES) {
+    // Without a ring, a switch of rings is refused if it is true. Earlier releases ignored every other value.
+    const isMoot = (NODE_OPTIONS as OptionTable)[name]?.ringOnly && given.placement !== 'ring'
+    correct(name, 'true or false', isMoot ? (value) => value === true : switchOf)
+  }
   for (const name of NUMBERS) correct(name, 'a number from 0', numberOf)
   const { log } = given
   if (typeof log !== 'function') warn(warnings)
