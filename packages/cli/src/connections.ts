@@ -6,9 +6,9 @@ import { shortId } from './commands/groups.ts'
 import { CliError } from './errors.ts'
 import { columns, grouped, printableLine } from './print.ts'
 
-/** The key is not that of a room, the node has no rooms, or the token may inspect but not see users. */
+/** The key is not that of a room, the node has no rooms, or the token or an open network lets it inspect but not see users. */
 const NOT_SHOWN =
-  /^(CLASS_UNKNOWN|NOT_A_ROOM|ROOMS_UNSUPPORTED|ROUTE_UNKNOWN|RIGHT_MISSING|ADMIN_ONLY|KEY_INVALID)$/
+  /^(CLASS_UNKNOWN|NOT_A_ROOM|ROOMS_UNSUPPORTED|ROUTE_UNKNOWN|RIGHT_MISSING|ADMIN_ONLY|NOT_A_HOME|KEY_INVALID)$/
 
 /** A value is cut off after this many characters. `--json` has all of it. */
 const VALUE_CHARACTERS = 60

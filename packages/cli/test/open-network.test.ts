@@ -33,11 +33,16 @@ test('a deploy warns of its index, and the listings succeed with what the node c
   const file = join(temporaryFolder(t), 'player.ts')
   await writeFile(file, player())
   assert.match((await halley('deploy', file)).err, /^warning: .*queries of indexes fail.*--allow-export/m)
-  await eventually(() => first.classes.call('player', 'ann', 'win'))
-  await eventually(async () => assert.ok((await first.classes.status('player')).isPartial))
+  // Finds an instance whose group has its only member at the other node.
+  let id = 0
+  await eventually(async () => {
+    await first.classes.call('player', String(++id), 'win')
+    await assert.rejects(first.ordered.rows(`player/${id}`), { code: 'NOT_A_HOME' })
+  })
+  assert.match((await halley('inspect', `player/${id}`, '--ordered')).out, /ordered, revision/)
 
   const status = await halley('class', 'status', 'player', '--wait')
-  assert.match(status.out, /^player has at least [01] instance/)
+  assert.match(status.out, /^player has at least \d+ instance/)
   assert.match(status.out, /^ +best .*\(partial: \d+ of \d+ groups\)$/m)
   assert.equal(JSON.parse((await halley('class', 'status', 'player', '--json')).out).isPartial, true)
   await writeFile(file, player('level = 1'))
