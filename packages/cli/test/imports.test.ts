@@ -171,6 +171,21 @@ test('a refused request does not create the groups', async (t) => {
   assert.deepEqual(await node.ordered.groups(), [])
 })
 
+test('a refused deploy does not push out the oldest save', async (t) => {
+  const { folder, saves, halley, write, deployAll } = await cluster(t)
+  await deployAll()
+  for (let at = 0; at < 10; at++) await halley('import', write([{ key: 'colour', value: at }]))
+  const before = readdirSync(saves)
+  const deploy = (name: string, code: string) => {
+    writeFileSync(join(folder, name), code)
+    return halley('deploy', join(folder, name))
+  }
+  assert.match((await deploy('tally.ts', ISSUE)).err, /cannot change their kind/)
+  assert.deepEqual(readdirSync(saves), before)
+  assert.equal((await deploy('issue.ts', ISSUE.replace("'upgraded'", "'again'"))).code, 0)
+  assert.deepEqual(readdirSync(saves).slice(0, -1), before.slice(1))
+})
+
 test('a refused request changes nothing', async (t) => {
   const { folder, saves, node, halley, write, exported, call, deployAll } = await cluster(t)
   const { classes, ordered, releases } = node

@@ -6,7 +6,7 @@
 //                                   about.json      written last, so a folder without it is no save
 import { appendFileSync, existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered } from '@halley/model'
 import { type Command, Option } from 'commander'
@@ -111,16 +111,25 @@ export class Save {
   async discard(): Promise<void> {
     if (existsSync(this.folder)) await rm(this.folder, { recursive: true })
   }
+
+  /** Discards the saves of its cluster that are too old to be kept. */
+  async discardOldest(): Promise<void> {
+    for (const old of (await savesIn(dirname(this.folder), this.about.cluster)).slice(KEPT))
+      await old.discard()
+  }
 }
 
 /** The saves of the node's cluster, the latest first. */
 export async function savesOf(options: SaveOptions, retries: Retries): Promise<Save[]> {
-  const cluster = await clusterOf(options, retries)
+  return savesIn(options.saves, await clusterOf(options, retries))
+}
+
+async function savesIn(folder: string, cluster: string): Promise<Save[]> {
   const saves: Save[] = []
-  for (const id of existsSync(options.saves) ? await readdir(options.saves) : []) {
-    const file = join(options.saves, id, 'about.json')
+  for (const id of existsSync(folder) ? await readdir(folder) : []) {
+    const file = join(folder, id, 'about.json')
     const about: About | undefined = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : undefined
-    if (about?.cluster === cluster) saves.push(new Save(options.saves, id, about))
+    if (about?.cluster === cluster) saves.push(new Save(folder, id, about))
   }
   return saves.sort((a, b) => b.about.at - a.about.at)
 }
@@ -175,8 +184,8 @@ export async function saveFirst(
     terminal.err(options.json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
     return undefined
   }
-  // An undo may be about to read the oldest one.
-  if (action !== 'undo') for (const old of (await savesOf(options, retries)).slice(KEPT)) await old.discard()
+  // An undo may be about to read the oldest one, and a deploy may still be refused.
+  if (action !== 'undo' && action !== 'deploy') await save.discardOldest()
   return save
 }
 

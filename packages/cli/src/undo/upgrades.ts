@@ -60,9 +60,7 @@ export async function undoably<T>(
   }
   if (classes.length === 0) return deploy()
   const save = await saveFirst('deploy', { classes, code }, options, terminal)
-  try {
-    return await deploy()
-  } catch (error) {
+  const deployed = await deploy().catch(async (error: unknown) => {
     // The save of a deploy that was refused would hide the one before it.
     const isRefused = error instanceof CliError && error.details.outcome === undefined
     const now = isRefused ? await deployedClasses(retries) : []
@@ -73,7 +71,9 @@ export async function undoably<T>(
       )
     if ([...classes, ...code].every(isUnchanged)) await save?.discard()
     throw error
-  }
+  })
+  await save?.discardOldest()
+  return deployed
 }
 
 /** The classes whose present onUpgrade would run on instances from the file, although it had not been deployed when they were written. */
