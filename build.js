@@ -61,6 +61,8 @@ const FILES = [
   'packages/bittorrent/src/swarm/swarm.aso.js',
   'examples/greeting/greeting.aso.js',
   'examples/lifetimes/lifetimes.aso.js',
+  'examples/self-destruct/self-destruct.aso.js',
+  'examples/tracker/tracker.aso.js',
   // The objects and pages of `halley serve`.
   ...['archive', 'rendezvous', 'telephone', 'topics', 'web-cache'].map((name) => `examples/${name}`)
 ]

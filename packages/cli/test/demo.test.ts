@@ -15,7 +15,7 @@ after(() => rmSync(folder, { recursive: true, maxRetries: 5 }))
 test('the demo shows all its steps, and leaves no process or folder behind', async (t) => {
   const demo = running(t, ['demo', '--once', '--json', '--nodes', '4'])
   // Each step has a time limit of its own.
-  for (const step of ['"started"', '"put"', '"tickets"']) await demo.says(step)
+  for (const step of ['"started"', '"message"', '"offers"', '"put"', '"tickets"']) await demo.says(step)
   const killed = JSON.parse(await demo.says('"killed"'))
   await demo.says('written while a node is down')
   await demo.says('"stopped"')
@@ -37,6 +37,22 @@ test('the demo shows all its steps, and leaves no process or folder behind', asy
     events('healed').map(({ value }) => value.owners),
     [['Ann', 'Ben'], ['Ben']]
   )
+  assert.match(events('message')[0].value, /^Burn after reading\. You are reader \d+\.$/)
+  assert.equal(events('message').at(-1).found, false)
+  assert.deepEqual(
+    events('offers').map(({ peer, offered }) => [peer, offered[0].peer, offered.length]),
+    [
+      ['Frankfurt', 'London', 5],
+      ['Tokyo', 'Seoul', 5],
+      ['New York', 'Chicago', 5]
+    ]
+  )
+  const reportsOfKilled = events('replicas').map(({ replicas }) =>
+    replicas.find(({ node }: { node: string }) => node === killed.node)
+  )
+  assert.equal(reportsOfKilled.length, 2)
+  assert.notEqual(reportsOfKilled[0], undefined)
+  assert.notEqual(reportsOfKilled[1]?.answers, true)
   assert.match(killed.node, /^node \d$/)
   assert.deepEqual(readdirSync(folder), [])
 })

@@ -1,15 +1,13 @@
-// halley demo: starts a network on this machine, puts an object, kills a node, and shows that the object is still there. The network then
-// stays up for the user to try. The steps are in ../demo/story.ts.
+// halley demo: starts a network on this machine, runs some objects in it, kills a node, and shows that they are still there. The network
+// then stays up for the user to try. The steps are in ../demo/story.ts.
 
-import { fileURLToPath } from 'node:url'
 import { NODE_OPTIONS } from '@halley/model'
 import type { Command } from 'commander'
-import { ask } from '../ask.ts'
 import type { Child } from '../demo/child.ts'
 import { type Cluster, startCluster } from '../demo/cluster.ts'
 import { type Narrator, narratorFor } from '../demo/narrator.ts'
+import { request } from '../demo/requests.ts'
 import { tellStory } from '../demo/story.ts'
-import { readText } from '../files.ts'
 import { withFlags } from '../flags.ts'
 import { example, integerOption, withJson } from '../options.ts'
 import { type StopRequest, stopRequest } from '../stop-request.ts'
@@ -22,12 +20,10 @@ interface DemoCommand {
   readonly json?: boolean
 }
 
-const GREETING = fileURLToPath(new URL('../../../../examples/greeting/greeting.aso.js', import.meta.url))
-
 export function addDemo(program: Command, terminal: Terminal): void {
   const command = program
     .command('demo')
-    .description('Start a local network, and show how an object runs in it and survives the loss of a node.')
+    .description('Start a local network, and show how objects run in it and survive the loss of a node.')
     .addOption(integerOption('--nodes <count>', 'number of nodes', [4, 20]).default(5))
     .option('--once', 'stop the network after the demonstration')
     .action((options: DemoCommand) => demo(options, terminal))
@@ -39,14 +35,13 @@ async function demo(
   { nodes, placement, once = false, json = false }: DemoCommand,
   terminal: Terminal
 ): Promise<void> {
-  const code = await readText(GREETING)
   const narrator = narratorFor(terminal, json)
   const stop = stopRequest()
   let cluster: Cluster | undefined
   try {
     narrator.chapter(`Start ${nodes} nodes on loopback, each in its own process`)
     cluster = await startCluster(nodes, placement, (child) => introduce(child, narrator))
-    await Promise.race([show(cluster, code, once, narrator, stop), stop.requested])
+    await Promise.race([show(cluster, once, narrator, stop), stop.requested])
   } finally {
     await cluster?.stop()
     stop.dispose()
@@ -57,12 +52,11 @@ async function demo(
 
 async function show(
   { children }: Cluster,
-  code: string,
   once: boolean,
   narrator: Narrator,
   stop: StopRequest
 ): Promise<void> {
-  const rest = await tellStory(children, code, narrator)
+  const rest = await tellStory(children, narrator)
   if (once) return
   invite(await withGreeting(rest), narrator)
   const gone = ({ name }: Child) => {
@@ -82,7 +76,7 @@ function introduce({ name, id, http, pid }: Child, narrator: Narrator): void {
 /** Lists a node with a copy of the greeting first, so that the console it links to shows the object. */
 async function withGreeting(nodes: readonly Child[]): Promise<readonly Child[]> {
   for (const node of nodes) {
-    const { body } = await ask({ node: node.http }, { method: 'GET', path: '/v1/keys?prefix=greeting' })
+    const body = await request(node, { method: 'GET', path: '/v1/keys?prefix=greeting' })
     if ((body.keys as unknown[]).length > 0) return [node, ...nodes.filter((other) => other !== node)]
   }
   return nodes

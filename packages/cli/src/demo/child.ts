@@ -21,7 +21,8 @@ export interface Child {
 }
 
 const LAUNCHER = fileURLToPath(new URL('../../bin/halley.js', import.meta.url))
-const START_MS = 30_000
+/** Generous, because a busy machine starts nodes slowly. A node that fails says so at once. */
+const START_MS = 90_000
 const STOP_MS = 5_000
 
 /** @throws CliError CHILD_FAILED with the error of the child */
@@ -51,6 +52,10 @@ export async function startChild(name: string, args: readonly string[]): Promise
     },
     stop: () => stop(child, gone)
   }
+}
+
+export function nameOf(id: string, nodes: readonly Child[]): string {
+  return nodes.find((node) => node.id === id)?.name ?? id
 }
 
 interface Started {

@@ -7,6 +7,8 @@ export interface Narrator {
   chapter(title: string): void
   /** Prints an explanation, for people. */
   say(text: string): void
+  /** Prints the source of an object, for people. */
+  code(source: string): void
   /** Prints a table, for people. */
   rows(rows: readonly (readonly string[])[]): void
   /** Prints an event, for programs. */
@@ -17,7 +19,7 @@ export function narratorFor(terminal: Terminal, json: boolean): Narrator {
   const nothing = () => {}
   if (json) {
     const event = (name: string, details: object) => terminal.out(JSON.stringify({ event: name, ...details }))
-    return { chapter: nothing, say: nothing, rows: nothing, event }
+    return { chapter: nothing, say: nothing, code: nothing, rows: nothing, event }
   }
   const bold = (text: string) => (terminal.colour ? `\u001b[1m${text}\u001b[0m` : text)
   let first = true
@@ -27,6 +29,7 @@ export function narratorFor(terminal: Terminal, json: boolean): Narrator {
       first = false
     },
     say: (text) => terminal.out(`  ${text}`),
+    code: (source) => terminal.out(source.trimEnd().replace(/^/gm, '    ')),
     rows: (rows) => terminal.out(columns(rows.map((row) => ['', ...row]))),
     event: nothing
   }

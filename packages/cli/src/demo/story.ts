@@ -1,36 +1,51 @@
-// The steps of `halley demo`. They show that an object runs where it is stored, that it survives the loss of a node, and how
-// always-writable and ordered objects differ.
-import { setTimeout } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
+// The steps of `halley demo`. They show three active objects, that an object runs where it is stored and survives the loss of a node, and
+// how always-writable and ordered objects differ.
+import { fileURLToPath } from 'node:url'
 import type { Usage } from '@halley/model'
-import { ask, objectPath } from '../ask.ts'
-import type { Inspected } from '../commands/inspect.ts'
-import type { Child } from './child.ts'
+import { objectPath } from '../ask.ts'
+import { readText } from '../files.ts'
+import { type Child, nameOf } from './child.ts'
+import { awaitDeletion, putMessage } from './message.ts'
+import { askMonitor, putMonitor } from './monitor.ts'
 import type { Narrator } from './narrator.ts'
+import { create, get, inspect, lookUp, request, waitFor } from './requests.ts'
 import { showSplit } from './split.ts'
 import { drawTickets, putTickets } from './tickets.ts'
+import { askTracker, showTracker } from './tracker.ts'
 
 const KEY = 'greeting'
 
+const GREETING = new URL('../../../../examples/greeting/greeting.aso.js', import.meta.url)
+const MESSAGE = new URL('../../../../examples/self-destruct/self-destruct.aso.js', import.meta.url)
+const TRACKER = new URL('../../../../examples/tracker/tracker.aso.js', import.meta.url)
+
+const sourceOf = (example: URL) => readText(fileURLToPath(example))
+
 /** @returns the nodes that still run */
-export async function tellStory(
-  nodes: readonly Child[],
-  code: string,
-  narrator: Narrator
-): Promise<readonly Child[]> {
+export async function tellStory(nodes: readonly Child[], narrator: Narrator): Promise<readonly Child[]> {
+  const first = nodes[0] as Child
   await untilConnected(nodes)
-  await putGreeting(nodes[0] as Child, code, nodes, narrator)
+  await putMessage(nodes, await sourceOf(MESSAGE), narrator)
+  // The simulation runs during the message's countdown.
+  const offers = await askTracker(await sourceOf(TRACKER))
+  await awaitDeletion(nodes, narrator)
+  showTracker(offers, narrator)
+  const [coordinator = first.id] = await lookUp(first, KEY)
+  const monitor = await putMonitor(first, coordinator, narrator)
+  await askMonitor(first, monitor, nodes, narrator)
+  await putGreeting(first, await sourceOf(GREETING), nodes, narrator)
   await getEverywhere(nodes, nodes, narrator, 'Get it through every node')
   narrator.say('One replica coordinates and runs onGet. In `local` it counts the gets that it served itself.')
   const victim = await showReplicas(nodes, narrator)
-  await putTickets(nodes[0] as Child, narrator)
+  await putTickets(first, narrator)
   await drawTickets(nodes, narrator)
   narrator.chapter(`Kill ${victim.name}, which coordinates "${KEY}", as "kill -9" does`)
   await victim.kill()
   narrator.event('killed', { node: victim.name, id: victim.id, pid: victim.pid })
   narrator.say(`Process ${victim.pid} ended at once, without a clean stop.`)
   const rest = nodes.filter((node) => node !== victim)
-  await getEverywhere(rest, nodes, narrator, 'Get it through the other nodes')
+  await askMonitor(rest[0] as Child, monitor, nodes, narrator)
+  await getEverywhere(rest, nodes, narrator, `Get "${KEY}" through the other nodes`)
   narrator.say('Another replica coordinates now. The object is intact; the new replica counts its own gets.')
   await writeMeanwhile(rest, nodes, narrator)
   narrator.chapter('Draw more tickets')
@@ -40,19 +55,14 @@ export async function tellStory(
 }
 
 const CONNECT_MS = 5_000
-const POLL_MS = 100
 
 // Waits until every node finds every other one, which takes a moment after the start. The demo continues after five seconds in any case,
 // because Halley also works while some nodes do not know each other yet.
 async function untilConnected(nodes: readonly Child[]): Promise<void> {
-  const end = steadyMs() + CONNECT_MS
-  while (steadyMs() < end) {
-    const found = await Promise.all(
-      nodes.map(({ http }) => ask({ node: http }, { method: 'GET', path: `/v1/lookup/${KEY}` }))
-    )
-    if (found.every(({ body }) => (body.nodes as string[]).length >= nodes.length)) return
-    await setTimeout(POLL_MS)
-  }
+  await waitFor(async () => {
+    const found = await Promise.all(nodes.map((node) => lookUp(node, KEY)))
+    return found.every(({ length }) => length >= nodes.length)
+  }, CONNECT_MS)
 }
 
 async function putGreeting(
@@ -62,9 +72,8 @@ async function putGreeting(
   narrator: Narrator
 ): Promise<void> {
   narrator.chapter(`Put "${KEY}" through ${node.name}`)
-  for (const line of code.trimEnd().split('\n')) narrator.say(`  ${line}`)
-  const { body } = await ask({ node: node.http }, { method: 'PUT', path: objectPath(KEY), body: { code } })
-  const { versions, usage, coordinator } = body as { versions: string[]; usage: Usage; coordinator: string }
+  narrator.code(code)
+  const { versions, usage, coordinator } = await create(node, KEY, code)
   narrator.event('put', {
     node: node.name,
     key: KEY,
@@ -84,7 +93,7 @@ async function getEverywhere(
   narrator.chapter(title)
   const rows: string[][] = []
   for (const node of through) {
-    const { body } = await ask({ node: node.http }, { method: 'GET', path: objectPath(KEY) })
+    const body = await get(node, KEY)
     const { value, version, usage } = body as { value: unknown; version: string; usage: Usage }
     const coordinator = nameOf(String(body.coordinator), nodes)
     narrator.event('get', { node: node.name, key: KEY, value, version, usage, coordinator })
@@ -104,13 +113,16 @@ async function writeMeanwhile(
   narrator: Narrator
 ): Promise<void> {
   const [writer, reader] = [rest[0] as Child, rest.at(-1) as Child]
-  const path = objectPath('note')
   const value = { text: 'written while a node is down' }
   narrator.chapter(`Put a plain value "note" through ${writer.name}, get it through ${reader.name}`)
-  const put = await ask({ node: writer.http }, { method: 'PUT', path, body: { value } })
-  const versions = put.body.versions as string[]
+  // `set` replaces what an earlier attempt has written.
+  const { versions } = await request(writer, {
+    method: 'PUT',
+    path: objectPath('note', '?set=true'),
+    body: { value }
+  })
   narrator.event('put', { node: writer.name, key: 'note', versions })
-  const { body } = await ask({ node: reader.http }, { method: 'GET', path })
+  const body = await get(reader, 'note')
   const coordinator = nameOf(String(body.coordinator), nodes)
   narrator.event('get', { node: reader.name, key: 'note', value: body.value, coordinator })
   narrator.rows([[`through ${reader.name}`, JSON.stringify(body.value), `read at ${coordinator}`]])
@@ -120,11 +132,7 @@ async function writeMeanwhile(
 /** @returns the replica that coordinates */
 async function showReplicas(nodes: readonly Child[], narrator: Narrator): Promise<Child> {
   narrator.chapter('Show which nodes hold it')
-  const { body } = await ask(
-    { node: (nodes[0] as Child).http },
-    { method: 'GET', path: objectPath(KEY, '/inspect') }
-  )
-  const { replicas, quorum, coordinator } = body as unknown as Inspected
+  const { replicas, quorum, coordinator } = await inspect(nodes[0] as Child, KEY)
   narrator.event('inspect', { key: KEY, replicas, quorum, coordinator: nameOf(coordinator, nodes) })
   narrator.rows(
     replicas.map(({ node, role, versions = [] }) => [
@@ -137,8 +145,4 @@ async function showReplicas(nodes: readonly Child[], narrator: Narrator): Promis
   const { n, r, w } = quorum
   narrator.say(`${n} nodes keep a copy; a write waits for ${w} of them, a read for ${r}.`)
   return nodes.find(({ id }) => id === coordinator) ?? (nodes.at(-1) as Child)
-}
-
-function nameOf(id: string, nodes: readonly Child[]): string {
-  return nodes.find((node) => node.id === id)?.name ?? id
 }

@@ -1,27 +1,23 @@
 // The ordered (linearizable) object of `halley demo`: a ticket counter that hands out each number once, even after a node has died.
-import { setTimeout } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
 import type { GroupView } from 'halley'
-import { ask } from '../ask.ts'
 import type { Child } from './child.ts'
 import type { Narrator } from './narrator.ts'
+import { request, waitFor } from './requests.ts'
 
 const PATH = '/v1/ordered/tickets'
 const CODE = 'export default { next: 1, onUpdate() { comet.answer(this.next++) } }'
 
 /** A new Raft group starts serving with two members. With three it survives the loss of one. */
 const MEMBERS = 3
-const MEMBERS_MS = 20_000
-const POLL_MS = 100
 
-export async function putTickets({ name, http }: Child, narrator: Narrator): Promise<void> {
-  narrator.chapter(`Put the ordered object "tickets" through ${name}`)
-  narrator.say(`  ${CODE}`)
-  await ask({ node: http }, { method: 'PUT', path: PATH, body: { code: CODE } })
-  for (const end = steadyMs() + MEMBERS_MS; steadyMs() < end; await setTimeout(POLL_MS)) {
-    const { body } = await ask({ node: http }, { method: 'GET', path: '/v1/groups' })
-    if ((body.groups as GroupView[]).every(isComplete)) return
-  }
+export async function putTickets(node: Child, narrator: Narrator): Promise<void> {
+  narrator.chapter(`Put the ordered object "tickets" through ${node.name}`)
+  narrator.code(CODE)
+  await request(node, { method: 'PUT', path: PATH, body: { code: CODE } })
+  await waitFor(async () => {
+    const { groups } = await request(node, { method: 'GET', path: '/v1/groups' })
+    return (groups as GroupView[]).every(isComplete)
+  })
 }
 
 function isComplete({ members, outgoing }: GroupView): boolean {
@@ -30,8 +26,8 @@ function isComplete({ members, outgoing }: GroupView): boolean {
 
 export async function drawTickets(through: readonly Child[], narrator: Narrator): Promise<void> {
   const put = { method: 'PUT', path: PATH, body: { value: null } } as const
-  const replies = await Promise.all(through.map(({ http }) => ask({ node: http }, put)))
-  const numbers = replies.map(({ body }) => body.value)
+  const replies = await Promise.all(through.map((node) => request(node, put)))
+  const numbers = replies.map(({ value }) => value)
   narrator.event('tickets', { numbers })
   narrator.say(`One client at each node draws a number, all at once: ${numbers.join(', ')}.`)
 }

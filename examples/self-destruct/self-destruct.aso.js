@@ -1,0 +1,16 @@
+// self-destruct.aso.js: a message that deletes itself soon after its first read.
+export default {
+  text: 'Burn after reading.', // the state: replicated and versioned
+  reads: 0,
+  onPut() {
+    comet.setTimer('burn', { after: '1d' }) // in case nobody reads it
+  },
+  onGet({ watching }) {
+    if (watching) return null // a watcher's read would not be counted
+    if (++this.reads === 1) comet.setTimer('burn', { after: '2s' })
+    return `${this.text} You are reader ${this.reads}.`
+  },
+  onTimer() {
+    comet.deleteSelf()
+  }
+}
