@@ -24,7 +24,7 @@ html .VPDoc.has-aside .content .content-container { max-width: 920px }`
 
 export default defineConfig({
   title: 'Halley',
-  description: 'A distributed key-value store whose objects run their own JavaScript.',
+  description: 'An active distributed hash table: the objects that you store in it run their own code.',
   srcDir: 'pages',
   outDir: 'dist',
   head: [
