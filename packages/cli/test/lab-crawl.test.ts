@@ -23,6 +23,14 @@ test('a Mainline network is crawled from one of its nodes', async (t) => {
   const ports = nodes.map((_, at) => address(at))
   assert.deepEqual(found.flatMap(({ addresses }) => addresses).sort(), ports.sort())
   assert.ok(found.every(({ entries }) => entries.length > 0))
+  assert.doesNotMatch(crawled.out, /Warnings/)
+  const limited = ['--rate', '1000', '--limit', '2', '--out', `${out}-part`, '--json']
+  const part = JSON.parse((await captured('lab', 'crawl', '--mainline', address(3), ...limited)).out)
+  assert.partialDeepStrictEqual(part.settings, { protocol: 'mainline', rate: 1_000, limit: 2 })
+  assert.match(part.warnings[0].text, /ended at its limit of 2 nodes/)
+  const manifest = JSON.parse(await readFile(join(part.folder, 'manifest.json'), 'utf8'))
+  assert.deepEqual(manifest.variants[0].settings, part.settings)
+  assert.match((await captured('lab', 'compare', out, part.folder)).out, /^ {2}limit: 100000 → 2$/m)
 })
 
 test('a crawl needs an address, and says if nobody is there', async (t) => {

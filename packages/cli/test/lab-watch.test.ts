@@ -8,18 +8,35 @@ import { startGateway } from '@halley/gateway'
 import { readExperiment } from '@halley/lab'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { sessionsOf } from '../src/commands/lab-watch.ts'
+import { medianOf, sessionsOf } from '../src/commands/lab-watch.ts'
 import { captured } from './captured.ts'
 
+const at = (first: number, last: number) => [1_900_000_000_000 + first, 1_900_000_000_000 + last] as const
+
 test('what several objects saw of a node is one session, unless it was away', () => {
-  const [start, every] = [1_900_000_000_000, 1_000]
-  const at = (first: number, last: number) => [start + first, start + last] as const
   const seen = [{ a: [at(0, 5_000)], b: [at(2_000, 2_000)] }, { a: [at(5_400, 9_000), at(20_000, 21_000)] }]
-  assert.deepEqual(sessionsOf(seen, every), [
-    { node: 'a', from: 0, to: 10_000 },
-    { node: 'b', from: 2_000, to: 3_000 },
-    { node: 'a', from: 20_000, to: 22_000 }
+  assert.deepEqual(sessionsOf(seen.map((periods) => ({ periods, everyMs: 1_000 }))), [
+    { node: 'a', from: 0, to: 10_000, isUp: false },
+    { node: 'b', from: 2_000, to: 3_000, isUp: false },
+    { node: 'a', from: 20_000, to: 21_000, isUp: true }
   ])
+})
+
+test('each object’s own interval and last collection decide whether a node has left', () => {
+  const fast = { everyMs: 1_000, periods: { a: [at(0, 90_000)], b: [at(0, 80_000)] } }
+  const slow = { everyMs: 10_000, periods: { c: [at(0, 50_000)], d: [at(0, 20_000)], e: [at(0, 41_000)] } }
+  assert.deepEqual(
+    sessionsOf([fast, slow]).map(({ node, to, isUp }) => `${node} ${to} ${isUp}`),
+    ['a 90000 true', 'b 81000 false', 'c 50000 true', 'd 30000 false', 'e 41000 true']
+  )
+})
+
+test('a session that continues does not shorten the median', () => {
+  const sessions = (ended: number[], up: number[]) =>
+    [...ended, ...up].map((to, index) => ({ node: 'a', from: 0, to, isUp: index >= ended.length }))
+  assert.equal(medianOf(sessions([10, 20, 30], [])), 20)
+  assert.equal(medianOf(sessions([10, 20, 30], [1, 2, 3, 4])), 20)
+  assert.equal(medianOf(sessions([10], [20, 30])), undefined)
 })
 
 test('objects are put first, and later report what they saw', async (t) => {
@@ -32,16 +49,27 @@ test('objects are put first, and later report what they saw', async (t) => {
   t.after(() => gateway.stop())
   const file = join(temporaryFolder(t), 'sessions.txt')
   const watch = (...more: string[]) =>
-    captured('lab', 'watch', 'north', 'south', '--every', '1s', '--node', gateway.url, ...more)
-  assert.match((await watch()).out, /^2 objects put\. They look around every 1 s, and collect every 6 s:/)
+    captured('lab', 'watch', 'north', 'south', '--node', gateway.url, ...more)
+  assert.match(
+    (await watch('--every', '1s')).out,
+    /^2 objects put\. They look around every 1 s, and collect every 6 s:/
+  )
   // The test has a time limit of its own.
   let told = await watch('--out', file)
   for (; !/nodes +2\n/.test(told.out); told = await watch('--out', file)) {
     assert.equal(told.code, 0, told.err)
     await setTimeout(500)
   }
-  assert.match(told.out, /median session +\d+ s/)
-  const lines = (await readFile(file, 'utf8')).trimEnd().split('\n').slice(1)
+  assert.match(told.out, /^north looks around every 1 s, and collects every 6 s\./)
+  const trace = await readFile(file, 'utf8')
+  assert.match(trace, /\tInfinity\n/)
+  assert.match(trace, /^# south looks around every 1 s/m)
+  const other = await watch('--every', '1h', '--json')
+  assert.match(other.err, /--every applies only to new objects: north looks around every 1 s/)
+  const { objects, sessions } = JSON.parse(other.out)
+  assert.deepEqual(objects[0], { key: 'north', everyMs: 1_000, collectMs: 6_000 })
+  assert.ok(sessions.every(({ to }: { to: number }) => to < 3_600_000))
+  const lines = trace.split('\n').filter((line) => line.includes('\t'))
   const nodes = new Set(lines.map((line) => line.split('\t')[0]))
   assert.deepEqual([...nodes].sort(), [first.id, second.id].sort())
   assert.equal(readExperiment(`churn.trace: ${file}`, '/one.yaml').runs.length, 1)

@@ -6,7 +6,7 @@ export { type Experiment, ExperimentError, readExperiment } from './experiment/r
 export { type Listed, listExperiments } from './results/catalogue.ts'
 export { type Comparison, compareFolders } from './results/compare.ts'
 export { runExperiment } from './results/folder.ts'
-export { metricFault, shown } from './results/metrics.ts'
+export { intervalOf, metricFault, shown, shownDifference } from './results/metrics.ts'
 export type { Progress } from './results/progress.ts'
 export type { Estimate } from './results/statistics.ts'
 export {

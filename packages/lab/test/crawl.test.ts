@@ -30,6 +30,7 @@ it('finds all nodes of a kad-dht, with their programs and tables, and those that
   }
   const { signal } = new AbortController()
   await crawlBy(walker, { rate: 1_000, limit: 100, stopEarly: signal })(settings, 1, recorder, signal)
+  assert.match(walker.protocol?.() ?? '', /\/kad\//)
   const ids = await Promise.all(nodes.map(async (_, number) => (await identityOf(1, number)).id))
   assert.deepEqual(found.map(({ id }) => id).sort(), ids.sort())
   for (const { agent, entries } of found) {

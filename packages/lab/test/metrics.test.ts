@@ -4,7 +4,7 @@ import test from 'node:test'
 import { createPrng } from '@halley/model'
 import { busyWarning } from '../src/local/delays.ts'
 import { fieldLabel, metricLabel } from '../src/results/labels.ts'
-import { METRICS, metricFault, shown, Tally, unitOf } from '../src/results/metrics.ts'
+import { METRICS, metricFault, shown, shownDifference, Tally, unitOf } from '../src/results/metrics.ts'
 import { estimate, pairedDifference, significant } from '../src/results/statistics.ts'
 import { driftOf } from '../src/results/warnings.ts'
 import { lookupRow, nodeRow } from './rows.ts'
@@ -122,6 +122,15 @@ test('values are shown with their unit', () => {
   assert.equal(shown('hops.mean', 1.9264), '1.926')
   assert.equal(shown('latency.p50', 622.4, 12.34), '622 ± 12 ms')
   assert.equal(shown('hops.mean', 1.9264, 0.0041), '1.926 ± 0.004')
+  assert.equal(shown('success', 0.9, 0.035), '90 ± 3.5 %')
+  assert.equal(shown('success', 0.963, 0.063), '96.3 % (90 to 100)')
+  assert.equal(shown('success', 0.997, 0.12), '99.7 % (88 to 100)')
+  assert.equal(shown('failed', 0.003, 0.035), '0.3 % (0 to 3.8)')
+  assert.equal(shown('latency.p50', 20, 35), '20 ms (0 to 55)')
+  assert.equal(shown('own.drift.mean', 20, 35), '20 ± 35')
+  assert.equal(shownDifference('success', { mean: 0.021, within: 0.034 }), '+2.1 ± 3.4 points')
+  assert.equal(shownDifference('success', { mean: -0.5, within: 1.2 }), '-50 points (-100 to 70)')
+  assert.equal(shownDifference('latency.p50', { mean: 20, within: 35 }), '+20 ± 35 ms')
   assert.equal(shown('success', 0.99998), '99.998 %')
   assert.equal(unitOf('get.latency.p50'), 'ms')
 })

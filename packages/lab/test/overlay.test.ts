@@ -520,7 +520,7 @@ describe('files', () => {
   })
 
   it('takes sessions from a trace', async (t) => {
-    const file = write(t, 'node,from,to\na,0,1000\nb,0,1000\nc,0,30\nc,50,1000\nd,60,1000\n')
+    const file = write(t, 'node,from,to\na,0,1000\nb,0,Infinity\nc,0,30\nc,50,inf\nd,60,1000\n')
     const { nodes } = await run(
       `duration: 100 s\nworkload.every: 10 s\nchurn: { trace: ${file}, identity: same }`
     )

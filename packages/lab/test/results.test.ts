@@ -412,6 +412,7 @@ test('compare pairs seeds, and says what is more than chance', async (t) => {
   const { variants, isSame } = await compareFolders(near, far)
   assert.equal(isSame, false)
   assert.equal(variants[0]?.seeds, 3)
+  assert.deepEqual(variants[0]?.changed, [{ setting: 'latency.roundTrip', before: '10', after: '100' }])
   const of = (name: string) => variants[0]?.metrics.find(({ metric }) => metric === name)
   assert.equal(of('latency.p50')?.isBeyondChance, true)
   assert.ok((of('latency.p50')?.difference.mean ?? 0) > 50)

@@ -75,12 +75,21 @@ async function crawl(options: CrawlCommand, terminal: Terminal): Promise<void> {
     }
     const limits = { rate, limit, stopEarly: stopEarly.signal }
     const { study, agents } = await lab
-      .crawlNetwork(walker, { bootstrap, protocol, rate, limit }, { ...limits, folder, progress })
+      .crawlNetwork(
+        walker,
+        { bootstrap, protocol: options.mainline === undefined ? protocol : 'mainline', rate, limit },
+        { ...limits, folder, progress }
+      )
       .finally(() => terminal.status?.(''))
     const metrics = study.variants[0]?.results[0]?.metrics ?? {}
     const answered = agents.reduce((sum, [, nodes]) => sum + nodes, 0)
-    if (json) terminal.out(JSON.stringify({ folder, metrics, answered, agents: Object.fromEntries(agents) }))
-    else terminal.out(show(lab, metrics, agents, answered, folder))
+    const settings = study.variants[0]?.settings
+    const warnings = lab.warningsOf(study).filter(({ kind }) => kind === 'run')
+    if (json)
+      terminal.out(
+        JSON.stringify({ folder, settings, warnings, metrics, answered, agents: Object.fromEntries(agents) })
+      )
+    else terminal.out(show(lab, metrics, agents, answered, warnings, folder))
     if (answered === 0)
       throw new CliError('NETWORK_SILENT', `nobody answers at ${printableLine(bootstrap)}`, { bootstrap })
   } finally {
@@ -102,6 +111,7 @@ function show(
   metrics: Readonly<Record<string, number>>,
   agents: readonly (readonly [string, number])[],
   answered: number,
+  warnings: readonly Lab.Warning[],
   folder: string
 ): string {
   const names = ['latency.p50', 'latency.p99', 'entries.mean', 'stale'].filter((name) => name in metrics)
@@ -110,6 +120,7 @@ function show(
     `${plural(metrics.lookups ?? 0, 'node')} found, ${answered} of them answered`,
     columns(names.map((name) => [name, lab.shown(name, metrics[name] as number)])),
     ...(programs.length > 0 ? ['', columns(programs)] : []),
+    ...(warnings.length > 0 ? ['', 'Warnings', ...warnings.map(({ text }) => `  ${text}`)] : []),
     '',
     `Open ${join(folder, 'report.html')}`
   ].join('\n')

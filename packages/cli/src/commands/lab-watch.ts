@@ -3,14 +3,14 @@
 // can replay.
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import { parseDuration, showDuration } from '@halley/model'
+import { parseDuration, showDuration, type Timer } from '@halley/model'
 import type { Command } from 'commander'
 import { durationArgument, keyArgument } from '../arguments.ts'
 import { objectPath } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { readText } from '../files.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns, plural, quoted } from '../print.ts'
+import { columns, plural, printableLine, quoted } from '../print.ts'
 import { Retries } from '../retries.ts'
 import { isStandardOutput, unwritable } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
@@ -23,15 +23,31 @@ interface WatchCommand extends NodeOptions {
 const MONITOR = fileURLToPath(new URL('../../../../examples/lifetimes/lifetimes.aso.js', import.meta.url))
 /** The object collects its replicas' observations after this many probes. */
 const PROBES_PER_COLLECTION = 6
+/** A gap of more intervals than this means that a probe has missed the node. Timers may be late by half an interval. */
+const SLACK = 1.5
 
 /** The start and end of an unbroken period in which a node was seen, in milliseconds since 1970. */
 type Period = readonly [first: number, last: number]
+
+/** An object that watches, and the intervals with which it was made. */
+interface Watcher {
+  readonly key: string
+  readonly everyMs: number
+  readonly collectMs: number
+}
+
+/** What one object has collected, by node. */
+interface Observations extends Pick<Watcher, 'everyMs'> {
+  readonly periods: Readonly<Record<string, readonly Period[]>>
+}
 
 export interface Session {
   readonly node: string
   /** Milliseconds since the first probe. */
   readonly from: number
   readonly to: number
+  /** The node had not left when the observation ended. `to` is when it was last seen. */
+  readonly isUp: boolean
 }
 
 export function addLabWatch(lab: Command, terminal: Terminal): void {
@@ -51,22 +67,30 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
     .action(async (typed: string[], options: WatchCommand) => {
       const keys = [...new Set(typed.map((key) => keyArgument(key)))]
       const everyMs = parseDuration(options.every)
-      const seen: Record<string, readonly Period[]>[] = []
+      const wanted = { everyMs, collectMs: PROBES_PER_COLLECTION * everyMs }
+      const found: (Watcher & Observations)[] = []
+      const made: Watcher[] = []
       const retries = new Retries(options, terminal)
-      let made = 0
       for (const key of keys) {
-        const found = await periodsAt(retries, key)
-        if (found !== undefined) seen.push(found)
+        const periods = await periodsAt(retries, key)
+        if (periods !== undefined) found.push({ ...(await watcherAt(retries, key)), periods })
         else {
-          await put(retries, key, everyMs)
-          made++
+          await put(retries, key, wanted)
+          made.push({ key, ...wanted })
         }
       }
-      const sessions = sessionsOf(seen, everyMs)
-      if (options.out !== undefined && isStandardOutput(options.out)) return terminal.out(traceOf(sessions))
-      if (options.out !== undefined && sessions.length > 0) await save(options.out, sessions)
+      if (command.getOptionValueSource('every') !== 'default')
+        for (const one of found.filter((one) => one.everyMs !== everyMs))
+          terminal.err(`--every applies only to new objects: ${intervalsOf(one)}`)
+      const objects = [...found.map(({ periods: _, ...watcher }) => watcher), ...made]
+      const sessions = sessionsOf(found)
+      const trace = traceOf(sessions, found)
+      if (options.out !== undefined && isStandardOutput(options.out)) return terminal.out(trace)
+      if (options.out !== undefined && sessions.length > 0) await save(options.out, trace)
       terminal.out(
-        options.json ? JSON.stringify({ made, sessions }) : show(sessions, made, everyMs, keys, options.out)
+        options.json
+          ? JSON.stringify({ made: made.length, objects, sessions })
+          : show(sessions, found, made, options.out)
       )
     })
   example(
@@ -87,7 +111,22 @@ async function periodsAt(
   if (reply === undefined) return undefined
   const { value } = reply.body
   if (isCollected(value)) return value
-  throw new CliError('OBJECT_FOREIGN', `${key} is another object, which does not record lifetimes`, { key })
+  throw foreign(key)
+}
+
+/** The object's timers tell its intervals, whichever command or release made it. @throws CliError OBJECT_FOREIGN */
+async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
+  const { body } = await retries.ask({ method: 'GET', path: objectPath(key, '/inspect') })
+  const timers = (body.versions as { timers?: Timer[] }[]).flatMap(({ timers = [] }) => timers)
+  const [everyMs, collectMs] = ['look', 'collect'].map(
+    (name) => timers.find((one) => one.name === name)?.every
+  )
+  if (everyMs === undefined || collectMs === undefined) throw foreign(key)
+  return { key, everyMs, collectMs }
+}
+
+function foreign(key: string): CliError {
+  return new CliError('OBJECT_FOREIGN', `${key} is another object, which does not record lifetimes`, { key })
 }
 
 function isCollected(value: unknown): value is Record<string, readonly Period[]> {
@@ -98,8 +137,7 @@ function isCollected(value: unknown): value is Record<string, readonly Period[]>
   )
 }
 
-async function put(retries: Retries, key: string, everyMs: number): Promise<void> {
-  const value = { everyMs, collectMs: PROBES_PER_COLLECTION * everyMs }
+async function put(retries: Retries, key: string, value: Omit<Watcher, 'key'>): Promise<void> {
   const body = { code: await readText(MONITOR), value }
   // The object may already exist, if a response was lost.
   await retries
@@ -116,74 +154,104 @@ function ignoringCode(code: string): (error: unknown) => undefined {
 }
 
 /** Merges the observations of several objects. A node counts as online until the first probe that missed it. */
-export function sessionsOf(
-  seen: readonly Readonly<Record<string, readonly Period[]>>[],
-  everyMs: number
-): Session[] {
-  const all = Map.groupBy(
-    seen.flatMap((one) =>
-      Object.entries(one).flatMap(([node, periods]) => periods.map((period) => ({ node, period })))
-    ),
-    ({ node }) => node
-  )
-  const began = Math.min(...[...all.values()].flat().map(({ period: [first] }) => first))
-  return [...all]
-    .flatMap(([node, periods]) => {
-      const sessions: { node: string; from: number; to: number }[] = []
-      for (const { period } of periods.sort((a, b) => a.period[0] - b.period[0])) {
-        const [from, to] = [period[0] - began, period[1] + everyMs - began]
-        const last = sessions.at(-1)
-        if (last !== undefined && from <= last.to + everyMs / 2) last.to = Math.max(last.to, to)
-        else sessions.push({ node, from, to })
+export function sessionsOf(seen: readonly Observations[]): Session[] {
+  const all = seen.flatMap(({ periods, everyMs }) => {
+    const latest = Math.max(...Object.values(periods).flat(2))
+    return Object.entries(periods).flatMap(([node, ofNode]) =>
+      ofNode.map(([first, last]) => ({ node, first, last, everyMs, isUp: latest - last <= SLACK * everyMs }))
+    )
+  })
+  all.sort((a, b) => a.first - b.first)
+  const began = all[0]?.first ?? 0
+  return [...Map.groupBy(all, ({ node }) => node).values()]
+    .flatMap((periods) => {
+      const joined: typeof periods = []
+      for (const period of periods) {
+        const before = joined.at(-1)
+        // An object that has not seen the node leave says nothing about the time after its last collection.
+        if (before === undefined || (!before.isUp && period.first > before.last + SLACK * before.everyMs))
+          joined.push(period)
+        else if (period.last > before.last || (period.last === before.last && period.isUp))
+          Object.assign(before, period, { first: before.first })
       }
-      return sessions
+      return joined
     })
+    .map(({ node, first, last, everyMs, isUp }) => ({
+      node,
+      from: first - began,
+      to: last + (isUp ? 0 : everyMs) - began,
+      isUp
+    }))
     .sort((a, b) => a.from - b.from || (a.node < b.node ? -1 : 1))
 }
 
-function traceOf(sessions: readonly Session[]): string {
-  const lines = sessions.map(({ node, from, to }) => `${node}\t${from / 1_000}\t${to / 1_000}`)
-  return ['# node, and the seconds at which it came and left', ...lines].join('\n')
+/**
+ * The median length by Kaplan and Meier's estimator, in which a session that has not ended counts only as lasting at least that long.
+ * Undefined if too few have ended.
+ */
+export function medianOf(sessions: readonly Session[]): number | undefined {
+  const byLength = sessions
+    .map(({ from, to, isUp }) => ({ length: to - from, isUp }))
+    .sort((a, b) => a.length - b.length || Number(a.isUp) - Number(b.isUp))
+  let surviving = 1
+  for (const [at, { length, isUp }] of byLength.entries()) {
+    if (!isUp) surviving *= 1 - 1 / (byLength.length - at)
+    // The product is rounded, and may miss an exact half.
+    if (surviving <= 0.5 + 1e-9) return length
+  }
+  return undefined
 }
 
-async function save(file: string, sessions: readonly Session[]): Promise<void> {
-  await writeFile(file, `${traceOf(sessions)}\n`).catch((error) => Promise.reject(unwritable(file, error)))
+function intervalsOf({ key, everyMs, collectMs }: Watcher): string {
+  return `${quoted(key)} looks around every ${showDuration(everyMs)}, and collects every ${showDuration(collectMs)}`
+}
+
+function traceOf(sessions: readonly Session[], watchers: readonly Watcher[]): string {
+  return [
+    '# node, and the seconds at which it came and left (Infinity: it was still up)',
+    ...sessions.map(
+      ({ node, from, to, isUp }) => `${node}\t${from / 1_000}\t${isUp ? Infinity : to / 1_000}`
+    ),
+    ...watchers.map((one) => `# ${printableLine(intervalsOf(one))}`)
+  ].join('\n')
+}
+
+async function save(file: string, trace: string): Promise<void> {
+  await writeFile(file, `${trace}\n`).catch((error) => Promise.reject(unwritable(file, error)))
 }
 
 function show(
   sessions: readonly Session[],
-  made: number,
-  everyMs: number,
-  keys: readonly string[],
+  found: readonly Watcher[],
+  made: readonly Watcher[],
   out: string | undefined
 ): string {
-  const again = `halley lab watch ${keys.map(quoted).join(' ')} --every ${everyMs}ms`
-  const collects = showDuration(PROBES_PER_COLLECTION * everyMs)
-  const started =
-    made === 0
+  const [first] = made
+  const objects = [
+    ...(first === undefined
       ? []
       : [
-          `${plural(made, 'object')} put. They look around every ${showDuration(everyMs)}, and collect every ${collects}:`,
-          `  ${again}`
-        ]
+          `${plural(made.length, 'object')} put. They look around every ${showDuration(first.everyMs)}, and collect every ${showDuration(first.collectMs)}:`,
+          `  halley lab watch ${[...found, ...made].map(({ key }) => quoted(key)).join(' ')}`
+        ]),
+    ...found.map((one) => `${intervalsOf(one)}.`)
+  ]
   if (sessions.length === 0)
-    return (
-      started.length > 0
-        ? started
-        : [`Nothing is collected yet. Objects collect every ${collects}, unless they were made otherwise.`]
-    ).join('\n')
-  const lasted = Math.max(...sessions.map(({ to }) => to))
-  // Sessions that began later would be truncated by the end of the observation.
-  const counted = sessions.filter(({ from }) => from <= lasted / 2).map(({ from, to }) => to - from)
-  const median = counted.sort((a, b) => a - b)[counted.length >> 1] ?? 0
+    return [...objects, ...(found.length > 0 ? ['Nothing is collected yet.'] : [])].join('\n')
+  const up = sessions.filter(({ isUp }) => isUp).length
+  const median = medianOf(sessions)
+  const longest = Math.max(...sessions.map(({ from, to }) => to - from))
   const rows = [
     ['nodes', String(new Set(sessions.map(({ node }) => node)).size)],
-    ['sessions', String(sessions.length)],
-    ['watched for', showDuration(lasted)],
-    ['median session', `${showDuration(median)}, of those that began in the first half of this time`]
+    ['sessions', `${sessions.length}: ${sessions.length - up} ended, ${up} still up`],
+    ['watched for', showDuration(Math.max(...sessions.map(({ to }) => to)))],
+    [
+      'median session',
+      median === undefined ? `more than ${showDuration(longest)}: too few have ended` : showDuration(median)
+    ]
   ]
   return [
-    ...started,
+    ...objects,
     columns(rows),
     ...(out === undefined ? [] : ['', `Written to ${out}: an experiment reads it as churn.trace`])
   ].join('\n')

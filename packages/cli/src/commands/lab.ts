@@ -315,9 +315,11 @@ function showJson(
 ): string {
   return JSON.stringify({
     folder,
+    on: study.on,
     warnings: lab.warningsOf(study),
-    variants: study.variants.map(({ name, results }) => ({
+    variants: study.variants.map(({ name, settings, results }) => ({
       name,
+      settings,
       runs: results.map(({ seed, metrics }) => ({ seed, metrics }))
     })),
     expectations: verdicts.map(
@@ -333,6 +335,7 @@ function showJson(
         variant,
         expected: text,
         found,
+        interval: found?.within === undefined ? undefined : lab.intervalOf(metric, found),
         outcome,
         isMet,
         seedsNeeded,
@@ -346,21 +349,29 @@ function showJson(
 function showComparison(lab: typeof Lab, comparison: Lab.Comparison): string {
   const { variants, unpaired } = comparison
   if (comparison.isSame) return 'All results are the same, to the last byte.'
-  const tables = variants.map(({ name, seeds, metrics }) => {
+  const tables = variants.map(({ name, seeds, metrics, changed }) => {
     const rows = metrics.map(({ metric, before, after, difference, isBeyondChance }) => {
-      const sign = difference.mean > 0 ? '+' : ''
       const isSame = difference.mean === 0 && (difference.within ?? 0) === 0
       const verdict = isSame ? 'the same' : isBeyondChance ? 'more than chance' : ''
       return [
         metric,
         lab.shown(metric, before.mean),
         lab.shown(metric, after.mean),
-        sign + lab.shown(metric, difference.mean, difference.within),
+        lab.shownDifference(metric, difference),
         verdict
       ]
     })
     const title = `${name}, ${plural(seeds, 'seed')} in both`
-    return `${title}\n${columns([['', 'before', 'after', 'difference', ''], ...rows])}`
+    const settings = changed.map(({ setting, before = '–', after = '–' }) =>
+      printableLine(`  ${setting}: ${before} → ${after}`)
+    )
+    return [
+      title,
+      columns([['', 'before', 'after', 'difference', ''], ...rows]),
+      ...(settings.length > 0
+        ? ['Settings that differ (times in milliseconds, shares from 0 to 1)', ...settings]
+        : [])
+    ].join('\n')
   })
   const isAlone = variants.some(({ seeds }) => seeds < 2)
   return [

@@ -26,6 +26,8 @@ export interface Visit {
 export interface Walker extends AsyncDisposable {
   /** Where the crawl begins. */
   readonly start: readonly Contact[]
+  /** The name of the protocol, if it is negotiated with the first node that answers. */
+  protocol?(): string | undefined
   /** A node's position in the key space. */
   positionOf(id: string): Uint8Array
   /** Never rejects. */
@@ -56,8 +58,11 @@ interface CrawledNode {
 export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions): Runner {
   return async (_settings, _seed, recorder, signal) => {
     const found = new Map<string, CrawledNode>()
+    let isLimited = false
     const discover = (contact: Contact, depth: number): void => {
-      if (found.size < limit && !found.has(contact.id)) {
+      if (found.has(contact.id)) return
+      if (found.size >= limit) isLimited = true
+      else {
         const one = { number: order.length, contact, depth }
         found.set(contact.id, one)
         order.push(one)
@@ -101,6 +106,9 @@ export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions
     }
     await Promise.all(running)
     signal.throwIfAborted()
+    if (isLimited) recorder.warn?.(`the crawl ended at its limit of ${limit} nodes; the network has more`)
+    if (visited < order.length)
+      recorder.warn?.(`the crawl was stopped after ${visited} of the ${order.length} nodes known by then`)
     for (const { number, contact, visit } of order) {
       if (visit?.ms === undefined) continue
       const [entries, stale]: [number[], number[]] = [[], []]

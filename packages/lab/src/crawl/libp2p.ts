@@ -61,6 +61,7 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
 
   return {
     start,
+    protocol: () => spoken,
     positionOf: positionOfId,
     visit: async ({ id, addresses }, stop) => {
       const near = addresses.map((address) => multiaddr(address)).filter((one) => scopes.has(scopeOf(one)))

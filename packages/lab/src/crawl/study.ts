@@ -43,13 +43,15 @@ export async function crawlNetwork(
       replace: false,
       text: `# halley lab crawl\n${JSON.stringify(settings, null, 2)}\n`,
       signal: new AbortController().signal,
-      runner: (given, seed, recorder, signal) => {
+      runner: async (given, seed, recorder, signal) => {
         const node = (row: NodeRow): void => {
           const agent = row.agent ?? 'unknown'
           agents.set(agent, (agents.get(agent) ?? 0) + 1)
           recorder.node(row)
         }
-        return crawl(given, seed, { ...recorder, node }, signal)
+        await crawl(given, seed, { ...recorder, node }, signal)
+        // The manifest and the report are written afterwards, so they name the protocol that was spoken.
+        Object.assign(settings, { protocol: walker.protocol?.() ?? about.protocol })
       }
     }
   )

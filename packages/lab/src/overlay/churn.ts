@@ -133,15 +133,15 @@ export interface Session {
 }
 
 /**
- * Parses a trace. Each line has a node's name, and the times in seconds at which it joins and leaves. Returns each node's sessions,
- * earliest first.
+ * Parses a trace. Each line has a node's name, and the times in seconds at which it joins and leaves. A node that stays leaves at
+ * `Infinity`, which pandas and R write as `inf`. Returns each node's sessions, earliest first.
  */
 export function readTrace(path: string): Session[][] {
   const nodes = new Map<string, Session[]>()
   for (const [at, { number, cells }] of readCells(path).entries()) {
     const [name = '', ...times] = cells
     const [from = Number.NaN, to = Number.NaN] = times.map((cell) =>
-      cell === '' ? Number.NaN : Number(cell)
+      cell === '' ? Number.NaN : Number(cell.replace(/^inf(inity)?$/i, 'Infinity'))
     )
     // The first line may name the columns.
     if (at === 0 && Number.isNaN(from) && Number.isNaN(to)) continue

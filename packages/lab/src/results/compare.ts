@@ -1,7 +1,7 @@
 // `halley lab compare`: compares two result folders variant by variant, pairing the runs that have the same seed.
 
 import { LabError } from '../errors.ts'
-import { type Manifest, readManifest } from './manifest.ts'
+import { flatSettings, type Manifest, readManifest } from './manifest.ts'
 import { type Difference, type Estimate, significant } from './statistics.ts'
 import { differenceOf, estimateOf, metricsOf } from './summary.ts'
 
@@ -18,6 +18,14 @@ export interface ComparedVariant {
   /** Seeds that both have. */
   readonly seeds: number
   readonly metrics: readonly ComparedMetric[]
+  /** The settings that differ between the folders, including where they ran (`on`) and the version (`halley`). */
+  readonly changed: readonly ChangedSetting[]
+}
+
+interface ChangedSetting {
+  readonly setting: string
+  readonly before: string | undefined
+  readonly after: string | undefined
 }
 
 export interface ComparedMetric {
@@ -63,12 +71,26 @@ export async function compareFolders(before: string, after: string): Promise<Com
     variants: pairs.map(([one, other], at) => ({
       name: one.name === other.name ? one.name : `${one.name} → ${other.name}`,
       seeds: one.runs.filter(({ seed }) => other.runs.some((run) => run.seed === seed)).length,
-      metrics: (rows[at] ?? []).map((row) => ({ ...row, isBeyondChance: beyond.next().value === true }))
+      metrics: (rows[at] ?? []).map((row) => ({ ...row, isBeyondChance: beyond.next().value === true })),
+      changed: changesOf(settingsOf(first, one), settingsOf(second, other))
     })),
     unpaired: [...first.variants, ...second.variants]
       .filter((one) => !paired.has(one))
       .map(({ name }) => name)
   }
+}
+
+function settingsOf(
+  { on, halley }: Manifest,
+  { settings }: Manifest['variants'][number]
+): Map<string, string> {
+  return flatSettings({ on, halley, ...settings })
+}
+
+function changesOf(before: Map<string, string>, after: Map<string, string>): ChangedSetting[] {
+  return [...new Set([...before.keys(), ...after.keys()])]
+    .map((setting) => ({ setting, before: before.get(setting), after: after.get(setting) }))
+    .filter((one) => one.before !== one.after)
 }
 
 /** Variants with the same name, or the only one of each. */

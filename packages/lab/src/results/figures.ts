@@ -5,10 +5,10 @@ import { readAny, readCount, readSpeed } from '../experiment/quantities.ts'
 import type { Expectation, Experiment } from '../experiment/read.ts'
 import type { Axis } from './axes.ts'
 import { axisLabel, fieldLabel, metricLabel, variantLabels } from './labels.ts'
-import { type Curves, readable } from './metrics.ts'
+import { type Curves, intervalOf, readable } from './metrics.ts'
 import type { Expected, Figure, Point, Series } from './plot.ts'
 import { type Estimate, estimate } from './statistics.ts'
-import { estimateOf, intervalOf, type Study, type Variant } from './summary.ts'
+import { estimateOf, type Study, type Variant } from './summary.ts'
 import { type Followed, meanTimeline } from './timeline.ts'
 
 /** More lines than this cannot be told apart. */

@@ -45,3 +45,14 @@ export async function readManifest(folder: string): Promise<Manifest> {
       : `${folder} has no results of halley lab run: there is no ${MANIFEST} in it`
   throw new LabError('RESULTS_INVALID', why, { folder })
 }
+
+/** Nested settings as text, by their paths, such as `churn.sessions.mean`. */
+export function flatSettings(value: unknown, path = ''): Map<string, string> {
+  if (typeof value !== 'object' || value === null)
+    return new Map(value === undefined ? [] : [[path, String(value)]])
+  return new Map(
+    Object.entries(value).flatMap(([name, inner]) => [
+      ...flatSettings(inner, path === '' ? name : `${path}.${name}`)
+    ])
+  )
+}

@@ -8,7 +8,7 @@
 //   own.swaps.mean       a quantity that a user's protocol declares
 import { metricForSynonym } from '../experiment/synonyms.ts'
 import type { LookupRow, NodeRow } from '../rows.ts'
-import { deviation, mean, quantile } from './statistics.ts'
+import { deviation, type Estimate, mean, quantile } from './statistics.ts'
 import { type Period, type Phases, Timeline } from './timeline.ts'
 
 interface Quantity<Row, More = never> {
@@ -198,16 +198,63 @@ export function parts(name: string) {
   return { kind, bare, quantity, statistic }
 }
 
-/** Formats a value: `622 ms`, `98.77 %`, `1.926 ± 0.004`. @param within the half width of its confidence interval */
+/**
+ * Formats a value: `622 ms`, `98.77 %`, `1.926 ± 0.004`. An interval that would pass a bound of the metric is given by its ends:
+ * `96.3 % (90 to 100)`.
+ *
+ * @param within the half width of its confidence interval
+ */
 export function shown(name: string, value: number, within = 0): string {
-  const { unit, factor } = readable(name, value)
+  return formatted(value, within, readable(name, value), boundsOf(name, value))
+}
+
+/** Formats a difference, with its sign. That of two shares is in percentage points: `+2.1 ± 3.4 points`. */
+export function shownDifference(name: string, { mean, within = 0 }: Estimate): string {
+  const { unit, factor } = readable(name, mean)
+  const [, most] = boundsOf(name, Math.abs(mean))
+  const text = formatted(mean, within, { unit: unit === '%' ? 'points' : unit, factor }, [-most, most])
+  return mean > 0 ? `+${text}` : text
+}
+
+function formatted(
+  value: number,
+  within: number,
+  { unit, factor }: ReturnType<typeof readable>,
+  [least, most]: Interval
+): string {
   const [figure, error] = [value * factor, within * factor]
   // The interval determines the significant digits. 99.998 % must not be rounded to 100 %.
   const usual =
-    unit === '%' ? (value > 0.999 ? 3 : 2) : Math.abs(figure) >= 100 ? 0 : Math.abs(figure) >= 10 ? 1 : 3
+    factor === 100 ? (value > 0.999 ? 3 : 2) : Math.abs(figure) >= 100 ? 0 : Math.abs(figure) >= 10 ? 1 : 3
   const digits = error === 0 ? usual : Math.min(3, Math.max(0, 1 - Math.floor(Math.log10(error))))
-  const text = (one: number) => one.toLocaleString('en-US', { maximumFractionDigits: digits })
-  return `${text(figure)}${error === 0 ? '' : ` ± ${text(error)}`} ${unit}`.trimEnd()
+  const text = (one: number, maximumFractionDigits = digits) =>
+    one.toLocaleString('en-US', { maximumFractionDigits })
+  const withUnit = (figures: string) => `${figures} ${unit}`.trimEnd()
+  if (error === 0) return withUnit(text(figure))
+  // Readers add the rounded figures, so those have to stay within the bounds.
+  const rounded = (one: number) => Number(text(one).replaceAll(',', ''))
+  const [from, to] = [least * factor, most * factor]
+  const [middle, margin] = [rounded(figure), rounded(error)]
+  if (rounded(middle - margin) >= from && rounded(middle + margin) <= to)
+    return withUnit(`${text(figure)} ± ${text(error)}`)
+  const mean = text(figure, middle === from || middle === to ? Math.max(usual, digits) : digits)
+  return `${withUnit(mean)} (${text(Math.max(from, figure - error))} to ${text(Math.min(to, figure + error))})`
+}
+
+type Interval = [low: number, high: number]
+
+/** The values that a metric can have. Only a protocol's own metrics can be negative, and no share of a whole exceeds 100 %. */
+export function boundsOf(metric: string, mean: number): Interval {
+  const { quantity, statistic } = parts(metric)
+  const isOpen = quantity.startsWith('own.') && !statistic.startsWith('share') && unitOf(metric) !== '%'
+  const isShare = unitOf(metric) === '%' && quantity !== 'prediction' && mean <= 1
+  return [isOpen || mean < 0 ? -Infinity : 0, isShare ? 1 : Infinity]
+}
+
+/** The ends of the confidence interval, within the bounds of the metric. */
+export function intervalOf(metric: string, { mean, within = 0 }: Estimate): Interval {
+  const [least, most] = boundsOf(metric, mean)
+  return [Math.max(least, mean - within), Math.min(most, mean + within)]
 }
 
 /** The unit for values of this size, and what to multiply them with. */

@@ -2,7 +2,8 @@
 // no script.
 import { escaped } from '@halley/drawing'
 import { meansOf } from './figures.ts'
-import { shown } from './metrics.ts'
+import { flatSettings } from './manifest.ts'
+import { shown, shownDifference } from './metrics.ts'
 import { draw, type Figure } from './plot.ts'
 import { drawLookup, PLAYER } from './replay.ts'
 import { mean, significant } from './statistics.ts'
@@ -123,7 +124,7 @@ function differences([first, ...others]: readonly Variant[], columns: readonly s
     ...columns.map((metric, column) => {
       const found = cells[row]?.[column]
       if (found === undefined) return '–'
-      const text = `${found.mean > 0 ? '+' : ''}${shown(metric, found.mean, found.within)}`
+      const text = shownDifference(metric, found)
       return beyond[row * columns.length + column] ? `<b>${text}</b>` : `<span class="chance">${text}</span>`
     })
   ])
@@ -167,7 +168,7 @@ function percentiles(variants: readonly Variant[]): string {
 
 /** A setting that all variants share takes one row. The others are listed by variant. */
 function settings(variants: readonly Variant[]): string {
-  const all = variants.map((variant) => flat(variant.settings))
+  const all = variants.map((variant) => flatSettings(variant.settings))
   const paths = [...new Set(all.flatMap((one) => [...one.keys()]))]
   const rows = paths.flatMap((path) => {
     const values = all.map((one) => one.get(path) ?? '–')
@@ -175,14 +176,6 @@ function settings(variants: readonly Variant[]): string {
     return variants.map(({ name }, at) => [path, escaped(name), escaped(values[at] ?? '')])
   })
   return `${table(['field', 'variant', 'value'], rows)}<p>Times are in milliseconds, shares from 0 to 1.</p>`
-}
-
-function flat(value: unknown, path = ''): Map<string, string> {
-  if (typeof value !== 'object' || value === null)
-    return new Map(value === undefined ? [] : [[path, String(value)]])
-  return new Map(
-    Object.entries(value).flatMap(([name, inner]) => [...flat(inner, path === '' ? name : `${path}.${name}`)])
-  )
 }
 
 function section(title: string, content: string, note = ''): string {

@@ -3,7 +3,7 @@
 import type { Place } from '../experiment/limits.ts'
 import { type Expectation, type Experiment, type ExperimentRun, MAX_RUNS } from '../experiment/read.ts'
 import type { Settings } from '../experiment/settings.ts'
-import { type Digest, parts, unitOf } from './metrics.ts'
+import { boundsOf, type Digest, intervalOf } from './metrics.ts'
 import type { Scene } from './replay.ts'
 import { type Difference, type Estimate, estimate, pairedDifference, runsNeeded } from './statistics.ts'
 
@@ -135,21 +135,10 @@ function judge(
   if (isMet) return { found, outcome: 'met', isMet }
   if (to <= low || from >= high) return { found, outcome: 'missed', isMet }
   // A bound that the metric cannot cross needs no margin.
-  const [least, most] = intervalOf(metric, { mean, within: Number.POSITIVE_INFINITY })
+  const [least, most] = boundsOf(metric, mean)
   const margins = [low, high].filter((one) => one > least && one < most).map((one) => Math.abs(mean - one))
   const runs = runsNeeded(values, Math.min(...margins), MAX_RUNS)
   return { found, outcome: 'undecided', isMet, ...(runs && { seedsNeeded: Math.ceil(runs * seedsPerValue) }) }
-}
-
-/** The ends of the confidence interval. Only a protocol's own metrics can be negative, and no share of a whole exceeds 100 %. */
-export function intervalOf(metric: string, { mean, within = 0 }: Estimate): [low: number, high: number] {
-  const { quantity, statistic } = parts(metric)
-  const isOpen = quantity.startsWith('own.') && !statistic.startsWith('share') && unitOf(metric) !== '%'
-  const isShare = unitOf(metric) === '%' && quantity !== 'prediction' && mean <= 1
-  return [
-    isOpen || mean < 0 ? mean - within : Math.max(0, mean - within),
-    isShare ? Math.min(1, mean + within) : mean + within
-  ]
 }
 
 /** What an undecided verdict needs. Empty for the others. */
