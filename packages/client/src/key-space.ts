@@ -51,7 +51,8 @@ export class KeySpace {
     checkGuards(options, 'get')
     const { pin, wait, signal, repeatable = false } = options
     const payload = payloadOf(options)
-    const path = this.#pathOf(key, { payload, wait: typeof wait === 'number' ? `${wait}ms` : wait })
+    const ownCopy = options.ownCopy === true || undefined
+    const path = this.#pathOf(key, { payload, wait: typeof wait === 'number' ? `${wait}ms` : wait, ownCopy })
     const http = { method: 'GET', path, headers: headersOf({ pin }) } as const
     const signed = { op: 'get', key, payload, pin } as const
     // With `wait`, the node enforces the timeout.
@@ -66,7 +67,7 @@ export class KeySpace {
       })
     let reply: Reply
     try {
-      reply = await ask(repeatable && !this.#isOrdered)
+      reply = await ask((ownCopy ?? repeatable) && !this.#isOrdered)
     } catch (error) {
       // The nodes cannot rule out a second effect, perhaps because they run an earlier version. A get of an object without `onGet` has no
       // effect, so it can be repeated.

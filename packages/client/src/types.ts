@@ -34,6 +34,11 @@ export interface GetOptions<T = Value> extends Retried {
   readonly pin?: string
   /** How long to wait if the object replies later: `60s` or milliseconds, at most ten minutes. */
   readonly wait?: string | number
+  /**
+   * Reads only the copy of the node that is asked, so it works without a quorum, and [may be stale](../start/consistency.md#a-node-that-is-alone).
+   * Not for ordered objects, and not with `payload` or `wait`. Default: false.
+   */
+  readonly ownCopy?: boolean
 }
 
 export interface PutOptions<T = Value> extends Conditional {
@@ -109,6 +114,8 @@ export interface GetResult<T = Value> extends Answer {
   readonly version?: string
   /** If there are concurrent versions, the answers of all. Resolve them, and put the result with the context. */
   readonly siblings?: readonly { readonly value: T; readonly version: string }[]
+  /** The answer is from one node's copy (`ownCopy`). The object may have changed or been deleted since. */
+  readonly mayBeStale?: true
 }
 
 /** A state of a watched object. `found: false`: there is none, or it was deleted, or has expired. */

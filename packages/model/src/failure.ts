@@ -9,8 +9,14 @@ export const FAILURES = {
   READ_QUORUM_UNMET: {
     means: 'fewer than R of the nodes that hold the object answered; details: need, got',
     advice:
-      '`halley peers` shows which nodes are down. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`.',
+      '`halley peers` shows which nodes are down. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`. A get with `ownCopy` (`--own-copy`) reads the copy of the node that is asked, which may be stale.',
     retry: true
+  },
+  OWN_COPY_UNAVAILABLE: {
+    means:
+      'a get with `ownCopy` cannot be answered by this node; the object may exist all the same; details: reason (`absent`: the node has no live copy; `changes`: the get would change the object)',
+    advice: 'Ask another node, or get the object without `ownCopy` when enough nodes are up.',
+    retry: false
   },
   WRITE_QUORUM_UNMET: {
     means: 'fewer than W nodes made a durable copy; the write may still become visible; details: need, got',

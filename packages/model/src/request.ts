@@ -133,6 +133,8 @@ export interface GetRequest {
   readonly mail?: Mail
   /** For an owned key: wait for all homes that are up, not only for R. It is never sent, because the client's node serves such a get. */
   readonly everyHome?: true
+  /** The client's node answers from its own copy, and only if the get changes nothing. It is never sent. */
+  readonly ownCopy?: true
 }
 
 /**

@@ -21,6 +21,7 @@ import { getStep, sourceStep } from './events/get.ts'
 import { afterUpgrade, bypassFailure, instanceStep } from './events/instance.ts'
 import { mergeStep, storeMergedStep } from './events/merge.ts'
 import { orderedStep } from './events/ordered.ts'
+import { ownCopyStep } from './events/own-copy.ts'
 import { withOwnReplication } from './events/own-replication.ts'
 import { putStep } from './events/put.ts'
 import { restoreStep } from './events/restore.ts'
@@ -116,6 +117,7 @@ function eventStep(ctx: EventContext): Step {
     case 'get': {
       if (request.instance !== undefined) return instanceStep({ ...ctx, request }, request.instance)
       if (request.source) return sourceStep({ ...ctx, request })
+      if (request.ownCopy) return ownCopyStep({ ...ctx, request })
       if (request.alone) return getStep({ ...ctx, request })
       const step = mergeStep({ ...ctx, request })
       return 'next' in step ? step.next : getStep(step.ctx)

@@ -12,7 +12,10 @@ interface GetCommand extends ObjectOptions {
   readonly payload?: OptionValue
   readonly wait?: string
   readonly pin?: string
+  readonly ownCopy?: boolean
 }
+
+const OWN_COPY = 'the node’s own copy, which may be stale'
 
 export function addGet(program: Command, terminal: Terminal): void {
   const command = program
@@ -26,17 +29,23 @@ export function addGet(program: Command, terminal: Terminal): void {
       durationArgument
     )
     .option('--pin <hash>', 'get only an object with this code hash, as inspect shows it', pinArgument)
+    .option('--own-copy', 'read only the copy of the node that is asked: needs no quorum, and may be stale')
     .action(async (key: string, options: GetCommand) => {
-      const { payload, wait, pin } = options
+      const { wait, pin } = options
       const reply = await askObject(options, key, {
         method: 'GET',
-        path: getQuery(payload, wait),
+        path: getQuery(options),
         ...(wait === undefined ? {} : { extraMs: parseDuration(wait) }),
         ...(pin === undefined ? {} : { pin })
       })
       if (options.json) terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
       else if ('siblings' in reply.body)
-        terminal.out(showSiblings(reply, await mergeAdvice(options, key, reply.context)))
+        terminal.out(
+          showSiblings(
+            reply,
+            options.ownCopy ? [`From ${OWN_COPY}.`] : await mergeAdvice(options, key, reply.context)
+          )
+        )
       else terminal.out(showOne(reply))
     })
   example(
@@ -47,10 +56,11 @@ export function addGet(program: Command, terminal: Terminal): void {
   )
 }
 
-function getQuery(payload?: OptionValue, wait?: string): string {
+function getQuery({ payload, wait, ownCopy }: GetCommand): string {
   const query = [
     ...(payload === undefined ? [] : [payloadQuery(payload.value)]),
-    ...(wait === undefined ? [] : [`wait=${wait}`])
+    ...(wait === undefined ? [] : [`wait=${wait}`]),
+    ...(ownCopy ? ['ownCopy=true'] : [])
   ]
   return query.length === 0 ? '' : `?${query.join('&')}`
 }
@@ -62,7 +72,7 @@ function showOne({ body, context }: Reply): string {
       versionRow(body.revision, [body.version]),
       ['context', context],
       ['used', showUsage(body.usage as Usage)],
-      ['answered by', String(body.coordinator)]
+      ['answered by', `${body.coordinator}${body.mayBeStale ? `, from ${OWN_COPY}` : ''}`]
     ])
   ].join('\n')
 }

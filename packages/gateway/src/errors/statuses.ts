@@ -62,6 +62,7 @@ export const STATUSES = {
   // The request conflicts with the current state of the object, the ring or the disk. The client has to check that state first.
   CONFLICT: 409,
   SUPERSEDED: 409,
+  OWN_COPY_UNAVAILABLE: 409,
   COMPACTION_REFUSED: 409,
   RING_ABSENT: 409,
   TRACKER_ABSENT: 409,

@@ -46,6 +46,7 @@ export function readGet(call: Call): GetOptions {
   const options: { -readonly [Name in keyof GetOptions]: GetOptions[Name] } = requestIdOptions(call)
   if (typeof pin === 'string') options.pin = pin
   if (query.wait !== undefined) options.wait = query.wait
+  if (readFlag(query, 'ownCopy')) options.ownCopy = true
   return Object.assign(options, callerOptions(call, query), retryOptions(call), payloadOption(query))
 }
 

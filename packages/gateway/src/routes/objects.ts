@@ -167,6 +167,8 @@ const GET: RouteDescription = {
   query: {
     payload: PAYLOAD,
     wait: `how long to wait if the object replies later, such as \`60s\`, at most ${WAIT_MS / 60_000} minutes`,
+    ownCopy:
+      '`true`: read only this node’s copy, which needs no quorum and [may be stale](../start/consistency.md#a-node-that-is-alone). Not for ordered objects, and not with `payload` or `wait`',
     ...ACTING_QUERY
   },
   headers: {
@@ -189,6 +191,7 @@ const GET: RouteDescription = {
     version: 'name of the version',
     siblings: 'with status 300, instead of these two: `value` and `version` of each version',
     context: 'with status 300: the same as the header',
+    mayBeStale: '`true` with `ownCopy`; otherwise absent',
     ...WORK
   },
   errors: [
@@ -200,6 +203,7 @@ const GET: RouteDescription = {
     'NOT_FOUND',
     'PIN_MISMATCH',
     'NO_REPLY',
+    'OWN_COPY_UNAVAILABLE',
     'JSON_INVALID',
     'DURATION_INVALID'
   ],
@@ -379,13 +383,19 @@ function writtenBody({ context: _, value, ...written }: WriteResult, toJson: Jso
   return { ...written, ...(value === undefined ? {} : { value: toJson(value) }) }
 }
 
-function oneBody({ value, version, revision, usage, coordinator }: GetResult, toJson: JsonWriter): object {
-  return { value: toJson(value ?? null), version, revision, usage, coordinator }
+function oneBody(
+  { value, version, revision, usage, coordinator, mayBeStale }: GetResult,
+  toJson: JsonWriter
+): object {
+  return { value: toJson(value ?? null), version, revision, usage, coordinator, mayBeStale }
 }
 
-function siblingsBody({ siblings, context, usage, coordinator }: GetResult, toJson: JsonWriter): object {
+function siblingsBody(
+  { siblings, context, usage, coordinator, mayBeStale }: GetResult,
+  toJson: JsonWriter
+): object {
   const all = siblings?.map(({ value, version }) => ({ value: toJson(value), version }))
-  return { siblings: all, context, usage, coordinator }
+  return { siblings: all, context, usage, coordinator, mayBeStale }
 }
 
 function inspectBody({

@@ -217,7 +217,7 @@ export class Client {
   /** @param instance has the get upgrade or remove an instance of a class. It is not among the options, so that only classes/ can pass it */
   async get(
     key: string,
-    { payload, wait, pin, ...options }: GetOptions = {},
+    { payload, wait, pin, ownCopy, ...options }: GetOptions = {},
     instance?: InstanceTerms
   ): Promise<GetResult> {
     this.#counters.add('gets')
@@ -231,6 +231,11 @@ export class Client {
         ...(instance && { instance })
       }
     })
+    if (ownCopy === true) {
+      checkOwnCopy(request, wait)
+      const response = await this.#send({ ...request, ownCopy }, options)
+      return { ...toGetResult(request.key, response, decoderOf(options)), mayBeStale: true }
+    }
     const waitMs = wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
     return toGetResult(request.key, await this.#send(request, options, waitMs), decoderOf(options))
   }
@@ -448,6 +453,20 @@ const CONDITIONS_UNSUPPORTED: Failure = {
   code: 'CONDITIONS_UNSUPPORTED',
   message:
     'the node that decides about the object runs Halley 0.1.0, which knows neither conditions nor "set" and "deploy"; nothing was written. Update that node'
+}
+
+function checkOwnCopy({ key, payload }: GetRequest, wait: GetOptions['wait']): void {
+  if (isOrdered(key))
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'an ordered object is never read stale: its get has no "ownCopy"'
+    )
+  // An object that counts wrong passwords could not count them here, so a client could guess without limit.
+  if (payload !== undefined || wait !== undefined)
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'a get with "ownCopy" takes neither "payload" nor "wait", because the object could not record them'
+    )
 }
 
 function checkedWaitMs(wait: string | number): number {

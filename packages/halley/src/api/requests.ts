@@ -98,6 +98,11 @@ export interface GetOptions<T = Value> extends Asked {
    * with NO_REPLY when the time is over.
    */
   readonly wait?: string | number
+  /**
+   * Reads only the copy of the node that is asked, so it works without a quorum, and [may be stale](../start/consistency.md#a-node-that-is-alone).
+   * Not for ordered objects, and not with `payload` or `wait`. Default: false.
+   */
+  readonly ownCopy?: boolean
 }
 
 export interface WatchOptions<T = Value>
@@ -166,6 +171,8 @@ export interface GetResult<T = Value> extends Answer {
   readonly version?: string
   /** All replies, if there are concurrent versions. The application resolves them, and puts the result with the context. */
   readonly siblings?: readonly { readonly value: T; readonly version: string }[]
+  /** The answer is from one node's copy (`ownCopy`). The object may have changed or been deleted since. */
+  readonly mayBeStale?: true
 }
 
 export interface WriteResult extends Answer {

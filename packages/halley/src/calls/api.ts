@@ -2,7 +2,7 @@
 import type { Value } from '@halley/model'
 import type { GetOptions, GetResult } from '../api/requests.ts'
 
-export interface CallOptions extends Omit<GetOptions, 'payload' | 'pin'> {
+export interface CallOptions extends Omit<GetOptions, 'payload' | 'pin' | 'ownCopy'> {
   /** The client is not trusted, so it may create instances only at a limited rate, counted by its `address`. Default: false. */
   readonly isVisitor?: boolean
   /**

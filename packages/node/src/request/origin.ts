@@ -21,6 +21,7 @@ import {
   type Deadline,
   Deadlines,
   type Failure,
+  type GetRequest,
   type GetResponse,
   HEDGE_DECLINED,
   type Millis,
@@ -164,10 +165,19 @@ export class Origin {
       cancelPing: () => {}
     }
     this.#routes.set(id, route)
+    if (request.op === 'get' && request.ownCopy) return this.#readOwnCopy(route, request)
     replication.nodesOf(request.key, now(), (list) => {
       route.list = list
       if (route.state === 'locating') this.#tryNext(route)
     })
+  }
+
+  // The get has no effect, so nobody has to recognize its retries.
+  #readOwnCopy(route: Route, request: GetRequest): void {
+    const { attempt: _, ...caller } = route.caller
+    route.state = 'asking'
+    route.asked = this.#init.self
+    this.#init.serve(route.id, { ...request, alone: true }, caller, 'local')
   }
 
   // ── direct, asking ──
@@ -320,7 +330,7 @@ export class Origin {
   answered(id: number, by: NodeId, response: ClientResponse): void {
     const route = this.#routes.get(id)
     if (route?.asked !== by) return
-    if (response.ok) return this.#finish(route, response)
+    if (response.ok || 'ownCopy' in route.request) return this.#finish(route, response)
     const { failure } = response
     if (route.state === 'permitted') return this.#refused(route, failure)
     if (failure.code === 'STORAGE_FAILED') route.mayHaveRun = true

@@ -29,13 +29,16 @@
 //
 // `checked` and `with-copy` also need a coordinator whose version of Halley knows them. An older one gets the request `forwarded`.
 //
-// Three more ways bypass `plan`:
+// Four more ways bypass `plan`:
 //
 //   ordered      The key is in the ordered key space      The leader of the key's Raft        2      The origin finds the new leader
 //                (../ordered.ts).                         group runs the handlers.                   and asks again.
 //
 //   one-replica  A handler gets its own object from       That node answers from its own      1      The handler gets that node's
 //                nodes that it names (../calls.ts).       copy.                                      failure.
+//
+//   own-copy     The client asks for the copy of its      The origin answers from its copy,   0      The client gets the failure.
+//                own node.                                if that changes nothing.
 //
 //   old-hedge    A node of version 0.1 asks a second      That node answers only if no        2      The old node keeps waiting for the
 //                coordinator because the first is late.   handler has to run.                        first coordinator.

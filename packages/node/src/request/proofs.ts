@@ -168,9 +168,17 @@ function expiryFailure({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: 
  */
 export function signedPart(request: ClientRequest): string {
   const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
-    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'instance'>>
-  // Nodes add these. `hasSignedOptions` checks the first three. `watching` never lets a get change more.
-  const { quorum: _quorum, expiresAt: _end, keeps: _keeps, watching: _watching, instance, ...others } = rest
+    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'>>
+  // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let a get change more.
+  const {
+    quorum: _quorum,
+    expiresAt: _end,
+    keeps: _keeps,
+    watching: _watching,
+    ownCopy: _ownCopy,
+    instance,
+    ...others
+  } = rest
   // A client does not know which key space a class uses.
   const signedKey = instance === undefined ? key : bareKey(request.key)
   if (Object.keys(others).length > 0) throw new Error(`${Object.keys(others)} cannot be signed`)
