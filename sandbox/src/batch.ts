@@ -5,7 +5,7 @@
 //
 // The state is never built as a value. It passes from event to event in QuickJS's format, and the machine adds its CBOR (translation/).
 // Only an unusual state, or one that is too large, goes through the general codecs, which also explain what is wrong with it.
-import { decodeValue, encodeValue, PLAIN_VALUE_BYTES } from '@halley/model'
+import { decodeBoxed, decodeValue, encodeValue, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Batch, Failed, Invocation, SandboxEvent, Stored, StoredOutcome, Waiting } from './contract.ts'
 import { BATCH, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
 import type { Running } from './machine/chains.ts'
@@ -258,6 +258,7 @@ export class BatchRun {
     const invocation = new StoredInvocation(this.#batch, index, state, this.#local)
     const request = requestOf(invocation, this.#hash, this.#limits, this.#parts.nextChain(), attemptBytes)
     request.isStored = true
+    request.boxesKeys = this.#batch.boxesKeys === true
     return request
   }
 
@@ -280,6 +281,7 @@ class StoredInvocation implements Invocation {
   readonly rows: Invocation['rows']
   readonly key: Invocation['key']
   readonly node: Invocation['node']
+  readonly boxesKeys: boolean | undefined
   readonly #state: Value | undefined
 
   constructor(batch: Batch, index: number, state: Value | undefined, local: Value | undefined) {
@@ -292,12 +294,14 @@ class StoredInvocation implements Invocation {
     this.rows = rows
     this.key = batch.key
     this.node = batch.node
+    this.boxesKeys = batch.boxesKeys
     this.#state = state
   }
 
   /** @throws ModelError */
   get state(): Value | undefined {
     const state = this.#state
-    return state instanceof Uint8Array ? decodeValue(state, 'the state', PLAIN_VALUE_BYTES) : state
+    const decode = this.boxesKeys ? decodeBoxed : decodeValue
+    return state instanceof Uint8Array ? decode(state, 'the state', PLAIN_VALUE_BYTES) : state
   }
 }

@@ -229,6 +229,11 @@ export interface Batch extends Omit<Invocation, 'event' | 'state' | 'rows'> {
    * it with the same results. The caller must not resume it again before the last resumption has been answered.
    */
   readonly resumesInline?: boolean | undefined
+  /**
+   * For a caller that only encodes the rows, actions and replies. Their large Maps and Sets may then have boxed numeric keys, such as
+   * `Object(5n)`, which no choice of keys makes slow to build.
+   */
+  readonly boxesKeys?: boolean | undefined
   /** The rows of an event are opened only after the outcomes of all earlier events that wrote rows have been taken. */
   readonly events: readonly Pick<Invocation, 'event' | 'rows'>[]
   /** Is given each outcome, in order. If it returns false, the event counts as failed: later ones see nothing of it. */

@@ -1,7 +1,7 @@
 // Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's caller gets (contract.ts), and enforces the
 // size limits. The counterpart of request.ts.
 import { decodeValue, ModelError, WARNING_PREFIX } from '@halley/model'
-import type { Action, Call, Failed, Finished, Invocation } from './contract.ts'
+import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'
 import { chainLost } from './machine/failures.ts'
@@ -23,6 +23,8 @@ import {
   ValueError
 } from './values/value.ts'
 
+type Asked = Invocation & Pick<Batch, 'boxesKeys'>
+
 type Done = MachineReply & { ok: true; decision: Decision }
 
 /** Writes the last rows of a finished handler. Returns the failure, if the caller's `Rows` threw. */
@@ -39,11 +41,11 @@ export function finished(reply: Done, invocation: Invocation, limits: Limits): F
 }
 
 /** The state after a finished handler. @throws ValueError, SizeError */
-export function stateOf({ frame, stateChanged }: Done, invocation: Invocation, limits: Limits): Value {
+export function stateOf({ frame, stateChanged }: Done, invocation: Asked, limits: Limits): Value {
   const { type, incoming } = invocation.event
   if (frame === undefined && type === 'update') return incoming ?? null
   if (frame === undefined || !stateChanged) return invocation.state ?? {}
-  const reader = new ValueReader(openMessage(splitMessages(frame).first))
+  const reader = new ValueReader(openMessage(splitMessages(frame).first), invocation.boxesKeys)
   return within(reader, 'the state', limits.stateBytes, () => formerSize(invocation))!
 }
 
@@ -54,7 +56,7 @@ export function stateOf({ frame, stateChanged }: Done, invocation: Invocation, l
  */
 export function effectsOf(
   { decision, stateChanged, localChanged, repeatable, hasReadClock, handlers, usage, frame }: Done,
-  invocation: Invocation,
+  invocation: Asked,
   { stateBytes }: Limits,
   isStored = false
 ): Omit<Finished, 'state'> {
@@ -76,8 +78,8 @@ export function effectsOf(
   }
   const { first: second, second: copied } = splitMessages(splitMessages(frame).second)
   const message = openMessage(second)
-  const reader = new ValueReader(message)
-  const copies = new Copies(copied)
+  const reader = new ValueReader(message, invocation.boxesKeys)
+  const copies = new Copies(copied, invocation.boxesKeys)
   const local = within(reader, 'local', stateBytes, () => encodedSize(given.local)) as PlainObject
   const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, () => replySize(invocation))
   // A timer or a refused event has no reply.
@@ -162,8 +164,10 @@ function replySize({ event, state = null }: Invocation): number {
 class Copies {
   readonly warnings: string[] = []
   readonly #messages: Uint8Array[] = []
+  readonly #boxesKeys: boolean
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, boxesKeys = false) {
+    this.#boxesKeys = boxesKeys
     if (bytes.length === 0) return
     const message = openMessage(bytes)
     const reader = new ValueReader(message)
@@ -177,7 +181,7 @@ class Copies {
   /** @param data a primitive, or `[the index of a copy]` */
   resolve(data: Value | undefined, read: (copy: ValueReader) => Value | undefined): Value | undefined {
     if (data === undefined || !isArray(data)) return data
-    return read(new ValueReader(openMessage(this.#messages[data[0] as number]!)))
+    return read(new ValueReader(openMessage(this.#messages[data[0] as number]!), this.#boxesKeys))
   }
 }
 

@@ -96,7 +96,8 @@ export function requestOf(
     limits,
     chain,
     address: event.caller?.address,
-    isStored: false
+    isStored: false,
+    boxesKeys: false
   }
 }
 

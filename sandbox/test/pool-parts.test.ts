@@ -110,6 +110,7 @@ function request(name: string, more: Partial<MachineRequest> = {}): MachineReque
     seed: 2n ** 63n + 1n,
     chain: 3,
     limits: DEFAULT_LIMITS,
+    boxesKeys: false,
     isStored: false,
     following: undefined,
     cache: undefined,

@@ -13,7 +13,7 @@ import {
 import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
 import { RoomTransaction } from './rooms.ts'
-import { decodeValue, type EncodedValue, encodeValue, type Value } from './values/value.ts'
+import { decodeBoxed, decodeValue, type EncodedValue, encodeValue, type Value } from './values/value.ts'
 
 export const ROWS_TABLE = 'r'
 
@@ -60,6 +60,11 @@ export function encodedRow([name, value]: Attachment): Row<EncodedValue> {
 
 export function decodedRow<R extends Row<EncodedValue>>(row: R): Omit<R, 'value'> & Row {
   return { ...row, value: decodeValue(row.value, 'the row', ROW_BYTES) }
+}
+
+/** A row on its way to a handler. */
+function boxedRow({ key, value }: Row<EncodedValue>): Row {
+  return { key, value: decodeBoxed(value, 'the row', ROW_BYTES) }
 }
 
 export function spanOfRows({ prefix = '', start, end, after, reverse }: RowRange): Span {
@@ -138,12 +143,12 @@ export class RowTransaction {
     const name = rowName(key)
     const value = this.#changed.get(name)
     if (value === undefined) return { value }
-    return this.#countRead([name, value]) ? { value: decodedRow({ key, value }).value } : ROWS_EXCEEDED
+    return this.#countRead([name, value]) ? { value: boxedRow({ key, value }).value } : ROWS_EXCEEDED
   }
 
   list(range: RowRange, limit: number): Read<Row[]> {
     const found = this.#scan(range, limit)
-    return found === undefined ? ROWS_EXCEEDED : { value: found.map(encodedRow).map(decodedRow) }
+    return found === undefined ? ROWS_EXCEEDED : { value: found.map(encodedRow).map(boxedRow) }
   }
 
   count(range: RowRange): Read<number> {

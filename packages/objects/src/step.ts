@@ -9,7 +9,7 @@ import {
   type Content,
   codeTooLarge,
   type Dot,
-  decodeValue,
+  decodeBoxed,
   type Edit,
   type EncodedValue,
   type Failure,
@@ -224,7 +224,7 @@ export function propertiesOf({
   state
 }: Pick<Content, 'state'>): Readonly<Record<string, unknown>> | undefined {
   try {
-    const value = decodeValue(state, 'the state', PLAIN_VALUE_BYTES)
+    const value = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES)
     return isPlainObject(value) ? value : undefined
   } catch (error) {
     if (error instanceof ModelError) return undefined

@@ -223,7 +223,7 @@ export class Machine {
     meter: InvocationMeter
   ): Part {
     const { object, event, coordinates } = messages
-    const rows = new RowAccess(request.rows)
+    const rows = new RowAccess(request.rows, request.boxesKeys)
     const journal = new Journal()
     if (request.cache) this.#keeper ??= new Keeper(this.#interpreter, this.#images)
     const held = request.cache && this.#keeper?.begin(program, request.cache)

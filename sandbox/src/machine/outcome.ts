@@ -178,6 +178,8 @@ export interface MachineRequest {
   readonly cache?: CacheRequest | undefined
   /** Whether the caller wants a changed state in CBOR too. */
   readonly isStored?: boolean
+  /** See `Batch`. */
+  readonly boxesKeys?: boolean
   /** Further events of the object, which a worker may run in the same job (in-turn.ts). Their frames have no state. */
   readonly following?: readonly FollowingEvent[] | undefined
 }

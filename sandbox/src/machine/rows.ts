@@ -43,14 +43,16 @@ export class RowAccess {
   /** What the handler may write. */
   maxBytes: number = ROW_LIMITS.writtenBytes
   readonly #channel: RowChannel | undefined
+  readonly #boxesKeys: boolean
   #unsent: RowWrite[] = []
   #isFirst = true
   /** Whether the current call is for `Rows.room`. */
   #isOfRoom = false
   readonly #written = { rows: 0, bytes: 0 }
 
-  constructor(channel: RowChannel | undefined) {
+  constructor(channel: RowChannel | undefined, boxesKeys = false) {
     this.#channel = channel
+    this.#boxesKeys = boxesKeys
   }
 
   /** What the caller has to be told when the handler has finished. Undefined if it has used no rows. */
@@ -75,7 +77,7 @@ export class RowAccess {
     try {
       const loss = lossIn(interpreter, operands, OPERANDS, strictness)
       if (loss !== undefined) throw new RowError(loss, 'VALUE_INVALID')
-      found = [this.#run(interpreter, new ValueReader(openMessage(bytes)), bytes.length)]
+      found = [this.#run(interpreter, new ValueReader(openMessage(bytes), this.#boxesKeys), bytes.length)]
     } catch (error) {
       if (!(error instanceof RowError || error instanceof ValueError)) throw error
       found = [error instanceof RowError ? error.code : 'VALUE_INVALID', error.message]

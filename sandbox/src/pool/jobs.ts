@@ -37,7 +37,8 @@ const JOB = {
   chain: 9,
   hasRows: 10,
   isStored: 11,
-  followingBytes: 12
+  followingBytes: 12,
+  boxesKeys: 13
 } as const
 
 interface JobParcel {
@@ -128,6 +129,7 @@ export class JobSender {
     numbers[at + JOB.frameBytes] = request.frame.length
     numbers[at + JOB.followingBytes] = frame.length - request.frame.length
     numbers[at + JOB.isStored] = request.isStored ? 1 : 0
+    numbers[at + JOB.boxesKeys] = request.boxesKeys ? 1 : 0
     numbers[at + JOB.parcel] = parcel ? 1 : 0
     numbers[at + JOB.chain] = request.chain
     numbers[at + JOB.hasRows] = request.rows === undefined ? 0 : 1
@@ -247,6 +249,7 @@ export class JobReceiver {
       frame: followingBytes === 0 ? bytes : bytes.subarray(0, frameBytes),
       cache: parcel?.cache,
       isStored: numbers[at + JOB.isStored] === 1,
+      boxesKeys: numbers[at + JOB.boxesKeys] === 1,
       following: followingBytes === 0 ? undefined : followingIn(bytes.subarray(frameBytes)),
       time: numbers[at + JOB.time]!,
       seed: ring.integers[at + JOB.seed]!,

@@ -3,6 +3,7 @@
 //
 // The interpreter has serialised them natively, so they are well-formed, but an object may have put anything in them: NaN, a cycle,
 // shared parts that expand exponentially. Such parts are refused with their path before anything large is built.
+import { boxedCollection, type CollectionBuilder, plainCollection } from '@halley/model'
 import { Cursor } from './cursor.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { COLLECTION_TAG_BYTES } from './size.ts'
@@ -59,6 +60,7 @@ interface ItemStep {
 export class ValueReader {
   readonly #cursor: Cursor
   readonly #names: readonly string[]
+  readonly #build: CollectionBuilder
   // Where each object starts, in the order in which they were written, and whether it is still open.
   #starts: number[] = []
   readonly #open: boolean[] = []
@@ -70,7 +72,9 @@ export class ValueReader {
   // The path to the current value. It is joined into a string only for an error, since errors are rare.
   readonly #path: (string | number | ItemStep)[] = []
 
-  constructor(message: Message) {
+  /** @param boxesKeys see `Batch` */
+  constructor(message: Message, boxesKeys = false) {
+    this.#build = boxesKeys ? boxedCollection : plainCollection
     this.#cursor = new Cursor(message.bytes, message.body)
     this.#names = message.names
     // The outer array is the first object.
@@ -249,11 +253,13 @@ export class ValueReader {
       return value
     }
     this.#path.push(step)
-    const collection = isMap ? new Map<Value, Value>() : new Set<Value>()
+    const items: Value[] = []
     for (const count = this.#cursor.unsigned(); step.index < count; )
-      if (collection instanceof Map) collection.set(next(), next())
-      else collection.add(next())
+      if (isMap) items.push(next(), next())
+      else items.push(next())
     this.#path.pop()
+    const collection = this.#build(items, isMap)
+    if (collection === undefined) throw this.#error('repeats a key')
     return collection
   }
 

@@ -1,5 +1,6 @@
 // The values that can enter and leave the sandbox: JSON values, byte arrays, big integers, dates, maps and sets.
 import { types } from 'node:util'
+import { unboxed } from '@halley/model'
 
 export type Value =
   | null
@@ -113,9 +114,11 @@ export function isCollection(value: unknown): value is Collection {
 
 /** The members of a Set, or the keys and values of a Map in turns. It runs no method that the collection itself defines. */
 export function itemsOf(collection: Collection): Value[] {
-  if (collection instanceof Set) return [...Set.prototype.values.call(collection)]
+  if (collection instanceof Set)
+    return [...Set.prototype.values.call(collection)].map((member, _, all) => unboxed(member, all.length))
   const items: Value[] = []
-  Map.prototype.forEach.call(collection, (value, key) => items.push(key, value))
+  const size = Reflect.get(Map.prototype, 'size', collection)
+  Map.prototype.forEach.call(collection, (value, key) => items.push(unboxed(key, size), value))
   return items
 }
 

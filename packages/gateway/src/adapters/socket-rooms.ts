@@ -10,7 +10,7 @@
 // Most of a room's cost is writing to its sockets. So an update is encoded once for all its listeners, and the updates of a few
 // milliseconds go to a socket in one write.
 import { steadyMs } from '@halley/clock'
-import { fromJson, isPlainObject, ModelError, toJson, toPlainJson, type Value } from '@halley/model'
+import { boxedFromJson, isPlainObject, ModelError, toJson, toPlainJson, type Value } from '@halley/model'
 import { HalleyError, type RoomConnection, type RoomUpdate } from 'halley'
 import { AddressLimits, type SocketLimits } from '../admission/room-limits.ts'
 import { bodyTooLarge } from '../admission/sizes.ts'
@@ -181,7 +181,7 @@ class Member {
       const json = parseStrictJson(text, 'the message')
       const [[name, value] = [], ...others] = isPlainObject(json) ? Object.entries(json) : []
       if (others.length > 0) throw wrongMessage()
-      if (name === 'presence') this.connection.setPresence(fromJson(value))
+      if (name === 'presence') this.connection.setPresence(boxedFromJson(value))
       else if (name === 'emit') this.#emit(value)
       else if (name === 'jwt' && typeof value === 'string') this.#renew(value)
       else if (name === 'leave') this.leave('left')
@@ -210,7 +210,7 @@ class Member {
     const { method, args = [], undefined: absent = [] } = isPlainObject(json) ? json : {}
     if (typeof method !== 'string' || !Array.isArray(args) || !Array.isArray(absent)) throw wrongMessage()
     checkCallable(method)
-    const values = fromJson(args) as (Value | undefined)[]
+    const values = boxedFromJson(args) as (Value | undefined)[]
     for (const index of absent)
       if (Number.isInteger(index) && values[index] === null) values[index] = undefined
     this.connection.emit(method, values)

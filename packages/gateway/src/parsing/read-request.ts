@@ -8,8 +8,8 @@
 //
 // Unknown parameters and properties are refused, not ignored. Otherwise a typo such as `{"vlaue": 1}` would store an empty object.
 import {
+  boxedFromJson,
   decodeContext,
-  fromJson,
   KEY_BYTES,
   ModelError,
   orderedKey,
@@ -142,7 +142,7 @@ function readPutJson(call: Call, body: Body): PutOptions {
   return {
     ...optional('code', code, 'a string', isString),
     ...optional('signature', signature, 'a string', isString),
-    ...(value === undefined ? {} : { value: fromJson(value) }),
+    ...(value === undefined ? {} : { value: boxedFromJson(value) }),
     ...optional('n', n, 'a number', isNumber),
     ...optional('r', r, 'a number', isNumber),
     ...optional('w', w, 'a number', isNumber),
@@ -184,7 +184,7 @@ export function jsonOf(body: Body): unknown {
   return parseStrictJson(body.text, 'the body')
 }
 
-// A repeated name or a number that would be rounded is an error, so that nothing is lost silently. `fromJson` limits the nesting.
+// A repeated name or a number that would be rounded is an error, so that nothing is lost silently. `boxedFromJson` limits the nesting.
 export function parseStrictJson(text: string, what: string): unknown {
   try {
     return parseJsonText(text, what)
@@ -235,7 +235,7 @@ export function callerOptions(
     options.actAs =
       claims === undefined
         ? { user }
-        : { user, claims: fromJson(parseStrictJson(claims, 'the parameter "claims"')) as object }
+        : { user, claims: boxedFromJson(parseStrictJson(claims, 'the parameter "claims"')) as object }
   else if (claims !== undefined) throw invalid('the parameter "claims" needs a "user"')
   return options
 }
@@ -305,7 +305,7 @@ function decodeHeader({ headers }: Call, name: 'if-match' | 'if-none-match'): st
 }
 
 function payloadOption({ payload }: Record<string, string>): { payload?: Value } {
-  return payload === undefined ? {} : { payload: fromJson(parseStrictJson(payload, 'the payload')) }
+  return payload === undefined ? {} : { payload: boxedFromJson(parseStrictJson(payload, 'the payload')) }
 }
 
 function pinOption(call: Call): { pin?: string } {

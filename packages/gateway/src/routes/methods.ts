@@ -1,7 +1,7 @@
 // The routes that call and watch the methods of a class. They are open to visitors: clients with the right `call`, who may all
 // have the same token because it is part of a web page.
 import {
-  fromJson,
+  boxedFromJson,
   HTTP_METHOD,
   type Mutable,
   PAYLOAD_BYTES,
@@ -237,7 +237,7 @@ export function argumentsOf(json: unknown, query: Record<string, string>): reado
       'ARGUMENTS_INVALID',
       'the arguments are a JSON array, such as [12] or [{"seat": 12}]'
     )
-  const args = fromJson(json) as (Value | undefined)[]
+  const args = boxedFromJson(json) as (Value | undefined)[]
   for (const index of query.undefined?.split(',') ?? []) {
     if (!/^\d+$/.test(index) || args[Number(index)] !== null)
       throw new HalleyError(

@@ -1,6 +1,6 @@
 // The routes that call and watch the query functions of a class, which visitors may use like its methods (methods.ts), and those by which
 // operators read any index directly.
-import { fromJson, type IndexQuery, isPlainObject, PAYLOAD_BYTES, type Value } from '@halley/model'
+import { boxedFromJson, type IndexQuery, isPlainObject, PAYLOAD_BYTES, type Value } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -174,7 +174,7 @@ async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery>
   const query = readQuery(call)
   const { limit, after } = query
   if (limit !== undefined && !/^\d{1,9}$/.test(limit)) throw invalid('"limit" has to be a whole number')
-  const where = fromJson(parseStrictJson(query.where ?? '{}', 'the parameter "where"'))
+  const where = boxedFromJson(parseStrictJson(query.where ?? '{}', 'the parameter "where"'))
   if (!isPlainObject(where)) throw invalid('"where" has to be an object, such as {"seller":"ann"}')
   const { versions = [] } = (await classes.list()).find((view) => view.name === name) ?? {}
   const { types = {} } = versions.findLast(({ indexes }) => indexes?.[index])?.indexes?.[index] ?? {}

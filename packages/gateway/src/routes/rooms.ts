@@ -1,6 +1,6 @@
 // The routes of rooms: a client joins one over its WebSocket (adapters/socket-rooms.ts), and an operator lists the connections.
 import { createHash } from 'node:crypto'
-import { fromJson } from '@halley/model'
+import { boxedFromJson, DECODER, decodeBoxedResult } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -91,10 +91,11 @@ function join(classes: Classes, call: Call): Promise<Answer> {
     ...callerOptions(call, query),
     ...(call.isVisitor() && { isVisitor: true }),
     args: argumentsOf(args, query),
-    presence: fromJson(presence),
+    presence: boxedFromJson(presence),
     // All peers see the ids of the session's connections, and must not learn its secret from them.
     replaces: session && createHash('sha256').update(session).digest('base64url'),
-    meter: call.meter
+    meter: call.meter,
+    [DECODER]: decodeBoxedResult
   }
   if (call.socket === undefined) throw invalid('a room is joined over a WebSocket, at /v1/socket')
   return call.socket.rooms.join(call.socket.request, {

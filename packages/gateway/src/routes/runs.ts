@@ -1,6 +1,6 @@
 // The routes for the runs of workflows (docs/build/runs.md). A run is an instance of a generated class, so each of these calls or watches one
 // of its methods, with the rights of a call (methods.ts). They add what plain HTTP clients expect: paths, statuses, and waiting for the end.
-import { fromJson, PAYLOAD_BYTES, parseDuration, type Value, WAIT_MS } from '@halley/model'
+import { boxedFromJson, PAYLOAD_BYTES, parseDuration, type Value, WAIT_MS } from '@halley/model'
 import { type Classes, HalleyError, type JournalPage, type RunState, type RunStatus } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -254,7 +254,7 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
     },
     route('POST', '/signals/:signal', SIGNAL, async (run) => {
       const { params, body } = run.call
-      await run.invoke('signal', [params[2], body === undefined ? null : fromJson(jsonOf(body))])
+      await run.invoke('signal', [params[2], body === undefined ? null : boxedFromJson(jsonOf(body))])
       return run.answer({})
     }),
     route('POST', '/cancel', CANCEL, async (run) => {

@@ -5,8 +5,8 @@ import {
   CodedError,
   type ConnectionTerms,
   DECODER,
+  decodeBoxed,
   decoderOf,
-  decodeValue,
   type EncodedValue,
   EXCHANGE_BYTES,
   encodeValue,
@@ -103,7 +103,7 @@ export class Calls {
   readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
     // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
     const payload = new Promise<Value>((resolve) =>
-      resolve(decodeValue(this.#payloadOf(method, args, options)))
+      resolve(decodeBoxed(this.#payloadOf(method, args, options)))
     )
     payload.catch(() => 'the watch may never be read')
     return abortable(

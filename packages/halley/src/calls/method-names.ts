@@ -2,7 +2,7 @@
 // of the method here.
 import {
   classNameOf,
-  decodeValue,
+  decodeBoxed,
   type Failure,
   isPlainObject,
   JOIN_METHOD,
@@ -22,7 +22,7 @@ export function methodOf({ event, source, payload, incoming }: Invocation): stri
   const input = event === 'get' ? payload : event === 'message' ? incoming : undefined
   if (input === undefined || (parseStub(source) ?? classNameOf(source)) === undefined) return undefined
   try {
-    const call = decodeValue(input, 'the call', PLAIN_VALUE_BYTES)
+    const call = decodeBoxed(input, 'the call', PLAIN_VALUE_BYTES)
     const method = Array.isArray(call) ? call[0] : event === 'message' && isPlainObject(call) && call.method
     if (method === JOIN_METHOD || method === LEAVE_METHOD) return method.slice(1)
     return typeof method === 'string' ? method.slice(0, NAME_CHARACTERS).toWellFormed() : undefined

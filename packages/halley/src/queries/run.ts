@@ -3,7 +3,7 @@
 import {
   type Caller,
   CodedError,
-  decodeValue,
+  decodeBoxed,
   type EncodedValue,
   encodeValue,
   type Failure,
@@ -119,7 +119,7 @@ export async function runFunction(
   }
   // The result stays encoded, because building a large one would hold the thread.
   const [value = NULL, encodedNeeds = NULL] = REPLY.encoded(outcome.reply ?? NULL)
-  const needs = decodeValue(encodedNeeds, 'the result', PLAIN_VALUE_BYTES)
+  const needs = decodeBoxed(encodedNeeds, 'the result', PLAIN_VALUE_BYTES)
   const needed = hidden.filter((one) => Array.isArray(needs) && needs.includes(one))
   if (needed.length > 0) return { needs: needed }
   // The sandbox reports the clock only for a run that has waited.
@@ -142,7 +142,7 @@ function questionOf(
 ): Question | undefined {
   if (type !== 'get' || (kind !== 'query' && kind !== 'count') || payload === undefined) return undefined
   const { index, range } = {
-    ...(decodeValue(payload, 'the query') as { index?: unknown; range?: IndexQuery })
+    ...(decodeBoxed(payload, 'the query') as { index?: unknown; range?: IndexQuery })
   }
   if (typeof index !== 'string' || !Object.hasOwn(indexes, index)) return undefined
   const id = `${hash} ${kind} ${Buffer.from(payload).toString('latin1')}`

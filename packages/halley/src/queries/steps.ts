@@ -3,7 +3,7 @@
 import {
   CodedError,
   checkAnswer,
-  decodeValue,
+  decodeBoxed,
   encodeValue,
   NOT_THE_HANDLERS_FAULT,
   RUN_QUERY,
@@ -25,7 +25,7 @@ export async function answerStep(
 ): Promise<ClassResult> {
   const name = method.slice(RUN_QUERY.length)
   try {
-    const list = decodeValue(args, 'the arguments')
+    const list = decodeBoxed(args, 'the arguments')
     const given = Array.isArray(list) ? unmarkUndefined<Value | undefined>(list, undefined) : []
     const { value } = await queries.call(className, name, given, {}, from)
     const encoded = encodeValue(value, `the result of ${name} for a workflow`, SEND_BYTES)

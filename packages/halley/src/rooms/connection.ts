@@ -4,10 +4,12 @@
 //      └───────────┴──────────────────────┘
 import type { RoomError, RoomUpdate } from '@halley/aso/room'
 import {
+  decoderOf,
   type EncodedValue,
   encodeValue,
   type Key,
   type Rate,
+  type ResultDecoder,
   ROOM_LIMITS,
   TokenBucket,
   type Value
@@ -52,6 +54,8 @@ export function encodePresence(presence: Value | undefined): EncodedValue {
 
 export class Connection implements RoomConnection {
   readonly id: string
+  /** For the values of events. */
+  readonly decode: ResultDecoder
   key: Key = ''
   upstream: Upstream | undefined
   state: 'joining' | 'joined' | 'leaving' | 'ended' = 'joining'
@@ -77,6 +81,7 @@ export class Connection implements RoomConnection {
   constructor(init: ConnectionInit) {
     this.#init = init
     this.id = init.id
+    this.decode = decoderOf(init.options)
     this.presence = encodePresence(init.options.presence)
     const { jwt } = init.options
     if (jwt === undefined) return

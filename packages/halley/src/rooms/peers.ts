@@ -1,12 +1,13 @@
 // The peers of one room, as a gateway has heard of them. Each value is decoded once, for all connections of the gateway.
 import type { Peer, RoomUpdate } from '@halley/aso/room'
 import {
-  decodeValue,
+  decodeResult,
   type EncodedValue,
   type Millis,
   ModelError,
   ROOM_LIMITS,
-  type Value
+  type Value,
+  withinSize
 } from '@halley/model'
 import type { RoomPeers } from '@halley/node'
 
@@ -72,9 +73,9 @@ export class Peers {
 }
 
 /** Another node has encoded the value. If that node is faulty, the value is null, and the room goes on. */
-export function readValue(bytes: EncodedValue, limit: number): Value {
+export function readValue(bytes: EncodedValue, limit: number, decode = decodeResult): Value {
   try {
-    return decodeValue(bytes, 'the value', limit)
+    return decode(withinSize(bytes, 'the value', limit), 'the value')
   } catch (error) {
     if (error instanceof ModelError) return null
     throw error

@@ -1,7 +1,7 @@
 // A gateway's side of the rooms of one Raft group (docs/internals/rooms.md). While it has connections there, it keeps one long poll at the
 // leader, and hands each page to them. In the other direction it gathers their values and leaves into announcements.
 import type { RoomUpdate } from '@halley/aso/room'
-import { type FailedResponse, type Failure, type Key, ROOM_LIMITS } from '@halley/model'
+import { type FailedResponse, type Failure, type Key, type ResultDecoder, ROOM_LIMITS } from '@halley/model'
 import {
   ANNOUNCED,
   type Announcement,
@@ -248,10 +248,16 @@ export class Subscription implements Upstream {
 }
 
 function deliver({ connections }: Room, { name, value, to, except }: RoomEntry & { type: 'event' }): void {
-  const update = { type: 'event', name, value: readValue(value, ROOM_LIMITS.eventBytes) } as const
+  const updates = new Map<ResultDecoder, RoomUpdate>()
   const excluded = except && new Set(except)
-  for (const id of to === undefined ? connections.keys() : new Set(to))
-    if (!excluded?.has(id)) connections.get(id)?.hear(update)
+  for (const id of to === undefined ? connections.keys() : new Set(to)) {
+    const connection = connections.get(id)
+    if (connection === undefined || excluded?.has(id)) continue
+    const { decode } = connection
+    if (!updates.has(decode))
+      updates.set(decode, { type: 'event', name, value: readValue(value, ROOM_LIMITS.eventBytes, decode) })
+    connection.hear(updates.get(decode) as RoomUpdate)
+  }
 }
 
 function endError({ reason, message }: RoomEntry & { type: 'left' }): HalleyError {

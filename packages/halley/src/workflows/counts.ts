@@ -1,7 +1,7 @@
 // Counts what the runs of workflows do at this node, for the metrics. It compares a run's state before and after an event
 // (sandbox/src/guest/run.js), so the code of a workflow reports nothing itself.
 import type { RunStatus } from '@halley/aso/run'
-import { decodeValue, type EncodedValue, PLAIN_VALUE_BYTES } from '@halley/model'
+import { decodeBoxed, type EncodedValue, PLAIN_VALUE_BYTES } from '@halley/model'
 
 export const RUN_COUNTS = {
   runsStarted: 'runs of workflows that this node has started, as their leader',
@@ -37,5 +37,5 @@ export function countRunEvent(
 }
 
 function fieldsOf(state: EncodedValue | undefined): Partial<RunStatus> {
-  return state === undefined ? {} : { ...(decodeValue(state, 'the state', PLAIN_VALUE_BYTES) as object) }
+  return state === undefined ? {} : { ...(decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as object) }
 }

@@ -1,7 +1,7 @@
 // Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same
 // event for ever. An event that fails through the author's code therefore runs once more, with the failure in its state, and records that the
 // run has failed (sandbox/src/guest/run.js).
-import { decodeValue, encodeValue, type Failure, FORMS, NO_USAGE, PLAIN_VALUE_BYTES } from '@halley/model'
+import { decodeBoxed, encodeValue, type Failure, FORMS, NO_USAGE, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 
 type Outcomes = (Outcome | Waiting)[]
@@ -28,7 +28,7 @@ export function evaluateRun(
     const [outcome] = outcomes
     const stopped = outcome?.ok === false ? stoppedBy(outcome.failure) : undefined
     if (stopped === undefined || invocation.state === undefined) return outcomes
-    const fields = decodeValue(invocation.state, 'the state', PLAIN_VALUE_BYTES) as object
+    const fields = decodeBoxed(invocation.state, 'the state', PLAIN_VALUE_BYTES) as object
     // A large progress must not leave the failure without room.
     const room = invocation.state.length > PLAIN_VALUE_BYTES / 2 && { progress: undefined }
     return evaluate({

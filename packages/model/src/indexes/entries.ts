@@ -2,11 +2,13 @@
 //
 // An entry's position is its key and the id of the instance (keys.ts). Its value has the end of the instance's lifetime, the id if the
 // position has only its beginning, and the fields of `with`.
+
 import { type Attachment, keyText, textKey } from '../attachments.ts'
 import { ModelError } from '../errors.ts'
 import { sha256 } from '../key.ts'
 import { KEY_BYTES } from '../limits.ts'
 import type { Millis } from '../time.ts'
+import { contentOf } from '../values/collections.ts'
 import { decodeValue, type EncodedValue, encodeValue, isPlainObject, type Value } from '../values/value.ts'
 import { Reader, WireError } from '../wire/reader.ts'
 import { Writer } from '../wire/writer.ts'
@@ -129,7 +131,9 @@ export class Indexer {
       found = value
     }
     const list = found
-    return list === undefined ? NO_ITEM : Array.from(list, (value) => ({ list, value }))
+    return list === undefined
+      ? NO_ITEM
+      : (list instanceof Set ? contentOf(list) : (list as readonly Value[])).map((value) => ({ list, value }))
   }
 
   /** @param types what earlier items had. This one adds to it */

@@ -1,6 +1,6 @@
 // Finds some fields in an encoded state without decoding it, by the heads of its CBOR items (../values/fast-value.ts explains them). Most
 // calls leave the fields of an index alone, and comparing their bytes shows that.
-import { decodeValue, type EncodedValue, type Value } from '../values/value.ts'
+import { decodeBoxed, type EncodedValue, type Value } from '../values/value.ts'
 
 const [BYTES, TEXT, ARRAY, MAP, TAG] = [2, 3, 4, 5, 6]
 
@@ -34,7 +34,7 @@ export class FieldReader {
     const fields: Record<string, Value> = {}
     for (let at = 0; at < this.#names.length; at++) {
       const [name, start] = [this.#names[at] as string, places[2 * at] as number]
-      if (start > 0) fields[name] = decodeValue(state.subarray(start, places[2 * at + 1]), name, state.length)
+      if (start > 0) fields[name] = decodeBoxed(state.subarray(start, places[2 * at + 1]), name, state.length)
     }
     return fields
   }

@@ -1,10 +1,11 @@
 // A fast encoder and decoder for valid values. An object with two properties takes 0.2 µs each way; the general encoder needs 2.6 µs for it,
-// and the general decoder 0.8 µs. A value may have a million parts, and the node serves nobody else meanwhile, so nothing is allocated here
+// and the general decoder 0.8 µs. A value may have a million parts, and the node serves nobody else meanwhile, so little is allocated here
 // but the result.
 //
 // The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Invalid values, and forms of CBOR that nodes do not
 // write, are left to the general encoder and decoder (value.ts), which also explain what is wrong with a value.
 import { VALUE_DEPTH } from '../limits.ts'
+import { plainCollection, unboxed, type Value } from './collections.ts'
 
 // Each CBOR item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits are its argument (a number or a
 // length) if that is below 24; 24, 25, 26 and 27 say that the argument follows in 1, 2, 4 or 8 bytes.
@@ -235,43 +236,33 @@ function writeBuiltIn(value: object, level: number): boolean {
 function writeSet(set: ReadonlySet<unknown>, level: number): boolean {
   writeHead(MAJOR.tag, TAG.set)
   writeHead(MAJOR.array, set.size)
-  for (const member of set) if (!write(member, level)) return false
+  for (const member of set) if (!write(unboxed(member, set.size), level)) return false
   return true
 }
 
 function writeMap(map: ReadonlyMap<unknown, unknown>, level: number): boolean {
   writeHead(MAJOR.tag, TAG.map)
   writeHead(MAJOR.map, map.size)
-  for (const [key, item] of map) if (!write(key, level) || !write(item, level)) return false
+  for (const [key, item] of map)
+    if (!write(unboxed(key, map.size), level) || !write(item, level)) return false
   return true
 }
 
 /** The result for bytes that the general decoder has to read. */
 const UNSUPPORTED = Symbol('other')
 
-type Fast =
-  | null
-  | boolean
-  | number
-  | string
-  | bigint
-  | Uint8Array
-  | Date
-  | Map<Fast, Fast>
-  | Set<Fast>
-  | readonly Fast[]
-  | { readonly [name: string]: Fast }
-
 // The bytes that are being read, and where. One value is read at a time.
 const NOTHING = new Uint8Array(0)
 let source: Uint8Array = NOTHING
 let sourceBuffer: Buffer | undefined
 let readAt = 0
+let buildCollection = plainCollection
 
 /** The decoded value, which shares no memory with `bytes`. Undefined if the general decoder has to read them, or if they are malformed. */
-export function decodeFast(bytes: Uint8Array): Fast | undefined {
+export function decodeFast(bytes: Uint8Array, build = plainCollection): Value | undefined {
   if (bytes[0]! >> 5 === MAJOR.bytes) return decodeBytes(bytes)
   source = bytes
+  buildCollection = build
   readAt = 0
   const value = read(0)
   // These bytes may be a part of a large message, which must not stay in memory.
@@ -291,7 +282,7 @@ function decodeBytes(bytes: Uint8Array): Uint8Array | undefined {
 
 // If the bytes end too early, `source[readAt]` is undefined. Then the result is UNSUPPORTED, or `readAt` lies past the end, which
 // `decodeFast` notices.
-function read(level: number): Fast | typeof UNSUPPORTED {
+function read(level: number): Value | typeof UNSUPPORTED {
   const first = source[readAt++] as number
   const major = first >> 5
   // Major type 7 has the simple values and the floats.
@@ -329,7 +320,7 @@ function readFloat(first: number): number | typeof UNSUPPORTED {
   return (sign * (exponent === 0 ? mantissa : (mantissa + 0x400) * (1 << (exponent - 1)))) / 2 ** 24
 }
 
-function readTagged(tag: number, level: number): Fast | typeof UNSUPPORTED {
+function readTagged(tag: number, level: number): Value | typeof UNSUPPORTED {
   const major = (source[readAt] as number) >> 5
   if (tag === TAG.date) return major === MAJOR.tag ? UNSUPPORTED : readDate()
   const count = readArgument((source[readAt++] as number) & 0x1f)
@@ -337,8 +328,8 @@ function readTagged(tag: number, level: number): Fast | typeof UNSUPPORTED {
   if (major === MAJOR.bytes && tag === BIGINT) return readMagnitude(count)
   if (major === MAJOR.bytes && tag === NEGATIVE_BIGINT) return -1n - readMagnitude(count)
   if (level >= VALUE_DEPTH) return UNSUPPORTED
-  if (major === MAJOR.array && tag === TAG.set) return readSet(count, level + 1)
-  return major === MAJOR.map && tag === TAG.map ? readMap(count, level + 1) : UNSUPPORTED
+  if (major === MAJOR.array && tag === TAG.set) return readCollection(count, false, level + 1)
+  return major === MAJOR.map && tag === TAG.map ? readCollection(count, true, level + 1) : UNSUPPORTED
 }
 
 function readDate(): Date | typeof UNSUPPORTED {
@@ -363,25 +354,9 @@ function readMagnitude(length: number): bigint {
   return BigInt(magnitude)
 }
 
-function readSet(count: number, level: number): Fast | typeof UNSUPPORTED {
-  const set = new Set<Fast>()
-  for (let index = 0; index < count; index++) {
-    const member = read(level)
-    if (member === UNSUPPORTED) return UNSUPPORTED
-    set.add(member)
-  }
-  return set.size === count ? set : UNSUPPORTED
-}
-
-function readMap(count: number, level: number): Fast | typeof UNSUPPORTED {
-  const map = new Map<Fast, Fast>()
-  for (let index = 0; index < count; index++) {
-    const key = read(level)
-    const item = key === UNSUPPORTED ? key : read(level)
-    if (key === UNSUPPORTED || item === UNSUPPORTED) return UNSUPPORTED
-    map.set(key, item)
-  }
-  return map.size === count ? map : UNSUPPORTED
+function readCollection(count: number, isMap: boolean, level: number): Value | typeof UNSUPPORTED {
+  const items = readItems(isMap ? 2 * count : count, level)
+  return items === UNSUPPORTED ? items : (buildCollection(items, isMap) ?? UNSUPPORTED)
 }
 
 /** -1 if the argument is too long or missing. */
@@ -445,8 +420,8 @@ function textFrom(start: number, encoding: BufferEncoding): string {
   return sourceBuffer.toString(encoding, start, readAt)
 }
 
-function readItems(count: number, level: number): Fast | typeof UNSUPPORTED {
-  const items: Fast[] = []
+function readItems(count: number, level: number): Value[] | typeof UNSUPPORTED {
+  const items: Value[] = []
   for (let index = 0; index < count; index++) {
     const item = read(level)
     if (item === UNSUPPORTED) return UNSUPPORTED
@@ -455,8 +430,8 @@ function readItems(count: number, level: number): Fast | typeof UNSUPPORTED {
   return items
 }
 
-function readObject(count: number, level: number): Fast | typeof UNSUPPORTED {
-  const found: Record<string, Fast> = {}
+function readObject(count: number, level: number): Value | typeof UNSUPPORTED {
+  const found: Record<string, Value> = {}
   for (let index = 0; index < count; index++) {
     const name = read(VALUE_DEPTH)
     // If a name occurs twice, the general decoder reports it.

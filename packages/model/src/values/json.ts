@@ -9,6 +9,13 @@
 //
 //   {"$object": ["Date", "2026-01-31T12:00:00.000Z"]}     {"$object": ["Map", [[key, value], …]]}     {"$object": ["Set", [member, …]]}
 import { ModelError } from '../errors.ts'
+import {
+  boxedCollection,
+  type CollectionBuilder,
+  contentOf,
+  plainCollection,
+  unboxed
+} from './collections.ts'
 import { parseJsonText } from './json-text.ts'
 import { isPlainObject, type Value } from './value.ts'
 
@@ -85,7 +92,7 @@ function plain(value: BuiltIn): unknown {
   if (value instanceof Date) return value.toJSON()
   if (value instanceof Set || !hasNames(value)) return itemsOf(value, plain)
   const object: Record<string, Value> = {}
-  for (const [key, item] of value) object[key as string] = item
+  for (const [key, item] of value) object[unboxed(key, value.size) as string] = item
   return write(object, plain)
 }
 
@@ -93,16 +100,16 @@ function itemsOf(
   collection: Map<Value, Value> | Set<Value>,
   builtIn: (value: BuiltIn) => unknown
 ): unknown[] {
-  const items: unknown[] = []
-  for (const item of collection) items.push(write(item, builtIn))
-  return items
+  return contentOf(collection).map((item) => write(item, builtIn))
 }
 
 /** Whether all keys are text or numbers, and remain different as text. */
 function hasNames(map: Map<Value, Value>): boolean {
-  for (const key of map.keys())
+  for (const stored of map.keys()) {
+    const key = unboxed(stored, map.size)
     if (typeof key === 'number' ? map.has(String(key)) : typeof key !== 'string' || key === '__proto__')
       return false
+  }
   return true
 }
 
@@ -111,7 +118,12 @@ function hasNames(map: Map<Value, Value>): boolean {
  * @throws ModelError VALUE_INVALID if a form such as `$bytes` is malformed. `encodeValue` checks the rest.
  */
 export function fromJson(json: unknown): Value {
-  return read(json, 0)
+  return read(json, 0, plainCollection)
+}
+
+/** Like `fromJson`, in linear time, for a value that the node only inspects or encodes. Its keys may be boxed (collections.ts). */
+export function boxedFromJson(json: unknown): Value {
+  return read(json, 0, boxedCollection)
 }
 
 /**
@@ -123,42 +135,48 @@ export function parseJson(text: string, what: string): Value {
   return fromJson(parseJsonText(text, what))
 }
 
-type Reader = (inner: unknown, depth: number) => Value
+type Reader = (inner: unknown, depth: number, build: CollectionBuilder) => Value
 
 const READERS: ReadonlyMap<string, Reader> = new Map<string, Reader>([
   ['$bigint', bigintOf],
   ['$bytes', bytesOf],
   ['$number', numberOf],
-  ['$object', (inner, depth) => (Array.isArray(inner) ? builtInOf(inner, depth) : properties(inner, depth))]
+  [
+    '$object',
+    (inner, depth, build) =>
+      Array.isArray(inner) ? builtInOf(inner, depth, build) : properties(inner, depth, build)
+  ]
 ])
 
-function read(json: unknown, depth: number): Value {
+function read(json: unknown, depth: number, build: CollectionBuilder): Value {
   if (depth > 1_000) throw new ModelError('VALUE_INVALID', 'the JSON is nested deeper than 1,000 levels')
-  if (Array.isArray(json)) return json.map((part) => read(part, depth + 1))
+  if (Array.isArray(json)) return json.map((part) => read(part, depth + 1, build))
   if (!isPlainObject(json)) return json as Value
   const names = Object.keys(json)
   const reader = names.length === 1 ? READERS.get(names[0] as string) : undefined
-  return reader === undefined ? properties(json, depth) : reader(json[names[0] as string], depth + 1)
+  return reader === undefined
+    ? properties(json, depth, build)
+    : reader(json[names[0] as string], depth + 1, build)
 }
 
-function properties(json: unknown, depth: number): Value {
+function properties(json: unknown, depth: number, build: CollectionBuilder): Value {
   if (!isPlainObject(json)) throw new ModelError('VALUE_INVALID', OBJECT_FORMS)
   const object: Record<string, Value> = {}
-  for (const name of Object.keys(json)) setOwn(object, name, read(json[name], depth + 1))
+  for (const name of Object.keys(json)) setOwn(object, name, read(json[name], depth + 1, build))
   return object
 }
 
 const OBJECT_FORMS =
   '$object must be an object, ["Date", text], ["Map", [[key, value], …]] or ["Set", [member, …]]'
 
-function builtInOf([type, content, ...others]: unknown[], depth: number): Value {
+function builtInOf([type, content, ...others]: unknown[], depth: number, build: CollectionBuilder): Value {
   if (others.length === 0 && type === 'Date') return dateOf(content)
   const isMap = type === 'Map' && Array.isArray(content) && content.every(isPair)
   if (others.length > 0 || !(isMap || (type === 'Set' && Array.isArray(content))))
     throw new ModelError('VALUE_INVALID', OBJECT_FORMS)
-  const items = read(content, depth) as Value[]
-  const collection = isMap ? new Map(items as [Value, Value][]) : new Set(items)
-  if (collection.size === items.length) return collection
+  const items = read(content, depth, build) as Value[]
+  const collection = build(isMap ? (items as Value[][]).flat() : items, isMap)
+  if (collection !== undefined) return collection
   throw new ModelError('VALUE_INVALID', isMap ? 'a Map repeats a key' : 'a Set repeats a member')
 }
 

@@ -8,20 +8,16 @@
 import { decode, type EncodeOptions, encode, objectToTokens, Token, Type } from 'cborg'
 import { ModelError } from '../errors.ts'
 import { PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
+import {
+  boxedCollection,
+  type CollectionBuilder,
+  contentOf,
+  plainCollection,
+  type Value
+} from './collections.ts'
 import { dateAt, decodeFast, encodeFast, TAG } from './fast-value.ts'
 
-export type Value =
-  | null
-  | boolean
-  | number
-  | string
-  | bigint
-  | Uint8Array
-  | Date
-  | readonly Value[]
-  | ReadonlyMap<Value, Value>
-  | ReadonlySet<Value>
-  | { readonly [name: string]: Value }
+export type { Value }
 
 /** An encoded value. The cores pass it on as it is. Only handlers and clients decode it. */
 export type EncodedValue = Uint8Array
@@ -49,8 +45,17 @@ export function withinSize(bytes: EncodedValue, what: string, max: number): Enco
  * @throws ModelError VALUE_INVALID or VALUE_TOO_LARGE
  */
 export function decodeValue(bytes: EncodedValue, what = 'the value', max = VALUE_BYTES): Value {
-  const value = decodeFast(withinSize(bytes, what, max))
-  return value === undefined ? decodeAny(bytes, what) : value
+  return decodeWith(plainCollection, withinSize(bytes, what, max), what)
+}
+
+/** Like `decodeValue`, in linear time, for a value that the node only inspects or encodes again. Its keys may be boxed (collections.ts). */
+export function decodeBoxed(bytes: EncodedValue, what = 'the value', max = VALUE_BYTES): Value {
+  return decodeWith(boxedCollection, withinSize(bytes, what, max), what)
+}
+
+function decodeWith(build: CollectionBuilder, bytes: EncodedValue, what: string): Value {
+  const value = decodeFast(bytes, build)
+  return value === undefined ? decodeAny(build, bytes, what) : value
 }
 
 /** Turns the result of a request into what its caller gets. @param what as for `decodeValue` */
@@ -58,7 +63,9 @@ export type ResultDecoder = (bytes: EncodedValue, what: string) => Value
 
 export const decodeResult: ResultDecoder = (bytes, what) => decodeValue(bytes, what, PLAIN_VALUE_BYTES)
 
-/** The key of a ResultDecoder among the options of a get, a call or a watch. It is for a caller that only passes results on. */
+export const decodeBoxedResult: ResultDecoder = (bytes, what) => decodeBoxed(bytes, what, PLAIN_VALUE_BYTES)
+
+/** The key of a ResultDecoder among the options of a get, a call, a watch or a join. It is for a caller that only passes results on. */
 export const DECODER = Symbol('decoder')
 
 export function decoderOf(options: object): ResultDecoder {
@@ -98,10 +105,10 @@ function encodeAny(value: unknown, what: string): EncodedValue {
   return encode(value, ENCODING)
 }
 
-function decodeAny(bytes: EncodedValue, what: string): Value {
+function decodeAny(build: CollectionBuilder, bytes: EncodedValue, what: string): Value {
   let value: unknown
   try {
-    value = decode(bytes, DECODING)
+    value = decode(bytes, decodingWith(build))
   } catch (error) {
     // Any error, also a RangeError because of deep nesting, means that the bytes are malformed.
     throw new ModelError('VALUE_INVALID', `${what} is not well-formed CBOR: ${(error as Error).message}`)
@@ -136,10 +143,10 @@ function check(value: unknown, path: string, depth: number): void {
     return
   }
   if (value instanceof Map || value instanceof Set) {
-    let at = 0
-    for (const [key, item] of value.entries()) {
-      if (value instanceof Map) check(key, `${path}.keys()[${at}]`, depth + 1)
-      check(item, `${path}.values()[${at++}]`, depth + 1)
+    for (const [at, part] of contentOf(value).entries()) {
+      const [key, item] = value instanceof Map ? (part as Value[]) : [null, part]
+      check(key, `${path}.keys()[${at}]`, depth + 1)
+      check(item, `${path}.values()[${at}]`, depth + 1)
     }
     return
   }
@@ -160,11 +167,11 @@ const ENCODING: EncodeOptions = {
     number: (value: number) => (Object.is(value, -0) ? [new Token(Type.float, -0)] : null),
     bigint: (value: bigint) => (value >= 0n ? bigNumber(2, value) : bigNumber(3, -1n - value)),
     Date: (date: Date) => [new Token(Type.tag, TAG.date), tokensOf(date.getTime() / 1000)],
-    Set: (set: Set<unknown>) => [new Token(Type.tag, TAG.set), tokensOf([...set])],
-    Map: (map: Map<unknown, unknown>) => [
+    Set: (set: Set<Value>) => [new Token(Type.tag, TAG.set), tokensOf(contentOf(set))],
+    Map: (map: Map<Value, Value>) => [
       new Token(Type.tag, TAG.map),
       new Token(Type.map, map.size),
-      [...map].flat().map(tokensOf)
+      (contentOf(map) as Value[][]).flat().map(tokensOf)
     ]
   }
 }
@@ -173,7 +180,7 @@ function tokensOf(value: unknown): ReturnType<typeof objectToTokens> {
   return objectToTokens(value, ENCODING)
 }
 
-const DECODING = {
+const decodingWith = (build: CollectionBuilder) => ({
   allowUndefined: false,
   rejectDuplicateMapKeys: true,
   tags: {
@@ -183,14 +190,14 @@ const DECODING = {
     [TAG.set]: (inner: () => unknown) => {
       const members = inner()
       if (!Array.isArray(members)) throw new Error('a Set must be made of an array')
-      return withoutRepeats(new Set(members.map(distinct)), members)
+      return withoutRepeats(build(members.map(distinct), false))
     },
     [TAG.map]: (inner: { entries(): Iterable<[unknown, unknown]> }) => {
-      const entries = [...inner.entries()]
-      return withoutRepeats(new Map(entries.map(([key, item]) => [distinct(key), item])), entries)
+      const items = ([...inner.entries()] as [Value, Value][]).flatMap(([key, item]) => [distinct(key), item])
+      return withoutRepeats(build(items, true))
     }
   }
-}
+})
 
 function dateOf(seconds: unknown): Date {
   if (typeof seconds !== 'number') throw new Error('a Date must be made of a number')
@@ -198,12 +205,12 @@ function dateOf(seconds: unknown): Date {
 }
 
 /** The decoder returns one and the same object for all empty byte strings. As keys they have to differ. */
-function distinct(key: unknown): unknown {
+function distinct(key: Value): Value {
   return key instanceof Uint8Array && key.length === 0 ? new Uint8Array() : key
 }
 
-function withoutRepeats<T extends { readonly size: number }>(collection: T, items: readonly unknown[]): T {
-  if (collection.size < items.length) throw new Error('a Map or a Set repeats a key')
+function withoutRepeats(collection: Value | undefined): Value {
+  if (collection === undefined) throw new Error('a Map or a Set repeats a key')
   return collection
 }
 

@@ -16,7 +16,7 @@ import {
   type Caller,
   type ClientRequest,
   type Conditions,
-  decodeValue,
+  decodeBoxed,
   durationMs,
   type EncodedValue,
   encodeContext,
@@ -183,7 +183,7 @@ export function signedPart(request: ClientRequest): string {
   const signedKey = instance === undefined ? key : bareKey(request.key)
   if (Object.keys(others).length > 0) throw new Error(`${Object.keys(others)} cannot be signed`)
   const jsonOf = (encoded: EncodedValue | undefined) =>
-    encoded && [toJson(decodeValue(encoded, 'the value', PLAIN_VALUE_BYTES))]
+    encoded && [toJson(decodeBoxed(encoded, 'the value', PLAIN_VALUE_BYTES))]
   const contextOf = (vector: VersionVector) => encodeContext(request.key, vector)
   const contextsOf = (match: Conditions['match']) => (match === '*' ? match : match?.map(contextOf))
   return JSON.stringify([

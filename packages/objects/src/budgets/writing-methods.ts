@@ -1,6 +1,6 @@
 // Remembers which methods of classes change their instances. Calls of these methods are paid from the budgets of writes, and other calls
 // from those of gets. Otherwise readers could use up what writers need.
-import { decodeValue, LruMap, ModelError, PAYLOAD_BYTES } from '@halley/model'
+import { decodeBoxed, LruMap, ModelError, PAYLOAD_BYTES } from '@halley/model'
 import type { TurnRequest } from '../turn-request.ts'
 
 const METHODS = 10_000
@@ -26,7 +26,7 @@ function nameOf(request: TurnRequest): string | undefined {
   if (request.op !== 'call') return undefined
   const { instance, payload } = request
   try {
-    const call = decodeValue(payload, 'the payload', PAYLOAD_BYTES)
+    const call = decodeBoxed(payload, 'the payload', PAYLOAD_BYTES)
     const method = Array.isArray(call) ? call[0] : undefined
     return typeof method === 'string' && method.length <= NAME_CHARACTERS
       ? `${instance.hash} ${method}`

@@ -5,7 +5,7 @@ import {
   checkAnswer,
   classOfSender,
   type DestinationUsers,
-  decodeValue,
+  decodeBoxed,
   type EncodedValue,
   EVENT_SENDS,
   encodeValue,
@@ -78,7 +78,7 @@ const NO_ANSWER_HANDLER: Failure = {
 
 /** An answer that cannot be delivered fails its message. Otherwise the sender would get an error for a message that took effect. */
 function answerFailure(value: EncodedValue): Failure | undefined {
-  return failureOf(() => checkAnswer(decodeValue(value, 'the answer to a message', SEND_BYTES)))
+  return failureOf(() => checkAnswer(decodeBoxed(value, 'the answer to a message', SEND_BYTES)))
 }
 
 function failureOf(check: () => void): Failure | undefined {
@@ -127,7 +127,7 @@ export function checkSends(
 /** onMessage and onAnswer get the list of arguments as a field, so it is nested one level deeper there. Each level takes a byte at least. */
 function nestingFailure({ kind, method, content }: Send): Failure | undefined {
   if (kind !== 'message' || content.length < VALUE_DEPTH) return undefined
-  return failureOf(() => encodeValue({ args: decodeValue(content) }, `the message ${method}`))
+  return failureOf(() => encodeValue({ args: decodeBoxed(content) }, `the message ${method}`))
 }
 
 const ONLY_RUNS: Failure = {

@@ -11,7 +11,7 @@
 import {
   type Content,
   checkDuration,
-  decodeValue,
+  decodeBoxed,
   type Edit,
   type Failure,
   isPlainObject,
@@ -83,7 +83,7 @@ type Choice = Readonly<Record<string, Value>>
 // property.
 function choiceOf({ state }: Content): Choice | undefined {
   if (!Buffer.prototype.includes.call(state, PROPERTY_BYTES)) return undefined
-  const value: Value = decodeValue(state, 'the state', PLAIN_VALUE_BYTES)
+  const value: Value = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES)
   const choice = isChoice(value) ? value[PROPERTY] : undefined
   if (choice === undefined || choice === null) return undefined
   if (!isChoice(choice))

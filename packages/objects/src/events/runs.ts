@@ -2,7 +2,7 @@
 // may call public methods.
 import {
   type ClassVersion,
-  decodeValue,
+  decodeBoxed,
   type EncodedValue,
   encodeValue,
   hasRunHandlers,
@@ -21,7 +21,7 @@ export function keepsCode(version: Sibling, request: TurnRequest): boolean {
   if (!hasRunHandlers(version.code?.handlers)) return false
   const { isRestarting, state } = propertiesOf(version) ?? {}
   if (state !== 'failed') return isRestarting !== true
-  const call = 'payload' in request && request.payload && decodeValue(request.payload, 'the call')
+  const call = 'payload' in request && request.payload && decodeBoxed(request.payload, 'the call')
   return !(Array.isArray(call) && call[0] === 'resume')
 }
 
@@ -41,7 +41,7 @@ export function callOf({ event, argument }: Mail): EncodedValue | undefined {
     !Buffer.from(argument.buffer, argument.byteOffset, argument.length).includes(MARK)
   )
     return undefined
-  const message = decodeValue(argument, 'the message', PLAIN_VALUE_BYTES)
+  const message = decodeBoxed(argument, 'the message', PLAIN_VALUE_BYTES)
   const { class: sender, method, args } = isPlainObject(message) ? message : ({} as Record<string, unknown>)
   if (sender === undefined || typeof method !== 'string' || !method.startsWith(RUN_CALL)) return undefined
   return Array.isArray(args) ? encodeValue([method.slice(RUN_CALL.length), ...args]) : undefined

@@ -12,7 +12,7 @@
 import {
   bareKey,
   classOfSender,
-  decodeValue,
+  decodeBoxed,
   encodeValue,
   type Failure,
   type InstanceTerms,
@@ -272,7 +272,7 @@ function split(found: ClassResult | undefined): [instance: { instance?: Instance
 /** The argument of onMessage. */
 function argumentOf({ from, isInstance, method, args }: Letter): Uint8Array | Failure {
   try {
-    const message = { from, class: classOfSender(from, isInstance), method, args: decodeValue(args) }
+    const message = { from, class: classOfSender(from, isInstance), method, args: decodeBoxed(args) }
     return encodeValue(message, 'the message', PLAIN_VALUE_BYTES)
   } catch (error) {
     if (!(error instanceof ModelError)) throw error

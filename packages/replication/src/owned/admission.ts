@@ -5,6 +5,7 @@
 // must not apply them, or their copies would differ for ever: which of a guest's entries exceeds its share depends on the order of arrival,
 // and earlier releases know none of these limits.
 import {
+  boxedFromJson,
   type Failure,
   GUEST_ENTRIES_PER_PUT,
   guestsOf,
@@ -12,7 +13,7 @@ import {
   type Key,
   latestEntries,
   ModelError,
-  parseJson,
+  parseJsonText,
   plainRules,
   rulesOf,
   type SignedEntry,
@@ -91,7 +92,7 @@ const PADDING = { factor: 2, bytes: 256 }
 function isPadded({ kind, body }: SignedEntry): boolean {
   if (kind !== 'value' || body.length <= PADDING.bytes) return false
   try {
-    const compact = JSON.stringify(toJson(parseJson(body, 'the value')))
+    const compact = JSON.stringify(toJson(boxedFromJson(parseJsonText(body, 'the value'))))
     return body.replace(/\\u[\da-f]{4}/gi, '_').length > PADDING.factor * compact.length + PADDING.bytes
   } catch (error) {
     // Such an entry is refused with this error's message when it is validated.

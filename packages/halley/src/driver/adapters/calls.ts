@@ -1,7 +1,7 @@
 // Translates the network calls that handlers make (comet.get, put, delete, lookup) and their results. The sandbox works with JavaScript
 // values, and the node's state machines (the cores) with encoded bytes.
 import {
-  decodeValue,
+  decodeBoxed,
   encodeValue,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
@@ -44,13 +44,13 @@ export function resultOf(result: CallResult, whereabouts?: () => NodeAddresses):
 // Without a value the promise is resolved with undefined.
 function answerOf(answer: CallAnswer, whereabouts: (() => NodeAddresses) | undefined): { value?: Value } {
   if ('absent' in answer) return {}
-  if ('value' in answer) return { value: decodeValue(answer.value, 'the answer', PLAIN_VALUE_BYTES) }
+  if ('value' in answer) return { value: decodeBoxed(answer.value, 'the answer', PLAIN_VALUE_BYTES) }
   if ('nodes' in answer) return { value: describeNodes(answer.nodes, whereabouts) }
   return { value: answer.answers.map(nodeAnswer) }
 }
 
 function nodeAnswer(answer: NodeAnswer): Value {
-  if ('value' in answer) return { node: answer.node, value: decodeValue(answer.value, 'the answer') }
+  if ('value' in answer) return { node: answer.node, value: decodeBoxed(answer.value, 'the answer') }
   if (!('failure' in answer)) return { node: answer.node }
   const { code, message } = answer.failure
   return { node: answer.node, error: { code, message } }

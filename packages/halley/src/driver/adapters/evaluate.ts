@@ -9,7 +9,7 @@ import {
   type Coordinate,
   classNameOf,
   codeLimits,
-  decodeValue,
+  decodeBoxed,
   EXCHANGE_BYTES,
   FORMS,
   hasRunHandlers,
@@ -288,9 +288,10 @@ function objectOf(invocation: Invocation, node: NodeFacts): Omit<Batch, 'events'
     isDeployed,
     cache: cacheOf(invocation, node),
     resumesInline: node.resumesInline,
+    boxesKeys: true,
     ...(limits === undefined ? {} : { limits }),
     state,
-    ...(local === undefined ? {} : { local: decodeValue(local, 'the local state', PLAIN_VALUE_BYTES) }),
+    ...(local === undefined ? {} : { local: decodeBoxed(local, 'the local state', PLAIN_VALUE_BYTES) }),
     ...(withholdLocal === true ? { withholdLocal } : {}),
     key: bareKey(key),
     node,
@@ -404,7 +405,7 @@ function eventOf(
 ): SandboxEvent {
   const { depth: _, proof: __, attempt: ___, login, ...rest } = caller
   const shown: Mutable<NonNullable<SandboxEvent['caller']>> = rest
-  if (login?.claims !== undefined) shown.claims = decodeValue(login.claims, 'the set of claims')
+  if (login?.claims !== undefined) shown.claims = decodeBoxed(login.claims, 'the set of claims')
   if (payload !== undefined) shown.payload = payloadOf(payload, source)
   const translated: Mutable<SandboxEvent> = { type: event, caller: shown, time, seed: seed() }
   if (incoming !== undefined) translated.incoming = incomingOf(incoming, event, source)
@@ -416,7 +417,7 @@ function eventOf(
 
 /** The payload of an instance is `[method, ...arguments]`. */
 function payloadOf(payload: Uint8Array, source: string): Value {
-  const value = decodeValue(payload, 'the payload', EXCHANGE_BYTES)
+  const value = decodeBoxed(payload, 'the payload', EXCHANGE_BYTES)
   return Array.isArray(value) && classNameOf(source) !== undefined ? argumentsOf(value, source) : value
 }
 
@@ -428,7 +429,7 @@ function argumentsOf(marked: readonly Value[], source: string): Value[] {
 }
 
 function incomingOf(incoming: Uint8Array, event: Invocation['event'], source: string): Value {
-  const value = decodeValue(
+  const value = decodeBoxed(
     incoming,
     'the incoming state',
     event === 'answer' ? EXCHANGE_BYTES : PLAIN_VALUE_BYTES
@@ -440,5 +441,5 @@ function incomingOf(incoming: Uint8Array, event: Invocation['event'], source: st
 }
 
 function siblingOf({ state, version, writtenAt }: MergedVersion): Value {
-  return { state: decodeValue(state, 'a sibling', PLAIN_VALUE_BYTES), version, writtenAt }
+  return { state: decodeBoxed(state, 'a sibling', PLAIN_VALUE_BYTES), version, writtenAt }
 }

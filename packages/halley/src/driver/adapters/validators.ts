@@ -10,12 +10,13 @@
 // sender the owners, and of an owner the keys. When too many questions wait, whoever has the most loses one.
 import { setImmediate } from 'node:timers/promises'
 import {
+  boxedFromJson,
   codeLimits,
   ModelError,
   NOT_THE_HANDLERS_FAULT,
   OBJECT_LIMITS,
   ownerOf,
-  parseJson,
+  parseJsonText,
   type SignedEntry,
   sandboxLimits,
   signedKey,
@@ -152,7 +153,7 @@ async function verdictOf(
 }
 
 function shownEntry({ author, name, seq, kind, body }: SignedEntry): Value {
-  if (kind === 'value') return { author, name, seq, value: parseJson(body, 'the value') }
+  if (kind === 'value') return { author, name, seq, value: boxedFromJson(parseJsonText(body, 'the value')) }
   return kind === 'deleted' ? { author, name, seq, deleted: true } : { author, name, seq, encrypted: body }
 }
 
