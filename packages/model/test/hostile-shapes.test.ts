@@ -152,7 +152,6 @@ describe('a message is refused', () => {
     ['with an unknown request', request({ op: 'drop', key: 'k' })],
     ['with too long a signature', request({ op: 'put', key: 'k', code: 'x', signature: 'x'.repeat(161) })],
     ['of an object without a key', from({ object: '' })],
-    ['with too long an address', from({ address: 'x'.repeat(65) })],
     ['with too long a capability', from({ capability: 'x'.repeat(161) })],
     ['with a login that looks like a public key', from({ login: { user: 'x'.repeat(43) } })],
     ['with too many claims', from({ login: { user: 'ann', claims: new Uint8Array(32_769) } })],
@@ -179,13 +178,6 @@ describe('a message is refused', () => {
     ],
     ['with too long a context', request({ op: 'delete', key: 'k', context: vectorOf(VECTOR_ENTRIES + 1) })],
     ['with a malformed quorum', request({ op: 'put', key: 'k', quorum: { n: 0, r: 1, w: 1 } })],
-    ['with a failure that says too much', failed({ code: 'X', message: 'x'.repeat(4_097) })],
-    ['with too many details', failed({ code: 'X', message: '', details: vectorOf(17) })],
-    ['with details that are no number', failed({ code: 'X', message: '', details: { a: Number.NaN } })],
-    [
-      'with a detail of a name that is none',
-      failed({ code: 'X', message: '', details: JSON.parse('{"__proto__":1}') })
-    ],
     ['of a ring of this many parts', { type: 'members', id: 1, partitions: 3, members: [] }],
     ['that compares too many copies', { type: 'versions', id: 1, n: 21, key: 'k' }],
     ['that compares nowhere', { type: 'list', id: 1, n: 3, regions: [2 ** 21] }],
@@ -198,6 +190,28 @@ describe('a message is refused', () => {
       assert.throws(() => decodeMessage(encodeMessage(thing as never)), { code: 'MESSAGE_INVALID' })
     )
   }
+
+  // The writer cuts these to size, so the bytes are changed afterwards.
+  const details = (more: object) => failed({ code: 'X', message: '', details: more })
+  const patched: [string, unknown, from: string, to: string][] = [
+    ['with too long an address', from({ address: 'x'.repeat(64) }), '\x40xx', '\x41xxx'],
+    [
+      'with a failure that says too much',
+      failed({ code: 'X', message: 'x'.repeat(4_096) }),
+      '\x80\x20x',
+      '\x81\x20xx'
+    ],
+    ['with too many details', details(vectorOf(16)), 'X\x00\x11', 'X\x00\x12\x01a\x00\x00'],
+    ['with details that are no number', details({ a: -Number.MAX_VALUE }), '\xef', '\xff'],
+    ['with a detail of a name that is none', details({ __protox_: 1 }), 'x_', '__']
+  ]
+  for (const [what, thing, before, after] of patched)
+    it(what, () => {
+      const text = Buffer.from(encodeMessage(thing as never)).toString('latin1')
+      const decode = (bytes: string) => decodeMessage(Buffer.from(bytes, 'latin1'))
+      decode(text)
+      assert.throws(() => decode(text.replace(before, after)), { code: 'MESSAGE_INVALID' })
+    })
 
   it('with a flag that nobody knows', () => {
     const bytes = encodeMessage({ type: 'read', id: 1, key: 'k', background: true })
