@@ -135,6 +135,9 @@ for (const placement of ['ring', 'xor'] as const)
     })
     await assert.rejects(node.classes.deploy('shop', { code }), { code: 'CODE_INVALID', message: /Intl/ })
     await assert.rejects(node.put('price', { code: object }), { code: 'CODE_INVALID', message: /Intl/ })
+    await node.put('sorted', {
+      code: "// halley globals: intl\nexport default { onGet: () => 'a'.localeCompare('b') }"
+    })
     await assert.rejects(node.workflow('flow', 'a').start(), { code: 'CLASS_UNAVAILABLE' })
     const { warnings } = await node.health()
     assert.match(warnings.join('\n'), new RegExp(`workflows pause.*\\(update: ${older}\\)`))
