@@ -7,9 +7,10 @@ import type { SecureContext } from 'node:tls'
 import { toJson, type Value } from '@halley/model'
 import { CliError } from './errors.ts'
 import { readText, readToken } from './files.ts'
+import { type OwnerOptions, proofOf } from './project/owner.ts'
 
 /** A node, and the token for it. */
-export interface Target {
+export interface Target extends OwnerOptions {
   /** `http://127.0.0.1:7070`, or `https://example.org/halley` behind a proxy. */
   readonly node: string
   /** The token, or `@` and a file with it. */
@@ -156,7 +157,7 @@ export function conditionQuery({
 
 /** Resolves when the answer begins. */
 async function exchange(target: Target, apiRequest: ApiRequest): Promise<IncomingMessage> {
-  const { node, token, jwt } = target
+  const { node, token, jwt, ownerKey } = target
   const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = apiRequest
   const { hostname, port, protocol, pathname } = new URL(node)
   // Most nodes are reached without TLS, and commands start faster without loading it.
@@ -165,6 +166,7 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
   const text = body === undefined ? undefined : JSON.stringify(body)
   const hasUser = RUNS_HANDLERS.test(path)
   if (hasUser && jwt !== undefined) await checkReadsJwt(target)
+  const hasOwner = ownerKey !== undefined && method !== 'GET' && CHECKS_OWNER.test(path)
   const options: RequestOptions = {
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port: port || (isSecure ? 443 : 80),
@@ -172,7 +174,8 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
     path: `${pathname.replace(/\/$/, '')}${hasUser ? withActing(path, target) : path}`,
     headers: {
       ...headersOf(apiRequest, token && (await tokenIn(token)), text),
-      ...(hasUser && jwt !== undefined && { 'Halley-JWT': await tokenIn(jwt) })
+      ...(hasUser && jwt !== undefined && { 'Halley-JWT': await tokenIn(jwt) }),
+      ...(hasOwner && { 'Halley-Owner': await proofOf(ownerKey) })
     },
     // This also replaces the 5 s of Node's global agent.
     timeout: silenceMs,
@@ -208,6 +211,8 @@ async function trusting(file: string): Promise<SecureContext> {
   }
   return contexts.get(file) as SecureContext
 }
+
+const CHECKS_OWNER = /^\/v1\/(?:classes|releases|import)\b/
 
 const RUNS_HANDLERS =
   /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2}|workflows(?:\/[^/?]+){2,4})(?:\?|$)/

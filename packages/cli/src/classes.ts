@@ -137,6 +137,7 @@ export function showClass(view: ClassView): string {
   return aligned([
     ['version', showVersion(view)],
     ['kind', showKind(view)],
+    ['owner', view.owner && printableLine(view.owner)],
     ...methods,
     ...queries,
     ['indexes', indexes]

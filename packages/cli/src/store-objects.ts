@@ -7,6 +7,7 @@ import { Batches } from './exports/batches.ts'
 import { type Remark, SendsImport, type SendToStore } from './exports/sends.ts'
 import { type ObjectOptions, withNode, withOrdered } from './options.ts'
 import { plural, quoted } from './print.ts'
+import { withOwnerKey } from './project/owner.ts'
 import { Retries, resumable } from './retries.ts'
 import { stopRequest } from './stop-request.ts'
 import type { Terminal } from './terminal.ts'
@@ -44,6 +45,7 @@ export function withStoreOptions(command: Command): Command {
     'resume: skip the objects up to this key, which the error has named'
   )
   withOrdered(command, 'only ordered objects (default: both kinds, each to its own key space)')
+  withOwnerKey(command)
   return withNode(
     command.option('--if-absent', 'skip objects that already exist').addOption(after.argParser(keyArgument))
   )

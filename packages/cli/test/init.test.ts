@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -107,6 +107,19 @@ test('without a name, init makes an application', async (t) => {
   const made = spawnSync(process.execPath, [LAUNCHER, 'init', '--json'], { cwd, encoding: 'utf8' })
   assert.ok(JSON.parse(made.stdout).files.includes('board.ts'))
   assert.ok((await readdir(join(cwd, 'halley-app/public'))).includes('index.html'))
+})
+
+test('each application gets a key of its own, which git ignores', async (t) => {
+  const [root, keys] = [await folderWithPackages(t), new Set<string>()]
+  for (const kind of ['app', 'react']) {
+    await captured('init', join(root, kind), `--${kind}`)
+    const key = join(root, kind, 'owner.pem')
+    assert.equal((await captured('sign', '--text', 'hello', '--key', key)).code, 0)
+    if (process.platform !== 'win32') assert.equal((await stat(key)).mode & 0o777, 0o600)
+    assert.match(await readFile(join(root, kind, '.gitignore'), 'utf8'), /^owner\.pem$/m)
+    keys.add(await readFile(key, 'utf8'))
+  }
+  assert.equal(keys.size, 2)
 })
 
 test('init never changes existing files', async (t) => {

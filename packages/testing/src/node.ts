@@ -149,7 +149,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       outbox: async (group, query) =>
         ((await report(wait, { type: 'order.outbox', group, query })) as Report<'operator.outbox'>).result,
       logs,
-      importCatalog: (value) => time.during(classes.arrivals.importCatalog(value)),
+      importCatalog: (...entry) => time.during(classes.arrivals.importCatalog(...entry)),
       admit: (...entry) => time.during(classes.arrivals.admit(...entry)),
       importing: (...step) => time.during(classes.arrivals.importing(...step)),
       raising: { wall: () => simulation.clock(id), mayRaise: () => true },

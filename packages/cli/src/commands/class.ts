@@ -24,6 +24,7 @@ import {
 import { CliError } from '../errors.ts'
 import { example, integerOption, type NodeOptions, withNode } from '../options.ts'
 import { columns, grouped, plural, printableLine } from '../print.ts'
+import { checkOwner, withOwnerKey } from '../project/owner.ts'
 import { Retries } from '../retries.ts'
 import { countRuns } from '../runs/requests.ts'
 import { showCounts } from '../runs/show.ts'
@@ -149,7 +150,7 @@ function addRollback(parent: Command, terminal: Terminal): Command {
       for (const line of showWarnings(view.warnings)) terminal.err(line)
       warnOfStall(terminal, await withStall(options, view))
     })
-  return example(command, 'halley class rollback seats', 'halley class rollback seats --to 3')
+  return example(withOwnerKey(command), 'halley class rollback seats', 'halley class rollback seats --to 3')
 }
 
 function addRemove(parent: Command, terminal: Terminal): Command {
@@ -164,6 +165,7 @@ function addRemove(parent: Command, terminal: Terminal): Command {
     .action(async (name: string, options: SaveOptions & { dryRun?: boolean; yes?: boolean }) => {
       const { json, dryRun } = options
       const status = await statusOf(options, name)
+      await checkOwner(options, `the class ${name}`, status.owner)
       const { instances, silent } = status
       const summary = (changed: boolean) => JSON.stringify({ name, instances, silent, changed })
       if (!json) terminal.out(showRemoval(status))
@@ -173,7 +175,11 @@ function addRemove(parent: Command, terminal: Terminal): Command {
       await ask(options, { method: 'DELETE', path: classPath(name) })
       terminal.out(json ? summary(true) : `${name} takes no more calls; its instances are being deleted`)
     })
-  return example(withSaveOptions(command), 'halley class remove seats --dry-run', 'halley class remove seats')
+  return example(
+    withOwnerKey(withSaveOptions(command)),
+    'halley class remove seats --dry-run',
+    'halley class remove seats'
+  )
 }
 
 async function listClasses(retries: Retries): Promise<ClassView[]> {

@@ -14,8 +14,9 @@ import { plural, printable, quoted } from '../print.ts'
 import { apply, compileAll, type Deployed, plan } from '../project/deploy.ts'
 import { dryRun, SAMPLE } from '../project/dry-run.ts'
 import { codeFilesOf, settingsOf } from '../project/files.ts'
+import { checkOwner, mayChange, withOwnerKey } from '../project/owner.ts'
 import { buildPage } from '../project/page.ts'
-import { addRelease, currentOf, releasesAt, showPage, upload } from '../project/release.ts'
+import { addRelease, currentOf, ownerOf, releasesAt, showPage, upload } from '../project/release.ts'
 import { messagesIn, remoteClasses } from '../project/remote.ts'
 import type { Terminal } from '../terminal.ts'
 import { check, showWarning } from '../trial/warnings.ts'
@@ -88,7 +89,7 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       refuseFlags(command, ['name', 'percent', 'sample'], 'is for a class: leave out the key')
       return deployObject(first, file, code, options, terminal)
     })
-  withNode(withSaveOptions(withOrdered(command)))
+  withNode(withOwnerKey(withSaveOptions(withOrdered(command)), () => command.args[0]))
   example(
     command,
     'halley deploy',
@@ -126,6 +127,7 @@ async function deployProject(
       'CLASSES_ABSENT',
       'the node runs a version that serves no pages, so nothing was deployed; update it'
     )
+  if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
   const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
   if (options.dryRun) {
     if (page !== undefined && !options.json)
@@ -142,7 +144,7 @@ async function deployProject(
   const changed = ordered.filter(({ change }) => change !== 'unchanged')
   const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
   const release =
-    releases && isWhole
+    releases && isWhole && (await mayChange(options, ownerOf(releases)))
       ? await addRelease(
           options,
           plans.map(({ name }) => name),
@@ -190,7 +192,8 @@ async function deployFiles(
     apply(compiled, classes, options.percent)
   )
   // Otherwise `halley rollback` would also take back the deploy before this one.
-  if ((await releasesAt(options))?.length) await addRelease(options, [])
+  const releases = await releasesAt(options)
+  if (releases?.length && (await mayChange(options, ownerOf(releases)))) await addRelease(options, [])
   await report(deployed, options, terminal)
 }
 

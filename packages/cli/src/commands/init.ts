@@ -9,6 +9,7 @@ import { CliError } from '../errors.ts'
 import { example, withJson } from '../options.ts'
 import { columns, quoted } from '../print.ts'
 import { halleyFor, install, isInstalled } from '../project/dependencies.ts'
+import { OWNER_FILE } from '../project/owner.ts'
 import type { Terminal } from '../terminal.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,40}$/
@@ -117,6 +118,7 @@ const ABOUT: Readonly<Record<string, string>> = {
   'README.md': 'the commands for them',
   'package.json': 'dependencies and npm scripts',
   'tsconfig.json': 'for your editor, and `npm run types`',
+  [OWNER_FILE]: 'the key that owns its classes on an open network; keep a copy',
   '.gitignore': 'files that git ignores',
   vendor: 'the copy of Halley that the project installs'
 }
@@ -163,6 +165,11 @@ async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
     const target = join(folder, files.at(-1) as string)
     await mkdir(dirname(target), { recursive: true })
     await writeFile(target, content, { flag: 'wx' })
+  }
+  if (kind === 'app' || kind === 'react') {
+    const { createOperatorKey } = await import('halley')
+    await writeFile(join(folder, OWNER_FILE), createOperatorKey().privateKey, { mode: 0o600, flag: 'wx' })
+    files.push(OWNER_FILE)
   }
   return { folder, files: copy === undefined ? files : [...files, copy] }
 }

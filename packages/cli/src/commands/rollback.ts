@@ -6,6 +6,7 @@ import { latestVersion, showWarnings } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
 import { columns } from '../print.ts'
+import { withOwnerKey } from '../project/owner.ts'
 import { currentOf, RELEASES_PATH, releasesAt, showPage } from '../project/release.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -37,7 +38,7 @@ export function addRollback(program: Command, terminal: Terminal): void {
           release.page ? `  the earlier page is served: ${showPage(release.page)}` : '  it has no page'
         )
     })
-  example(withNode(command), 'halley rollback', 'halley rollback --list')
+  example(withNode(withOwnerKey(command)), 'halley rollback', 'halley rollback --list')
 }
 
 function show(releases: readonly Release[]): string {

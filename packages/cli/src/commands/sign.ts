@@ -18,7 +18,7 @@ export function addKeygen(program: Command, terminal: Terminal): void {
   const command = program
     .command('keygen')
     .description(
-      'Make a key for signing code or texts, and print the public key, which nodes and objects need to check signatures.'
+      'Make a key for signing code or texts, or for owning classes, and print the public key, which nodes and objects need to check signatures.'
     )
     .argument('<file>', 'new file for the private key; an existing file is not overwritten')
     .action(async (file: string, { json }: { json?: boolean }) => {
@@ -35,6 +35,7 @@ export function addKeygen(program: Command, terminal: Terminal): void {
   example(
     withJson(command),
     'halley keygen operator.pem',
+    'halley keygen owner.pem',
     'halley start --operator-key $(halley keygen operator.pem)'
   )
 }

@@ -4,6 +4,7 @@ import { CliError } from '../errors.ts'
 import { readExport } from '../exports/read.ts'
 import { example, withNode } from '../options.ts'
 import { columns, grouped } from '../print.ts'
+import { withOwnerKey } from '../project/owner.ts'
 import { Retries } from '../retries.ts'
 import type { Terminal } from '../terminal.ts'
 import { type BringBackOptions, bringBack, withQuestion } from '../undo/bring-back.ts'
@@ -38,7 +39,7 @@ export function addUndo(program: Command, terminal: Terminal): void {
       if (!(await bringBack(command, { action: 'undo', ...wanted }, options, terminal))) return
       await save.describe({ ...save.about, isUndone: true })
     })
-  withNode(withSaveOptions(withQuestion(command)))
+  withNode(withOwnerKey(withSaveOptions(withQuestion(command))))
   example(
     command,
     'halley undo',

@@ -5,6 +5,7 @@ import { ask, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { grouped, plural } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
+import { mayChange } from './owner.ts'
 import type { Page } from './page.ts'
 
 export const RELEASES_PATH = '/v1/releases'
@@ -24,6 +25,10 @@ export async function releasesAt(target: Target): Promise<readonly Release[] | u
 
 export function currentOf(releases: readonly Release[] = []): Release | undefined {
   return releases.findLast(({ isRolledBack }) => !isRolledBack)
+}
+
+export function ownerOf(releases: readonly Release[] = []): string | undefined {
+  return releases.findLast(({ owner }) => owner !== undefined)?.owner
 }
 
 export async function upload(target: Target, { files, pieces }: Page, terminal: Terminal): Promise<void> {
@@ -62,8 +67,10 @@ export async function addRelease(target: Target, classes: readonly string[], pag
  * @param classes of two with one name, the first counts
  */
 export async function earlierRelease(target: Target, classes: readonly ClassView[]) {
-  const [current, earlier] = ((await releasesAt(target)) ?? []).filter((one) => !one.isRolledBack).reverse()
+  const releases = (await releasesAt(target)) ?? []
+  const [current, earlier] = releases.filter((one) => !one.isRolledBack).reverse()
   if (current === undefined || earlier === undefined) return undefined
+  if (!(await mayChange(target, ownerOf(releases)))) return undefined
   const runs = (release: Release): boolean =>
     release.classes.every(
       ({ name, hash }) => classes.find((view) => view.name === name)?.versions.at(-1)?.hash === hash

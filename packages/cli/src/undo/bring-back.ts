@@ -13,6 +13,7 @@ import { CliError } from '../errors.ts'
 import { checkImport } from '../exports/check.ts'
 import { HeldCut } from '../exports/cut.ts'
 import { grouped, plural } from '../print.ts'
+import { checkOwner } from '../project/owner.ts'
 import { earlierRelease, RELEASES_PATH } from '../project/release.ts'
 import { Retries, resumable } from '../retries.ts'
 import { storeObjects } from '../store-objects.ts'
@@ -80,6 +81,8 @@ export async function bringBack(
   ]
   const present = await deployedClasses(retries)
   const now = ({ name }: ClassView) => present.find((view) => view.name === name)
+  for (const view of [...classes, ...code])
+    await checkOwner(options, `the class ${view.name}`, now(view)?.owner)
   const isInScope = (key: string): boolean => keys.has(key) || classes.some((view) => isInstanceOf(view, key))
   const absent = [...keys].filter((key) => !contents.keys.has(key))
 

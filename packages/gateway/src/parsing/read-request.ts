@@ -342,3 +342,9 @@ function isNumber(thing: unknown): thing is number {
 export function invalid(message: string): ModelError {
   return new ModelError('REQUEST_INVALID', message)
 }
+
+/** The node verifies the proof, if the request needs one. */
+export function readOwner({ headers }: Call): { readonly ownerProof?: string } {
+  const proof = headers['halley-owner']
+  return typeof proof === 'string' ? { ownerProof: proof } : {}
+}

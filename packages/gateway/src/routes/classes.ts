@@ -4,8 +4,8 @@ import { DEPLOYED_CLASS_BYTES } from '@halley/model'
 import type { Classes, ClassOptions } from 'halley'
 import type { Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { invalid, readFlag, readProperties, readQuery } from '../parsing/read-request.ts'
-import type { RouteDescription } from './description.ts'
+import { invalid, readFlag, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
+import { OWNER_HEADER, type RouteDescription } from './description.ts'
 
 const PATH = { class: 'name of the class' }
 const SILENT = {
@@ -16,6 +16,7 @@ const SILENT = {
 const VIEW = {
   name: 'name of the class',
   ordered: 'whether its instances are ordered objects',
+  owner: 'the public key of its [owner](../build/deploying.md#owners), if it has one',
   versions:
     'of each, the latest last: `version`, `hash` (SHA-256 of the code), `deployedAt` (milliseconds since 1970), and any `indexes`',
   percent: 'the share of the instances that get the latest version',
@@ -38,13 +39,14 @@ const DEPLOY: RouteDescription = {
   right: 'operate',
   path: PATH,
   query: { ...PERCENT, dryRun: '`true`: store nothing, but fail or answer as the deploy would' },
+  headers: OWNER_HEADER,
   body: {
     code: `what \`readObject\` gives for the file of the class, at most ${DEPLOYED_CLASS_BYTES} bytes`
   },
   assumedType: 'text/javascript',
   statuses: { 200: 'the version is durable; instances upgrade from now on' },
   answer: DEPLOYED,
-  errors: ['a body', 'a class', 'CODE_INVALID', 'CODE_TOO_LARGE'],
+  errors: ['a body', 'a class', 'CODE_INVALID', 'CODE_TOO_LARGE', 'NOT_OWNER'],
   example: '-X PUT http://127.0.0.1:7070/v1/classes/seats --data-binary @seats.compiled.js'
 }
 
@@ -75,12 +77,13 @@ const ROLLBACK: RouteDescription = {
   does: 'Deploys earlier code of a class again, as a new version for all instances.',
   right: 'operate',
   path: PATH,
+  headers: OWNER_HEADER,
   body: {
     version: 'the version whose code is deployed. Default: the one before the latest change of the code'
   },
   statuses: { 200: 'as for a deploy' },
   answer: DEPLOYED,
-  errors: ['a body', 'a class'],
+  errors: ['a body', 'a class', 'NOT_OWNER'],
   example: "http://127.0.0.1:7070/v1/classes/seats/rollback -H 'content-type: application/json' -d '{}'"
 }
 
@@ -137,8 +140,9 @@ const REMOVE: RouteDescription = {
   does: 'Removes a class, and deletes all its instances in the background, without asking their `onDelete`.',
   right: 'operate',
   path: PATH,
+  headers: OWNER_HEADER,
   statuses: { 200: 'further calls are refused' },
-  errors: ['a class'],
+  errors: ['a class', 'NOT_OWNER'],
   example: '-X DELETE http://127.0.0.1:7070/v1/classes/seats'
 }
 
@@ -158,14 +162,16 @@ export function classRoutes(classes: Classes): Route[] {
         ...(limit !== undefined && { limit: Number(limit) })
       })
     ),
-    route('POST', `${path}/rollback`, ROLLBACK, (name, _, call) => classes.rollback(name, readVersion(call))),
+    route('POST', `${path}/rollback`, ROLLBACK, (name, _, call) =>
+      classes.rollback(name, readVersion(call), readOwner(call))
+    ),
     route('GET', '/v1/classes', LIST, async () => ({ classes: await classes.list() })),
     route('GET', path, STATUS, (name) => classes.status(name)),
     route('GET', `${path}/instances`, INSTANCES, (name, query) =>
       classes.instances(name, { ...query, outdated: readFlag(query, 'outdated') ?? false })
     ),
-    route('DELETE', path, REMOVE, async (name) => {
-      await classes.remove(name)
+    route('DELETE', path, REMOVE, async (name, _, call) => {
+      await classes.remove(name, readOwner(call))
       return {}
     })
   ]
@@ -185,7 +191,11 @@ function route(
 }
 
 function readVersionToDeploy(call: Call, { percent }: Record<string, string>): ClassOptions {
-  return { code: readCode(call), ...(percent !== undefined && { percent: readPercent(percent) }) }
+  return {
+    code: readCode(call),
+    ...readOwner(call),
+    ...(percent !== undefined && { percent: readPercent(percent) })
+  }
 }
 
 function readCode(call: Call): string {

@@ -45,6 +45,9 @@ export const JWT_HEADER = {
   'Halley-JWT':
     'a JWT of the [identity provider](../build/sign-in.md), for the handlers’ `caller.user` and `caller.claims`'
 }
+export const OWNER_HEADER = {
+  'Halley-Owner': 'a proof that the client holds the key of an [owner](../build/deploying.md#owners)'
+}
 export const ACTING_QUERY = {
   user: '[act as](../build/sign-in.md#acting-as-a-user) this `caller.user`, which needs the right `operate`',
   claims: 'with `user`: JSON for `caller.claims`'

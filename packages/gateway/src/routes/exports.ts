@@ -12,8 +12,8 @@ import {
 } from 'halley'
 import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { readFlag, readProperties, readQuery } from '../parsing/read-request.ts'
-import type { RouteDescription } from './description.ts'
+import { readFlag, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
+import { OWNER_HEADER, type RouteDescription } from './description.ts'
 
 const VERSION = {
   value: 'the state',
@@ -66,6 +66,7 @@ const IMPORT: RouteDescription = {
     dryRun: '`true`: only check the body, and store nothing'
   },
   headers: {
+    ...OWNER_HEADER,
     'Halley-Keep-Revisions':
       '`true`: do not [raise the revisions](../operate/backup.md#revisions) of ordered objects first, as for an export of this cluster'
   },
@@ -93,6 +94,7 @@ const IMPORT: RouteDescription = {
     'an ordered object',
     'a write',
     'PRECONDITION_FAILED',
+    'NOT_OWNER',
     'ROWS_FULL',
     'CONDITIONS_UNSUPPORTED',
     'VALUE_INVALID',
@@ -147,6 +149,7 @@ export function exportRoutes(node: HalleyNode): Route[] {
         const options = {
           ifAbsent: ifNoneMatch === '*',
           ...(readFlag(query, 'dryRun') && { dryRun: true }),
+          ...readOwner(call),
           keepRevisions: call.headers['halley-keep-revisions'] === 'true'
         }
         const { objects, ...one } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
@@ -205,6 +208,7 @@ interface ImportOptions {
   readonly ifAbsent: boolean
   readonly dryRun?: boolean
   readonly keepRevisions: boolean
+  readonly ownerProof?: string
 }
 
 async function importOne(node: HalleyNode, properties: Record<string, unknown>, options: ImportOptions) {

@@ -3,14 +3,15 @@ import { PAGE_LIMITS, type PageFile } from '@halley/model'
 import type { Releases } from 'halley'
 import type { Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { invalid, readProperties, readQuery } from '../parsing/read-request.ts'
-import type { RouteDescription } from './description.ts'
+import { invalid, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
+import { OWNER_HEADER, type RouteDescription } from './description.ts'
 
 const RELEASE = {
   number: 'counts the releases',
   at: 'when it was made, in milliseconds since 1970',
   classes: 'of each class and workflow: its `name`, and the `hash` of its code',
-  page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`'
+  page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`',
+  owner: 'the public key of the [owner](../build/deploying.md#owners) of all releases, if they have one'
 }
 const FILES = `of each file: its \`path\`, such as \`assets/index.js\`, its \`bytes\`, and the SHA-256 of its \`pieces\`, which have ${PAGE_LIMITS.pieceBytes} bytes, apart from the last`
 const JSON_BODY = "-H 'content-type: application/json' -d"
@@ -47,22 +48,24 @@ const UPLOAD: RouteDescription = {
 const ADD: RouteDescription = {
   does: 'Makes a page the current one, and records which code goes with it.',
   right: 'operate',
+  headers: OWNER_HEADER,
   body: {
     classes: 'names of classes and workflows that are deployed already, besides those of the current release',
     page: `${FILES}. \`null\` for no page. Default: the current one`
   },
   statuses: { 200: 'all nodes serve it from now on' },
   answer: RELEASE,
-  errors: ['a body', 'a class', 'VALUE_TOO_LARGE'],
+  errors: ['a body', 'a class', 'VALUE_TOO_LARGE', 'NOT_OWNER'],
   example: `http://127.0.0.1:7070/v1/releases ${JSON_BODY} '{"classes": ["lot"]}'`
 }
 
 const ROLLBACK: RouteDescription = {
   does: 'Returns to the release before the current one, with its code and its page.',
   right: 'operate',
+  headers: OWNER_HEADER,
   statuses: { 200: 'it is the current one' },
   answer: { release: 'that release', classes: 'of each class that got other code: what a deploy answers' },
-  errors: ['a class', 'RELEASE_UNKNOWN'],
+  errors: ['a class', 'RELEASE_UNKNOWN', 'NOT_OWNER'],
   example: '-X POST http://127.0.0.1:7070/v1/releases/rollback'
 }
 
@@ -83,9 +86,9 @@ export function releaseRoutes(releases: Releases): Route[] {
         throw invalid('"classes" has to be a list of names')
       if (page !== undefined && page !== null && !Array.isArray(page))
         throw invalid('"page" has to be a list of files, or null')
-      return releases.add({ classes, ...(page !== undefined && { page }) })
+      return releases.add({ classes, ...readOwner(call), ...(page !== undefined && { page }) })
     }),
-    route('POST', `${path}/rollback`, ROLLBACK, () => releases.rollback())
+    route('POST', `${path}/rollback`, ROLLBACK, (call) => releases.rollback(readOwner(call)))
   ]
 }
 

@@ -12,7 +12,7 @@ import type { ExportedRows, ExportedVersion, ExportPage } from '../backup/format
 import type { ExportedSend } from '../backup/outbox.ts'
 import type { ListedRows, RowsOptions } from '../backup/rows.ts'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
-import type { CallOptions, Classes, QueryOptions, RunOptions } from '../classes/api.ts'
+import type { CallOptions, Classes, Ownership, QueryOptions, RunOptions } from '../classes/api.ts'
 import type { RepairReport } from '../driver/adapters/operator-requests.ts'
 import type { Timing } from '../health/timings.ts'
 import type { Releases } from '../releases/api.ts'
@@ -271,7 +271,7 @@ export interface OrderedObjects extends ObjectStore {
   recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
 }
 
-export type ImportOptions = {
+export type ImportOptions = Ownership & {
   /** Only if there is no object. */
   readonly ifAbsent?: boolean
   /** Only checks the input, and stores nothing. */

@@ -60,6 +60,12 @@ export const LIBRARY_ERRORS = {
     advice: '`halley class list` names the classes, and `halley deploy FILE` adds one.',
     retry: false
   },
+  NOT_OWNER: {
+    means:
+      'a class or the list of releases has an [owner](../build/deploying.md#owners), and the command lacks that key or a valid proof of it; details: owner',
+    advice: 'Name the key with `--owner-key`, or deploy your class under another name.',
+    retry: false
+  },
   RELEASE_UNKNOWN: {
     means: 'there is no earlier release, or the cluster has lost a file of a page',
     advice: '`halley rollback --list` shows the releases. `halley deploy` uploads what is missing.',

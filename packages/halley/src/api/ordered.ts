@@ -11,8 +11,7 @@ import {
   parseClassName,
   parseKey,
   RESERVED_PREFIX,
-  TRACKER_PREFIX,
-  type Value
+  TRACKER_PREFIX
 } from '@halley/model'
 import { type GroupView, groupOf, type Listed, type Listing, type Page } from '@halley/node'
 import { type ExportedObject, type ExportPage, exported } from '../backup/format.ts'
@@ -31,7 +30,7 @@ import { failedSends } from './failed-sends.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
-import type { Logged, WriteResult } from './requests.ts'
+import type { Logged } from './requests.ts'
 
 export interface OrderedParts {
   /** Makes a client that maps its keys into the ordered key space with this function. */
@@ -43,7 +42,7 @@ export interface OrderedParts {
   /** Without it, sends can be neither exported nor cancelled. */
   readonly outbox?: AskOutbox
   readonly logs: Logs
-  readonly importCatalog: (value: Value) => Promise<WriteResult>
+  readonly importCatalog: Arrivals['importCatalog']
   /** Runs each other step of an import, and is told of a recovery. Both may bring outdated instances of classes. */
   readonly importing?: Arrivals['importing']
   readonly recovered?: Arrivals['recovered']

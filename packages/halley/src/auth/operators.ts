@@ -58,6 +58,16 @@ export function signText(text: string, privateKey: string): string {
   return sign(null, Buffer.from(text), privateKeyOf(privateKey)).toString('base64url')
 }
 
+/** Whether `signText` made the signature with the private key of this public one. */
+export function isSignedText(text: string, signature: string, publicKey: string): boolean {
+  return verify(null, Buffer.from(text), publicKeyOf(publicKey), Buffer.from(signature, 'base64url'))
+}
+
+/** @throws HalleyError OPERATOR_KEY_INVALID */
+export function publicKeyFor(privateKey: string): string {
+  return textOf(createPublicKey(privateKeyOf(privateKey)))
+}
+
 /** Size of the cache of verified signatures. Every run of signed code needs its signature checked. */
 const CACHE_SIZE = 1_024
 

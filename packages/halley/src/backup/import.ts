@@ -3,7 +3,7 @@
 //   its form ──► its class ──► the condition ──► stage its rows ──► raise the revisions ──► store it
 //
 // Nothing changes before the rows are staged, and a dry run ends there. Staged rows are hidden, and expire.
-import { isPlainObject, type Key, RESERVED_PREFIX, sha256, type Value } from '@halley/model'
+import { isPlainObject, type Key, RESERVED_PREFIX, sha256 } from '@halley/model'
 import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
 import type { ImportOptions, OrderedObjects } from '../api/api.ts'
 import type { Client } from '../api/client.ts'
@@ -23,7 +23,7 @@ export interface ImportParts extends Pick<Arrivals, 'admit' | 'importing'> {
 export interface OrderedImportParts extends ImportParts {
   readonly rows: AskRows
   readonly hasGroups: () => Promise<boolean>
-  readonly importCatalog: (value: Value) => Promise<WriteResult>
+  readonly importCatalog: Arrivals['importCatalog']
   /** Resolves to the reason if the revisions cannot be raised. */
   readonly raise: (() => Promise<string | undefined>) | undefined
 }
@@ -36,7 +36,7 @@ export async function importAlwaysWritable(
 ): Promise<WriteResult> {
   const { client } = parts
   const nothing = await checkForm(client, key, given, options)
-  const { versions } = await parts.admit(key, given)
+  const { versions } = await parts.admit(key, given, options)
   if (options.dryRun) return nothing
   return parts.importing(() => client.restore(key, versions, options), key, versions)
 }
@@ -51,7 +51,7 @@ export async function importOrdered(
   const own = rowsPart(options)
   const nothing = await checkForm(client, key, given, options, own?.token)
   checkOrdered(key, given)
-  const admitted = await parts.admit(fullKey, given)
+  const admitted = await parts.admit(fullKey, given, options)
   const { versions } = admitted
   const part = own ?? rowsPart(admitted)
   if (options.dryRun) return nothing
@@ -60,7 +60,7 @@ export async function importOrdered(
   const raise = isLast && options.keepRevisions !== true ? parts.raise : undefined
   if (key === CATALOG_KEY) {
     const flaw = await raise?.()
-    return { ...(await parts.importCatalog(versions.at(-1)?.value ?? null)), ...(flaw && { flaw }) }
+    return { ...(await parts.importCatalog(versions.at(-1)?.value ?? null, options)), ...(flaw && { flaw }) }
   }
   // The put checks the condition too, but only after the other steps.
   const hasOtherSteps = raise !== undefined || part !== undefined

@@ -14,7 +14,7 @@ export interface Classes extends IndexReader, RoomCommands {
   /**
    * Creates a class, or gives it a new version. Each instance upgrades at its next call, and a sweep in the background upgrades the idle
    * ones. Deploying the latest code again only changes its share.
-   * @throws HalleyError CODE_INVALID, CODE_TOO_LARGE, NO_MAJORITY
+   * @throws HalleyError CODE_INVALID, CODE_TOO_LARGE, NO_MAJORITY, NOT_OWNER
    */
   deploy(name: string, options: ClassOptions): Promise<ClassView>
   /**
@@ -27,9 +27,9 @@ export interface Classes extends IndexReader, RoomCommands {
    * changes it.
    * @param version default: the one before the rollout, unless that was rolled back itself
    */
-  rollback(name: string, version?: number): Promise<ClassView>
+  rollback(name: string, version?: number, ownership?: Ownership): Promise<ClassView>
   /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
-  remove(name: string): Promise<void>
+  remove(name: string, ownership?: Ownership): Promise<void>
   list(): Promise<readonly ClassView[]>
   /** Counts the instances of the whole cluster by version. For an always-writable class, that reads all always-writable objects. */
   status(name: string): Promise<ClassStatus>
@@ -94,7 +94,15 @@ export interface Classes extends IndexReader, RoomCommands {
   ): AsyncGenerator<Watched<Value>, void, void>
 }
 
-export interface ClassOptions {
+/** The key of an [owner](../build/deploying.md#owners). On an open network, a new class belongs to it. */
+export type Ownership = {
+  /** The private key, as `createOperatorKey` or `halley keygen` made it. It does not leave this process. Default: none. */
+  readonly ownerKey?: string
+  /** Instead of the key, for a command from another process: what `proveOwner` made of it. Default: none. */
+  readonly ownerProof?: string
+}
+
+export interface ClassOptions extends Ownership {
   /** What `readObject` gives for a file whose default export is a class. */
   readonly code: string
   /** The share of the instances that get this version, from 1 to 100. A larger share includes the smaller ones. Default: 100. */
@@ -180,6 +188,8 @@ export interface ClassView {
   readonly ordered: boolean
   /** It is a [workflow](../build/workflows.md), and its instances are runs. */
   readonly isWorkflow?: true
+  /** The public key of its [owner](../build/deploying.md#owners), if it has one. */
+  readonly owner?: string
   /** The last ten, and earlier ones that may have instances. The latest comes last. */
   readonly versions: readonly VersionView[]
   /** The share of the instances that get the latest version. */

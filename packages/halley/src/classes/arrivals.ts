@@ -2,12 +2,14 @@
 //
 // The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can come after
 // the instance. The importing node says in the catalog that it is at work, and renews that. If it dies, the other nodes stop waiting.
-import { CodedError, orderedKey, parseStub, type Value } from '@halley/model'
+import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
 import type { WriteResult } from '../api/requests.ts'
 import type { ExportedVersion } from '../backup/format.ts'
-import { CATALOG_KEY, type Catalog, merged } from './catalog.ts'
+import type { Ownership } from './api.ts'
+import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
+import { adopted, checkOwner, ownedRelease, RELEASES_KEY } from './owners.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, latestOf, reopened } from './record.ts'
+import { type ClassRecord, latestOf, reopened, unlessRemoved } from './record.ts'
 import type { Admitted, Seeds } from './seeds.ts'
 
 /** An import counts as over when nothing has come for this long. */
@@ -35,11 +37,39 @@ export class Arrivals {
   }
 
   /** Checks an entry of an import against the classes, and changes nothing. @param key marked as ordered, if the object is */
-  readonly admit = async (key: string, versions: readonly ExportedVersion[]): Promise<Admitted> => {
-    if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions)
-    if (await this.#parts.hasGroups())
-      merged((await this.#catalog.read()).records, versions.at(-1)?.value ?? null)
+  readonly admit = async (
+    key: string,
+    versions: readonly ExportedVersion[],
+    ownership: Ownership = {}
+  ): Promise<Admitted> => {
+    if (key === orderedKey(RELEASES_KEY)) return this.#admitReleases(versions, ownership)
+    if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions, ownership)
+    const records = (await this.#parts.hasGroups()) ? (await this.#catalog.read()).records : new Map()
+    merged(records, versions.at(-1)?.value ?? null, this.#asOwner(ownership))
     return { versions }
+  }
+
+  /** Checks each class that an import would change, and gives a new one its owner. */
+  #asOwner(ownership: Ownership): Change {
+    return (name, record, own) => {
+      if (record === own) return record
+      const what = `the class ${name}`
+      if (unlessRemoved(own) === undefined) return adopted(this.#parts, what, record, ownership)
+      checkOwner(this.#parts, what, own, ownership)
+      return record
+    }
+  }
+
+  async #admitReleases(versions: readonly ExportedVersion[], ownership: Ownership): Promise<Admitted> {
+    const [parts, what] = [this.#parts, 'the list of releases']
+    if (parts.open && (await parts.hasGroups()))
+      checkOwner(parts, what, ownedRelease((await parts.clients.ordered.get(RELEASES_KEY)).value), ownership)
+    const adopt = (one: Value) => (isPlainObject(one) ? adopted(parts, what, one, ownership) : one)
+    return {
+      versions: versions.map((one) =>
+        Array.isArray(one.value) ? { ...one, value: one.value.map(adopt) } : one
+      )
+    }
   }
 
   /** Runs one step of an import. @param key marked as ordered, if the object is */
@@ -63,9 +93,10 @@ export class Arrivals {
   }
 
   /** Instances may have come before their class, or before the version that it has now. */
-  importCatalog(value: Value): Promise<WriteResult> {
+  importCatalog(value: Value, ownership: Ownership = {}): Promise<WriteResult> {
     return this.importing(() =>
-      this.#catalog.import(value, (name, record) => {
+      this.#catalog.import(value, (name, ...records) => {
+        const record = this.#asOwner(ownership)(name, ...records)
         if (latestOf(record).version === 1) return record
         this.#add([name])
         return reopened(record, true)

@@ -205,14 +205,15 @@ export class Catalog {
   }
 }
 
-type Change = (name: string, record: ClassRecord) => ClassRecord
+/** @param own the record before the import */
+export type Change = (name: string, record: ClassRecord, own: ClassRecord | undefined) => ClassRecord
 
 /** The records with the classes of an exported catalog. @throws HalleyError CONFLICT */
 export function merged(own: Records, value: Value, change: Change = (_, record) => record): Records {
   const records = new Map(own)
   for (const [name, other] of recordsOf(value as object)) {
     const record = imported(name, own.get(name), other)
-    if (record !== undefined) records.set(name, change(name, record))
+    if (record !== undefined) records.set(name, change(name, record, own.get(name)))
   }
   return records
 }

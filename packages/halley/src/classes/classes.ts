@@ -33,6 +33,7 @@ import type {
   FailedUpgrade,
   InstancesOptions,
   InstancesPage,
+  Ownership,
   TriedUpgrade,
   TryUpgradeOptions
 } from './api.ts'
@@ -44,6 +45,7 @@ import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
 import { codeRefusal } from './newer-globals.ts'
 import { openWarnings, partialMark } from './open-network.ts'
+import { checkOwner, newOwner } from './owners.ts'
 import { type ClassParts, type GivenClassParts, withDefaults } from './parts.ts'
 import {
   type ClassRecord,
@@ -54,6 +56,7 @@ import {
   rolledBack,
   takesCalls,
   targetOf,
+  unlessRemoved,
   versionReader,
   viewOf
 } from './record.ts'
@@ -95,8 +98,8 @@ export class NodeClasses {
       connections: this.rooms.connections,
       deploy: (name, options) => this.#deploy(name, options),
       tryUpgrade: (name, options) => this.#tryUpgrade(name, options),
-      rollback: (name, version) => this.#rollback(name, version),
-      remove: (name) => this.#remove(name),
+      rollback: (name, version, ownership) => this.#rollback(name, version, ownership),
+      remove: (name, ownership) => this.#remove(name, ownership),
       list: () => this.#list(),
       status: (name) => this.#status(name),
       instances: (name, options) => this.#instances(name, options),
@@ -157,8 +160,11 @@ export class NodeClasses {
     const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
     const next = { ...description, code }
     const changes = await changesOf(this.#parts, name, former, next)
-    const warnings = [...(changes.warnings ?? []), ...openWarnings(this.#parts, next, former === undefined)]
     const record = dryRun ? after : await this.sources.store(code, () => this.catalog.update(name, change))
+    const warnings = [
+      ...(changes.warnings ?? []),
+      ...openWarnings(this.#parts, next, former === undefined, record.owner)
+    ]
     return { ...viewOf(name, record), ...changes, warnings }
   }
 
@@ -170,7 +176,8 @@ export class NodeClasses {
   }
 
   /** Checks a deploy before anything is stored, so that one that is refused leaves no source behind. */
-  async #plan(name: string, { code, percent = 100, dryRun }: ClassOptions, isRollback = false) {
+  async #plan(name: string, options: ClassOptions, isRollback = false) {
+    const { code, percent = 100, dryRun } = options
     checked(() => parseClassName(name))
     if (!Number.isInteger(percent) || percent < 1 || percent > 100)
       throw new HalleyError(
@@ -179,8 +186,10 @@ export class NodeClasses {
       )
     const description = await this.#describe(name, code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
-    const change = (before: ClassRecord | undefined): ClassRecord =>
-      deployed(
+    const change = (before: ClassRecord | undefined): ClassRecord => {
+      const existing = unlessRemoved(before)
+      checkOwner(this.#parts, `the class ${name}`, existing, options)
+      const after = deployed(
         isRollback && before !== undefined && latestOf(before).hash !== version.hash
           ? rolledBack(before)
           : before,
@@ -188,6 +197,9 @@ export class NodeClasses {
         version,
         percent
       )
+      // Only a first deploy names the owner. Otherwise anybody could take over a class that has none.
+      return existing === undefined ? { ...after, ...newOwner(this.#parts, options) } : after
+    }
     // Reading the catalog would create the Raft groups in a cluster that has none.
     const isEmpty = dryRun && !(await this.#parts.hasGroups())
     const before = isEmpty ? undefined : (await this.catalog.read()).records.get(name)
@@ -258,12 +270,14 @@ export class NodeClasses {
     })
   }
 
-  async #rollback(name: string, version?: number): Promise<ClassView> {
+  async #rollback(name: string, version?: number, ownership?: Ownership): Promise<ClassView> {
     const record = await this.#findRecord(name)
+    checkOwner(this.#parts, `the class ${name}`, record, ownership)
     const { versions } = record
     const number = version ?? rollbackTarget(record)
     const earlier = versions.find((one) => one.version === number)
-    if (earlier !== undefined) return this.#deploy(name, { code: await this.sources.get(earlier.hash) }, true)
+    if (earlier !== undefined)
+      return this.#deploy(name, { ...ownership, code: await this.sources.get(earlier.hash) }, true)
     const wanted = version === undefined ? 'earlier code' : `version ${version}`
     throw new HalleyError(
       'CLASS_UNKNOWN',
@@ -271,13 +285,14 @@ export class NodeClasses {
     )
   }
 
-  async #remove(name: string): Promise<void> {
+  async #remove(name: string, ownership?: Ownership): Promise<void> {
     await this.#findRecord(name, true)
-    await this.catalog.update(name, (record) =>
-      record?.state === 'removing'
+    await this.catalog.update(name, (record): ClassRecord => {
+      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
+      return record?.state === 'removing'
         ? record
         : { ...usable(name, record, this.catalog.records), state: 'removing' }
-    )
+    })
   }
 
   async #list(): Promise<readonly ClassView[]> {

@@ -11,7 +11,8 @@ type Parts = Pick<ClassParts, 'self' | 'open'>
 export function openWarnings(
   { open }: Parts,
   { code, ordered, indexes = {} }: Description & { readonly code: string },
-  isNew: boolean
+  isNew: boolean,
+  owner: string | undefined
 ): string[] {
   if (open === undefined) return []
   const { instructions, memoryBytes, stateBytes } = open.limits
@@ -37,6 +38,10 @@ export function openWarnings(
   if (ordered && mentionsCache(code))
     warnings.push(
       'comet.cached keeps nothing on an open network, so each call loads the value again; a cache needs a cluster with a secret'
+    )
+  if (owner === undefined)
+    warnings.push(
+      'the class has no owner, so any node of this open network can replace or remove it; a class gets one if its first deploy has a key, as from "halley keygen owner.pem"'
     )
   return warnings
 }

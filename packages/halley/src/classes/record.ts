@@ -59,6 +59,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     failures,
     progress,
     stall,
+    owner = '',
     round = 1
   } = {
     ...(value as Partial<ClassRecord>)
@@ -69,6 +70,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     Number.isInteger(number) && Number(number) >= 1 && Number(number) < 2 ** 40
   return (
     typeof ordered === 'boolean' &&
+    typeof owner === 'string' &&
     [percent, stable, round, versions?.length].every(isNumber) &&
     (!stall || typeof stall.reason === 'string') &&
     ['current', 'upgrading', 'removing', 'removed'].some((known) => known === state) &&
@@ -94,6 +96,11 @@ export function takesCalls(
   record: ClassRecord | undefined
 ): record is ClassRecord & { state: 'current' | 'upgrading' } {
   return record?.state === 'current' || record?.state === 'upgrading'
+}
+
+/** Undefined if the name is free. */
+export function unlessRemoved(record: ClassRecord | undefined): ClassRecord | undefined {
+  return record?.state === 'removed' ? undefined : record
 }
 
 /** The version that an instance should have at least. */
@@ -152,7 +159,16 @@ export function deployed(
   if (isKnownVersion && percent <= before.percent) return before
   const versions = isKnownVersion ? before.versions : [...before.versions, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
-  return { ...described, versions, percent, stable, state: 'upgrading', failures: [] }
+  const { owner } = before
+  return {
+    ...described,
+    ...(owner && { owner }),
+    versions,
+    percent,
+    stable,
+    state: 'upgrading',
+    failures: []
+  }
 }
 
 /** The version that a rollback goes to by default. Skipping those that were rolled back keeps a second rollback from undoing the first. */
@@ -276,6 +292,7 @@ export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassVie
   return {
     ...{ name, ordered, methods, versions, percent, stable },
     ...(record.isWorkflow && { isWorkflow: true }),
+    ...(record.owner && { owner: record.owner }),
     ...(queries && { queries }),
     state: state === 'removed' ? 'removing' : state,
     ...(stalled !== undefined && { stalled })

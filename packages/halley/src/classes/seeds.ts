@@ -29,7 +29,9 @@ import {
 import { firstTimers, type Invocation, OBJECTS_DEFAULTS, type Succeeded } from '@halley/objects'
 import { checked, errorOf, HalleyError } from '../api/errors.ts'
 import type { ExportedVersion } from '../backup/format.ts'
+import type { Ownership } from './api.ts'
 import type { Catalog } from './catalog.ts'
+import { checkOwner } from './owners.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, targetOf } from './record.ts'
 import type { Sources } from './sources.ts'
@@ -60,15 +62,19 @@ export class Seeds {
    * Changes nothing.
    * @param key marked as ordered, if the object is
    * @param versions well-formed
-   * @throws HalleyError REQUEST_INVALID, VALUE_INVALID, CONFLICT, and the failures of the constructor
+   * @throws HalleyError REQUEST_INVALID, VALUE_INVALID, CONFLICT, NOT_OWNER, and the failures of the constructor
    */
-  async admit(key: Key, versions: readonly ExportedVersion[]): Promise<Admitted> {
+  async admit(key: Key, versions: readonly ExportedVersion[], ownership: Ownership): Promise<Admitted> {
     const name = this.#catalog.nameOf(key)
-    if (!isClassName(name) || versions.every(isPlaceholder)) return { versions }
+    if (!isClassName(name)) return { versions }
+    const isEmpty = versions.every(isPlaceholder)
     // An always-writable object is imported without a majority too, so it goes by this node's copy of the catalog.
-    if (isOrdered(key) && versions.some(isHandWritten)) await this.#readCatalog()
+    if (isOrdered(key) && (this.#parts.open || (!isEmpty && versions.some(isHandWritten))))
+      await this.#readCatalog()
     const record = this.#catalog.records.get(name)
     if (record === undefined || record.state === 'removed') return { versions }
+    if (record.ordered === isOrdered(key)) checkOwner(this.#parts, `the class ${name}`, record, ownership)
+    if (isEmpty) return { versions }
     const admitted: Admitted[] = []
     for (const version of versions) {
       check(name, record, key, version)

@@ -1,7 +1,7 @@
 // The public types of `node.releases`. A release is one deploy of a whole application: the code of its classes and workflows, and its page
 // (docs/build/pages.md).
 import type { PageFile } from '@halley/model'
-import type { ClassView } from '../classes/api.ts'
+import type { ClassView, Ownership } from '../classes/api.ts'
 
 export type { PageFile }
 
@@ -10,14 +10,16 @@ export interface Releases {
   list(): Promise<readonly Release[]>
   /**
    * Makes a page the current one, and records which code goes with it. If neither differs from the current release, that one stays.
-   * @throws HalleyError CLASS_UNKNOWN; REQUEST_INVALID, also if a piece was not uploaded; VALUE_TOO_LARGE
+   * @throws HalleyError CLASS_UNKNOWN, NOT_OWNER; REQUEST_INVALID, also if a piece was not uploaded; VALUE_TOO_LARGE
    */
   add(release: ReleaseOptions): Promise<Release>
   /**
    * Returns to the release before the current one: its classes get their code back as by `classes.rollback`, and then its page is served.
-   * @throws HalleyError RELEASE_UNKNOWN, CLASS_UNKNOWN
+   * @throws HalleyError RELEASE_UNKNOWN, CLASS_UNKNOWN, NOT_OWNER
    */
-  rollback(): Promise<{ readonly release: Release; readonly classes: readonly ClassView[] }>
+  rollback(
+    ownership?: Ownership
+  ): Promise<{ readonly release: Release; readonly classes: readonly ClassView[] }>
   /** Checks the files of a page, and returns the hashes of the pieces that have to be uploaded. @throws HalleyError as `add` */
   missing(page: readonly PageFile[]): Promise<readonly string[]>
   /** Stores a piece of a file, and returns its hash. A later release removes it if none uses it within an hour. */
@@ -28,7 +30,7 @@ export interface Releases {
   read(file: PageFile): Promise<Uint8Array>
 }
 
-export interface ReleaseOptions {
+export interface ReleaseOptions extends Ownership {
   /** The names of the classes and workflows, which are deployed already. Those of the current release are included anyway. Default: none. */
   readonly classes?: readonly string[]
   /** `null` for none. Default: the current page. */
@@ -42,5 +44,7 @@ export interface Release {
   /** Each with the SHA-256 of its code. */
   readonly classes: readonly { readonly name: string; readonly hash: string }[]
   readonly page?: { readonly hash: string; readonly files: number; readonly bytes: number }
+  /** The public key of the [owner](../build/deploying.md#owners) of all releases, if they have one. */
+  readonly owner?: string
   readonly isRolledBack?: true
 }

@@ -6,17 +6,17 @@ import {
   PAGE_LIMITS,
   type PageFile,
   parsePageFiles,
-  RESERVED_PREFIX,
   type Value
 } from '@halley/model'
 import { checked, HalleyError } from '../api/errors.ts'
-import type { Classes, ClassView } from '../classes/api.ts'
+import type { Classes, ClassView, Ownership } from '../classes/api.ts'
+import { checkOwner, newOwner, ownedRelease, RELEASES_KEY } from '../classes/owners.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { unlessUnmet } from '../classes/unmet.ts'
 import type { Release, ReleaseOptions, Releases } from './api.ts'
 import { Pieces } from './pieces.ts'
 
-const KEY = `${RESERVED_PREFIX}releases`
+const WHAT = 'the list of releases'
 
 /** As many as a class keeps versions. */
 const KEPT = 10
@@ -26,7 +26,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
   const pieces = new Pieces(parts)
 
   async function read() {
-    const { found, value, context } = await ordered.get(KEY)
+    const { found, value, context } = await ordered.get(RELEASES_KEY)
     // An import may have set the value to anything.
     return {
       releases: Array.isArray(value) ? (value as unknown[]).filter(isRelease) : [],
@@ -43,7 +43,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       const { releases: before, unchanged } = await read()
       const after = change(before)
       if (after === undefined) return { before, after: before }
-      if (await unlessUnmet(ordered.put(KEY, { value: after as unknown as Value, ...unchanged })))
+      if (await unlessUnmet(ordered.put(RELEASES_KEY, { value: after as unknown as Value, ...unchanged })))
         return { before, after }
     }
   }
@@ -79,7 +79,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
     return { hash, files: all.length, bytes: all.reduce((sum, one) => sum + one.bytes, 0) }
   }
 
-  async function add({ classes: names = [], page: given }: ReleaseOptions): Promise<Release> {
+  async function add({ classes: names = [], page: given, ...ownership }: ReleaseOptions): Promise<Release> {
     const deployed = (await classes.list()).filter(({ state }) => state !== 'removing')
     const unknown = names.find((name) => !deployed.some((view) => view.name === name))
     if (unknown !== undefined)
@@ -95,8 +95,16 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
         JSON.stringify([current.classes, current.page?.hash]) === JSON.stringify([code, page?.hash])
       )
         return undefined
+      checkOwner(parts, WHAT, ownedRelease(releases), ownership)
+      const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
-      const release = { number, at: Math.round(parts.wall()), classes: code, ...(page && { page }) }
+      const release = {
+        number,
+        at: Math.round(parts.wall()),
+        classes: code,
+        ...(page && { page }),
+        ...(owner && { owner })
+      }
       // One that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
       const surplus =
         releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
@@ -118,21 +126,25 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
   }
 
   // The list changes last, so that the same command completes a rollback that has failed halfway.
-  async function rollback(): ReturnType<Releases['rollback']> {
-    const [current, release] = (await list()).filter(isInForce).reverse()
+  async function rollback(ownership?: Ownership): ReturnType<Releases['rollback']> {
+    const all = await list()
+    checkOwner(parts, WHAT, ownedRelease(all), ownership)
+    const [current, release] = all.filter(isInForce).reverse()
     if (current === undefined || release === undefined)
       throw new HalleyError('RELEASE_UNKNOWN', 'there is no earlier release to return to')
     const deployed = await classes.list()
     const steps = release.classes.flatMap(({ name, hash }) => {
-      const { versions = [], state } = deployed.find((view) => view.name === name) ?? {}
+      const view = deployed.find((one) => one.name === name)
+      const { versions = [], state } = view ?? {}
       const version = versions.findLast((one) => one.hash === hash)
       if (version !== undefined && version === versions.at(-1)) return []
+      checkOwner(parts, `the class ${name}`, view, ownership)
       if (version !== undefined && state !== 'removing') return { name, ...version }
       const message = `the cluster no longer has the code that ${name} had in release ${release.number}, so nothing was changed; deploy that code again`
       throw new HalleyError('CLASS_UNKNOWN', message)
     })
     const views: ClassView[] = []
-    for (const { name, version } of steps) views.push(await classes.rollback(name, version))
+    for (const { name, version } of steps) views.push(await classes.rollback(name, version, ownership))
     await update((releases) =>
       releases.map((one) => (one.number === current.number ? { ...one, isRolledBack: true } : one))
     )

@@ -214,7 +214,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     rows: async (query) => refusalOf(query) ?? requests.rows(readable(query), feed),
     outbox: async (group, query) => refusalOf(query) ?? requests.outbox(group, query, feed),
     logs,
-    importCatalog: (value) => classes.arrivals.importCatalog(value),
+    importCatalog: (...entry) => classes.arrivals.importCatalog(...entry),
     admit: (...entry) => classes.arrivals.admit(...entry),
     importing: (...step) => classes.arrivals.importing(...step),
     raising: { wall: wallMs, mayRaise: () => versions.readByAll() >= FORMS.raised },

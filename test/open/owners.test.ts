@@ -1,0 +1,110 @@
+// Owners of classes on an open network. packages/cli/test/owners.test.ts has the commands and the releases.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createTestNetwork, type TestNode } from '@halley/testing'
+import { createOperatorKey, proveOwner } from 'halley'
+import { classCode } from '../support/class-code.ts'
+
+const [ann, bob] = [createOperatorKey(), createOperatorKey()]
+const [asAnn, asBob] = [{ ownerKey: ann.privateKey }, { ownerKey: bob.privateKey }]
+const REFUSED = { code: 'NOT_OWNER' }
+const CATALOG = 'halley:classes'
+
+const notes = (version: number) =>
+  classCode(`export default class Notes {
+    text = ''
+    write(text: string) { this.text = text }
+    read() { return this.text + ' ${version}' }
+  }`)
+const [first, second] = [await notes(1), await notes(2)]
+
+async function start(open = true) {
+  const network = await createTestNetwork({ nodes: 3, open })
+  const [own, other] = network.nodes as [TestNode, TestNode]
+  return { network, own, other, [Symbol.asyncDispose]: () => network[Symbol.asyncDispose]() }
+}
+
+const exported = async ({ ordered }: TestNode, key: string) =>
+  (await ordered.exportOne(key)).objects[0]!.versions
+
+test('only the holder of the key changes a class, through any node', async () => {
+  await using nodes = await start()
+  const { network, own, other } = nodes
+  const view = await own.classes.deploy('notes', { code: first, ...asAnn })
+  assert.equal(view.owner, ann.publicKey)
+  assert.doesNotMatch(String(view.warnings), /no owner/)
+  await other.classes.call('notes', 'diary', 'write', ['mine'])
+  await other.classes.deploy('notes', { code: second, percent: 10, ...asAnn })
+  const [catalog, diary] = [await exported(own, CATALOG), await exported(own, 'notes/diary')]
+  const before = (await own.classes.call('notes', 'diary', 'read')).value
+  for (const stranger of [{}, asBob]) {
+    for (const code of [first, second])
+      await assert.rejects(other.classes.deploy('notes', { code, ...stranger }), REFUSED)
+    await assert.rejects(other.classes.deploy('notes', { code: first, dryRun: true, ...stranger }), REFUSED)
+    await assert.rejects(other.classes.rollback('notes', 1, stranger), REFUSED)
+    await assert.rejects(other.classes.remove('notes', stranger), REFUSED)
+    await assert.rejects(other.ordered.import(CATALOG, catalog, stranger), REFUSED)
+    for (const versions of [diary, [{ value: { text: 'theirs' } }], [{ value: null, expiresAt: 2 ** 44 }]])
+      await assert.rejects(other.ordered.import('notes/diary', versions, stranger), REFUSED)
+  }
+  assert.equal((await own.classes.call('notes', 'diary', 'read')).value, before)
+
+  await other.ordered.import(CATALOG, catalog, asAnn)
+  await other.ordered.import('notes/diary', diary, asAnn)
+  await other.classes.rollback('notes', 1, asAnn)
+  await network.advance('30s')
+  const [swept] = await own.classes.list()
+  assert.deepEqual([swept?.state, swept?.owner], ['current', ann.publicKey])
+  await other.classes.remove('notes', asAnn)
+  await network.advance('30s')
+  assert.equal((await own.classes.deploy('notes', { code: first, ...asBob })).owner, bob.publicKey)
+})
+
+test('a class without an owner warns at each deploy, and nobody can take it over', async () => {
+  await using nodes = await start()
+  const { own, other } = nodes
+  assert.match(String((await own.classes.deploy('notes', { code: first })).warnings), /has no owner/)
+  const view = await other.classes.deploy('notes', { code: second, ...asBob })
+  assert.equal(view.owner, undefined)
+  assert.match(String(view.warnings), /has no owner/)
+  await own.classes.remove('notes')
+})
+
+test('a proof stands for the key, unless it is forged or too old', async () => {
+  await using nodes = await start()
+  const { own, other } = nodes
+  const { versions } = await own.classes.deploy('notes', { code: first, ...asAnn })
+  const now = versions[0]!.deployedAt
+  const proof = proveOwner(ann.privateKey, now)
+  for (const ownerProof of [
+    '',
+    ann.publicKey,
+    proveOwner(bob.privateKey, now),
+    proveOwner(bob.privateKey, now).replace(bob.publicKey, ann.publicKey),
+    proof.replace(`.${now}.`, `.${now + 1}.`),
+    proveOwner(ann.privateKey, now - 360_000),
+    proveOwner(ann.privateKey, now + 360_000)
+  ])
+    await assert.rejects(other.classes.remove('notes', { ownerProof }), REFUSED)
+  await assert.rejects(other.classes.remove('notes', { ownerKey: ann.publicKey }), {
+    code: 'OPERATOR_KEY_INVALID'
+  })
+  await other.classes.remove('notes', { ownerProof: proof })
+})
+
+test('an imported class belongs to the importer, and in a private cluster no class gets an owner', async () => {
+  await using source = await start()
+  await source.own.classes.deploy('notes', { code: first, ...asAnn })
+  const catalog = await exported(source.own, CATALOG)
+  const owners = async ({ classes }: TestNode) => (await classes.list()).map(({ owner }) => owner)
+
+  await using open = await start()
+  await assert.rejects(open.own.ordered.import(CATALOG, catalog, { dryRun: true }), REFUSED)
+  await open.own.ordered.import(CATALOG, catalog, asBob)
+  assert.deepEqual(await owners(open.other), [bob.publicKey])
+
+  await using closed = await start(false)
+  await closed.own.ordered.import(CATALOG, catalog)
+  await closed.own.classes.deploy('more', { code: first, ...asAnn })
+  assert.deepEqual(await owners(closed.other), [undefined, undefined])
+})
