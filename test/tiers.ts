@@ -20,7 +20,7 @@ const SLOW: readonly string[] = [
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/order/test/indexes.test.ts',
-  'packages/simulator/test/{groups,kept,mutations}.test.ts',
+  'packages/simulator/test/{groups,kept,mutations,visitors}.test.ts',
   'packages/storage/test/{log,logged}.test.ts',
   'packages/testing/test/{large-events,largest-inputs}.test.ts',
   'packages/testing/test/{asking-all,busy-object,caches,call-order,classes,deployed-limits,failed-sends,failing-timers,indexes,outbox,outbox-exports,rooms,rooms-faults,rows,upgrades,value-types,workflows}.test.ts',

@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
 import { wallMs } from '@halley/clock'
 import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
-import { NODE_OPTIONS } from '@halley/model'
+import { HANDOVER_AT_MOST_MS, NODE_OPTIONS } from '@halley/model'
 import { type CreateNodeOptions, createNode, type HalleyNode, type LogEvent } from 'halley'
 import { beginBittorrent } from './bittorrent.ts'
 import { NO_TOKENS_WARNING } from './commands/status.ts'
@@ -115,7 +115,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
       await inTime(gateway.stop())
     }
   } finally {
-    await inTime(running.stop())
+    await inTime(running.stop(), STOP_MS + HANDOVER_AT_MOST_MS)
   }
   terminal.out(
     json
@@ -214,11 +214,11 @@ function trackerUrls(at: string): string {
   return `http://${at}/announce, udp://${at}, ws://${at}`
 }
 
-async function inTime(stopping: Promise<void> | undefined): Promise<void> {
+async function inTime(stopping: Promise<void> | undefined, limitMs = STOP_MS): Promise<void> {
   const slow = Promise.withResolvers<never>()
   const timer = globalThis.setTimeout(
-    () => slow.reject(new CliError('STOP_SLOW', `the node did not stop within ${STOP_MS / 1_000} s`)),
-    STOP_MS
+    () => slow.reject(new CliError('STOP_SLOW', `the node did not stop within ${limitMs / 1_000} s`)),
+    limitMs
   )
   try {
     await Promise.race([stopping, slow.promise])

@@ -28,6 +28,7 @@ const SMALL: Readonly<Record<string, SmallForm>> = {
   },
   chord: { rising: ['hops.mean', 'ring nodes=1000', 'kademlia nodes=1000', 'chord nodes=1000'] },
   'chord-failures': { rising: ['timeouts.mean', 'failures=0%', 'failures=20%', 'failures=50%'] },
+  churn: { nodes: 24, lookups: 200, rising: ['success', 'kademlia-20-hourly', 'halley'] },
   comet: {
     rising: ['lifetime.p50', 'outside nat.share=40%', 'outside nat.share=0%', 'inside nat.share=40%']
   },

@@ -1,7 +1,8 @@
-// @halley/membership: tracks which peers are up, how far away they are, and, with ring placement, which are members of the ring. Like all
+// @halley/membership: tracks which peers are up, how far away they are, and which of them store: the homes of the overlay, or the members of a ring. Like all
 // cores it is a deterministic state machine without I/O.
 export { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from './counts.ts'
 export { MEMBERSHIP_DEFAULTS, type MembershipOptions } from './options.ts'
+export { type Role, Standing, type StandingEffect } from './overlay/standing.ts'
 export { Coordinates } from './peers/coordinates.ts'
 export { Peers, type PeersEffect } from './peers/peers.ts'
 export type { PeerVersions, StoredVersions } from './peers/versions.ts'

@@ -1,10 +1,15 @@
 // The options of membership, with their defaults. Each option is described where it is used, in the interfaces below.
 
+import type { StandingOptions } from './overlay/standing.ts'
 import { LIVENESS_DEFAULTS, type LivenessOptions } from './peers/liveness.ts'
 import { COORDINATES_DEFAULTS, type CoordinatesOptions } from './peers/round-trips.ts'
 import { GOSSIP_DEFAULTS, type GossipOptions } from './ring/gossip.ts'
 
-export interface MembershipOptions extends LivenessOptions, CoordinatesOptions, GossipOptions {
+export interface MembershipOptions
+  extends LivenessOptions,
+    CoordinatesOptions,
+    GossipOptions,
+    StandingOptions {
   /** Partitions of the ring: a power of two, up to 65,536, and the same at all nodes. */
   readonly partitions: number
 }
@@ -13,6 +18,8 @@ export const MEMBERSHIP_DEFAULTS: MembershipOptions = {
   ...LIVENESS_DEFAULTS,
   ...COORDINATES_DEFAULTS,
   ...GOSSIP_DEFAULTS,
+  // Programs that join for one job are gone by then. With the session lengths of real networks, most others stay much longer.
+  probationMs: 600_000,
   // With up to a hundred nodes, their shares differ by at most 15 %. There are still few enough partitions to compare one by one
   // (docs/operate/ring.md).
   partitions: 4_096

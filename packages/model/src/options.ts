@@ -118,6 +118,11 @@ export const NODE_OPTIONS = {
     default: 'xor',
     text: 'how keys are assigned to nodes: by distance in an open overlay, or in a ring of known members; the same at all nodes'
   },
+  visitor: {
+    flag: '--visitor',
+    type: 'switch',
+    text: 'take part without storing: serve requests, but be the home of no object; not in a ring'
+  },
   weight: {
     flag: '--weight <number>',
     type: 'number',

@@ -5,7 +5,7 @@ export { CLUSTER_NAME_CHARACTERS, FIRST_RELEASE_CLUSTER_ID, isClusterName } from
 export { MAX_SECRETS } from './cluster/secret.ts'
 export { createIdentity, type Identity, loadOrCreateIdentity } from './identity.ts'
 export { createMemoryNetwork, type MemoryHub } from './memory.ts'
-export { createLibp2pNetwork } from './network.ts'
+export { createLibp2pNetwork, type Libp2pNetworkOptions } from './network.ts'
 export type {
   ClusterClash,
   ClusterView,

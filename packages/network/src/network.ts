@@ -1,6 +1,6 @@
 // The network over libp2p: implements the `Network` interface (port.ts) by putting these parts together.
 //
-//     cluster/   admits only nodes of the same cluster
+//     cluster/   admits only nodes of the same cluster, and tells homes from visitors
 //     libp2p/    the host: libp2p with Halley's settings, encryption and limits on inbound connections
 //     links/     sends frames, through one long-lived stream for each pair of nodes
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial
@@ -10,6 +10,7 @@ import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
 import type { ClusterOptions } from './cluster/greeting.ts'
+import { ALWAYS_HOME, OwnRole, type RoleOptions } from './cluster/roles.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
@@ -18,8 +19,12 @@ import { Lanes } from './links/lanes.ts'
 import type { LinkEvents } from './links/links.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
 import { RangeBound } from './overlay/address-ranges.ts'
-import { askNearestBy, boundRoutingTable, routingTableOf } from './overlay/kad-dht.ts'
-import { nodePosition } from './overlay/nearest.ts'
+import {
+  askNearestBy,
+  boundRoutingTable,
+  excludeFromRoutingTable,
+  routingTableOf
+} from './overlay/kad-dht.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
 import { Presence } from './peers/presence.ts'
@@ -78,6 +83,8 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
   readonly mdns?: boolean
   /** The cluster of the node. Default: that of nodes of the first release. */
   readonly cluster?: ClusterOptions
+  /** Default: the node is a home, and lets every newcomer be one. */
+  readonly role?: RoleOptions
   readonly events: NetworkEvents
 }
 
@@ -129,6 +136,7 @@ class Libp2pNetwork implements Network {
   readonly #tuning: NetworkTuning
   readonly #gate: Gate
   readonly #roster: Roster
+  readonly #role: OwnRole
   readonly #directory: Directory
   readonly #links: Lanes
   readonly #silence: Silence
@@ -147,7 +155,7 @@ class Libp2pNetwork implements Network {
   constructor(
     host: Host,
     tuning: NetworkTuning,
-    { events, cluster }: Libp2pNetworkOptions,
+    { events, cluster, role = ALWAYS_HOME }: Libp2pNetworkOptions,
     dialBack: DialBack,
     reachability: Reachability,
     inbound: Inbound
@@ -162,9 +170,17 @@ class Libp2pNetwork implements Network {
     const { dht } = host.services
     // Nodes that have proved the secret are trusted, however many of them share an address range.
     if ((cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true) {
-      const bound = new RangeBound(this.self, () => host.getMultiaddrs().map(String))
+      const bound = new RangeBound(this.self, () => reachability.addresses)
       boundRoutingTable(dht, bound, (peer) => host.getConnections(peer)[0]?.remoteAddr.toString())
     }
+    excludeFromRoutingTable(dht, (peer) => this.#gate.isVisitor(peer))
+    this.#role = new OwnRole(
+      role,
+      (peer) => this.#roster.has(peer),
+      () => this.#roleChanged(events)
+    )
+    this.#roster.hasSelf = role.stores
+    if (!role.stores) reachability.hide(true)
     this.#directory = new Directory(host, (peer) => this.#roster.has(peer))
     this.#dialBack = dialBack
     this.#reachability = reachability
@@ -176,9 +192,10 @@ class Libp2pNetwork implements Network {
         if (clash.clash !== 'quorum') this.#firstJoin?.()
         events.onMismatch?.(clash)
       },
-      onExcluded: (reason) => events.onExcluded?.(reason)
+      onExcluded: (reason) => events.onExcluded?.(reason),
+      onRole: (connection) => this.#presence.roleChanged(connection)
     }
-    this.#gate = new Gate(host, tuning, gateEvents, cluster)
+    this.#gate = new Gate(host, tuning, gateEvents, this.#role, cluster)
     inbound.watch(host, (connection) => this.#gate.decisionOn(connection))
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
     this.#silence = new Silence(host, tuning.dialTimeoutMs)
@@ -237,6 +254,23 @@ class Libp2pNetwork implements Network {
     this.#overlay = new Overlay(host, dht, this.#roster, this.#presence, askNearestBy(dht), tuning)
   }
 
+  explore(): void {
+    void this.#overlay.lookAround()
+  }
+
+  #roleChanged(events: NetworkEvents): void {
+    const { isVisitor } = this.#role
+    this.#roster.hasSelf = !isVisitor
+    this.#reachability.hide(isVisitor)
+    this.#gate.declareRole()
+    events.onRole?.(this.self, !isVisitor)
+    if (!isVisitor) void this.#overlay.join()
+  }
+
+  setStoring(stores: boolean): void {
+    this.#role.set(!stores)
+  }
+
   async acceptStreams(): Promise<void> {
     await this.#gate.guard()
     const host = this.#host
@@ -286,7 +320,7 @@ class Libp2pNetwork implements Network {
   }
 
   addresses(): string[] {
-    return this.#host.getMultiaddrs().map((address) => address.toString())
+    return this.#reachability.addresses
   }
 
   send(to: NodeId, frame: Uint8Array, rest?: Uint8Array): boolean {
@@ -336,8 +370,9 @@ class Libp2pNetwork implements Network {
       }
     }
     const inRoster = [...this.#roster.all()].map((peer) => view(peer.id, peer.addresses, peer.connected))
-    const withoutAddress = this.#presence.connected().filter((id) => !this.#roster.has(id))
-    return [...inRoster, ...withoutAddress.map((id) => view(id, [], true))]
+    const others = this.#presence.connected().filter((id) => !this.#roster.has(id))
+    const roleOf = (id: NodeId) => this.#presence.isVisitor(id) && { visitor: true as const }
+    return [...inRoster, ...others.map((id) => ({ ...view(id, [], true), ...roleOf(id) }))]
   }
 
   cluster(): ClusterView {
@@ -354,8 +389,7 @@ class Libp2pNetwork implements Network {
   }
 
   neighbours(): { readonly id: NodeId; readonly position: Uint8Array }[] {
-    const known = [...this.#roster.all()].map(({ id, position }) => ({ id, position }))
-    return [{ id: this.self, position: nodePosition(this.self) }, ...known]
+    return [...this.#roster.homes()].map(({ id, position }) => ({ id, position }))
   }
 
   stop(): Promise<void> {

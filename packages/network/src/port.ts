@@ -48,6 +48,12 @@ export interface Network {
   /** The nodes from which `closest` chooses, this one included. A position has 32 bytes, which the caller must not change. */
   neighbours(): { readonly id: NodeId; readonly position: Uint8Array }[]
 
+  /** Makes this node a home, or a visitor, which `closest` and `neighbours` leave out at all nodes. Absent for a network in memory. */
+  setStoring?(stores: boolean): void
+
+  /** Looks for nodes that have joined near this one without telling it. Absent for a network in memory. */
+  explore?(): void
+
   /** The cluster of this node. Absent for a network in memory. */
   cluster?(): ClusterView
 
@@ -65,6 +71,8 @@ export interface PeerView {
   readonly connected: boolean
   /** The connection goes through another node, because neither of the two can dial the other. */
   readonly relayed?: true
+  /** The peer takes part without storing. */
+  readonly visitor?: true
   /** The round trip time of the last heartbeat in milliseconds, if there was one. */
   readonly rttMs?: number
 }
@@ -124,6 +132,8 @@ export interface NetworkEvents {
   onConnected(peer: NodeId, agent: string): void
   /** The last connection to the peer is gone. */
   onDisconnected(peer: NodeId): void
+  /** A connected peer, or this node, has become a home or a visitor. Also called when a visitor connects. */
+  onRole?(node: NodeId, stores: boolean): void
   /** This many frames to this peer were not sent. `reason` is that of the last one. */
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
   /** Another part of a large frame was sent to the peer, or received from it. */

@@ -39,6 +39,7 @@ function amongOthers(others: number, frozen?: string, failures = Number.POSITIVE
   let nowMs = 0
   const contact = {
     connected: () => ids,
+    isVisitor: () => false,
     reach: async (id: PeerId, { signal }: AbortOptions) => {
       if (id.toString() === frozen && failures-- > 0) await once(signal as AbortSignal, 'abort')
       signal?.throwIfAborted()

@@ -1,7 +1,7 @@
 // The effects of a node. A node is a state machine without I/O: it takes inputs (inputs.ts), and returns effects, which ask its driver to
 // send, store or run something. The order of effects carries no meaning: an effect that must follow a durable write is emitted only after
 // the input `storage.written`.
-import type { MembershipEffect } from '@halley/membership'
+import type { MembershipEffect, StandingEffect } from '@halley/membership'
 import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
 import type {
@@ -26,6 +26,8 @@ export type Effect =
   | ForWorld<ObjectsEffect>
   /** Storing the membership, departures, addresses of peers (packages/membership/src/ring/membership.ts). */
   | ForWorld<MembershipEffect>
+  /** This node's role in the overlay (packages/membership/src/overlay/standing.ts). */
+  | ForWorld<StandingEffect>
   /** The disk of ordered objects, and what the log should say about them (packages/order/src/order.ts). */
   | OrderEffect
   /** Answers `order.survey` and `order.recover`. */

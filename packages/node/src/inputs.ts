@@ -75,6 +75,10 @@ export type Input =
   | { readonly type: 'placement.found'; readonly key: Key; readonly list: PreferenceList }
   /** Nodes joined or left the overlay, so cached preference lists may be outdated. With `lost`, nodes only left. */
   | { readonly type: 'placement.changed'; readonly lost?: boolean }
+  /** A node of the overlay, perhaps this one, has declared that it is a home or a visitor. */
+  | { readonly type: 'placement.role'; readonly node: NodeId; readonly stores: boolean }
+  /** This node is about to stop, and may not come back. Answered by `placement.left`. */
+  | { readonly type: 'placement.leave' }
   /** The neighbourhood, the index, and repairs that an operator asks for. */
   | BackgroundInput
   /** Answers `storage.load`. */

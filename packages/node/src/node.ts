@@ -14,6 +14,8 @@ import {
   type MembershipEffect,
   Peers,
   type PeersEffect,
+  Standing,
+  type StandingEffect,
   type StoredVersions
 } from '@halley/membership'
 import {
@@ -45,6 +47,7 @@ import {
   Replication,
   type ReplicationEffect,
   type StorageState,
+  TRUSTED_MEMBERS,
   type UptimeRecord
 } from '@halley/replication'
 import { BackgroundEvents } from './background-events.ts'
@@ -100,10 +103,9 @@ export interface NodeInit {
   readonly indexes?: () => IndexCatalog | undefined
 }
 
-/**
- * A node that is leaving must not coordinate: a coordinator keeps a copy of what it writes, and the node is handing over its last copies.
- */
+/** A coordinator keeps a copy of what it writes. So neither a node that is handing over its last copies nor a visitor coordinates. */
 const LEAVING: Failure = { code: 'STOPPING', message: 'this node is leaving the ring' }
+const VISITOR: Failure = { code: 'STOPPING', message: 'this node is a visitor, and stores nothing' }
 
 function mismatchFailure(reason: string | undefined): Failure | undefined {
   if (reason === undefined) return undefined
@@ -116,6 +118,8 @@ export class Node {
   readonly peers: Peers
   /** Undefined if keys are placed in the overlay. */
   readonly membership: Membership | undefined
+  /** Undefined in a ring. */
+  readonly standing: Standing | undefined
   /** The ways that requests have taken here since the start. The simulator checks that it covers all of them. */
   readonly waysTaken = new Set<Way>()
   readonly #counts = new Counts(INVARIANT_COUNTS)
@@ -176,7 +180,17 @@ export class Node {
       stored: versions,
       emit: (effect) => this.#onPeers(effect)
     })
+    if (options.placement === 'xor')
+      this.standing = new Standing({
+        self,
+        options,
+        isDown: (node) => this.isDown(node),
+        now: () => this.#now,
+        emit: (effect) => this.#onStanding(effect)
+      })
+    const standings = this.standing ?? TRUSTED_MEMBERS
     this.#replication = new Replication({
+      standings,
       self,
       actor,
       database,
@@ -215,8 +229,10 @@ export class Node {
       reads,
       coordinates,
       nextTurn: () => this.#nextTurn++,
-      declines: () =>
-        this.membership?.leaving === undefined ? mismatchFailure(this.#clusterMismatch) : LEAVING,
+      declines: (storesNothing = false) => {
+        if (this.membership?.leaving !== undefined) return LEAVING
+        return standings.isVisitor(self) && !storesNothing ? VISITOR : mismatchFailure(this.#clusterMismatch)
+      },
       firstUp: (list: readonly NodeId[]) => list.find((node) => node === self || !this.isDown(node)),
       permits: (client: number) => this.#origin.permits(client, self),
       broken: (message: string) => this.#emit({ type: 'invariant.broken', message }),
@@ -237,6 +253,7 @@ export class Node {
       secret,
       disk,
       versions: this.peers.versions,
+      standings,
       electorate,
       indexes,
       isMisfit: () => this.#clusterMismatch !== undefined,
@@ -306,6 +323,7 @@ export class Node {
     this.#coresWithDeadlines = [
       this.peers,
       this.membership,
+      this.standing,
       this.#objects,
       this.#intake.replies,
       this.#origin,
@@ -448,6 +466,7 @@ export class Node {
       case 'peer.connected':
         this.peers.connected(input.peer, now, input.version)
         this.membership?.connected(input.peer, now)
+        this.standing?.declared(input.peer, true)
         this.#sendHeldMessages(input.peer)
         this.#ordered.order.met(input.peer)
         return replication.up(input.peer, now)
@@ -468,7 +487,14 @@ export class Node {
         return replication.located(input.key, input.list, now)
       case 'placement.changed':
         return replication.placementChanged(input.lost)
+      case 'placement.role':
+        return this.#roleDeclared(input.node, input.stores)
+      case 'placement.leave':
+        return this.standing?.leave()
       case 'placement.neighbours':
+        // An old list would still count the forgotten nodes as homes, however long they are gone.
+        if (this.standing?.neighbours(input.neighbours.map(({ id }) => id))) replication.placementChanged()
+        return replication.background(now).take(input)
       case 'storage.indexed':
       case 'storage.listed':
       case 'operator.repair':
@@ -551,6 +577,14 @@ export class Node {
     else this.#emit({ type: 'membership.departed', id, failure })
   }
 
+  #roleDeclared(node: NodeId, stores: boolean): void {
+    const wasHome = this.standing?.isHome(node) === true
+    this.standing?.declared(node, stores)
+    // Most visitors never were on a list.
+    if (stores || wasHome) this.#replication.placementMoved()
+    if (!stores && wasHome) this.#ordered.order.leaves(node)
+  }
+
   #watch({ id, request, caller: claimed, seen }: Input & { type: 'client.watch' }): void {
     const caller = this.#proofs.prove(request, claimed)
     if (!('code' in caller)) return this.#watchers.watch(id, request, caller, seen, this.#now)
@@ -630,8 +664,19 @@ export class Node {
   }
 
   #onPeers(effect: PeersEffect): void {
-    if (effect.type === 'message.send') this.#emit(effect)
-    else this.#replication[effect.type](effect.peer, this.#now)
+    if (effect.type === 'message.send') return this.#emit(effect)
+    this.#replication[effect.type](effect.peer, this.#now)
+    this.standing?.countHomes()
+  }
+
+  #onStanding(effect: StandingEffect): void {
+    if (effect.type === 'vacate') this.standing?.vacated(this.#vacate())
+    else this.#emit(effect)
+  }
+
+  /** Hands over what this node holds, and returns how much is left. Each turn in flight may still store one more copy here. */
+  #vacate(): number {
+    return this.#replication.vacate(this.#now) + this.#objects.size + this.#ordered.order.members
   }
 
   #onMembership(effect: MembershipEffect): void {
@@ -643,10 +688,7 @@ export class Node {
         replication.placementMoved()
         return replication.background(this.#now).rangesChanged(membership.ring, this.#now)
       case 'vacate':
-        // Each turn in flight may still store one more copy here.
-        return membership.vacated(
-          replication.vacate(this.#now) + this.#objects.size + this.#ordered.order.members
-        )
+        return membership.vacated(this.#vacate())
       default:
         return this.#emit(effect)
     }

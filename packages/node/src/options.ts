@@ -18,6 +18,8 @@ export interface NodeOptions
     RepliesOptions {
   /** How keys are placed: at the nearest nodes of the overlay (`xor`), or in a ring of members that all nodes know. */
   readonly placement: Placement
+  /** This node takes part in the overlay without storing. */
+  readonly isVisitor?: boolean
 }
 
 export const NODE_DEFAULTS: NodeOptions = {

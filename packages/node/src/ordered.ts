@@ -26,7 +26,7 @@ import {
   type OrderDisk,
   type OrderedEvent
 } from '@halley/order'
-import { REPLICATION_COUNTS, type Replication } from '@halley/replication'
+import { REPLICATION_COUNTS, type Replication, type Standings } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import { claimsRefusal, GROUP_FORM } from './older-peers.ts'
@@ -59,6 +59,7 @@ export interface OrderedInit {
   readonly answer: (id: number, response: ClientResponse) => void
   /** Delivers a handler's late reply (`comet.reply`) to an earlier caller, once the event is committed. */
   readonly reply: (effect: ObjectsEffect & { type: 'reply' }) => void
+  readonly standings: Standings
   /** A watched key may have changed. */
   readonly onChange: (key: Key) => void
   readonly emit: (effect: Effect) => void
@@ -86,9 +87,10 @@ export class Ordered {
   readonly #requests = new TransitMap<number, () => void>()
 
   constructor(init: OrderedInit) {
-    const { objects, replication, membership, proofs, versions, now, nextTurn } = init
+    const { objects, replication, membership, standings, proofs, versions, now, nextTurn } = init
     this.#init = init
     const hasLeft = (node: NodeId): boolean =>
+      standings.isVisitor(node) ||
       membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
     this.order = new Order({
       ...init,
@@ -98,7 +100,8 @@ export class Ordered {
         versions,
         isOutdated: (node) => this.lacksGroups(node),
         isMisfit: init.isMisfit,
-        hasLeft
+        hasLeft,
+        hasProved: (node) => standings.hasProved(node)
       },
       electorate: () => {
         const electorate = init.electorate()

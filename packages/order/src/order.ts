@@ -334,6 +334,11 @@ export class Order {
     this.#members?.met(node)
   }
 
+  /** A node has become a visitor, and waits to be replaced. */
+  leaves(node: NodeId): void {
+    this.#members?.wake(node)
+  }
+
   /** The connection to a node broke. */
   lost(node: NodeId): void {
     this.#members?.lost(node)

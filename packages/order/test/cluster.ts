@@ -100,6 +100,7 @@ export class Cluster {
   /** The nodes that are known to read no pledges, have left the ring, do not fit into the cluster, or have lost their database. */
   readonly older = new Set<NodeId>()
   readonly left = new Set<NodeId>()
+  readonly unproved = new Set<NodeId>()
   readonly misfits = new Set<NodeId>()
   readonly forgetful = new Set<NodeId>()
   /** The nodes that are known to read at most 64 groups, and not to balance them. */
@@ -154,6 +155,7 @@ export class Cluster {
           hasMet: () => true
         },
         hasLeft: (node) => this.left.has(node),
+        hasProved: (node) => !this.unproved.has(node),
         isMisfit: () => this.misfits.has(self)
       },
       electorate: () => ({ nodes: this.list, mayHaveForgotten: this.forgetful.has(self) }),

@@ -37,6 +37,7 @@ function start(stored = new Map<string, Uint8Array>()) {
     placement: {
       list: (_, found) => found(['self', 'peer']),
       isOutdated: () => false,
+      hasProved: () => true,
       versions: { reads: () => true, readByAll: () => OWN_FORMS, hasMet: () => true },
       hasLeft: () => false,
       isMisfit: () => false

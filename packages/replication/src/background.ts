@@ -27,7 +27,7 @@ import type { Collection, Page, ReplicationEffect, UptimeRecord } from './effect
 import { Handoff } from './hints/handoff.ts'
 import { Leases } from './leases/leases.ts'
 import type { ReplicationOptions } from './options.ts'
-import type { PreferenceLists } from './preference-lists.ts'
+import type { PreferenceLists, Standings } from './preference-lists.ts'
 import { collect } from './repair/collect.ts'
 import { type CopyCount, countCopies } from './repair/count-copies.ts'
 import { Exchanges } from './repair/exchanges.ts'
@@ -36,6 +36,7 @@ import { Leftovers } from './repair/leftovers.ts'
 import { Absence, Quarantine } from './repair/long-absence.ts'
 import { RecordCheck } from './repair/record-check.ts'
 import { repairKey } from './repair/repair-key.ts'
+import { Vigil } from './repair/vigil.ts'
 import { Vouching } from './repair/vouching.ts'
 import type { Copy } from './replica/copy.ts'
 import { isOld } from './replica/grace.ts'
@@ -96,6 +97,7 @@ export interface BackgroundInit {
   readonly rpcDeadline: () => Millis
   readonly preferences: PreferenceLists
   readonly isDown: (node: NodeId) => boolean
+  readonly standings: Standings
   readonly isPurgeable: (record: ObjectRecord) => boolean
   /** Reads and writes of requests in flight. */
   readonly inFlight: () => number
@@ -119,7 +121,9 @@ export class Background {
   readonly #absence: Absence
   readonly #quarantine: Quarantine
   readonly #homeRanges: HomeRanges
+  readonly #vigil: Vigil
   #ranges: Ranges | undefined
+  #isVacating = false
 
   constructor(init: BackgroundInit) {
     const { self, options, rpcs, emit } = init
@@ -127,15 +131,21 @@ export class Background {
     const prng = createPrng(`${self}/${init.boot}`)
     const throttle = new Throttle({ ...init, free: () => this.#advance() })
     const listings = new Listings(emit)
-    const leases = new Leases(init)
-    const parts = { ...init, n: options.quorum.n, throttle, listings, leases }
+    const isVisitor = (): boolean => init.standings.isVisitor(self)
+    const isClosed = (): boolean => this.#isVacating || isVisitor()
+    const leases = new Leases({ ...init, isClosed })
+    const parts = { ...init, n: options.quorum.n, throttle, listings, leases, isVisitor, isClosed }
     this.#init = parts
     this.#throttle = throttle
     this.#listings = listings
     this.handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
     this.timers = new Timers(parts)
     this.merges = new Merges({ ...parts, prng: prng.fork('meetings') })
-    this.#homeRanges = new HomeRanges(self, options, (...changed) => this.rangesChanged(...changed))
+    this.#vigil = new Vigil(parts)
+    this.#homeRanges = new HomeRanges(self, options, (ranges, now, all) => {
+      this.rangesChanged(ranges, now, all)
+      if (options.guardsCopies) this.#vigil.rangesChanged(ranges)
+    })
 
     const keepsFor = (home: NodeId, key: Key): boolean => this.handoff.keepsFor(home, key)
     this.#absence = new Absence({
@@ -163,7 +173,7 @@ export class Background {
       ...parts,
       handoff: this.handoff,
       requestBegan: () => this.requestBegan(),
-      roles: new Roles({ ...parts, ranges: () => this.#ranges }),
+      roles: new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) }),
       doubted: (key) => this.#quarantine.doubted(key),
       since: () => this.#absence.since
     })
@@ -268,7 +278,7 @@ export class Background {
   }
 
   down(node: NodeId, now: Millis): void {
-    this.#homeRanges.down(node, now)
+    this.#homeRanges.down(node, now, this.#init.standings.mayVanish(node))
   }
 
   up(node: NodeId, now: Millis): void {
@@ -277,15 +287,15 @@ export class Background {
     this.#exchanges.up(node)
   }
 
-  /** This node leaves the ring and hands everything over to its homes. Returns how many copies are left here, or may still come. */
+  /** This node leaves, and hands everything over to its homes. Returns how many copies are left here, or may still come. */
   vacate(): number {
-    this.#serving.leave()
+    this.#isVacating = true
     this.#leftovers.sweepNow()
     // Until the index has been read, the number of copies is unknown, so the result must not be 0.
     const uncounted = this.#init.trees.ready ? 0 : 1
-    return (
-      this.#leftovers.count + uncounted + this.handoff.size + this.#init.inFlight() + this.#throttle.running
-    )
+    // In the overlay, a home that is down may be gone for good. Its copies go to the next nodes instead.
+    const hints = this.#init.standings.isVisitor(this.#init.self) ? 0 : this.handoff.size
+    return this.#leftovers.count + uncounted + hints + this.#init.inFlight() + this.#throttle.running
   }
 
   // ── time ──
@@ -299,6 +309,7 @@ export class Background {
       this.merges.deadline(),
       this.#absence.deadline(),
       this.#homeRanges.deadline(),
+      this.#vigil.deadline(),
       this.timers.deadline(),
       this.#throttle.deadline(),
       this.#serving.queue.deadline()
@@ -311,6 +322,7 @@ export class Background {
     this.handoff.tick(now)
     this.#absence.running(now, this.#init.wall())
     this.#homeRanges.tick(now)
+    this.#vigil.tick(now)
     this.#exchanges.tick(now)
     this.#leftovers.tick(now)
     this.#recordCheck.advance()

@@ -8,6 +8,26 @@ import { type Key, LruMap, type Millis, type NodeId, REPLICAS, TransitMap } from
 /** The nodes responsible for a key, nearest first. */
 export type PreferenceList = readonly NodeId[]
 
+/** What the overlay's membership knows of the nodes on the lists (membership/overlay/standing.ts). */
+export interface Standings {
+  /** Whether the node stores nothing. */
+  isVisitor(node: NodeId): boolean
+  /** Whether its keys may still be at their former homes. */
+  isNew(node: NodeId): boolean
+  /** Whether it is likely to stay. */
+  hasProved(node: NodeId): boolean
+  /** Whether it is more likely gone than restarting, if it falls silent. */
+  mayVanish(node: NodeId): boolean
+}
+
+/** In a ring, an operator has chosen the members. */
+export const TRUSTED_MEMBERS: Standings = {
+  isVisitor: () => false,
+  isNew: () => false,
+  hasProved: () => true,
+  mayVanish: () => false
+}
+
 /** The first node of the list that is not excluded: it coordinates. Undefined if all are excluded. */
 export function coordinatorOf(
   list: PreferenceList,

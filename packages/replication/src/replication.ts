@@ -42,7 +42,7 @@ import type { ReplicationOptions } from './options.ts'
 import { OwnedCopies } from './owned/copies.ts'
 import { OwnedRequests } from './owned/requests.ts'
 import { EntryVerifier, type EntryVerifierInit, type Verdict } from './owned/verifier.ts'
-import { type PreferenceList, PreferenceLists } from './preference-lists.ts'
+import { type PreferenceList, PreferenceLists, type Standings, TRUSTED_MEMBERS } from './preference-lists.ts'
 import type { Copy, Damage } from './replica/copy.ts'
 import { createIsPurgeable } from './replica/grace.ts'
 import { Replica } from './replica/replica.ts'
@@ -70,6 +70,7 @@ export interface ReplicationInit {
   readonly clockAhead?: () => Millis
   /** Whether a node reads a protocol level, or form (see model/peer-version.ts). Default: true. */
   readonly reads?: (node: NodeId, form: number) => boolean
+  readonly standings?: Standings | undefined
   /** Default: no signature is valid. */
   readonly isSigned?: EntryVerifierInit['isSigned'] | undefined
   readonly emit: (effect: ReplicationEffect) => void
@@ -115,6 +116,7 @@ export class Replication {
     wall,
     clockAhead = () => 0,
     reads = () => true,
+    standings = TRUSTED_MEMBERS,
     isSigned = () => false,
     emit
   }: ReplicationInit) {
@@ -169,6 +171,7 @@ export class Replication {
       preferences,
       rpcs,
       isDown,
+      standings,
       reads,
       now,
       wall,
@@ -404,7 +407,7 @@ export class Replication {
     return this.#background.timers
   }
 
-  /** This node leaves the ring permanently, and hands everything over. Returns how many copies are left here, or may still come. */
+  /** This node leaves permanently, and hands everything over. Returns how many copies are left here, or may still come. */
   vacate(now: Millis): number {
     this.#now = now
     return this.#background.vacate() + this.#writes.late

@@ -160,7 +160,7 @@ export interface RemoteReader {
   /** @param isFull the node has lately refused copies, so this one may be out of date */
   onCopy(record: ObjectRecord, isFull?: boolean): void
   /** The node cannot read the copy, was lost, or is too slow. */
-  failed(): void
+  failed(failure?: Failure): void
 }
 
 /** The callbacks of a remote write. One of the two is called, once. */
@@ -208,7 +208,8 @@ export class RemoteCopies {
     this.#rpcs.ask(from, this.#rpcDeadline(until), (id) => ({ type: 'read', id, key, ...this.#flags }), {
       ...this.#flags,
       answered: (answer) => {
-        if (answer.type !== 'record') return reader.failed()
+        if (answer.type !== 'record')
+          return reader.failed(answer.type === 'failed' ? answer.failure : undefined)
         const { record, full } = answer
         if (!isOwned(key)) return reader.onCopy(record, full)
         this.#owned.received(from, key, record, (verified) =>

@@ -12,6 +12,8 @@ interface Setting {
   readonly list?: string
   readonly quorum?: string
   readonly down?: string
+  /** Nodes that have joined lately. */
+  readonly fresh?: string
   readonly everyone?: boolean
   readonly maybeNew?: boolean
   readonly strict?: boolean
@@ -25,6 +27,7 @@ function reading({
   list = 'ABCDE',
   quorum = '3.2.2',
   down = '',
+  fresh = '',
   everyone = false,
   maybeNew = false,
   strict = false,
@@ -46,6 +49,7 @@ function reading({
     quorum: { n, r, w },
     strict,
     isDown,
+    isNew: (node) => fresh.includes(node),
     everyone,
     maybeNew,
     ...order
@@ -199,6 +203,45 @@ describe('quorum read: the object seems not to exist', () => {
   it('counts the answer of a fallback that knows the object', () => {
     const { hear } = reading({ down: 'AB' })
     assert.deepEqual(hear('D says {a1} a1=x', 'E says {}'), ['reading', 'settling'])
+  })
+
+  it('asks as far as the last former home if many nodes have joined, and needs R of them', () => {
+    const setting = { list: 'ABCDEFGHI', fresh: 'ABCDE' }
+    const empty = ['A', 'B', 'C', 'D', 'E', 'F'].map((node) => `${node} says {}`)
+    assert.deepEqual(
+      reading(setting)
+        .hear(...empty)
+        .slice(1, 2),
+      ['reading, asks DEFGH']
+    )
+    assert.equal(
+      reading(setting)
+        .hear(...empty, 'G says {}', 'H says {}')
+        .at(-1),
+      'settled'
+    )
+    assert.equal(
+      reading(setting)
+        .hear(...empty, 'G is silent', 'H is silent', 'I says {}')
+        .at(-1),
+      'failed'
+    )
+  })
+
+  it('asks the whole list if it knows no former homes, unless it reads for a put', () => {
+    const setting = { list: 'ABCDEFG', fresh: 'ABCDEF' }
+    assert.equal(reading(setting).hear('A says {}', 'B says {}')[1], 'reading, asks DEFG')
+    assert.equal(
+      reading({ ...setting, maybeNew: true }).hear('A says {}', 'B says {}')[1],
+      'reading, asks DE'
+    )
+  })
+
+  it('does not conclude that there is no object if a node withholds its copy', () => {
+    const { machine, hear } = reading()
+    hear('A says {}', 'B says {}', 'C says {}', 'D says {}')
+    machine.unanswered('E', true)
+    assert.deepEqual([machine.phase, machine.isUnsure], ['failed', true])
   })
 
   it('believes the homes if there are no other nodes', () => {

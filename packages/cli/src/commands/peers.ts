@@ -21,13 +21,13 @@ function show(peers: readonly PeerView[]): string {
   if (peers.length === 0)
     return 'no other nodes yet; "halley start --bootstrap MULTIADDR" starts one that joins this one'
   return columns(
-    peers.map(({ id, connected, relayed, rttMs, estimatedRttMs, version, addresses }) => [
+    peers.map(({ id, connected, relayed, rttMs, estimatedRttMs, version, visitor, addresses }) => [
       id,
       connected ? (relayed ? 'relayed' : 'connected') : 'lost',
       rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`,
       estimatedRttMs === undefined ? '' : `${estimatedRttMs.toFixed(1)} ms estimated`,
       version ?? '',
-      addresses[0] ?? ''
+      visitor ? 'stores nothing' : (addresses[0] ?? '')
     ])
   )
 }

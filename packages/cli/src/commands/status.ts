@@ -7,10 +7,18 @@ import { example, type NodeOptions, withNode } from '../options.ts'
 import { aligned, grouped, plural, wrapped } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
+const ROLES = {
+  visitor: 'visitor: stores nothing',
+  probation: 'on probation: stores nothing yet',
+  leaving: 'leaving: hands over what it holds'
+}
+
 interface Status {
   readonly id: string
   readonly addresses: readonly string[]
   readonly placement: string
+  /** Absent if the node is a home. */
+  readonly role?: keyof typeof ROLES
   /** Absent if the node runs the first release. */
   readonly cluster?: Cluster
   /** Absent if the node runs an earlier version. */
@@ -57,6 +65,7 @@ function show(
     id,
     addresses,
     placement,
+    role,
     cluster,
     reach,
     quorum,
@@ -86,6 +95,7 @@ function show(
     ...(programs === undefined ? [] : showPrograms(programs)),
     ...(cluster === undefined ? [] : showCluster(cluster)),
     ['placement', `${placement}, N=${quorum.n} R=${quorum.r} W=${quorum.w} for objects without their own`],
+    ...(role === undefined ? [] : [['role', ROLES[role]] as const]),
     ['peers', `${peers} connected`],
     ['coordinates', showCoordinates(coordinates)],
     ['records', `${grouped(records)}${groups === undefined ? '' : ' of always-writable objects'}`],

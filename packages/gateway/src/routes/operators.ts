@@ -16,6 +16,7 @@ const STATUS: RouteDescription = {
     id: 'of the node',
     addresses: 'multiaddrs at which other nodes reach it',
     placement: '`xor` or `ring`',
+    role: '`visitor`, `probation` or `leaving` if the node stores nothing; absent at a home',
     quorum: '`n`, `r` and `w` of objects that do not choose their own',
     limits: '`instructions`, `memoryBytes`, `stateBytes` and `codeBytes` of objects with code',
     deployedLimits: 'the same for deployed code; absent if strangers can join the cluster',
@@ -45,7 +46,7 @@ const PEERS: RouteDescription = {
   statuses: { 200: 'always' },
   answer: {
     peers:
-      'of each: `id`, `addresses`, `connected`, `rttMs` (measured on the connection), `estimatedRttMs` (from the coordinates of both), and the `version` that it runs'
+      'of each: `id`, `addresses`, `connected`, `visitor: true` if it stores nothing, `rttMs` (measured on the connection), `estimatedRttMs` (from the coordinates of both), and the `version` that it runs'
   },
   example: 'http://127.0.0.1:7070/v1/peers'
 }

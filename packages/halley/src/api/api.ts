@@ -200,7 +200,10 @@ export interface HalleyNode {
   leave(member?: string): Promise<void>
   /** Resolves when this node has left the ring permanently, whoever asked for it. */
   readonly departed: Promise<void>
-  /** Stops the node. Everything acknowledged stays on the disk. Idempotent. */
+  /**
+   * Stops the node. Everything acknowledged stays on the disk. On an open network, a node that may not come back first
+   * [hands over](../operate/open-network.md#leaving) what it holds. Idempotent.
+   */
   stop(): Promise<void>
 }
 
@@ -313,6 +316,8 @@ export interface PeerView {
   readonly connected: boolean
   /** The connection goes through another node, because neither of the two can dial the other. */
   readonly relayed?: true
+  /** The peer stores nothing: it is a [visitor](../operate/open-network.md#visitors), is on probation, or is leaving. */
+  readonly visitor?: true
   /** As measured on the connection. */
   readonly rttMs?: number
   /** Estimated from the coordinates of both nodes; absent if they are not known. */
@@ -325,6 +330,8 @@ export interface Status {
   readonly id: string
   readonly addresses: readonly string[]
   readonly placement: 'xor' | 'ring'
+  /** Why the node [stores nothing](../operate/open-network.md#visitors) at the moment. Absent if it is a home. */
+  readonly role?: 'visitor' | 'probation' | 'leaving'
   /** The cluster of the node, and whether the node fits into it. */
   readonly cluster?: ClusterView
   /** The names of the cluster that [users](../build/client.md#users) sign requests for. Absent if it has no id yet. */

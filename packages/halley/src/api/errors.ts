@@ -9,7 +9,8 @@ export const LIBRARY_ERRORS = {
     retry: false
   },
   PLACEMENT_INVALID: {
-    means: '`placement` is neither `xor` nor `ring`, or an option of rings is wrong or used without one',
+    means:
+      '`placement` is neither `xor` nor `ring`, or an option of rings is wrong or used without one, or a visitor is to run in a ring or on a folder with objects',
     advice: 'The message says what is allowed.',
     retry: false
   },

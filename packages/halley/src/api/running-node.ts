@@ -225,6 +225,7 @@ export class RunningNode implements HalleyNode {
     const coordinates = this.coordinates()
     const disk = health.disk.space
     const cluster = network.cluster?.()
+    const role = node.standing?.role ?? 'home'
     const audience = this.#parts.audience.names
     const reach = network.reach?.()
     // The core says how far the other nodes are ahead of this one; the status says how far this node is ahead of them.
@@ -233,6 +234,7 @@ export class RunningNode implements HalleyNode {
       id: this.id,
       addresses: network.addresses(),
       placement: node.membership === undefined ? 'xor' : 'ring',
+      ...(role === 'home' ? {} : { role }),
       ...(cluster === undefined ? {} : { cluster }),
       ...(audience.length === 0 ? {} : { audience }),
       ...(reach === undefined ? {} : { reach }),
@@ -312,7 +314,8 @@ export class RunningNode implements HalleyNode {
       if (next === undefined) await discoverAllNodes(network)
       // A ring also has members that this node has not met since its start.
       const members = this.ring()?.members.filter(({ status, self }) => status === 'joined' && !self) ?? []
-      const query = pageQuery(next, [...new Set([...network.peers(), ...members].map(({ id }) => id))])
+      const homes = network.peers().filter(({ visitor }) => !visitor)
+      const query = pageQuery(next, [...new Set([...homes, ...members].map(({ id }) => id))])
       return exportPage(await requests.collect(query, feed), next, wallMs(), query.nodes.length)
     } catch (error) {
       throw publicError(error)

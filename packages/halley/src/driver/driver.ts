@@ -370,6 +370,11 @@ export class Driver {
         return storeDebts(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
       case 'membership.store':
         return this.#feedWhenDone(this.#init.membership.write(effect.membership))
+      case 'placement.declare':
+        return network.setStoring?.(effect.stores)
+      case 'placement.explore':
+        return network.explore?.()
+      case 'placement.left':
       case 'membership.departed':
       case 'membership.gone':
       case 'operator.repaired':

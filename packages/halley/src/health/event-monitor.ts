@@ -29,8 +29,10 @@ export type UntimedEvent = Omit<LogEvent, 'at'>
 
 /** The state of the node at one check. */
 export interface Snapshot {
-  /** In a ring the other members, otherwise the nodes that this one knows. */
+  /** In a ring the other members, otherwise the homes that this one knows. */
   readonly peers: readonly SeenPeer[]
+  /** Whether this node stores nothing, and so counts towards no quorum. */
+  readonly isVisitor?: boolean | undefined
   readonly isRing: boolean
   /** Whether this node is leaving the ring. */
   readonly isLeaving: boolean
@@ -139,7 +141,8 @@ export class EventMonitor {
     this.#counters = snapshot.counters
   }
 
-  #checkPeers({ peers, isRing }: Snapshot, now: Millis): void {
+  #checkPeers(snapshot: Snapshot, now: Millis): void {
+    const { peers, isRing } = snapshot
     const joined: string[] = []
     const down: SeenPeer[] = []
     const back: string[] = []
@@ -165,7 +168,7 @@ export class EventMonitor {
     // Forget the members that have left, and the oldest peers beyond the limit.
     for (const id of [...departed, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
 
-    const up = countUp(peers)
+    const up = countUp(snapshot)
     const log = (
       event: string,
       ids: readonly string[],
@@ -397,29 +400,28 @@ export class EventMonitor {
   }
 }
 
+type QuorumView = Pick<Snapshot, 'peers' | 'quorum' | 'isVisitor'>
+
 /** A message if too few nodes are up for a quorum. */
-export function quorumShortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
-  const need = Math.max(quorum.r, quorum.w)
-  const up = countUp(peers)
+export function quorumShortage(view: QuorumView): string | undefined {
+  const need = Math.max(view.quorum.r, view.quorum.w)
+  const up = countUp(view)
   if (up >= need) return undefined
   return `reads and writes need ${need} nodes, and ${up} ${up === 1 ? 'is' : 'are'} up`
 }
 
-/** A message if the loss of one more node would leave too few for a quorum. */
-export function quorumShortageWithoutOne({
-  peers,
-  quorum
-}: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
-  const need = Math.max(quorum.r, quorum.w)
-  if (countUp(peers) > need) return undefined
+/** A message if the loss of this node would leave too few for a quorum. */
+export function quorumShortageWithoutOne(view: QuorumView): string | undefined {
+  const need = Math.max(view.quorum.r, view.quorum.w)
+  if (view.isVisitor || countUp(view) > need) return undefined
   return need === 1
     ? 'this is the only node that is up'
     : `reads and writes need ${need} nodes, and no more are up`
 }
 
-/** How many nodes are up, this one included. */
-function countUp(peers: Snapshot['peers']): number {
-  return 1 + peers.filter(({ up }) => up).length
+/** How many nodes that store are up, this one included. */
+function countUp({ peers, isVisitor }: QuorumView): number {
+  return (isVisitor ? 0 : 1) + peers.filter(({ up }) => up).length
 }
 
 /** `12D3KooWA is`, `12D3KooWA, 12D3KooWB are`, `12D3KooWA, 12D3KooWB, 12D3KooWC and 14 more are` */

@@ -246,7 +246,7 @@ export class Health {
 
   #snapshotOf({ node, network, counters, quorum, copies }: MonitoredNode): Snapshot {
     const { membership } = node
-    const all = network.peers()
+    const all = network.peers().filter(({ visitor }) => !visitor)
     const connected = new Set(all.flatMap((peer) => (peer.connected ? [peer.id] : [])))
     const members = membership?.members.filter(({ id, status }) => status === 'joined' && id !== network.self)
     return {
@@ -256,6 +256,7 @@ export class Health {
         up: node.isDown(id) ? false : connected.has(id) || undefined
       })),
       isRing: membership !== undefined,
+      isVisitor: node.standing?.isVisitor(network.self),
       isLeaving: membership?.leaving !== undefined,
       quorum,
       disk: this.disk.refusal,

@@ -14,12 +14,14 @@ import {
   mayExport,
   orderedKey,
   sandboxLimits,
-  sha256
+  sha256,
+  showDuration
 } from '@halley/model'
 import {
   createIdentity,
   createLibp2pNetwork,
   type Identity,
+  type Libp2pNetworkOptions,
   loadOrCreateIdentity,
   type Network
 } from '@halley/network'
@@ -37,7 +39,7 @@ import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@
 import { ClassActivity } from '../activity/activity.ts'
 import type { HalleyNode } from '../api/api.ts'
 import { Client } from '../api/client.ts'
-import { publicError } from '../api/errors.ts'
+import { HalleyError, publicError } from '../api/errors.ts'
 import { Logs } from '../api/logs.ts'
 import { orderedObjects } from '../api/ordered.ts'
 import { ownedEntries } from '../api/owned.ts'
@@ -62,6 +64,7 @@ import { withWarnings } from '../driver/adapters/large-states.ts'
 import { MembershipFile } from '../driver/adapters/membership-file.ts'
 import { OperatorRequests } from '../driver/adapters/operator-requests.ts'
 import { dropMembers, orderDisk } from '../driver/adapters/order-disk.ts'
+import { handoverFailed, Neighbours, onProbation, PROBATION_ENDED } from '../driver/adapters/overlay.ts'
 import { checkRingStatus, portsInRing, ringStart, waitForRingPeer } from '../driver/adapters/ring.ts'
 import { SandboxOnDemand } from '../driver/adapters/sandbox-on-demand.ts'
 import { isSigned } from '../driver/adapters/signatures.ts'
@@ -116,8 +119,14 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   // After any other write, a start that fails would leave a folder that no longer shows which release it came from.
   await versionsFile.update(versionsFile.initial)
   // Copies of always-writable objects, and memberships of the Raft groups of ordered objects.
-  const heldCount = storage.count('record') + membersOn(orderDisk(storage))
+  const countHeld = (): number => storage.count('record') + membersOn(orderDisk(storage))
+  const heldCount = countHeld()
   checkRingStatus(identity.id, storedRing, settings, options.rejoin === true, heldCount)
+  if (settings.isVisitor && heldCount > 0)
+    throw new HalleyError(
+      'PLACEMENT_INVALID',
+      'this data folder holds objects, which a visitor would withhold from the network; give the visitor an empty one'
+    )
   const sandbox = new SandboxOnDemand(() => startSandbox(options, settings))
   closers.push(() => sandbox.close())
 
@@ -279,13 +288,28 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     },
     onFailure: () => counters.add('addressBookFailures')
   })
-  const network = await joinNetwork(options, cluster, addressBook, lastPorts, identity, driver)
+  const { standing } = node
+  let neighbours: Neighbours | undefined
+  const role = {
+    stores: !settings.isVisitor,
+    isNewcomer: () => standing !== undefined && trust.guardsCopies && countHeld() === 0,
+    isEstablished: () => standing?.isEstablished === true
+  }
+  const onRole = (id: string, stores: boolean): void => {
+    if (id === identity.id && standing?.role !== 'leaving')
+      health.log(stores ? PROBATION_ENDED : onProbation(showDuration(settings.probationMs)))
+    feed({ type: 'placement.role', node: id, stores })
+    neighbours?.check()
+  }
+  const events = { ...driver.events, onRole }
+  const network = await joinNetwork(options, { cluster, role, events, lastPorts }, addressBook, identity)
   closers.push(() => network.stop())
   closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
   // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
   if (classes.catalog.records.size > 0) sandbox.warmUp()
-  if (settings.placement === 'xor') closers.push(watchNeighbours(network, feed))
+  if (standing !== undefined) neighbours = new Neighbours(network, feed)
+  closers.push(async () => neighbours?.stop())
   const isRefusedByCluster = network.cluster?.().misfit !== undefined
   if (storedRing === undefined && (options.bootstrap ?? []).length > 0 && !isRefusedByCluster)
     await waitForRingPeer(node)
@@ -332,6 +356,13 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   classes.start()
   // Closed first as well, so that they do not report the stop of the network as a failure.
   closers.push(stopClasses)
+  closers.push(async () => {
+    neighbours?.check()
+    // A home with a data folder is expected back, unless it has only just come. Moving its copies would cost more than its absence.
+    const isPassing = options.data === undefined || (heldCount === 0 && standing?.isNew(identity.id))
+    const left = standing !== undefined && isPassing ? await requests.handOver(feed) : 0
+    if (left > 0) health.log(handoverFailed(left))
+  })
   return running
 }
 
@@ -432,16 +463,14 @@ async function startSandbox(
 
 async function joinNetwork(
   { listen, announce = [], bootstrap = [], mdns, upnp, relay, relayBytes }: CreateNodeOptions,
-  cluster: Awaited<ReturnType<typeof clusterOptions>>,
+  { events, ...parts }: Pick<Libp2pNetworkOptions, 'cluster' | 'role' | 'events' | 'lastPorts'>,
   addressBook: AddressBook,
-  lastPorts: readonly number[],
-  identity: Identity,
-  driver: Driver
+  identity: Identity
 ): Promise<Network> {
   return createLibp2pNetwork({
+    ...parts,
     privateKey: identity.privateKey,
     listen: listen ?? ['/ip4/127.0.0.1/tcp/0'],
-    lastPorts,
     announce,
     agent: formatPeerVersion(OWN_VERSION),
     bootstrap,
@@ -452,11 +481,10 @@ async function joinNetwork(
     upnp: upnp ?? false,
     ...(relay === undefined ? {} : { relayConnections: relay }),
     ...(relayBytes === undefined ? {} : { relayBytesPerSecond: relayBytes }),
-    cluster,
     maxFrameBytes: FRAME_BYTES,
     maxQueuedBytes: 8 * FRAME_BYTES,
     events: {
-      ...driver.events,
+      ...events,
       onListening: (ports) => {
         void addressBook.writePorts(ports)
         // If the node is killed before it has met others, it still knows its bootstrap nodes at the next start. They are stored only after
@@ -483,7 +511,7 @@ function keepAddressBook(
 ): () => Promise<void> {
   const settledAt = steadyMs() + SETTLED_MS
   const write = async (): Promise<void> => {
-    const peers = network.peers()
+    const peers = network.peers().filter(({ visitor }) => !visitor)
     const hasVote = node.groups === undefined && node.membership === undefined
     await Promise.all([
       addressBook.write(peers),
@@ -513,30 +541,4 @@ function firstMessageId(): number {
 // The address that handlers get as that of their node: the one that the node listens on.
 function addressOf(multiaddr: string | undefined): string {
   return /^\/ip[46]\/([^/]+)/.exec(multiaddr ?? '')?.[1] ?? '127.0.0.1'
-}
-
-const POLL_MS = 1_000
-
-/**
- * Tells the node its neighbours in the overlay when they have changed. They decide for which keys it is a home.
- *
- * The neighbours are compared once a second. Nodes often join and leave in bursts, and each change makes the node compute its ranges again.
- *
- * @returns a function that stops this
- */
-function watchNeighbours(network: Network, feed: (input: Input) => void): () => Promise<void> {
-  let reported = ''
-  const check = (): void => {
-    const neighbours = network.neighbours()
-    const found = neighbours
-      .map(({ id }) => id)
-      .sort()
-      .join(' ')
-    if (found === reported) return
-    reported = found
-    feed({ type: 'placement.neighbours', neighbours })
-  }
-  check()
-  const end = every(POLL_MS, check)
-  return async () => end()
 }

@@ -22,6 +22,8 @@ export interface DeclaredOptions {
   readonly allowExport?: readonly string[]
   /** How keys are assigned to nodes: by distance in an open overlay, or in a ring of known members; the same at all nodes. `xor` or `ring`. Default: xor. */
   readonly placement?: string
+  /** Take part without storing: serve requests, but be the home of no object; not in a ring. Default: false. */
+  readonly visitor?: boolean
   /** Ring: share of the keys, relative to the weights of other members. From 1 to 1,000. Default: 1. */
   readonly weight?: number
   /** Ring: name of a group that fails together, such as a rack; copies go to distinct zones. */

@@ -52,6 +52,7 @@ export interface CreateNodeOptions extends DeclaredOptions {
       | 'limits'
       | 'deployedLimits'
       | 'isClosed'
+      | 'isVisitor'
       | 'isPrivate'
       | 'destinations'
       | 'destinationTimeouts'
@@ -119,6 +120,7 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
     quorum: quorumOf({ n, r, w }),
     placement: placementOf(options),
     strict: options.strict === true,
+    isVisitor: options.visitor === true,
     ...(isClosed(options) ? { isClosed: true } : {})
   }
 }
@@ -179,6 +181,8 @@ function placementOf(options: CreateNodeOptions): Placement {
     if (placement !== 'ring') throw new HalleyError('PLACEMENT_INVALID', `${name} needs placement ring`)
     check('PLACEMENT_INVALID', name, row, value)
   }
+  if (options.visitor === true && placement === 'ring')
+    throw new HalleyError('PLACEMENT_INVALID', 'a visitor needs placement xor: every member of a ring stores')
   if (zone !== undefined && !(zone.length <= MEMBER_ZONE_CHARACTERS && /^[!-~]+$/.test(zone)))
     throw new HalleyError(
       'PLACEMENT_INVALID',

@@ -42,9 +42,15 @@ const STEP_MS = 1_000
 const REFRESH_MS = 60_000
 /**
  * Nodes that leave without notice go silent, like a machine without power. Real nodes detect that by an unanswered ping: they send one on each connection
- * every 30 s, and wait for 5 s (`heartbeatMs` and `dialTimeoutMs` of packages/network).
+ * every 30 s, and wait for 5 s (`heartbeatMs` and `dialTimeoutMs` of packages/network). They forget the node a minute later.
  */
-const SILENT = { told: 1, noticing: { leastMs: 5_000, spreadMs: 30_000, slowChance: 0, slowMs: 0 } }
+const SILENT = {
+  told: 1,
+  noticing: { leastMs: 5_000, spreadMs: 30_000, slowChance: 0, slowMs: 0 },
+  forgetAfterMs: 60_000
+}
+/** The overlay runs without a secret. */
+const OPEN_NETWORK = { placement: 'xor', limitsCopies: true, guardsCopies: true } as const
 /** How well relays connect nodes behind NAT, as measured on real nodes by `npm run nat`. */
 const RELAYS = { connects: 0.9, punches: 0.7 }
 
@@ -147,7 +153,7 @@ class Run {
     this.#world = emptyWorld({
       seed: `lab ${seed}`,
       reach: 'near',
-      node: { quorum: this.#quorum, placement: overlay.protocol === 'ring' ? 'ring' : 'xor' },
+      node: { quorum: this.#quorum, ...(overlay.protocol === 'ring' ? { placement: 'ring' } : OPEN_NETWORK) },
       // Programs choose nodes by their distance.
       coordinates: true,
       presence: SILENT,
@@ -252,20 +258,12 @@ class Run {
     const [world, name] = [this.#world, nameOf(node)]
     this.#dialled.delete(name)
     for (const peers of this.#dialled.values()) peers.delete(name)
-    // Only a ring has a handover. A member that comes back keeps its place.
-    if (isGraceful && isLost && this.#settings.overlay.protocol === 'ring') {
-      world.leave(name, name)
-      world.agenda.after(HANDOVER_MS, () => world.crash(name, true))
-      return
-    }
-    world.crash(name, isLost)
-    if (!isGraceful) return
-    // It has closed its connections, so its peers need no timeout to notice.
-    for (const peer of [...this.#online].map(nameOf))
-      if (world.overlay.contacts(peer).includes(name) || world.overlay.contacts(name).includes(peer))
-        world.agenda.after(this.#latency.roundTrip(node, numberOf(peer)) / 2, () =>
-          world.presence.broke(name, peer)
-        )
+    if (!isGraceful) return world.crash(name, isLost)
+    // A node that comes back keeps its place.
+    if (!isLost) return world.close(name, false)
+    if (this.#settings.overlay.protocol !== 'ring') return world.depart(name)
+    world.leave(name, name)
+    world.agenda.after(HANDOVER_MS, () => world.crash(name, true))
   }
 
   /** How long a message waits for its connection. A node is connected to its contacts, and stays connected to other nodes. */

@@ -15,11 +15,11 @@
 // Nodes of the first release have no handshake. They are admitted unless this node requires a secret.
 //
 // When this node's cluster id changes, it repeats the handshake with its peers. So the nodes of a new cluster converge on one id, in
-// whatever order they start.
+// whatever order they start. It does the same when its role changes (roles.ts).
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import type { Connection, Stream } from '@libp2p/interface'
+import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
@@ -52,10 +52,14 @@ import {
   type StoredCluster,
   showQuorum
 } from './greeting.ts'
+import { isVisitorBy, type OwnRole } from './roles.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
 import { outvotedBy, type Vote } from './votes.ts'
 
-export type GateEvents = Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>>
+export interface GateEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>> {
+  /** The peer has become a visitor, or has ceased to be one. */
+  onRole(connection: Connection): void
+}
 
 /** A network without cluster options behaves like one of the first release. */
 const ANY_CLUSTER: ClusterOptions = {
@@ -108,6 +112,9 @@ interface PeerState {
   isFirstRelease: boolean
   /** Whether it has answered the probe (peers/probe.ts). */
   isParticipant: boolean
+  isVisitor: boolean
+  /** Whether it takes this node for a visitor. */
+  seesVisitor: boolean
 }
 
 export class Gate {
@@ -116,6 +123,7 @@ export class Gate {
   readonly #tuning: NetworkTuning
   readonly #options: ClusterOptions
   readonly #events: GateEvents
+  readonly #role: OwnRole
   readonly #keys: readonly Uint8Array[]
   readonly #peerStates = new WeakMap<Connection, PeerState>()
   /** When each mismatch last occurred. */
@@ -134,7 +142,14 @@ export class Gate {
   #exclusionReason: string | undefined
   #stopped = false
 
-  constructor(host: Host, tuning: NetworkTuning, events: GateEvents, options: ClusterOptions = ANY_CLUSTER) {
+  constructor(
+    host: Host,
+    tuning: NetworkTuning,
+    events: GateEvents,
+    role: OwnRole,
+    options: ClusterOptions = ANY_CLUSTER
+  ) {
+    this.#role = role
     this.#host = host
     this.#self = host.peerId.toString()
     this.#founder = this.#self
@@ -231,6 +246,18 @@ export class Gate {
     }, POLL_MS).unref()
   }
 
+  /** Whether the peer is connected, and has declared that it is a visitor. */
+  isVisitor(peer: PeerId): boolean {
+    return this.#host.getConnections(peer).some((connection) => this.#stateOf(connection).isVisitor)
+  }
+
+  /** Tells this node's role to the peers that believe otherwise. */
+  declareRole(): void {
+    this.#repeatHandshakes(
+      ({ verdict, seesVisitor }) => verdict === true && seesVisitor !== this.#role.isVisitor
+    )
+  }
+
   view(): ClusterView {
     const { name, secretOptional = false } = this.#options
     const admitted = this.#connections().filter(([, { verdict }]) => verdict === true)
@@ -278,6 +305,8 @@ export class Gate {
       const ownText = exchange.send(own)
       const [otherText, other] = await exchange.receive((text) => [text, readGreeting(text)] as const)
       const comparison = compareGreetings(own, other)
+      peerState.seesVisitor = isVisitorBy(own, other)
+      this.#noteRole(connection, isVisitorBy(other, own))
       if (comparison.is === 'refused') return this.#refuse(connection, side, comparison.clash, own, other)
       const inOrder = (mine: string, its: string): [string, string] =>
         side === 0 ? [mine, its] : [its, mine]
@@ -296,6 +325,8 @@ export class Gate {
       peerState.knowsSecret = knowsSecret
       if (comparison.is === 'waiting') return this.#wait(other.founder)
       peerState.decide(true)
+      this.#role.greeted(own, other)
+      if (peerState.seesVisitor !== this.#role.isVisitor) this.#repeatHandshakes((one) => one === peerState)
       // A joining node cannot wait for the probe: until it has an id, it would admit nodes of two different clusters.
       if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState)
       else if (peerState.isParticipant) this.#agreeOnId(connection, other)
@@ -306,6 +337,14 @@ export class Gate {
       // If that fails, the stream is gone already.
       stream.close().catch(() => {})
     }
+  }
+
+  #noteRole(connection: Connection, isVisitor: boolean): void {
+    if (this.#stateOf(connection).isVisitor === isVisitor) return
+    // Two nodes that dial each other at the same moment have two connections.
+    for (const one of [connection, ...this.#host.getConnections(connection.remotePeer)])
+      this.#stateOf(one).isVisitor = isVisitor
+    this.#events.onRole(connection)
   }
 
   #greeting({ direction, remotePeer }: Connection): Greeting {
@@ -326,6 +365,7 @@ export class Gate {
       ...(id === undefined ? { founder: this.#founder } : {}),
       ...(maker === undefined ? {} : { maker }),
       ...(this.#keys.length === 0 ? {} : { secret: secretOptional === true ? 'optional' : 'required' }),
+      ...this.#role.claimFor(remotePeer.toString()),
       nonce: randomBytes(16).toString('hex')
     }
   }
@@ -344,6 +384,7 @@ export class Gate {
     if (peerState.verdict !== undefined) return
     peerState.isFirstRelease = isHalley
     const own = this.#greeting(connection)
+    if (isHalley) this.#role.greeted(own)
     if (own.secret !== 'required') peerState.decide(true)
     else if (isHalley) this.#refuse(connection, 0, 'secret', own, undefined)
     else this.#disconnect(connection, 0)
@@ -490,8 +531,9 @@ export class Gate {
     if (own === undefined) return undefined
     const nodes = new Set([this.#self])
     const votes = new Map<NodeId, Vote>()
-    for (const [{ remotePeer }, { verdict, isParticipant, greeting, knowsSecret }] of this.#connections()) {
-      if (verdict !== true || !isParticipant) continue
+    for (const [{ remotePeer }, peerState] of this.#connections()) {
+      const { verdict, isParticipant, isVisitor, greeting, knowsSecret } = peerState
+      if (verdict !== true || !isParticipant || isVisitor) continue
       const node = remotePeer.toString()
       nodes.add(node)
       if (greeting?.quorum !== undefined)
@@ -527,7 +569,9 @@ export class Gate {
       knowsSecret: false,
       hasHandshake: false,
       isFirstRelease: false,
-      isParticipant: false
+      isParticipant: false,
+      isVisitor: false,
+      seesVisitor: false
     }
     this.#peerStates.set(connection, peerState)
     connection.addEventListener('close', () => {

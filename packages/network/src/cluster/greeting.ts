@@ -74,6 +74,10 @@ export interface Greeting {
   readonly founder?: string
   /** For a node with a cluster id: the node that generated it, if known. */
   readonly maker?: string
+  /** Absent: the node is a home (roles.ts). */
+  readonly role?: 'visitor' | 'newcomer'
+  /** Whether the peer has to wait before it becomes a home, if it is a newcomer. */
+  readonly isEstablished?: true
   /** A random nonce, so that a proof cannot be replayed in another handshake. */
   readonly nonce: string
 }
@@ -212,7 +216,7 @@ const MAX_FORMER = 16
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
   const parsed = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
-  const { former, quorum, secret } = parsed
+  const { former, quorum, secret, role } = parsed
   if (!Array.isArray(former) || former.length > MAX_FORMER)
     throw new Error('the greeting has no list of former ids')
   const id = readName(parsed.id)
@@ -229,6 +233,8 @@ export function readGreeting(text: string): Greeting {
     placement: readName(parsed.placement) ?? '',
     ...(isQuorum(quorum) ? { quorum } : {}),
     ...(secret === 'optional' || secret === 'required' ? { secret } : {}),
+    ...(role === 'visitor' || role === 'newcomer' ? { role } : {}),
+    ...(parsed.isEstablished === true ? { isEstablished: true } : {}),
     nonce: readName(parsed.nonce) ?? ''
   }
 }

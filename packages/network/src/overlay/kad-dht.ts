@@ -117,6 +117,19 @@ export function boundRoutingTable(
   }
 }
 
+/**
+ * Keeps visitors out of the routing table. They have no addresses, so an answer would name fewer than k nodes for each one among the
+ * nearest, and the asker would conclude that it knows the whole network. A peer's role is known only once it has answered the table's ping.
+ */
+export function excludeFromRoutingTable(dht: KadDHT, isVisitor: (peer: PeerId) => boolean): void {
+  const { routingTable } = internalsOf(dht)
+  const add = routingTable.add.bind(routingTable)
+  routingTable.add = async (peer, options) => {
+    if (!isVisitor(peer)) await add(peer, options)
+    if (isVisitor(peer)) await routingTable.remove(peer)
+  }
+}
+
 /** An honest answer names k peers, and perhaps the one whose id is the key. */
 const ANSWER_PEERS = 2 * BUCKET_SIZE
 const ANSWER_BYTES = 512 * 1024

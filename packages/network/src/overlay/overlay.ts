@@ -11,11 +11,12 @@
 //     they know there, which is much cheaper than a lookup. A lookup follows only if one of them names an unknown node.
 //
 // A node that joins the network looks up its own position. So it becomes known to its neighbours, and these are the nodes that will be
-// asked for the keys around it.
+// asked for the keys around it. No new node can dial a visitor (cluster/roles.ts), so a visitor has to keep looking for them.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { AbortOptions, Libp2p, PeerId } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
+import { peerIdFromString } from '@libp2p/peer-id'
 import type { NetworkTuning } from '../options.ts'
 import type { Roster } from '../peers/roster.ts'
 import type { NodeId } from '../port.ts'
@@ -53,6 +54,8 @@ const WITHOUT_DELAY = { isSelfQuery: true }
 export interface Contact {
   /** The connected Halley nodes. */
   connected(): readonly NodeId[]
+  /** Whether a connected node is a visitor. */
+  isVisitor(id: NodeId): boolean
   /** Resolves when the peer is connected and identified. Rejects if that fails. */
   reach(peer: PeerId, options: AbortOptions): Promise<void>
 }
@@ -101,8 +104,8 @@ export class Overlay {
     const position = keyPosition(key)
     const exact = Math.min(count, EXACT)
     const freshness = this.#freshness(position, exact)
-    // If only non-Halley peers are connected, kad-dht would wait for a usable node until its timeout.
-    if (freshness !== 'fresh' && this.#contact.connected().length > 0) {
+    // If only visitors and non-Halley peers are connected, kad-dht would wait for a usable node until its timeout.
+    if (freshness !== 'fresh' && this.#hasSomebodyToAsk) {
       if (freshness === 'none') await this.#lookupUntilKnown(key, position, exact)
       // One lookup renews a region for all its keys, so a few in the background are enough.
       else if (this.#lookups.size < BACKGROUND_LOOKUPS) void this.#lookupNear(key, position, exact)
@@ -123,9 +126,16 @@ export class Overlay {
     this.#regions.clear()
     for (const timer of this.#joinTimers.splice(0)) clearTimeout(timer)
     for (const delayMs of JOIN_AGAIN_MS) {
-      this.#joinTimers.push(setTimeout(() => void this.#lookupSelf(false), delayMs).unref())
+      this.#joinTimers.push(setTimeout(() => void this.lookAround(), delayMs).unref())
     }
+    await this.#askVisitors()
     await this.#lookupSelf(true)
+  }
+
+  /** Finds the nodes that have joined near this one without telling it. */
+  async lookAround(): Promise<void> {
+    await this.#askVisitors()
+    await this.#lookupSelf(false)
   }
 
   stop(): void {
@@ -134,8 +144,27 @@ export class Overlay {
     for (const start of this.#waiting.splice(0)) start()
   }
 
+  get #hasSomebodyToAsk(): boolean {
+    return this.#contact.connected().some((id) => !this.#contact.isVisitor(id))
+  }
+
+  // Visitors are in no routing table. A node that is connected to nobody else asks them directly.
+  async #askVisitors(): Promise<void> {
+    const connected = this.#contact.connected()
+    if (this.#hasSomebodyToAsk) return
+    const own = this.#libp2p.peerId.toMultihash().bytes
+    await this.#withTimeout(async (signal) => {
+      const answers = await Promise.all(
+        connected.slice(0, CONFIRMATIONS).map((peer) => this.#ask(peer, own, signal))
+      )
+      const named = new Set(answers.flatMap((ids) => ids ?? []))
+      await Promise.all([...named].map((id) => this.#reach(peerIdFromString(id), signal)))
+    })
+  }
+
   // The first must be a full lookup, which announces this node. Later ones only need to ask the neighbours for new nodes.
   async #lookupSelf(isFirst: boolean): Promise<void> {
+    if (!this.#hasSomebodyToAsk) return
     await this.#lookup(
       this.#libp2p.peerId.toMultihash().bytes,
       nodePosition(this.#roster.self),

@@ -2,7 +2,8 @@
 //
 // A new peer counts as connected when it has reported its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
 // (cluster/gate.ts), and has answered a test read (probe.ts). A peer without addresses can send and receive frames, but it does not enter
-// the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it.
+// the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor does a visitor
+// (cluster/roles.ts).
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
 // interruption does not lead to two connections.
@@ -97,6 +98,10 @@ export class Presence {
     return [...this.#identified].filter(([, agent]) => agent !== undefined).map(([id]) => id)
   }
 
+  isVisitor(id: NodeId): boolean {
+    return !this.#roster.has(id) && this.#gate.isVisitor(peerIdFromString(id))
+  }
+
   /** Dials each of these addresses until a node answers there, and again whenever that node is lost. */
   keepDialingBootstrap(addresses: readonly string[]): void {
     for (const address of addresses) {
@@ -142,6 +147,19 @@ export class Presence {
     if (this.#roster.dialFailed(id, steadyMs())) void this.#routingTable.remove(peerIdFromString(id))
   }
 
+  /** The peer has become a visitor, or has ceased to be one. */
+  roleChanged(connection: Connection): void {
+    const { remotePeer } = connection
+    const id = remotePeer.toString()
+    if (this.#gate.isVisitor(remotePeer)) {
+      this.#roster.remove(id)
+      void this.#routingTable.remove(remotePeer)
+    }
+    if (this.#identified.get(id) === undefined) return
+    this.#enterOverlay(connection)
+    this.#owner.events.onRole?.(id, !this.#gate.isVisitor(remotePeer))
+  }
+
   stop(): void {
     this.#stopped = true
     this.#redialer.stop()
@@ -170,9 +188,7 @@ export class Presence {
       protocols.includes(HALLEY_PROTOCOL) &&
       (await this.#retry(connection, () => this.#requireProbe(connection)))
     this.#onIdentified(connection, isNode === true ? agent : undefined)
-    if (this.#roster.has(remotePeer.toString())) {
-      await this.#retry(connection, () => this.#routingTable.add(remotePeer))
-    }
+    await this.#addToRoutingTable(connection)
   }
 
   /** Resolves if the peer takes part, and rejects if it has not shown that yet. */
@@ -216,14 +232,30 @@ export class Presence {
     // A different agent under the same id: the peer's process was replaced before we noticed that the old connection was dead.
     if (before !== undefined && before !== agent) this.#owner.events.onDisconnected(id)
     if (before !== agent) this.#owner.events.onConnected(id, agent)
+    if (this.#gate.isVisitor(connection.remotePeer)) this.#owner.events.onRole?.(id, false)
     if (wasAlone && this.#roster.size > 0) this.#owner.onJoined()
   }
 
   /** A peer has pushed new addresses. It may have found its first relay, and can be dialled from now on. */
   #onNewAddresses({ connection, peerId, listenAddrs }: IdentifyResult): void {
     if (listenAddrs.length > 0) this.#addresses.set(connection, usable(listenAddrs).map(String))
-    if (this.#identified.get(peerId.toString()) !== undefined && this.#enterRoster(connection))
-      void this.#retry(connection, () => this.#routingTable.add(peerId))
+    const id = peerId.toString()
+    if (this.#identified.get(id) !== undefined && this.#enterOverlay(connection))
+      this.#owner.events.onRole?.(id, true)
+  }
+
+  /** Returns whether the node is new in the roster. It is then added to the routing table too. */
+  #enterOverlay(connection: Connection): boolean {
+    const isNew = this.#enterRoster(connection)
+    if (isNew) void this.#addToRoutingTable(connection)
+    return isNew
+  }
+
+  async #addToRoutingTable(connection: Connection): Promise<void> {
+    const { remotePeer } = connection
+    await this.#retry(connection, async () => {
+      if (this.#roster.has(remotePeer.toString())) await this.#routingTable.add(remotePeer)
+    })
   }
 
   /** Returns whether the node is new in the roster. */
@@ -231,7 +263,8 @@ export class Presence {
     const id = connection.remotePeer.toString()
     const addresses = this.#addresses.get(connection) ?? []
     const source = sourceOf(connection.remoteAddr)
-    const isNew = addresses.length > 0 && this.#roster.reached(id, addresses, steadyMs(), source)
+    const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
+    const isNew = isHome && this.#roster.reached(id, addresses, steadyMs(), source)
     if (isNew) this.#owner.onNewNode(id)
     return isNew
   }

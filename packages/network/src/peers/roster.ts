@@ -3,7 +3,8 @@
 // A node that restarts must stay in the roster, otherwise its objects would move to other nodes and back. A node that is gone for good must
 // be forgotten. These are the rules:
 //
-//   1. A node enters when it is connected, has answered a test read (probe.ts), and has reported where it can be dialled.
+//   1. A node enters when it is connected, has answered a test read (probe.ts), and has reported where it can be dialled. A visitor
+//      (cluster/roles.ts) does not enter, and a node that becomes one is forgotten at once.
 //   2. A lost connection alone changes nothing: libp2p also closes connections because there are too many.
 //   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first failure. A dial that succeeds resets
 //      this.
@@ -35,6 +36,8 @@ const MAX_KNOWN_PEERS = 4096
 
 export class Roster {
   readonly self: NodeId
+  /** False while this node is a visitor. */
+  hasSelf = true
   readonly #selfPosition: Uint8Array
   readonly #forgetAfterMs: number
   readonly #shares: Shares
@@ -105,21 +108,25 @@ export class Roster {
     return this.#forget(known)
   }
 
-  /** The `count` nodes nearest to a position, this node among them. */
-  nearest(position: Uint8Array, count: number): NodeId[] {
-    const self = { id: this.self, position: this.#selfPosition }
-    const everyone = function* (peers: Iterable<{ id: NodeId; position: Uint8Array }>) {
-      yield self
-      yield* peers
-    }
-    return nearestTo(position, everyone(this.#peers.values()), (peer) => peer.position, count).map(
-      (peer) => peer.id
-    )
+  remove(id: NodeId): void {
+    const known = this.#peers.get(id)
+    if (known !== undefined) this.#forget(known)
   }
 
-  /** How many nodes, this one included, share at least the first `bits` bits with a position. */
+  /** All nodes that can be homes, this one among them. */
+  *homes(): Generator<{ readonly id: NodeId; readonly position: Uint8Array }> {
+    if (this.hasSelf) yield { id: this.self, position: this.#selfPosition }
+    yield* this.#peers.values()
+  }
+
+  /** The `count` homes nearest to a position. */
+  nearest(position: Uint8Array, count: number): NodeId[] {
+    return nearestTo(position, this.homes(), (peer) => peer.position, count).map((peer) => peer.id)
+  }
+
+  /** How many homes share at least the first `bits` bits with a position. */
   countWithin(position: Uint8Array, bits: number): number {
-    let count = sharedPrefixBits(position, this.#selfPosition) >= bits ? 1 : 0
+    let count = this.hasSelf && sharedPrefixBits(position, this.#selfPosition) >= bits ? 1 : 0
     for (const peer of this.#peers.values()) if (sharedPrefixBits(position, peer.position) >= bits) count++
     return count
   }

@@ -76,6 +76,9 @@ export class Reachability {
   #epoch = 0
   #isSeekingRelays = false
   #isAsking = false
+  #isHidden = false
+  /** What the last call of `announce` would have advertised, were this node not hidden. */
+  #addresses: readonly Multiaddr[] = []
   readonly #stopChecks: () => void
 
   /** @param announced the addresses that the operator has configured for advertising */
@@ -124,8 +127,28 @@ export class Reachability {
     }
   }
 
-  /** The addresses to advertise, besides those that this node listens on. */
+  /** The addresses at which this node can be dialled, whether or not it advertises them. */
+  get addresses(): string[] {
+    // libp2p calls `announce` for this.
+    const advertised = this.#host.getMultiaddrs()
+    return (this.#isHidden ? this.#addresses : advertised).map(String)
+  }
+
+  /** A hidden node advertises no address, and needs no relay. */
+  hide(isHidden: boolean): void {
+    this.#isHidden = isHidden
+    if (isHidden) return
+    this.#pushAddresses()
+    this.#check()
+  }
+
+  /** The addresses to advertise, given those that this node listens on. */
   announce(addresses: readonly Multiaddr[]): Multiaddr[] {
+    this.#addresses = this.#withFound(addresses)
+    return this.#isHidden ? [] : [...this.#addresses]
+  }
+
+  #withFound(addresses: readonly Multiaddr[]): Multiaddr[] {
     const forwarded = [...this.#results.values()].flatMap(({ isOpen, at }) =>
       isOpen && at !== undefined && !this.#networks.isOwn(ipOf(at) ?? '') ? [at] : []
     )
@@ -258,7 +281,7 @@ export class Reachability {
   }
 
   #needsRelays(): boolean {
-    return this.#announced.length === 0 && this.isClosed && this.#relays.size < RELAYS
+    return !this.#isHidden && this.#announced.length === 0 && this.isClosed && this.#relays.size < RELAYS
   }
 
   async #askForRelays(): Promise<void> {
@@ -306,7 +329,7 @@ export class Reachability {
   }
 
   #announcement(): string {
-    return this.announce([]).join()
+    return this.#withFound([]).join()
   }
 
   /** Pushes this node's addresses to all peers. */
@@ -317,7 +340,8 @@ export class Reachability {
   /** The port at which others may dial this node. */
   #port(): number | undefined {
     if (this.#forwardedPort !== undefined) return this.#forwardedPort
-    const addresses = this.#announced.length > 0 ? this.#announced : this.#host.getMultiaddrs()
+    const addresses =
+      this.#announced.length > 0 ? this.#announced : this.addresses.map((one) => multiaddr(one))
     const direct = addresses.find((address) => !isRelayed(address))
     const port = /\/tcp\/(\d+)/.exec(String(direct))?.[1]
     return port === undefined ? undefined : Number(port)

@@ -41,8 +41,8 @@ export interface CoordinatorInit extends PermissionLink {
   readonly proofs: Proofs
   readonly wall: () => Millis
   readonly nextTurn: () => number
-  /** The reason why this node may not coordinate now, or undefined. */
-  readonly declines: () => Failure | undefined
+  /** The reason why this node may not coordinate now, or undefined. @param storesNothing the request leaves no copy here */
+  readonly declines: (storesNothing?: boolean) => Failure | undefined
   /** The first node of the list that this node considers up. */
   readonly firstUp: (list: readonly NodeId[]) => NodeId | undefined
   /** Reports a failed assertion. */
@@ -95,7 +95,7 @@ export class Coordinator {
   /** A request whose origin is this node. */
   fromClient(client: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local'): void {
     const { declines, answer, nextTurn, objects, now } = this.#init
-    const failure = declines()
+    const failure = declines(via === 'direct' || 'ownCopy' in request)
     if (failure !== undefined) return answer(client, { ok: false, failure })
     const turn = nextTurn()
     this.#requesters.set(turn, { client })

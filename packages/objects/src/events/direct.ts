@@ -16,6 +16,7 @@ import {
   isGetOrCall,
   type NodeId,
   ownQuorum,
+  REPLICAS,
   type ReadObject,
   type Sibling
 } from '@halley/model'
@@ -47,8 +48,11 @@ export function shouldDecline(
     return live.length === 0 || wouldMerge(live) || ownQuorum(record) !== undefined
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return true
+  const isHome = list.slice(0, n).includes(self)
+  // In a large overlay, new homes make themselves known only to their neighbours.
+  if (live.length === 0 && !isHome && list.length >= REPLICAS) return true
   if (isPlainGet) return false
-  const mayRun = isForWatcher(request) || list.slice(0, n).includes(self)
+  const mayRun = isForWatcher(request) || isHome
   return !mayRun || (request.op === 'put' ? live.some(hasCode) : wouldMerge(live))
 }
 

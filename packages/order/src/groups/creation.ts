@@ -86,8 +86,8 @@ export class Creation {
   need(from: NodeId): void {
     const { self, placement, now, creationFacts, create } = this.#init
     const { creator, isAlone } = creationFacts()
-    // The sender is a candidate itself.
-    if (from !== self && creator !== self && !this.#lacksPledges(from)) return
+    const isCandidate = !this.#lacksPledges(from) && !placement.hasLeft(from)
+    if (from !== self && creator !== self && isCandidate) return
     if ((isAlone && creator !== self) || placement.hasLeft(self) || this.#hasRecord) return
     if (this.#hasWon) return create()
     if (this.#tooOld.length > 0) return

@@ -223,12 +223,18 @@ export class LocalGroups {
 
   /** The connection to a node broke. */
   lost(node: NodeId): void {
+    this.wake(node)
     for (const index of this.#places.keys()) {
       const raft = this.groupOf(index)?.raft
-      if (raft === undefined) continue
-      if (allVoters(raft.log.configuration.members).some((member) => nodeOf(member) === node))
-        raft.unquiesce()
-      if (raft.leaderId !== undefined && nodeOf(raft.leaderId) === node) raft.leaderLost()
+      if (raft?.leaderId !== undefined && nodeOf(raft.leaderId) === node) raft.leaderLost()
+    }
+  }
+
+  /** Unquiesces the groups in which the node votes. */
+  wake(node: NodeId): void {
+    for (const index of this.#places.keys()) {
+      const raft = this.groupOf(index)?.raft
+      if (raft && allVoters(raft.log.configuration.members).map(nodeOf).includes(node)) raft.unquiesce()
     }
   }
 

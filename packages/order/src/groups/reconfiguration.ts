@@ -19,8 +19,10 @@ import { type Assignment, mayHaveOutsider, type Topology } from './assignment.ts
 export interface Placement extends Topology {
   /** Whether the node is known to run a version without ordered objects. */
   isOutdated(node: NodeId): boolean
-  /** Whether the node has left the ring, or is leaving it. */
+  /** Whether the node has left the ring or is leaving it, or is a visitor of the overlay. */
   hasLeft(node: NodeId): boolean
+  /** Whether the node is likely to stay. */
+  hasProved(node: NodeId): boolean
   /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
   isMisfit(): boolean
 }
@@ -195,12 +197,20 @@ export class Reconfiguration {
     return this.#beats >= FRESH_BEATS && this.#init.assignment.isSteady
   }
 
-  /** The list with the assigned nodes first. Until those are known, the voters keep their places. */
+  /**
+   * The list with the assigned nodes first. Until those are known, the voters keep their places. Nor does a voter make way for a node that
+   * has yet to prove itself: two such nodes that go would take the group's majority along.
+   */
   #ranked(list: readonly NodeId[]): NodeId[] {
-    const first = this.#assigned ?? this.#init.leader.members.voters.map(nodeOf)
-    const outsider =
-      mayHaveOutsider(this.#init.options.quorum.n) && first.find((node) => !list.includes(node))
-    return [...new Set([...first.filter((node) => node === outsider || list.includes(node)), ...list])]
+    const { leader, placement, options } = this.#init
+    const voters = leader.members.voters.map(nodeOf)
+    const isWelcome = (node: NodeId): boolean =>
+      leader.members.isForming === true || voters.includes(node) || placement.hasProved(node)
+    const assigned = this.#assigned ?? voters
+    const first = assigned.every(isWelcome) ? assigned : [...assigned.filter(isWelcome), ...voters]
+    const outsider = mayHaveOutsider(options.quorum.n) && first.find((node) => !list.includes(node))
+    const listed = first.filter((node) => node === outsider || list.includes(node))
+    return [...new Set([...listed, ...list.filter(isWelcome), ...list])]
   }
 
   /** The members that should vote, in the order of the list. Undefined stands for a node that was invited a moment ago. */

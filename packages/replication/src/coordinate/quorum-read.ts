@@ -10,7 +10,8 @@
 // when the answers differ or know nothing.
 //
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm it: fallbacks may know
-// nothing of an object that exists. A put needs no such confirmation, since its version becomes a sibling of whatever exists.
+// nothing of an object that exists. So may new homes, and then R of the former ones have to confirm it too. A node that withholds its copy
+// has one. A put needs no such confirmation, since its version becomes a sibling of whatever exists.
 //
 // Full nodes. A home that refuses copies still answers reads, while fallbacks keep the writes for it. So its answer is merged, but R other
 // homes have to answer too. If there are fewer, the read asks the whole list and waits for all, and then every answer counts.
@@ -35,6 +36,8 @@ export interface ReadPlan {
   readonly list: PreferenceList
   readonly quorum: Quorum
   readonly isDown: (node: NodeId) => boolean
+  /** Whether the node may not have received its copies yet. */
+  readonly isNew: (node: NodeId) => boolean
   /** Wait for every node that is asked, not just for R. */
   readonly everyone: boolean
   /** Only the answers of homes count. */
@@ -57,6 +60,7 @@ export class QuorumRead {
   /** In a narrow read: homes that are up and were not asked so far. */
   #spareHomes: NodeId[] = []
   #widened = false
+  #isWithheld = false
   /** Nodes that have answered, but may have refused the latest write. */
   readonly #full: NodeId[] = []
   #asksWholeList = false
@@ -98,8 +102,12 @@ export class QuorumRead {
     return this.phase === 'reading' ? this.#askAnother() : []
   }
 
-  /** The node will not answer: another one is asked instead. */
-  unanswered(node: NodeId): NodeId[] {
+  /**
+   * The node will not answer: another one is asked instead.
+   * @param isWithheld it has a copy, but does not take this node for a home
+   */
+  unanswered(node: NodeId, isWithheld = false): NodeId[] {
+    this.#isWithheld ||= isWithheld
     this.#failed.add(node)
     const more = this.phase === 'reading' ? this.#askAnother() : []
     if (this.#full.length > 0) more.push(...this.#widenIfFull())
@@ -131,7 +139,7 @@ export class QuorumRead {
 
   /** Answers needed and received, for the message of a failure. If the object seems not to exist, only homes count. */
   get count(): { need: number; got: number } {
-    return { need: this.#quorum.r, got: this.isUnsure ? this.#homesAnswered : this.#counted }
+    return { need: this.#quorum.r, got: this.isUnsure ? this.#confirmations : this.#counted }
   }
 
   /** Whether no node knew the object, but too few homes answered to conclude that it does not exist. */
@@ -140,7 +148,7 @@ export class QuorumRead {
       !this.#plan.maybeNew &&
       this.#answers.size > 0 &&
       this.#isUnknown &&
-      this.#homesAnswered < this.#quorum.r
+      this.#confirmations < this.#quorum.r
     )
   }
 
@@ -174,6 +182,20 @@ export class QuorumRead {
     return this.#plan.list.slice(0, this.#quorum.n).filter((home) => this.#answers.has(home)).length
   }
 
+  /** How many homes have confirmed that there is no object, or how many former ones if that is fewer. */
+  get #confirmations(): number {
+    if (this.#isWithheld) return 0
+    const former = this.#formerHomes?.filter((node) => this.#answers.has(node))
+    return Math.min(this.#homesAnswered, former?.length ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** The homes before the new nodes came. Undefined if this node does not know N of them, because it or the network is new. */
+  get #formerHomes(): NodeId[] | undefined {
+    const { list, isNew } = this.#plan
+    const former = list.filter((node) => !isNew(node)).slice(0, this.#quorum.n)
+    return former.length === this.#quorum.n ? former : undefined
+  }
+
   /** Whether no answer knows anything of the key, not even a deletion. */
   get #isUnknown(): boolean {
     for (const { context } of this.#answers.values()) for (const _ in context) return false
@@ -204,7 +226,7 @@ export class QuorumRead {
 
   // A quorum that does not know the object may consist of newcomers: nodes that joined nearer to the key than those that hold it. The
   // former homes are next in the list. Each write reached W of those N, so any N - W + 1 of them include one that has it. The read asks
-  // that many more nodes, and waits for all of them.
+  // that many more nodes, and waits for all of them. If many have joined, it goes on to the last former home, or to the end of the list.
   //
   // If this node is a home and has no record, the object is probably new. The read then widens at once, without waiting for R answers.
   #widenIfUnknown(): NodeId[] {
@@ -214,7 +236,9 @@ export class QuorumRead {
       this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
     if (this.phase !== 'reading' || this.#widened || !this.#isUnknown || !seemsAbsent) return []
     this.#widened = true
-    return [...this.#askSpares(), ...this.#askMore(n - w + 1)]
+    const last = this.#formerHomes?.at(-1)
+    const reach = this.#plan.maybeNew ? 0 : last === undefined ? list.length : list.indexOf(last) + 1
+    return [...this.#askSpares(), ...this.#askMore(Math.max(n - w + 1, reach - n))]
   }
 
   #widenIfFull(): NodeId[] {

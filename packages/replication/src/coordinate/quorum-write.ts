@@ -47,7 +47,8 @@ export class QuorumWrite {
     this.#plan = plan
     const homes = plan.list.slice(0, plan.quorum.n)
     const isHome = homes.includes(plan.self)
-    this.#ownHint = isHome ? undefined : homes.find((home) => plan.isDown(home) && plan.hasRoom(home))
+    const mayStandIn = !isHome && plan.list.includes(plan.self)
+    this.#ownHint = mayStandIn ? homes.find((home) => plan.isDown(home) && plan.hasRoom(home)) : undefined
     this.#ownCounts = isHome || this.#ownHint !== undefined
     this.#homes = homes.filter((home) => home !== plan.self && home !== this.#ownHint)
     const isExcluded = (node: NodeId): boolean => node === plan.self || plan.isDown(node)

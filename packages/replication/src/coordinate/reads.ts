@@ -24,7 +24,7 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
-import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
+import type { PreferenceList, PreferenceLists, Standings } from '../preference-lists.ts'
 import type { Copy } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
@@ -43,6 +43,7 @@ export interface ReadsInit {
   readonly preferences: PreferenceLists
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
+  readonly standings: Standings
   /** Homes that lack the latest version, and are about to get it. */
   readonly behind: (key: Key) => readonly NodeId[]
   /** Nodes that are known to keep a leased copy of the key. */
@@ -86,6 +87,7 @@ export class Reads {
   readonly #deadlines = new Deadlines<Read>()
   readonly #responseTimes = new ResponseTimes()
   readonly #hedging: Hedging
+  readonly #isNew = (node: NodeId): boolean => this.#init.standings.isNew(node)
   #readsBegun = 0
   #inFlight = 0
 
@@ -199,6 +201,7 @@ export class Reads {
       quorum,
       strict,
       isDown,
+      isNew: this.#isNew,
       everyone,
       maybeNew,
       ...(isNarrow ? { narrow: fastestFirst } : {})
@@ -232,9 +235,9 @@ export class Reads {
           this.#hedging.answered(ms)
           this.#answered(read, node, record, isFull)
         },
-        failed: () => {
+        failed: (failure) => {
           this.#responseTimes.answered(node, now() - since)
-          this.#unanswered(read, node)
+          this.#unanswered(read, node, failure?.code === 'NOT_A_HOME')
         }
       })
     }
@@ -252,10 +255,10 @@ export class Reads {
     this.#advance(read)
   }
 
-  #unanswered(read: Read, node: NodeId): void {
+  #unanswered(read: Read, node: NodeId, isWithheld: boolean): void {
     if (read.isOver || read.quorumRead === undefined) return
     if (this.#init.now() >= read.until) read.quorumRead.stopAsking()
-    this.#ask(read, read.quorumRead.unanswered(node))
+    this.#ask(read, read.quorumRead.unanswered(node, isWithheld))
     this.#advance(read)
   }
 

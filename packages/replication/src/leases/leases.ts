@@ -37,6 +37,8 @@ export interface LeasesOptions {
 }
 
 export interface LeasesInit {
+  /** Whether this node is leaving, or is a visitor: no lease holds then, and none is granted. */
+  readonly isClosed: () => boolean
   readonly options: LeasesOptions
   readonly counts: ReplicationCounts
   readonly now: () => Millis
@@ -67,7 +69,6 @@ export class Leases {
   readonly #countByCaller = new Map<NodeId, number>()
   #bytes = 0
   #prunedAt = 0
-  #isClosed = false
 
   constructor(init: LeasesInit) {
     this.#init = init
@@ -108,7 +109,7 @@ export class Leases {
   /** Whether a lease protects the copy from being dropped. */
   holds(key: Key): boolean {
     const lease = this.#leases.get(key)
-    return !this.#isClosed && lease !== undefined && !lease.isDead && lease.until > this.#init.now()
+    return !this.#init.isClosed() && lease !== undefined && !lease.isDead && lease.until > this.#init.now()
   }
 
   /** Whether the copy may know something that no home does. Then the homes are asked, although the copy stays. */
@@ -122,16 +123,11 @@ export class Leases {
     if (lease !== undefined) this.#leases.set(key, { ...lease, isAhead: false })
   }
 
-  /** This node leaves the ring: no lease holds any more, and none is granted. */
-  close(): void {
-    this.#isClosed = true
-  }
-
   #refusalIfFull(caller: NodeId, bytes: number): Failure | undefined {
     const { leasesAtMost, leaseBytes } = this.#init.options
     const maxPerCaller = Math.ceil(leasesAtMost * SHARE_OF_ONE_NODE)
     const isFull = this.#leases.size >= leasesAtMost || (this.#countByCaller.get(caller) ?? 0) >= maxPerCaller
-    if (!isFull && !this.#isClosed && this.#bytes + bytes <= leaseBytes) return undefined
+    if (!isFull && !this.#init.isClosed() && this.#bytes + bytes <= leaseBytes) return undefined
     const message = `this node keeps ${this.#leases.size} copies of ${this.#bytes} bytes for objects that chose it; ${leasesAtMost} of ${leaseBytes} bytes are allowed, and ${maxPerCaller} for one node that asks`
     return { code: 'BUSY', message, details: { used: this.#leases.size, allowed: leasesAtMost } }
   }

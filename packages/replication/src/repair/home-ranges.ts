@@ -34,6 +34,11 @@ export interface HomeRangesOptions {
   readonly standInAfterMs: number
 }
 
+/** The time that replaces `standInAfterMs` for a node that may vanish, and between two pings of it (vigil.ts). */
+export function quickly({ standInAfterMs }: HomeRangesOptions): Millis {
+  return Math.ceil(standInAfterMs / 5)
+}
+
 /** Neighbours that return are counted again in one batch after this time, because after a partition many return at once. */
 const BATCH_MS = 250
 
@@ -75,9 +80,9 @@ export class HomeRanges {
     this.#compute(now)
   }
 
-  down(node: NodeId, now: Millis): void {
+  down(node: NodeId, now: Millis, mayVanish = false): void {
     if (this.#down.has(node) || this.#skipped.has(node)) return
-    const at = now + this.#options.standInAfterMs
+    const at = now + (mayVanish ? quickly(this.#options) : this.#options.standInAfterMs)
     this.#down.set(node, this.#deadlines.set(at, 'a neighbour has been down for long', node))
   }
 

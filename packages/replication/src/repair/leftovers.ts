@@ -9,8 +9,12 @@
 //   1. Does a hint or a lease protect it? Then it stays.
 //   2. Which nodes are its homes, and are all of them up?
 //   3. Does each of them vouch for it, that is, confirm that it durably knows all that the copy knows (vouching.ts)?
-//   4. Are the same nodes still its homes?
+//   4. Have they proved that they stay? If not, the copy is kept in case they go. But one that they have superseded is not, since it could
+//      bring back a deleted object.
+//   5. Are the same nodes still its homes?
 // Then the copy is dropped, in one write with its index entry.
+//
+// A node that leaves the overlay cannot wait for any of that. All its copies are leftovers, and go to the nearest nodes that are up.
 import {
   COMPARED_REGIONS,
   type Deadline,
@@ -29,7 +33,7 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { Listing } from '../effects.ts'
 import type { Handoff } from '../hints/handoff.ts'
 import type { Leases } from '../leases/leases.ts'
-import type { PreferenceLists, PreferencesOptions } from '../preference-lists.ts'
+import type { PreferenceList, PreferenceLists, PreferencesOptions, Standings } from '../preference-lists.ts'
 import type { Listings } from '../replica/listings.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Trees } from '../replica/trees.ts'
@@ -62,6 +66,9 @@ export interface LeftoversInit {
   /** The default N, for objects that do not set their own. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
+  readonly standings: Standings
+  /** Whether this node is a visitor of the overlay. It holds copies only if it is leaving. */
+  readonly isVisitor: () => boolean
   readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
@@ -166,6 +173,7 @@ export class Leftovers {
   // ── finding candidates ──
 
   #gaps(n: number): Region[] {
+    if (this.#init.isVisitor()) return gapsBetween([])
     return this.#ranges === undefined ? [] : gapsBetween(this.#ranges.of(n))
   }
 
@@ -214,17 +222,17 @@ export class Leftovers {
   // ── checking one candidate ──
 
   #check(candidate: Candidate): void {
-    const { preferences, leases, isDown, self, now } = this.#init
+    const { preferences, leases, isDown, isVisitor, self, now } = this.#init
     const { key, n, isPurgeable } = candidate
     this.#checking++
     // A leased copy that knows more than the homes is checked nevertheless, so that they learn it. It is not dropped.
     if (this.#isProtected(key) && !leases.isAhead(key)) return this.#done()
     preferences.find(key, now(), (list) => {
-      const homes = list.slice(0, n)
+      const homes = this.#homesOn(list, n)
       const others = homes.filter((home) => home !== self)
       const isHome = others.length < homes.length
       // A list with fewer than N homes that lacks this node comes from a node that does not know the neighbourhood.
-      const isShort = homes.length < n && this.#ranges?.complete !== true
+      const isShort = homes.length < n && this.#ranges?.complete !== true && !isVisitor()
       const isListUnreliable = homes.length === 0 || (isShort && !isHome)
       const up = others.filter((home) => !isDown(home))
       const down = others.length - up.length
@@ -234,22 +242,29 @@ export class Leftovers {
     })
   }
 
+  #homesOn(list: PreferenceList, n: number): NodeId[] {
+    const { isVisitor, isDown } = this.#init
+    return (isVisitor() ? list.filter((node) => !isDown(node)) : list).slice(0, n)
+  }
+
   #isProtected(key: Key): boolean {
-    const { handoff, leases } = this.#init
-    return handoff.keeps(key) || leases.holds(key)
+    const { handoff, leases, isVisitor } = this.#init
+    return !isVisitor() && (handoff.keeps(key) || leases.holds(key))
   }
 
   // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it.
   #askHomes(candidate: Candidate, homes: readonly NodeId[], up: readonly NodeId[], down: number): void {
-    const { replica, vouching, isPurgeable } = this.#init
+    const { replica, vouching, standings, isPurgeable, isVisitor } = this.#init
     const { key, n } = candidate
     replica.read(key, {
       refused: () => this.#done(),
       onCopy: ({ record }) => {
         const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
         if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
-        vouching.askAll(up, down, n, key, record, (allVouch) => {
-          if (!allVouch || down > 0) return this.#done()
+        vouching.askAll(up, down, n, key, record, (confirmation) => {
+          if (confirmation === 'no' || down > 0) return this.#done()
+          const isReserve = confirmation === 'yes' && !candidate.isPurgeable && !isVisitor()
+          if (isReserve && !homes.every((home) => standings.hasProved(home))) return this.#done()
           this.#confirmHomes(candidate, homes, record)
         })
       }
@@ -264,7 +279,7 @@ export class Leftovers {
     const askedAt = now()
     preferences.find(key, askedAt, (list) => {
       if (now() - askedAt > options.preferenceAgeMs) return this.#done()
-      if (!list.slice(0, n).every((home) => homes.includes(home))) return this.#done()
+      if (!this.#homesOn(list, n).every((home) => homes.includes(home))) return this.#done()
       leases.vouched(key)
       this.#drop(candidate, record)
     })

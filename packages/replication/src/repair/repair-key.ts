@@ -58,7 +58,7 @@ function readAll(
       refused: () => answered()
     }
     if (node === self) replica.read(key, reader, true)
-    else remote.read(node, key, Number.POSITIVE_INFINITY, { onCopy: answered, failed: answered })
+    else remote.read(node, key, Number.POSITIVE_INFINITY, { onCopy: answered, failed: () => answered() })
   }
 }
 

@@ -42,6 +42,9 @@ export interface VouchingInit extends SurveyInit {
   readonly isOld: (record: ObjectRecord) => boolean
 }
 
+/** A home's answer. `ahead`: it vouches, and knows of later writes. */
+export type Confirmation = 'no' | 'yes' | 'ahead'
+
 /** Which homes are sent the copy if they miss versions: all, only those that have a record of the key, or none (it was just sent). */
 type SendTo = 'all' | 'knowing' | 'none'
 
@@ -53,7 +56,7 @@ export class Vouching {
   }
 
   /**
-   * Tells whether all of the homes vouch for the record.
+   * Tells whether all of the homes vouch for the record, and whether any of them is ahead.
    *
    * @param down how many more homes there are, which are down
    */
@@ -63,7 +66,7 @@ export class Vouching {
     n: number,
     key: Key,
     record: ObjectRecord,
-    done: (all: boolean) => void
+    done: (confirmation: Confirmation) => void
   ): void {
     const { isOld, isPurgeable } = this.#init
     if (!isOld(record) || isPurgeable(record)) return this.#askEach(homes, n, key, record, 'all', done)
@@ -71,7 +74,7 @@ export class Vouching {
       const mayBeDeleted = witnesses + silent + down >= WITNESSES
       if (isKnown) this.#askEach(homes, n, key, record, 'knowing', done)
       else if (!mayBeDeleted) this.#askEach(homes, n, key, record, 'all', done)
-      else done(silent === 0 && witnesses >= WITNESSES)
+      else done(silent === 0 && witnesses >= WITNESSES ? 'ahead' : 'no')
     })
   }
 
@@ -81,15 +84,14 @@ export class Vouching {
     key: Key,
     record: ObjectRecord,
     sendTo: SendTo,
-    done: (all: boolean) => void
+    done: (confirmation: Confirmation) => void
   ): void {
-    let pending = homes.length
-    let all = true
-    if (pending === 0) return done(true)
+    const answers: Confirmation[] = []
+    if (homes.length === 0) return done('yes')
     for (const home of homes) {
-      this.#ask(home, n, key, record, sendTo, (vouches) => {
-        all &&= vouches
-        if (--pending === 0) done(all)
+      this.#ask(home, n, key, record, sendTo, (confirmation) => {
+        if (answers.push(confirmation) < homes.length) return
+        done(answers.includes('no') ? 'no' : answers.includes('ahead') ? 'ahead' : 'yes')
       })
     }
   }
@@ -100,22 +102,23 @@ export class Vouching {
     key: Key,
     record: ObjectRecord,
     sendTo: SendTo,
-    done: (vouches: boolean) => void
+    done: (confirmation: Confirmation) => void
   ): void {
     const { rpcs, remote, rpcDeadline, isPurgeable } = this.#init
     rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
       background: true,
-      unanswered: () => done(false),
+      unanswered: () => done('no'),
       answered: (answer) => {
-        if (answer.type !== 'known' || !answer.home) return done(false)
+        if (answer.type !== 'known' || !answer.home) return done('no')
         const known = { context: answer.context, siblings: answer.dots.map((dot) => ({ dot })) }
         const compare = (): void => {
-          if (includes(known, record) || (isEmptyRecord(known) && isPurgeable(record))) return done(true)
-          if (sendTo === 'none') return this.#learnFrom(home, key, done, () => done(true))
-          if (sendTo === 'knowing' && isEmptyRecord(known)) return done(false)
+          if (includes(known, record)) return done(includes(record, known) ? 'yes' : 'ahead')
+          if (isEmptyRecord(known) && isPurgeable(record)) return done('ahead')
+          if (sendTo === 'none') return this.#learnFrom(home, key, done, () => done('yes'))
+          if (sendTo === 'knowing' && isEmptyRecord(known)) return done('no')
           remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
             stored: () => this.#ask(home, n, key, record, 'none', done),
-            failed: () => done(false)
+            failed: () => done('no')
           })
         }
         if (sendTo === 'knowing' && !includes(record, known)) this.#learnFrom(home, key, done, compare)
@@ -128,9 +131,9 @@ export class Vouching {
    * Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes.
    * @param instead goes on without the copy, in a network whose homes show theirs only to each other
    */
-  #learnFrom(home: NodeId, key: Key, done: (vouches: boolean) => void, instead: () => void): void {
+  #learnFrom(home: NodeId, key: Key, done: (confirmation: Confirmation) => void, instead: () => void): void {
     const { remote, replica } = this.#init
-    const fail = (): void => done(false)
+    const fail = (): void => done('no')
     remote.read(home, key, Number.POSITIVE_INFINITY, {
       onCopy: (record) => replica.write(key, { record }, { stored: fail, refused: fail }),
       failed: () => (this.#init.options.guardsCopies === true ? instead() : fail())

@@ -28,6 +28,8 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly trees: Trees
   readonly listings: Listings
   readonly handoff: Handoff
+  /** Whether this node is leaving, or is a visitor: it still serves reads, but accepts no copies. */
+  readonly isClosed: () => boolean
   readonly leases: Leases
   /** A request at another node needs this one. */
   readonly requestBegan: () => void
@@ -42,17 +44,10 @@ type Rpc<T extends Message['type']> = Message & { type: T }
 export class Serving {
   readonly #init: ServingInit
   readonly queue: BackgroundQueue
-  #isLeaving = false
 
   constructor(init: ServingInit) {
     this.#init = init
     this.queue = new BackgroundQueue({ ...init, serve: (from, message) => this.#serve(from, message) })
-  }
-
-  /** This node is leaving the ring: it still serves reads, but accepts no copies. */
-  leave(): void {
-    this.#isLeaving = true
-    this.#init.leases.close()
   }
 
   /** Returns false if the message is not an RPC about this node's copies. */
@@ -122,7 +117,7 @@ export class Serving {
     // A hint for this node itself means that the copy has reached its home.
     const keptFor = hint === self ? undefined : hint
     const refusal = keptFor === undefined ? undefined : handoff.refusal(keptFor, key)
-    const failure = this.#isLeaving ? LEAVING : refusal
+    const failure = this.#init.isClosed() ? CLOSED : refusal
     if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
     const change: Change = { record, from, ...(keptFor === undefined ? {} : { hint: keptFor }) }
     replica.write(key, change, {
@@ -138,7 +133,7 @@ export class Serving {
   /** Answered by `leased`, or `failed`. */
   #lease(from: NodeId, { id, key, forMs, bytes }: Rpc<'lease'>): void {
     const { replica, leases } = this.#init
-    const failure = this.#isLeaving ? LEAVING : leases.refusal(from, key, forMs, bytes)
+    const failure = this.#init.isClosed() ? CLOSED : leases.refusal(from, key, forMs, bytes)
     if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
     // An empty write instead of a read, because it waits for the writes before it. If the copy is being forgotten just now, it counts as
     // gone.
@@ -207,5 +202,5 @@ export class Serving {
   }
 }
 
-const LEAVING: Failure = { code: 'STOPPING', message: 'this node is leaving the ring' }
+const CLOSED: Failure = { code: 'STOPPING', message: 'this node is leaving, or is a visitor' }
 const READING_INDEX: Failure = { code: 'BUSY', message: 'this node still reads its index' }

@@ -2,6 +2,7 @@
 // passed to a listener.
 import { createPrng, type Key, type NodeId, type ObjectRecord, type Prng } from '@halley/model'
 import { NODE_DEFAULTS, type NodeOptions } from '@halley/node'
+import type { Build } from '../world/host.ts'
 import { exactly } from '../world/latency.ts'
 import type { LinksOptions } from '../world/network/links.ts'
 import type { RelayOptions } from '../world/network/nat.ts'
@@ -28,6 +29,8 @@ export interface LargeWorldOptions {
   /** How nodes notice that others are gone. By default, most connections break at once, as if a process had ended. */
   readonly presence?: Partial<PresenceOptions>
   readonly handlers?: Handlers
+  /** Makes the nodes. Tests plant faults with it. */
+  readonly build?: Build | undefined
   /** All nodes of a ring have the same weight, and no zone. */
   readonly areAlike?: boolean
   /** Is called with each event. */
@@ -112,7 +115,7 @@ export function emptyWorld(options: LargeWorldOptions): World {
       bytes: false,
       areAlike
     },
-    undefined,
+    options.build,
     handlers
   )
   world.trace.listen(listen)

@@ -39,6 +39,7 @@ export interface NodeLike {
   /** The number of groups of ordered objects, if the node knows of their founding. */
   readonly groups?: number | undefined
   readonly counts?: Readonly<Record<string, number>>
+  readonly standing?: { readonly isEstablished: boolean } | undefined
   readonly waysTaken?: ReadonlySet<Way>
   readonly peers?: {
     readonly coordinates: { readonly own: Coordinate | undefined }
@@ -113,6 +114,16 @@ export class Host {
   /** The latest form that all members read. A node that is down refuses requests for that reason, not for their forms. */
   get readByAll(): number {
     return this.#node?.peers?.versions.readByAll() ?? OWN_FORMS
+  }
+
+  /** Whether the node takes part without storing, by its operator's choice. */
+  get isVisitor(): boolean {
+    return this.#init.options.isVisitor === true
+  }
+
+  /** Whether the node tells newcomers to wait. */
+  get isEstablished(): boolean {
+    return this.#node?.standing?.isEstablished === true
   }
 
   get counts(): NodeLike['counts'] {

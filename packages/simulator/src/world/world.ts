@@ -43,6 +43,7 @@ import { Links, type LinksOptions } from './network/links.ts'
 import { Neighbours } from './network/neighbours.ts'
 import { Overlay, type OverlayOptions } from './network/overlay.ts'
 import { Presence, type PresenceOptions } from './network/presence.ts'
+import { Roles } from './network/roles.ts'
 import { oldHedgeOf } from './old-hedge.ts'
 import { NOTHING_OUTSIDE } from './outside.ts'
 import { type Handle, handleAtOnce, type OnRejected, Sandbox } from './sandbox.ts'
@@ -63,8 +64,12 @@ export interface WorldOptions {
   readonly bytes: boolean
 }
 
-/** Options of simulated nodes: those of real ones, but without measuring round trips, which makes worlds smaller and faster. */
-export const SIMULATED_DEFAULTS: NodeOptions = { ...NODE_DEFAULTS, coordinatesEveryMs: 365 * 24 * 3_600_000 }
+/** Options of simulated nodes: those of real ones, but without probation, which would outlast most runs, and without measuring round trips, which makes worlds smaller and faster. */
+export const SIMULATED_DEFAULTS: NodeOptions = {
+  ...NODE_DEFAULTS,
+  probationMs: 0,
+  coordinatesEveryMs: 365 * 24 * 3_600_000
+}
 
 /** The callbacks that run handlers, and that learn which outcomes a node rejects. */
 export interface Handlers {
@@ -144,6 +149,7 @@ export class World {
   readonly #connections = new Map<string, AbortController>()
   readonly #operators = new Calls<Operator>(1)
   readonly #neighbours: Neighbours
+  readonly #roles: Roles
   /** Nodes that have joined later, and have not heard about groups from any node of the cluster yet. Real ones would lack its id. */
   readonly #strangers = new Set<NodeId>()
 
@@ -178,14 +184,24 @@ export class World {
       trace,
       prng.fork('presence')
     )
+    const { hosts, overlay, presence } = this
+    const roundTrip = (from: NodeId, to: NodeId) => this.#roundTrip(from, to)
+    this.#roles = new Roles({ hosts, overlay, presence, neighbours: this.#neighbours, agenda, roundTrip })
   }
 
   /**
    * Adds a machine with an empty disk, and starts it.
    * @param contacts the nodes that it knows
    * @param behindNat whether the machine is behind NAT, so that nobody can dial it (network/nat.ts)
+   * @param isVisitor whether it takes part without storing
    */
-  add(id: NodeId, contacts: readonly NodeId[], clock: ClockOptions, behindNat = false): void {
+  add(
+    id: NodeId,
+    contacts: readonly NodeId[],
+    clock: ClockOptions,
+    behindNat = false,
+    isVisitor = false
+  ): void {
     const { agenda, trace } = this
     const { node, disk } = this.#options
     const boots = this.#prng.fork(`boots of ${id}`)
@@ -194,7 +210,7 @@ export class World {
       database: sha256(`actor of ${id}`).slice(0, 16),
       // Far apart, and yet short enough to be read in a trace.
       boot: () => 10_000 * boots.below(100_000),
-      options: node,
+      options: isVisitor ? { ...node, isVisitor } : node,
       profile: this.#options.areAlike
         ? { weight: 1, addresses: [] }
         : profileOf(this.#prng.fork(`profile of ${id}`)),
@@ -214,10 +230,11 @@ export class World {
     if (this.hosts.size === 2) this.hosts.values().next().value?.feedCreationFacts()
     if (behindNat) this.links.nat.hide(id)
     for (const contact of contacts) this.overlay.meet(id, contact)
-    this.start(id)
+    this.start(id, contacts)
   }
 
-  start(id: NodeId): void {
+  /** @param contacts the nodes that it dials first */
+  start(id: NodeId, contacts = this.overlay.contacts(id)): void {
     const host = this.host(id)
     if (host.isUp || host.gone || host.left) return
     // As on a real machine, a node does not start if it has left the ring and holds no copies and no member of a group.
@@ -226,6 +243,8 @@ export class World {
       return host.leave()
     this.links.nat.ended(id)
     host.start()
+    if (host.isVisitor || (this.#options.node.guardsCopies && this.#options.node.probationMs > 0))
+      this.#roles.started(host, contacts)
     this.overlay.join(id, this.agenda.now, (from, to) => this.#roundTrip(from, to))
     this.presence.started(id)
     if (this.#options.node.placement === 'xor') this.#neighbours.watch(host)
@@ -238,6 +257,19 @@ export class World {
     this.links.nat.ended(id)
     this.presence.ended(id)
     this.#broken(id)
+  }
+
+  /** Ends the node after it has closed its connections, so that its peers need no timeout to notice. */
+  close(id: NodeId, forGood: boolean): void {
+    const peers = this.presence.peersOf(id).map((peer) => [peer, this.#roundTrip(id, peer)] as const)
+    this.crash(id, forGood)
+    for (const [peer, took] of peers)
+      if (took !== undefined) this.agenda.after(took / 2, () => this.presence.broke(id, peer))
+  }
+
+  /** The node hands over what it holds, closes its connections, and never returns. */
+  depart(id: NodeId): void {
+    this.host(id).take({ type: 'placement.leave' })
   }
 
   /** An operator asks the node `asked` to remove `member` from the ring. Nothing happens if `asked` is down. */
@@ -411,6 +443,12 @@ export class World {
         return this.#keepMembership(host, effect.membership)
       case 'invariant.broken':
         return this.trace.add(host.id, { type: 'broken', message: effect.message })
+      case 'placement.declare':
+        return this.#roles.declare(host, effect.stores)
+      case 'placement.explore':
+        return this.#roles.lookAround(host)
+      case 'placement.left':
+        return void this.agenda.after(0, () => this.close(host.id, true))
       case 'membership.gone':
         return this.#retire(host)
       case 'owned.refused':

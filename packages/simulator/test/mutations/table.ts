@@ -527,14 +527,14 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   {
     what: 'drops its copy although a home does not have it',
     file: 'replication/src/repair/leftovers.ts',
-    find: 'if (!allVouch || down > 0) return this.#done()',
+    find: "if (confirmation === 'no' || down > 0) return this.#done()",
     replace: 'if (down > 0) return this.#done()'
   },
   {
     what: 'drops its copy before the last home has answered',
     file: 'replication/src/repair/vouching.ts',
-    find: 'if (--pending === 0) done(all)',
-    replace: 'if (--pending === (homes.length > 1 ? 1 : 0)) done(all)'
+    find: 'if (answers.push(confirmation) < homes.length) return',
+    replace: 'if (answers.push(confirmation) !== Math.max(1, homes.length - 1)) return'
   },
   {
     what: 'drops a copy for which it has a hint',

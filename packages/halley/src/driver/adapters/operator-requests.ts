@@ -22,7 +22,10 @@ import type {
 import { errorOf, HalleyError } from '../../api/errors.ts'
 
 /** The effects that answer such requests. */
-type Answer = Extract<Effect, { type: `operator.${string}` | 'membership.departed' | 'membership.gone' }>
+type Answer = Extract<
+  Effect,
+  { type: `operator.${string}` | 'membership.departed' | 'membership.gone' | 'placement.left' }
+>
 
 /**
  * For one key: its homes, how many of them missed versions, and how many could not be repaired. For all keys: the exchanges that are now
@@ -66,6 +69,7 @@ class Pending<T> {
 /** Each request rejects with the HalleyError STOPPING if the node stops. */
 export class OperatorRequests {
   readonly #gone = Promise.withResolvers<void>()
+  readonly #left = Promise.withResolvers<number>()
   readonly #departures = new Pending<void>()
   readonly #repairs = new Pending<RepairReport>()
   readonly #counts = new Pending<CopyCount>()
@@ -86,6 +90,12 @@ export class OperatorRequests {
   /** @throws HalleyError MEMBER_UNKNOWN, LAST_MEMBER */
   leave(member: string, feed: (input: Input) => void): Promise<void> {
     return this.#departures.ask((id) => feed({ type: 'membership.leave', id, member }))
+  }
+
+  /** Resolves to the number of copies and memberships that the node could not hand over. */
+  handOver(feed: (input: Input) => void): Promise<number> {
+    feed({ type: 'placement.leave' })
+    return this.#left.promise
   }
 
   repair(key: string | undefined, feed: (input: Input) => void): Promise<RepairReport> {
@@ -143,6 +153,8 @@ export class OperatorRequests {
     switch (answer.type) {
       case 'membership.gone':
         return this.#gone.resolve()
+      case 'placement.left':
+        return this.#left.resolve(answer.left)
       case 'membership.departed': {
         const waiting = this.#departures.take(answer.id)
         return answer.failure === undefined ? waiting?.resolve() : waiting?.reject(errorOf(answer.failure))

@@ -28,14 +28,19 @@ export class Neighbours {
     this.#watch(host, host.life)
   }
 
+  /** Tells the node at once. Returns its contacts. */
+  report(host: Host): readonly NodeId[] {
+    const contacts = this.#overlay.contacts(host.id)
+    const homes = this.#overlay.isVisitor(host.id) ? [...contacts] : [host.id, ...contacts]
+    if (host.isUp)
+      host.take({ type: 'placement.neighbours', neighbours: homes.sort().map((id) => this.#neighbour(id)) })
+    return contacts
+  }
+
   #watch(host: Host, life: number, reported?: readonly NodeId[]): void {
     if (life !== host.life || !host.isUp) return
     // The overlay returns the same list as long as the table does not change.
-    const contacts = this.#overlay.contacts(host.id)
-    if (contacts !== reported) {
-      const neighbours = [host.id, ...contacts].sort().map((id) => this.#neighbour(id))
-      host.take({ type: 'placement.neighbours', neighbours })
-    }
+    const contacts = this.#overlay.contacts(host.id) === reported ? reported : this.report(host)
     this.#agenda.after(WATCHING_MS, () => this.#watch(host, life, contacts))
   }
 

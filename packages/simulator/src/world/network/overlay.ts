@@ -62,6 +62,7 @@ interface Table {
 export class Overlay {
   readonly #options: OverlayOptions
   readonly #tables = new Map<NodeId, Table>()
+  readonly #visitors = new Set<NodeId>()
   readonly #positionOf: (name: string) => Position
 
   /** @param position the position of a node or a key. By default, it is the SHA-256 of the name. */
@@ -72,7 +73,7 @@ export class Overlay {
 
   /** `node` learns of `peer`. A full bucket keeps its members, because nodes that have been up for long are the likeliest to stay up. */
   meet(node: NodeId, peer: NodeId): void {
-    if (node === peer) return
+    if (node === peer || this.#visitors.has(peer)) return
     const table = this.#table(node)
     if (this.#options.refreshMs !== undefined) table.met.set(peer, { id: peer, failingSince: undefined })
     const known = table.members.get(peer)
@@ -91,11 +92,29 @@ export class Overlay {
   /** `node` failed to reach `peer`. */
   fail(node: NodeId, peer: NodeId, now: Millis): void {
     const table = this.#table(node)
-    const bucket = this.#bucket(table, node, peer)
     const contact = table.members.get(peer)
     if (contact === undefined) return
     contact.failingSince ??= now
-    if (now - contact.failingSince < this.#options.forgetAfterMs) return
+    if (now - contact.failingSince >= this.#options.forgetAfterMs) this.forget(node, peer)
+  }
+
+  /** A visitor enters no table, and is on none of its own lists. */
+  setVisitor(node: NodeId, isVisitor: boolean): void {
+    if (isVisitor) this.#visitors.add(node)
+    else this.#visitors.delete(node)
+  }
+
+  isVisitor(node: NodeId): boolean {
+    return this.#visitors.has(node)
+  }
+
+  /** `node` no longer counts `peer` among the homes. */
+  forget(node: NodeId, peer: NodeId): void {
+    const table = this.#table(node)
+    const bucket = this.#bucket(table, node, peer)
+    const contact = table.members.get(peer)
+    table.met.delete(peer)
+    if (contact === undefined) return
     bucket.splice(bucket.indexOf(contact), 1)
     table.members.delete(peer)
     table.listed = undefined
@@ -113,25 +132,33 @@ export class Overlay {
     const position = this.#positionOf(key)
     const { refreshMs } = this.#options
     if (refreshMs === undefined) return this.#walk(node, position, now, roundTrip)
-    const table = this.#table(node)
+    const { regions } = this.#table(node)
     const known = this.#known(node, position, now, roundTrip)
-    const age = now - knownSince(table.regions, position, this.#within(position, known))
+    const age = now - knownSince(regions, position, this.#within(position, known))
     if (age <= refreshMs) return { list: known, tookMs: 0, hops: 0 }
-    const found = this.#walk(node, position, now, roundTrip)
-    learn(table.regions, position, this.#within(position, found.list) + 1, now)
-    return age <= DROP_AFTER * refreshMs ? { list: known, tookMs: 0, hops: found.hops } : found
+    const gap = gapBeside(position, (region) => now - (regions.get(region) ?? -Infinity) <= refreshMs)
+    const { tookMs, hops } = this.#explore(node, gap ?? position, now, roundTrip)
+    if (age <= DROP_AFTER * refreshMs) return { list: known, tookMs: 0, hops }
+    return { list: this.#known(node, position, now, roundTrip), tookMs, hops }
   }
 
   /** `node` looks up itself. In this way, the neighbours of a new node learn of it. */
   join(node: NodeId, now: Millis, roundTrip: RoundTrip): Lookup {
-    return this.#walk(node, this.#positionOf(node), now, roundTrip)
+    return this.#explore(node, this.#positionOf(node), now, roundTrip)
+  }
+
+  /** A lookup that makes a region known. Silent nodes count: without them it would seem to have found all nodes of a small network. */
+  #explore(node: NodeId, target: Position, now: Millis, roundTrip: RoundTrip): Lookup {
+    const found = this.#walk(node, target, now, roundTrip)
+    learn(this.#table(node).regions, target, this.#within(target, found.heard) + 1, now)
+    return found
   }
 
   /** The k nodes nearest to a position that this node knows. Those that it has been unable to reach for a long time are forgotten. */
   #known(node: NodeId, position: Position, now: Millis, roundTrip: RoundTrip): NodeId[] {
     const { met } = this.#table(node)
     for (;;) {
-      const near = this.#nearest(position, [node, ...met.keys()])
+      const near = this.#nearest(position, [...this.#own(node), ...met.keys()])
       const lost = near.filter((id) => {
         const contact = met.get(id)
         if (contact === undefined) return false
@@ -151,12 +178,16 @@ export class Overlay {
     return last === undefined ? -1 : sharedBits(position, this.#positionOf(last))
   }
 
-  #walk(node: NodeId, target: Position, now: Millis, roundTrip: RoundTrip): Lookup {
+  #own(node: NodeId): NodeId[] {
+    return this.#visitors.has(node) ? [] : [node]
+  }
+
+  #walk(node: NodeId, target: Position, now: Millis, roundTrip: RoundTrip): Lookup & { heard: NodeId[] } {
     const { alpha, timeoutMs } = this.#options
     const asked = new Set<NodeId>([node])
     const silent = new Set<NodeId>()
     const seen = new Set([node, ...this.contacts(node)])
-    let nearest = this.#nearest(target, seen)
+    let nearest = this.#nearest(target, [...this.#own(node), ...this.contacts(node)])
     let tookMs = 0
     for (;;) {
       const round = nearest.filter((id) => !asked.has(id)).slice(0, alpha)
@@ -185,8 +216,8 @@ export class Overlay {
     }
     // Other nodes may name a node that is down. It belongs to the list only if it is still in this node's own table.
     const { members } = this.#table(node)
-    const list = nearest.filter((id) => !silent.has(id) || members.has(id))
-    return { list, tookMs, hops: asked.size - 1 }
+    const list = nearest.filter((id) => (!silent.has(id) && !this.#visitors.has(id)) || members.has(id))
+    return { list, heard: nearest, tookMs, hops: asked.size - 1 }
   }
 
   // The answer of a peer: the k nearest nodes that it knows.
@@ -240,6 +271,18 @@ function learn(regions: Map<number, Millis>, { high }: Position, bits: number, n
     if (region === 1 || other === undefined) return
     at = Math.min(at, other)
   }
+}
+
+/** If a region around the position is fresh, but has too few nodes: a position in the other half of the next larger one. */
+function gapBeside(position: Position, isFresh: (region: number) => boolean): Position | undefined {
+  let bits = 1
+  while (bits <= REGION_BITS && !isFresh(regionOf(position.high, bits))) bits++
+  if (bits > REGION_BITS) return undefined
+  let high = position.high ^ (1 << (REGION_BITS - bits))
+  // Parts of that half may be known already.
+  for (let part = bits + 1; part <= REGION_BITS; part++)
+    if (isFresh(regionOf(high, part))) high ^= 1 << (REGION_BITS - part)
+  return { ...position, high }
 }
 
 function regionOf(high: number, bits: number): number {

@@ -60,12 +60,12 @@ export class Presence {
 
   /** The node has started, and connects to all others. */
   started(id: NodeId): void {
-    for (const peer of this.#others(id)) this.connect(id, peer)
+    for (const peer of this.peersOf(id)) this.connect(id, peer)
   }
 
   /** The node has stopped, and its connections break. */
   ended(id: NodeId): void {
-    for (const peer of this.#others(id)) {
+    for (const peer of this.peersOf(id)) {
       this.#links.breakConnection(id, peer)
       if (this.#isReported()) this.#noticeLater(peer, id, () => this.#host(id)?.isUp !== true)
       this.#redial(peer, id)
@@ -170,6 +170,8 @@ export class Presence {
         ? { type: 'peer.connected', peer, version }
         : { type: 'peer.lost', peer, isDisconnected: true }
     )
+    if (what === 'connected' && this.#overlay.isVisitor(peer))
+      host.take({ type: 'placement.role', node: peer, stores: false })
   }
 
   #isReported(): boolean {
@@ -185,7 +187,7 @@ export class Presence {
   }
 
   /** The nodes that are connected to this one, or were until now. */
-  #others(id: NodeId): NodeId[] {
+  peersOf(id: NodeId): NodeId[] {
     if (this.#options.reach !== 'near') return [...this.#hosts.keys()].filter((other) => other !== id)
     const others = new Set(this.#overlay.contacts(id))
     for (const { id: other, isUp } of this.#hosts.values())

@@ -1,0 +1,58 @@
+// Connects the node's standing in the overlay (packages/membership/src/overlay/standing.ts) with the network.
+import { every } from '@halley/clock'
+import type { Network } from '@halley/network'
+import type { Input } from '@halley/node'
+import type { UntimedEvent } from '../../health/event-monitor.ts'
+
+/** Nodes often join and leave in bursts, and each change makes the node compute its ranges again. */
+const POLL_MS = 1_000
+
+/** Tells the node its neighbours when they have changed. They decide for which keys it is a home. */
+export class Neighbours {
+  readonly stop: () => void
+  readonly #network: Network
+  readonly #feed: (input: Input) => void
+  #reported: string | undefined
+
+  constructor(network: Network, feed: (input: Input) => void) {
+    this.#network = network
+    this.#feed = feed
+    this.check()
+    this.stop = every(POLL_MS, () => this.check())
+  }
+
+  check(): void {
+    const neighbours = this.#network.neighbours()
+    const found = neighbours
+      .map(({ id }) => id)
+      .sort()
+      .join(' ')
+    if (found === this.#reported) return
+    this.#reported = found
+    this.#feed({ type: 'placement.neighbours', neighbours })
+  }
+}
+
+export function onProbation(probation: string): UntimedEvent {
+  return {
+    level: 'info',
+    event: 'probation-begun',
+    message: `this node is new in an established network: it serves requests, and begins to store in ${probation}`
+  }
+}
+
+export const PROBATION_ENDED: UntimedEvent = {
+  level: 'info',
+  event: 'probation-ended',
+  message: 'this node stores its share of the objects from now on'
+}
+
+export function handoverFailed(left: number): UntimedEvent {
+  return {
+    level: 'warn',
+    event: 'handover-incomplete',
+    message: `this node stops, although no other has taken ${left} of its copies and memberships of groups`,
+    remedy: 'See "halley health" at another node. Stop nodes one at a time, while the others are up',
+    details: { left }
+  }
+}

@@ -1,0 +1,244 @@
+// The standing of nodes in the overlay: which are visitors, how long the homes have been there, and what this node itself is. A visitor
+// takes part, but is the home of no key and the member of no group. Most nodes of an open network stay only briefly, and would take their
+// objects along.
+//
+//   probation ──► home ──► leaving
+//   visitor
+//
+//   probation   A newcomer to an established network is a visitor for `probationMs`, or until the network runs short of homes.
+//   leaving     A visitor again, while it hands over what it holds.
+//   visitor     Its operator has said so.
+//
+// Placement follows only the roles that nodes declare (packages/network/src/cluster/roles.ts), because all nodes have to agree on it. How
+// long this node has known another decides only what it may decide alone: when to drop an old copy, when to move a group that it leads,
+// and how many nodes to ask before it says that an object does not exist.
+import {
+  type Deadline,
+  HANDOVER_AT_MOST_MS,
+  LruMap,
+  type Millis,
+  type NodeId,
+  type PeerRules,
+  type Quorum
+} from '@halley/model'
+
+export interface StandingOptions {
+  /** Milliseconds for which a newcomer to an open network waits before it stores, and for which a new home is not relied on. */
+  readonly probationMs: number
+}
+
+export type Role = 'home' | 'probation' | 'leaving' | 'visitor'
+
+export type StandingEffect =
+  /** The network has to declare this node's new role. Answered by the input `placement.role`. */
+  | { readonly type: 'placement.declare'; readonly stores: boolean }
+  /** No node can dial a visitor, so it has to look for new homes itself. */
+  | { readonly type: 'placement.explore' }
+  /** Hand over, and count what is left. Answered by `vacated`. */
+  | { readonly type: 'vacate' }
+  /** Answers `placement.leave`: the node may stop. It could not hand over `left` copies and memberships of groups. */
+  | { readonly type: 'placement.left'; readonly left: number }
+
+export interface StandingInit {
+  readonly self: NodeId
+  readonly options: StandingOptions & PeerRules & { readonly quorum: Quorum; readonly isVisitor?: boolean }
+  readonly isDown: (node: NodeId) => boolean
+  readonly now: () => Millis
+  readonly emit: (effect: StandingEffect) => void
+}
+
+/** A network is established once N homes have been there for this part of `probationMs`. Nodes that start together need no probation. */
+const ESTABLISHED_AFTER = 1 / 5
+
+/** A home that has been there for this multiple of `probationMs` is treated like a node of a private cluster. */
+const FIXTURE_AFTER = 6
+
+/**
+ * A network is short of homes with fewer than N, or once it has shrunk below this multiple of N. With no more than N, all objects are on the
+ * same nodes, and no stand-in can take a copy when one of them fails.
+ */
+const RESERVE = 2
+
+/**
+ * How long a shortage of homes has to last before it ends a probation. A node that has waited longer reacts sooner, so the others usually
+ * see that it has, and keep waiting.
+ */
+const SHORTAGE_MS = { least: 2_000, most: 12_000 }
+
+/** How often a visitor looks for new homes: during the first part of a shortage, and otherwise. */
+const EXPLORE_MS = { short: 1_000, usual: 30_000 }
+
+/** A handover is given up when nothing has moved for `stalled`, or after `most` in all. */
+const HANDOVER_MS = { every: 100, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
+
+/** As many as a node may have connections. */
+const VISITORS = 8_192
+
+interface Handover {
+  readonly until: Millis
+  checkAt: Millis
+  /** The lowest count so far, and when it was reached. */
+  left: number
+  movedAt: Millis
+}
+
+export class Standing {
+  #role: Role
+  readonly #init: StandingInit
+  /** The homes that this node knows, itself included, and since when. */
+  #since = new Map<NodeId, Millis>()
+  readonly #visitors = new LruMap<NodeId, true>(VISITORS)
+  #probationEndsAt: Millis = 0
+  #shortSince: Millis | undefined
+  #homesNeeded = 0
+  #exploreAt: Millis = 0
+  #handover: Handover | undefined
+
+  constructor(init: StandingInit) {
+    this.#init = init
+    this.#role = init.options.isVisitor === true ? 'visitor' : 'home'
+  }
+
+  get role(): Role {
+    return this.#role
+  }
+
+  /** Whether the node has declared that it stores nothing. */
+  isVisitor(node: NodeId): boolean {
+    return node === this.#init.self ? this.#role !== 'home' : this.#visitors.get(node) === true
+  }
+
+  /** Whether the node was among the last `neighbours`. */
+  isHome(node: NodeId): boolean {
+    return this.#since.has(node)
+  }
+
+  /** Whether the node has become a home so lately, as far as this one has seen, that its keys may still be at their former homes. */
+  isNew(node: NodeId): boolean {
+    return !this.#isKnownFor(node, this.#init.options.probationMs)
+  }
+
+  /** Whether the node is likely to stay. In a private cluster an operator vouches for that. */
+  hasProved(node: NodeId): boolean {
+    return !this.#isOpen || !this.isNew(node)
+  }
+
+  /** Whether the node is more likely gone than restarting, if it falls silent. */
+  mayVanish(node: NodeId): boolean {
+    return this.#isOpen && !this.#isKnownFor(node, FIXTURE_AFTER * this.#init.options.probationMs)
+  }
+
+  /** Whether a newcomer has to wait. A node on probation passes on what it was told, because others may join through it. */
+  get isEstablished(): boolean {
+    const { probationMs, quorum } = this.#init.options
+    if (this.#role === 'probation') return true
+    const settled = this.#homesUp.filter((node) => this.#isKnownFor(node, ESTABLISHED_AFTER * probationMs))
+    return this.#isOpen && probationMs > 0 && settled.length >= quorum.n
+  }
+
+  /** The homes that the overlay knows now. Returns whether it has forgotten one that is down. */
+  neighbours(homes: readonly NodeId[]): boolean {
+    const { now, isDown } = this.#init
+    const before = this.#since
+    this.#since = new Map(homes.map((node) => [node, before.get(node) ?? now()]))
+    this.countHomes()
+    return before.keys().some((node) => !this.#since.has(node) && isDown(node))
+  }
+
+  /** A node has declared its role. If this one has become a visitor without asking, the network has found itself established. */
+  declared(node: NodeId, stores: boolean): void {
+    const { self, options, now } = this.#init
+    if (node !== self) return void (stores ? this.#visitors.delete(node) : this.#visitors.set(node, true))
+    if (stores || this.#role !== 'home') return
+    this.#role = 'probation'
+    this.#probationEndsAt = now() + options.probationMs
+    this.countHomes()
+  }
+
+  /** To be called when a node goes down or comes up. */
+  countHomes(): void {
+    const { options, now } = this.#init
+    if (!this.#isWaiting) return
+    const [homes, { n }] = [this.#homesUp.length, options.quorum]
+    this.#homesNeeded = Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
+    if (homes >= this.#homesNeeded) this.#shortSince = undefined
+    else if (this.#shortSince === undefined) this.#shortSince = this.#exploreAt = now()
+  }
+
+  /** This node is about to stop for good. With fewer than N other homes, each of them has everything, and none could take its place. */
+  leave(): void {
+    const { options, now, emit } = this.#init
+    const hasSuccessor = this.#otherHomesUp >= options.quorum.n
+    if (this.#role !== 'home' || !this.#isOpen || !hasSuccessor)
+      return emit({ type: 'placement.left', left: 0 })
+    this.#role = 'leaving'
+    const until = now() + HANDOVER_MS.most
+    this.#handover = { until, checkAt: now(), left: Number.POSITIVE_INFINITY, movedAt: now() }
+    emit({ type: 'placement.declare', stores: false })
+  }
+
+  /** Answers `vacate`. */
+  vacated(left: number): void {
+    const handover = this.#handover
+    const now = this.#init.now()
+    if (handover === undefined) return
+    if (left < handover.left) Object.assign(handover, { left, movedAt: now })
+    const isLate = now >= Math.min(handover.until, handover.movedAt + HANDOVER_MS.stalled)
+    // When all nodes stop together, nobody is left to take anything.
+    if (left > 0 && !isLate && this.#otherHomesUp > 0) return
+    this.#handover = undefined
+    this.#init.emit({ type: 'placement.left', left: this.#otherHomesUp > 0 ? left : 0 })
+  }
+
+  deadline(): Deadline | undefined {
+    if (this.#role === 'probation' && this.#homeAt <= this.#exploreAt)
+      return { at: this.#homeAt, reason: 'probation ends' }
+    if (this.#isWaiting) return { at: this.#exploreAt, reason: 'look for new homes' }
+    return this.#handover && { at: this.#handover.checkAt, reason: 'see what is left here' }
+  }
+
+  tick(now: Millis): void {
+    const { emit } = this.#init
+    if (this.#role === 'probation' && now >= this.#homeAt) {
+      this.#role = 'home'
+      emit({ type: 'placement.declare', stores: true })
+    }
+    if (this.#isWaiting && now >= this.#exploreAt) {
+      const isUrgent = now < (this.#shortSince ?? Number.NEGATIVE_INFINITY) + SHORTAGE_MS.most
+      this.#exploreAt = now + (isUrgent ? EXPLORE_MS.short : EXPLORE_MS.usual)
+      emit({ type: 'placement.explore' })
+    }
+    if (this.#handover === undefined || now < this.#handover.checkAt) return
+    this.#handover.checkAt = now + HANDOVER_MS.every
+    emit({ type: 'vacate' })
+  }
+
+  get #homeAt(): Millis {
+    const [endsAt, shortSince] = [this.#probationEndsAt, this.#shortSince]
+    if (shortSince === undefined) return endsAt
+    const { least, most } = SHORTAGE_MS
+    const remaining = (endsAt - shortSince) / this.#init.options.probationMs
+    return Math.min(endsAt, Math.ceil(shortSince + least + remaining * (most - least)))
+  }
+
+  get #isWaiting(): boolean {
+    return this.#role === 'probation' || this.#role === 'visitor'
+  }
+
+  get #isOpen(): boolean {
+    return this.#init.options.guardsCopies === true
+  }
+
+  get #homesUp(): NodeId[] {
+    return [...this.#since.keys()].filter((node) => !this.#init.isDown(node) && !this.isVisitor(node))
+  }
+
+  get #otherHomesUp(): number {
+    return this.#homesUp.filter((node) => node !== this.#init.self).length
+  }
+
+  #isKnownFor(node: NodeId, ms: Millis): boolean {
+    const now = this.#init.now()
+    return now - (this.#since.get(node) ?? now) >= ms
+  }
+}

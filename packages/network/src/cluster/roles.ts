@@ -1,0 +1,72 @@
+// Tells which nodes are visitors: they take part in the network, but are the home of no key. All nodes have to agree on the homes, so no
+// node judges another. Each declares its own role in its greeting, and greets again when that changes.
+//
+// A node that holds nothing greets as a newcomer, until the first answer decides: beside an established network it is a visitor, and
+// otherwise a home. Both ends read that from the same two greetings, so a visitor is never a home for a moment.
+//
+// Version 0.3.0 and earlier ones ignore roles. But a visitor also advertises no address, and no version makes such a node a home.
+import type { NodeId } from '../port.ts'
+import type { Greeting } from './greeting.ts'
+
+export interface RoleOptions {
+  /** False: this node is a visitor from the start. */
+  readonly stores: boolean
+  /** Whether this node would wait as a visitor if the network is established. */
+  readonly isNewcomer: () => boolean
+  /** Whether newcomers have to wait. */
+  readonly isEstablished: () => boolean
+}
+
+/** The parts of a greeting that concern roles. */
+export type RoleClaim = Pick<Greeting, 'role' | 'isEstablished'>
+
+export const ALWAYS_HOME: RoleOptions = { stores: true, isNewcomer: () => false, isEstablished: () => false }
+
+/** Whether the node that sent `claim` counts as a visitor, after the other one has sent `answer`. */
+export function isVisitorBy(claim: RoleClaim, answer: RoleClaim): boolean {
+  return claim.role === 'visitor' || (claim.role === 'newcomer' && answer.isEstablished === true)
+}
+
+/** The role of this node. */
+export class OwnRole {
+  readonly #options: RoleOptions
+  readonly #isKnownHome: (peer: NodeId) => boolean
+  readonly #onChange: () => void
+  #isVisitor: boolean
+  #isDecided: boolean
+
+  /** @param isKnownHome whether this node counts the peer among the homes already */
+  constructor(options: RoleOptions, isKnownHome: (peer: NodeId) => boolean, onChange: () => void) {
+    this.#options = options
+    this.#isKnownHome = isKnownHome
+    this.#onChange = onChange
+    this.#isVisitor = !options.stores
+    this.#isDecided = !options.stores
+  }
+
+  get isVisitor(): boolean {
+    return this.#isVisitor
+  }
+
+  /** A home that has merely restarted does not wait again. */
+  claimFor(peer: NodeId): RoleClaim {
+    const { isNewcomer, isEstablished } = this.#options
+    const role = this.#isVisitor ? 'visitor' : !this.#isDecided && isNewcomer() ? 'newcomer' : undefined
+    return {
+      ...(role && { role }),
+      ...(!this.#isKnownHome(peer) && isEstablished() && { isEstablished: true })
+    }
+  }
+
+  /** A node of the cluster has answered. One of the first release sends no greeting. */
+  greeted(own: RoleClaim, answer: RoleClaim = {}): void {
+    if (!this.#isDecided) this.set(isVisitorBy(own, answer))
+  }
+
+  set(isVisitor: boolean): void {
+    this.#isDecided = true
+    if (isVisitor === this.#isVisitor) return
+    this.#isVisitor = isVisitor
+    this.#onChange()
+  }
+}
