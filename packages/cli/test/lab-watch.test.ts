@@ -31,6 +31,22 @@ test('each object’s own interval and last collection decide whether a node has
   )
 })
 
+test('a node that nearer ones have hidden has not left', () => {
+  const periods = {
+    a: [at(5_000, 9_000)],
+    b: [at(0, 9_000)],
+    c: [at(0, 7_000)],
+    d: [at(0, 4_000)],
+    e: [at(8_000, 9_000)]
+  }
+  // The names are in the order of their distance, and a lookup finds three.
+  const inSight = (nodes: readonly string[]) => nodes.toSorted().slice(0, 3)
+  assert.deepEqual(
+    sessionsOf([{ periods, everyMs: 1_000, inSight }]).flatMap(({ node, isUp }) => (isUp ? [] : node)),
+    ['c']
+  )
+})
+
 test('a session that continues does not shorten the median', () => {
   const sessions = (ended: number[], up: number[]) =>
     [...ended, ...up].map((to, index) => ({ node: 'a', from: 0, to, isUp: index >= ended.length }))

@@ -6,6 +6,7 @@ export { MAX_SECRETS } from './cluster/secret.ts'
 export { createIdentity, type Identity, loadOrCreateIdentity } from './identity.ts'
 export { createMemoryNetwork, type MemoryHub } from './memory.ts'
 export { createLibp2pNetwork, type Libp2pNetworkOptions } from './network.ts'
+export { nearest } from './overlay/nearest.ts'
 export type {
   ClusterClash,
   ClusterView,

@@ -3,7 +3,7 @@
 // can replay.
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import { parseDuration, showDuration, type Timer } from '@halley/model'
+import { parseDuration, REPLICAS, showDuration, type Timer } from '@halley/model'
 import type { Command } from 'commander'
 import { durationArgument, keyArgument } from '../arguments.ts'
 import { objectPath } from '../ask.ts'
@@ -39,6 +39,8 @@ interface Watcher {
 /** What one object has collected, by node. */
 interface Observations extends Pick<Watcher, 'everyMs'> {
   readonly periods: Readonly<Record<string, readonly Period[]>>
+  /** Those of the nodes that a lookup of the object's key finds. Default: all. */
+  readonly inSight?: ((nodes: readonly string[]) => readonly string[]) | undefined
 }
 
 export interface Session {
@@ -46,7 +48,7 @@ export interface Session {
   /** Milliseconds since the first probe. */
   readonly from: number
   readonly to: number
-  /** The node had not left when the observation ended. `to` is when it was last seen. */
+  /** The node had not left when the observation ended, or when nearer nodes hid it. `to` is when it was last seen. */
   readonly isUp: boolean
 }
 
@@ -73,7 +75,12 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
       const retries = new Retries(options, terminal)
       for (const key of keys) {
         const periods = await periodsAt(retries, key)
-        if (periods !== undefined) found.push({ ...(await watcherAt(retries, key)), periods })
+        if (periods !== undefined)
+          found.push({
+            ...(await watcherAt(retries, key)),
+            periods,
+            inSight: await sightOf(retries, key, periods)
+          })
         else {
           await put(retries, key, wanted)
           made.push({ key, ...wanted })
@@ -82,7 +89,7 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
       if (command.getOptionValueSource('every') !== 'default')
         for (const one of found.filter((one) => one.everyMs !== everyMs))
           terminal.err(`--every applies only to new objects: ${intervalsOf(one)}`)
-      const objects = [...found.map(({ periods: _, ...watcher }) => watcher), ...made]
+      const objects = [...found.map(({ periods: _, inSight: __, ...watcher }) => watcher), ...made]
       const sessions = sessionsOf(found)
       const trace = traceOf(sessions, found)
       if (options.out !== undefined && isStandardOutput(options.out)) return terminal.out(trace)
@@ -125,6 +132,15 @@ async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
   return { key, everyMs, collectMs }
 }
 
+/** In a large overlay, a node that joins near the key hides the farthest one. */
+async function sightOf(retries: Retries, key: string, periods: object): Promise<Observations['inSight']> {
+  if (Object.keys(periods).length <= REPLICAS) return undefined
+  const { body } = await retries.ask({ method: 'GET', path: '/v1/status' })
+  if (body.placement !== 'xor') return undefined
+  const { nearest } = await import('@halley/network')
+  return (nodes) => nearest(nodes, key, REPLICAS)
+}
+
 function foreign(key: string): CliError {
   return new CliError('OBJECT_FOREIGN', `${key} is another object, which does not record lifetimes`, { key })
 }
@@ -155,10 +171,16 @@ function ignoringCode(code: string): (error: unknown) => undefined {
 
 /** Merges the observations of several objects. A node counts as online until the first probe that missed it. */
 export function sessionsOf(seen: readonly Observations[]): Session[] {
-  const all = seen.flatMap(({ periods, everyMs }) => {
+  const all = seen.flatMap(({ periods, everyMs, inSight = (nodes) => nodes }) => {
     const latest = Math.max(...Object.values(periods).flat(2))
-    return Object.entries(periods).flatMap(([node, ofNode]) =>
-      ofNode.map(([first, last]) => ({ node, first, last, everyMs, isUp: latest - last <= SLACK * everyMs }))
+    const entries = Object.entries(periods)
+    const hasLeft = (node: string, last: number): boolean => {
+      const missedBy = last + SLACK * everyMs
+      const others = entries.filter(([, its]) => its.some(([from, to]) => from <= missedBy && to > last))
+      return latest > missedBy && inSight([node, ...others.map(([other]) => other)]).includes(node)
+    }
+    return entries.flatMap(([node, ofNode]) =>
+      ofNode.map(([first, last]) => ({ node, first, last, everyMs, isUp: !hasLeft(node, last) }))
     )
   })
   all.sort((a, b) => a.first - b.first)
