@@ -81,6 +81,7 @@ const REFUNDS = [
   'refu%6eds',
   'refu%6Eds',
   '%2572efunds',
+  '%u0072efunds',
   'REFUNDS',
   '/refunds',
   '%2Frefunds',

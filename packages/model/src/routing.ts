@@ -80,7 +80,9 @@ function normalized(segment: string): string {
 
 /** The origin and the segments of the path, as the most lenient server reads them. */
 function segmentsOf({ origin, pathname }: Pick<URL, 'origin' | 'pathname'>): string[] {
-  const path = fullyDecoded(pathname)
+  // IIS also reads escapes of the form %u0072.
+  const wide = (_: string, digits: string): string => String.fromCharCode(Number.parseInt(digits, 16))
+  const path = fullyDecoded(fullyDecoded(pathname).replace(/%u([\da-f]{4})/gi, wide))
   const segments: string[] = []
   for (const segment of path.normalize('NFKC').toUpperCase().split(/[/\\]/)) {
     const name = segment.replace(/[;?#\0].*/s, '').trim()
