@@ -43,9 +43,9 @@ describe('whole simulated nodes', () => {
       const told = steps.filter((step) => step.lookup === lookup)
       assert.ok(told.length <= requests && told.every(({ ms }) => (ms ?? 0) >= 50))
     }
-    // Once a node knows who is near a key, a get takes one round trip, or none.
+    // Once a node knows who is near a key, a get takes one round trip at a home, and two through any other node of an open network.
     const late = lookups.filter(({ kind, at }) => kind === 'get' && at > 60_000)
-    assert.ok(late.filter(({ ms }) => ms < 60).length > late.length / 2)
+    assert.ok(late.every(({ ms, hops }) => ms < (hops === 0 ? 60 : 120)))
   })
 
   it('give the same rows for the same seed, with nodes that come and go', async () => {

@@ -141,11 +141,11 @@ export class Background {
     this.handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
     this.timers = new Timers(parts)
     this.merges = new Merges({ ...parts, prng: prng.fork('meetings') })
-    this.#vigil = new Vigil(parts)
     this.#homeRanges = new HomeRanges(self, options, (ranges, now, all) => {
       this.rangesChanged(ranges, now, all)
-      if (options.guardsCopies) this.#vigil.rangesChanged(ranges)
+      if (options.guardsCopies) this.#vigil.rangesChanged([ranges, all], now)
     })
+    this.#vigil = new Vigil({ ...parts, homeRanges: this.#homeRanges })
 
     const keepsFor = (home: NodeId, key: Key): boolean => this.handoff.keepsFor(home, key)
     this.#absence = new Absence({
@@ -252,6 +252,7 @@ export class Background {
   /** A message arrived. Returns false if it is not an RPC about this node's copies. */
   receive(from: NodeId, message: Message, now: Millis): boolean {
     this.#absence.heard(now, this.#init.wall())
+    this.#vigil.heard(from, now)
     return this.#serving.receive(from, message)
   }
 

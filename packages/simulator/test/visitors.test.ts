@@ -183,6 +183,26 @@ test('a shortage of homes ends the probation of the newcomer that has waited lon
   assert.deepEqual([holds(second), problems], [0, []])
 })
 
+test('the copies of a young node that falls silent are restored within seconds', () => {
+  const lacking = (build?: Build) => {
+    const { world, stable, pass, grow } = network('silent', build)
+    const [silent = '', ...others] = [...grow(3), ...stable]
+    pass(30_000)
+    // Old copies would hide the loss, so the keys are new.
+    const keys = PLAIN.map((key) => `new ${key}`)
+    for (const key of keys)
+      world.ask(silent, 'client', { op: 'put', key, value: encodeValue(1) }, { answered() {}, broken() {} })
+    pass(5_000)
+    world.host(silent).stall(60_000)
+    pass(7_000)
+    const holders = (key: string) =>
+      others.filter((node) => world.host(node).disk.copy(key).record.siblings.length > 0)
+    return keys.filter((key) => holders(key).length < 3).length
+  }
+  assert.equal(lacking(), 0)
+  assert.ok(lacking(planted({ mayVanish: () => false })) > 0)
+})
+
 test('an object that is deleted while old copies are kept does not return with them', () => {
   const { world, stable, pass, grow } = network('deleted')
   const visitors = grow(12)

@@ -1,50 +1,75 @@
 // Pings the neighbours that may vanish at any moment, so that their copies are restored within seconds. An object is lost when all its homes
 // fail within that time, so the risk falls with its square. The network's own heartbeats would take half a minute to notice a silent node.
-import type { Deadline, Millis, NodeId, Ranges } from '@halley/model'
+//
+// On a slow link a ping waits behind large messages. So a late answer only makes a stand-in fetch the node's copies. The node does not count
+// as down, which would fail the requests that wait for it.
+import type { Deadline, Message, Millis, NodeId, Ranges } from '@halley/model'
 import type { Standings } from '../preference-lists.ts'
-import type { Rpcs } from '../rpc.ts'
-import { type HomeRangesOptions, quickly } from './home-ranges.ts'
+import { type HomeRanges, type HomeRangesOptions, quickly } from './home-ranges.ts'
 
 export interface VigilInit {
   readonly self: NodeId
   /** The default N. */
   readonly n: number
-  readonly options: HomeRangesOptions & { readonly replicaTimeoutMs: Millis }
+  readonly options: HomeRangesOptions
   readonly standings: Standings
-  readonly rpcs: Rpcs
+  readonly homeRanges: HomeRanges
   readonly isDown: (node: NodeId) => boolean
+  readonly send: (to: NodeId, message: Message) => void
 }
-
-/** The answer needs no handling, and an RPC that times out makes its node count as down. */
-const PING = { background: true, answered: () => {}, unanswered: () => {} } as const
 
 export class Vigil {
   readonly #init: VigilInit
   #watched: readonly NodeId[] = []
+  /** Nodes that have not been heard since the last pings. */
+  readonly #unheard = new Set<NodeId>()
+  /** Those of them whose time is up. */
+  readonly #silent = new Set<NodeId>()
+  #isAwaiting = false
   #nextAt: Millis = 0
 
   constructor(init: VigilInit) {
     this.#init = init
   }
 
-  /** Watches the homes of the keys for which this node is a home, or the next stand-in. */
-  rangesChanged(ranges: Ranges): void {
-    const { self, n, standings } = this.#init
-    this.#watched = [...new Set(ranges.of(n + 1).flatMap(({ homes }) => homes))].filter(
-      (node) => node !== self && standings.mayVanish(node)
-    )
+  /**
+   * Watches the homes of the keys for which this node is a home, or the next stand-in.
+   * @param views the ranges with and without the nodes that are skipped
+   */
+  rangesChanged(views: readonly Ranges[], now: Millis): void {
+    const { self, n, standings, isDown } = this.#init
+    const homes = new Set(views.flatMap((ranges) => ranges.of(n + 1).flatMap((range) => range.homes)))
+    this.#watched = [...homes].filter((node) => node !== self && standings.mayVanish(node))
+    // From now on only the failure detector judges a node that is out of sight.
+    for (const node of this.#silent)
+      if (!homes.has(node) && this.#silent.delete(node) && !isDown(node)) this.#init.homeRanges.up(node, now)
+  }
+
+  heard(node: NodeId, now: Millis): void {
+    this.#unheard.delete(node)
+    if (this.#silent.delete(node)) this.#init.homeRanges.up(node, now)
   }
 
   deadline(): Deadline | undefined {
-    return this.#watched.length === 0 ? undefined : { at: this.#nextAt, reason: 'ping the neighbours' }
+    return this.#watched.length === 0 ? undefined : { at: this.#nextAt, reason: 'watch the neighbours' }
   }
 
+  /** Pings, and half an interval later looks who has answered. */
   tick(now: Millis): void {
     if (this.#watched.length === 0 || now < this.#nextAt) return
-    const { options, standings, rpcs, isDown } = this.#init
-    this.#nextAt = now + quickly(options)
+    const { options, standings, homeRanges, isDown, send } = this.#init
+    this.#nextAt = now + Math.ceil(quickly(options) / 2)
+    this.#isAwaiting = !this.#isAwaiting
+    for (const node of this.#unheard) {
+      this.#silent.add(node)
+      homeRanges.down(node, now, true)
+    }
+    this.#unheard.clear()
+    if (!this.#isAwaiting) return
     this.#watched = this.#watched.filter((node) => standings.mayVanish(node))
-    for (const node of this.#watched)
-      if (!isDown(node)) rpcs.ask(node, now + options.replicaTimeoutMs, (id) => ({ type: 'ping', id }), PING)
+    for (const node of this.#watched.filter((one) => !isDown(one))) {
+      this.#unheard.add(node)
+      send(node, { type: 'ping', id: 0 })
+    }
   }
 }
