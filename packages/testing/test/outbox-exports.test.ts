@@ -172,7 +172,8 @@ test('a cut is given up for four later ones, and for an event that replaces too 
     Promise.all(ids.map(async (id) => (await ordered.cut({ id, leaseMs: 60_000 })).isIntact))
   assert.deepEqual(await intact(), [false, true, true, true, true])
   await fill(0, 60, 1)
-  assert.ok(!(await intact()).includes(true))
+  // Each cut has to save 3.6 MB, and an entry has room for two of them.
+  assert.equal((await intact()).filter(Boolean).length, 2)
   assert.equal((await ordered.rows('large')).count, 60)
 })
 
