@@ -29,6 +29,13 @@ async function homesAre(homes: readonly HalleyNode[], ...others: HalleyNode[]): 
     await eventually(async () => assert.deepEqual((await node.lookup('any')).sort(), expected))
 }
 
+/** A node counts its neighbours once a second, and has an exchange with each from then on. */
+async function established(homes: readonly HalleyNode[]): Promise<void> {
+  await homesAre(homes)
+  for (const home of homes)
+    await eventually(async () => assert.deepEqual(await home.repair(), { exchanges: 2 }))
+}
+
 async function writeAll(node: HalleyNode, value: string): Promise<void> {
   for (const store of [node, node.ordered])
     await Promise.all(KEYS.map((key) => eventually(() => store.set(key, value))))
@@ -59,10 +66,7 @@ test('a newcomer to an established network serves at once, and stores after its 
   const start = openNetwork(t, { probationMs: 5 })
   const data = temporaryFolder(t)
   const homes = [await start(), await start(), await start({ data })] as [HalleyNode, HalleyNode, HalleyNode]
-  await homesAre(homes)
-  // A node counts its neighbours once a second, and has an exchange with each from then on.
-  for (const home of homes)
-    await eventually(async () => assert.deepEqual(await home.repair(), { exchanges: 2 }))
+  await established(homes)
   await writeAll(homes[0], 'first')
   const patient = { probationMs: 3_600_000 }
   const waiting = await start({ tuning: patient })
@@ -87,6 +91,19 @@ test('a newcomer to an established network serves at once, and stores after its 
   await homes[2].stop()
   const returned = await start({ data, tuning: patient })
   assert.equal(returned.status().role, undefined)
+})
+
+test('all homes can stop while their successors are on probation', async (t) => {
+  const start = openNetwork(t, { probationMs: 5 })
+  const homes = [await start(), await start(), await start()] as const
+  await established(homes)
+  await writeAll(homes[0], 'kept')
+  const patient = { tuning: { probationMs: 3_600_000 } }
+  const successors = [await start(patient), await start(patient), await start(patient)] as const
+  await homesAre(homes, ...successors)
+  for (const home of homes) await home.stop()
+  await homesAre(successors)
+  await assertAll(successors[0], 'kept')
 })
 
 test('a visitor serves all kinds of request, stores nothing, and lets others join through it', async (t) => {

@@ -475,6 +475,7 @@ export class Node {
         this.peers.lost(input.peer, now)
         if (input.isDisconnected) this.peers.versions.lost(input.peer, now)
         this.membership?.lost(input.peer)
+        this.standing?.disconnected(input.peer)
         this.#unmet.take(input.peer)
         this.#ordered.order.lost(input.peer)
         return replication.lost(input.peer, now)

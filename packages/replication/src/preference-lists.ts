@@ -14,6 +14,10 @@ export interface Standings {
   isVisitor(node: NodeId): boolean
   /** Whether its keys may still be at their former homes. */
   isNew(node: NodeId): boolean
+  /** Whether it is new, and not merely because this node is. */
+  isLatecomer(node: NodeId): boolean
+  /** Former homes that are handing over their copies. They are on no list. */
+  readonly leaving: readonly NodeId[]
   /** Whether it is likely to stay. */
   hasProved(node: NodeId): boolean
   /** Whether it is more likely gone than restarting, if it falls silent. */
@@ -24,6 +28,8 @@ export interface Standings {
 export const TRUSTED_MEMBERS: Standings = {
   isVisitor: () => false,
   isNew: () => false,
+  isLatecomer: () => false,
+  leaving: [],
   hasProved: () => true,
   mayVanish: () => false
 }

@@ -49,7 +49,8 @@ function reading({
     quorum: { n, r, w },
     strict,
     isDown,
-    isNew: (node) => fresh.includes(node),
+    standings: { isNew: (node) => fresh.includes(node), isLatecomer: (node) => fresh.includes(node) },
+    leaving: [],
     everyone,
     maybeNew,
     ...order

@@ -48,8 +48,8 @@ function network(seed: string, build?: Build) {
       if (answer.ok) written.set(key, { value, context: answer })
       else problems.push(`put ${key}: ${answer.failure.code}`)
   }
-  const read = (through: string[], { mayFail = false } = {}) => {
-    for (const [key, answer] of askAll(ALL, through, (key) => ({ op: 'get', key }))) {
+  const read = (through: string[], { mayFail = false, keys = ALL } = {}) => {
+    for (const [key, answer] of askAll(keys, through, (key) => ({ op: 'get', key }))) {
       if (!answer.ok && mayFail) continue
       const got = !answer.ok
         ? answer.failure.code
@@ -181,6 +181,50 @@ test('a shortage of homes ends the probation of the newcomer that has waited lon
   assert.ok(holds(first) > PLAIN.length)
   read([first, second])
   assert.deepEqual([holds(second), problems], [0, []])
+})
+
+for (const gapMs of [0, 300, 5_000])
+  test(`all homes can leave, ${gapMs} ms apart, while their successors are on probation`, () => {
+    const { world, stable, problems, pass, write, read, grow } = network(`succession ${gapMs}`)
+    pass(probationMs / 4)
+    const newcomers = grow(3)
+    pass(5_000)
+    for (const home of stable) {
+      world.depart(home)
+      pass(gapMs)
+    }
+    pass(60_000, () => stable.every((home) => !world.host(home).isUp))
+    pass(15_000)
+    read(newcomers)
+    write(ALL, newcomers)
+    assert.deepEqual(problems, [])
+  })
+
+test('no object is "not found" while most of its homes hand it over', () => {
+  for (const seed of ['1', '2', '3']) {
+    const { world, stable, problems, pass, write, read, grow } = network(`handover ${seed}`)
+    const passing = grow(7)
+    pass(probationMs + 60_000)
+    write(ALL, stable)
+    for (const node of passing) world.depart(node)
+    for (let round = 0; round < 10; round++) read(stable, { mayFail: true, keys: PLAIN })
+    assert.deepEqual(problems, [])
+  }
+})
+
+test('newcomers that have replaced crashed homes do not say that their objects are gone', () => {
+  const { world, stable, problems, pass, read, grow } = network('replaced')
+  pass(probationMs / 4)
+  const newcomers = grow(3)
+  pass(20_000)
+  for (const home of stable) world.crash(home)
+  pass(14_000)
+  // They have found each other before the last home fell silent.
+  for (const one of newcomers)
+    for (const other of newcomers) if (one < other) world.presence.connect(one, other)
+  pass(6_000)
+  read(newcomers, { mayFail: true, keys: PLAIN })
+  assert.deepEqual(problems, [])
 })
 
 test('the copies of a young node that falls silent are restored within seconds', () => {

@@ -89,7 +89,7 @@ function show(
     ['', http?.open ? NO_TOKENS_WARNING : undefined],
     ['', http && http.refused > 0 ? refusedClients(http) : undefined],
     ...addresses.map((address, at) => [at === 0 ? 'listens on' : '', address] as const),
-    ...(reach === undefined ? [] : showReach(reach, addresses)),
+    ...(reach === undefined || role !== undefined ? [] : showReach(reach, addresses)),
     ...warnings.map((warning, at) => [at === 0 ? 'warnings' : '', warning] as const),
     ['up for', showDuration(uptimeMs)],
     ...(programs === undefined ? [] : showPrograms(programs)),

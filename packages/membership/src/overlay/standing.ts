@@ -65,14 +65,25 @@ const RESERVE = 2
  */
 const SHORTAGE_MS = { least: 2_000, most: 12_000 }
 
+/** The same while a home that leaves waits for its successor. */
+const SUCCESSION_MS = { least: 200, most: 1_500 }
+
+/** The homes that this node meets within this time of the first one were there before it, or came with it. */
+const ARRIVAL_MS = 5_000
+
 /** How often a visitor looks for new homes: during the first part of a shortage, and otherwise. */
 const EXPLORE_MS = { short: 1_000, usual: 30_000 }
 
-/** A handover is given up when nothing has moved for `stalled`, or after `most` in all. */
-const HANDOVER_MS = { every: 100, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
+/** A handover is given up when nothing has moved for `stalled`, or for `lonely` without N other homes, or after `most` in all. */
+const HANDOVER_MS = { every: 100, lonely: 4_000, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
 
 /** As many as a node may have connections. */
 const VISITORS = 8_192
+
+const NOBODY: readonly NodeId[] = []
+
+/** Successors may know no node but the one that leaves. It stays for their second lookup, by which they find each other. */
+const INTRODUCTION_MS = 2_000
 
 interface Handover {
   readonly until: Millis
@@ -80,6 +91,8 @@ interface Handover {
   /** The lowest count so far, and when it was reached. */
   left: number
   movedAt: Millis
+  /** When a node on probation last became a home. */
+  succeededAt?: Millis
 }
 
 export class Standing {
@@ -88,6 +101,11 @@ export class Standing {
   /** The homes that this node knows, itself included, and since when. */
   #since = new Map<NodeId, Millis>()
   readonly #visitors = new LruMap<NodeId, true>(VISITORS)
+  /** Connected visitors that were not homes before, and so may be on probation. */
+  readonly #candidates = new Set<NodeId>()
+  /** Connected homes that have become visitors, and until when their handover may last. */
+  readonly #leaving = new Map<NodeId, Millis>()
+  #metHomesAt: Millis | undefined
   #probationEndsAt: Millis = 0
   #shortSince: Millis | undefined
   #homesNeeded = 0
@@ -118,6 +136,19 @@ export class Standing {
     return !this.#isKnownFor(node, this.#init.options.probationMs)
   }
 
+  /** Whether the node is new, and not merely because this one is. */
+  isLatecomer(node: NodeId): boolean {
+    const since = this.#since.get(node) ?? Number.POSITIVE_INFINITY
+    return this.isNew(node) && since > (this.#metHomesAt ?? since) + ARRIVAL_MS
+  }
+
+  /** The other nodes that are handing over their copies. */
+  get leaving(): readonly NodeId[] {
+    if (this.#leaving.size === 0) return NOBODY
+    const now = this.#init.now()
+    return [...this.#leaving].flatMap(([node, until]) => (now < until ? node : []))
+  }
+
   /** Whether the node is likely to stay. In a private cluster an operator vouches for that. */
   hasProved(node: NodeId): boolean {
     return !this.#isOpen || !this.isNew(node)
@@ -138,7 +169,8 @@ export class Standing {
 
   /** The homes that the overlay knows now. Returns whether it has forgotten one that is down. */
   neighbours(homes: readonly NodeId[]): boolean {
-    const { now, isDown } = this.#init
+    const { self, now, isDown } = this.#init
+    if (homes.some((node) => node !== self)) this.#metHomesAt ??= now()
     const before = this.#since
     this.#since = new Map(homes.map((node) => [node, before.get(node) ?? now()]))
     this.countHomes()
@@ -148,11 +180,30 @@ export class Standing {
   /** A node has declared its role. If this one has become a visitor without asking, the network has found itself established. */
   declared(node: NodeId, stores: boolean): void {
     const { self, options, now } = this.#init
-    if (node !== self) return void (stores ? this.#visitors.delete(node) : this.#visitors.set(node, true))
+    if (node !== self) return this.#peerDeclared(node, stores)
     if (stores || this.#role !== 'home') return
     this.#role = 'probation'
     this.#probationEndsAt = now() + options.probationMs
     this.countHomes()
+  }
+
+  #peerDeclared(node: NodeId, stores: boolean): void {
+    if (stores) {
+      if (this.#handover !== undefined && this.#candidates.has(node))
+        this.#handover.succeededAt = this.#init.now()
+      this.#visitors.delete(node)
+      this.disconnected(node)
+    } else if (!this.isVisitor(node)) {
+      this.#visitors.set(node, true)
+      if (this.isHome(node)) this.#leaving.set(node, this.#init.now() + HANDOVER_MS.most)
+      else this.#candidates.add(node)
+    }
+    this.countHomes()
+  }
+
+  disconnected(node: NodeId): void {
+    this.#candidates.delete(node)
+    this.#leaving.delete(node)
   }
 
   /** To be called when a node goes down or comes up. */
@@ -165,10 +216,10 @@ export class Standing {
     else if (this.#shortSince === undefined) this.#shortSince = this.#exploreAt = now()
   }
 
-  /** This node is about to stop for good. With fewer than N other homes, each of them has everything, and none could take its place. */
+  /** This node is about to stop for good. With fewer than N other homes, only a node on probation can take its place. */
   leave(): void {
     const { options, now, emit } = this.#init
-    const hasSuccessor = this.#otherHomesUp >= options.quorum.n
+    const hasSuccessor = this.#otherHomesUp >= options.quorum.n || this.#candidates.size > 0
     if (this.#role !== 'home' || !this.#isOpen || !hasSuccessor)
       return emit({ type: 'placement.left', left: 0 })
     this.#role = 'leaving'
@@ -183,11 +234,16 @@ export class Standing {
     const now = this.#init.now()
     if (handover === undefined) return
     if (left < handover.left) Object.assign(handover, { left, movedAt: now })
-    const isLate = now >= Math.min(handover.until, handover.movedAt + HANDOVER_MS.stalled)
+    const homes = this.#otherHomesUp
+    const hasSuccessor = homes >= this.#init.options.quorum.n
+    const patience = hasSuccessor ? HANDOVER_MS.stalled : HANDOVER_MS.lonely
+    const { until, movedAt, succeededAt = Number.NEGATIVE_INFINITY } = handover
+    const isLate = now >= Math.min(until, Math.max(movedAt, succeededAt) + patience)
+    const isAwaited = now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)
     // When all nodes stop together, nobody is left to take anything.
-    if (left > 0 && !isLate && this.#otherHomesUp > 0) return
+    if (!isLate && (isAwaited || (left > 0 && homes > 0))) return
     this.#handover = undefined
-    this.#init.emit({ type: 'placement.left', left: this.#otherHomesUp > 0 ? left : 0 })
+    this.#init.emit({ type: 'placement.left', left: hasSuccessor ? left : 0 })
   }
 
   deadline(): Deadline | undefined {
@@ -216,7 +272,7 @@ export class Standing {
   get #homeAt(): Millis {
     const [endsAt, shortSince] = [this.#probationEndsAt, this.#shortSince]
     if (shortSince === undefined) return endsAt
-    const { least, most } = SHORTAGE_MS
+    const { least, most } = this.#leaving.size > 0 ? SUCCESSION_MS : SHORTAGE_MS
     const remaining = (endsAt - shortSince) / this.#init.options.probationMs
     return Math.min(endsAt, Math.ceil(shortSince + least + remaining * (most - least)))
   }

@@ -11,7 +11,8 @@
 //
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm it: fallbacks may know
 // nothing of an object that exists. So may new homes, and then R of the former ones have to confirm it too. A node that withholds its copy
-// has one. A put needs no such confirmation, since its version becomes a sibling of whatever exists.
+// has one, and while W nodes are leaving, an object may be on its way between them and its homes.
+// A put needs no such confirmation, since its version becomes a sibling of whatever exists.
 //
 // Full nodes. A home that refuses copies still answers reads, while fallbacks keep the writes for it. So its answer is merged, but R other
 // homes have to answer too. If there are fewer, the read asks the whole list and waits for all, and then every answer counts.
@@ -27,7 +28,7 @@ import {
   type Quorum,
   sameRecord
 } from '@halley/model'
-import { Fallbacks, type PreferenceList } from '../preference-lists.ts'
+import { Fallbacks, type PreferenceList, type Standings } from '../preference-lists.ts'
 
 export type ReadPhase = 'reading' | 'settling' | 'settled' | 'failed'
 
@@ -36,8 +37,9 @@ export interface ReadPlan {
   readonly list: PreferenceList
   readonly quorum: Quorum
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node may not have received its copies yet. */
-  readonly isNew: (node: NodeId) => boolean
+  readonly standings: Pick<Standings, 'isNew' | 'isLatecomer'>
+  /** The nodes that are handing over their copies when the read begins. */
+  readonly leaving: readonly NodeId[]
   /** Wait for every node that is asked, not just for R. */
   readonly everyone: boolean
   /** Only the answers of homes count. */
@@ -184,15 +186,16 @@ export class QuorumRead {
 
   /** How many homes have confirmed that there is no object, or how many former ones if that is fewer. */
   get #confirmations(): number {
-    if (this.#isWithheld) return 0
-    const former = this.#formerHomes?.filter((node) => this.#answers.has(node))
-    return Math.min(this.#homesAnswered, former?.length ?? Number.POSITIVE_INFINITY)
+    const { standings, leaving } = this.#plan
+    if (this.#isWithheld || leaving.length >= this.#quorum.w) return 0
+    const former = this.#homesWithout((node) => standings.isLatecomer(node))
+    const confirming = former?.filter((node) => this.#answers.has(node))
+    return Math.min(this.#homesAnswered, confirming?.length ?? Number.POSITIVE_INFINITY)
   }
 
-  /** The homes before the new nodes came. Undefined if this node does not know N of them, because it or the network is new. */
-  get #formerHomes(): NodeId[] | undefined {
-    const { list, isNew } = this.#plan
-    const former = list.filter((node) => !isNew(node)).slice(0, this.#quorum.n)
+  /** The homes before some nodes came. Undefined if fewer than N others are known. */
+  #homesWithout(isLater: (node: NodeId) => boolean): NodeId[] | undefined {
+    const former = this.#plan.list.filter((node) => !isLater(node)).slice(0, this.#quorum.n)
     return former.length === this.#quorum.n ? former : undefined
   }
 
@@ -231,14 +234,17 @@ export class QuorumRead {
   // If this node is a home and has no record, the object is probably new. The read then widens at once, without waiting for R answers.
   #widenIfUnknown(): NodeId[] {
     const { n, r, w } = this.#quorum
-    const { self, list } = this.#plan
+    const { self, list, standings } = this.#plan
     const seemsAbsent =
       this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
     if (this.phase !== 'reading' || this.#widened || !this.#isUnknown || !seemsAbsent) return []
     this.#widened = true
-    const last = this.#formerHomes?.at(-1)
+    const last = this.#homesWithout((node) => standings.isNew(node))?.at(-1)
     const reach = this.#plan.maybeNew ? 0 : last === undefined ? list.length : list.indexOf(last) + 1
-    return [...this.#askSpares(), ...this.#askMore(Math.max(n - w + 1, reach - n))]
+    const more = [...this.#askSpares(), ...this.#askMore(Math.max(n - w + 1, reach - n))]
+    const leaving = this.#plan.leaving.filter((node) => !list.includes(node))
+    for (const node of leaving) this.#asked.add(node)
+    return [...more, ...leaving]
   }
 
   #widenIfFull(): NodeId[] {

@@ -87,7 +87,6 @@ export class Reads {
   readonly #deadlines = new Deadlines<Read>()
   readonly #responseTimes = new ResponseTimes()
   readonly #hedging: Hedging
-  readonly #isNew = (node: NodeId): boolean => this.#init.standings.isNew(node)
   #readsBegun = 0
   #inFlight = 0
 
@@ -185,7 +184,7 @@ export class Reads {
 
   #located(read: Read, list: PreferenceList, isNarrow: boolean): void {
     if (read.isOver) return
-    const { self, strict, isDown, now } = this.#init
+    const { self, strict, standings, isDown, now } = this.#init
     const { everyone, maybeNew, quorum = this.#init.quorum } = read.scope
     const fastestFirst = (homes: readonly NodeId[]): readonly NodeId[] => {
       const ordered = this.#responseTimes.ordered(homes, self, read.origin?.by)
@@ -201,7 +200,8 @@ export class Reads {
       quorum,
       strict,
       isDown,
-      isNew: this.#isNew,
+      standings,
+      leaving: standings.leaving,
       everyone,
       maybeNew,
       ...(isNarrow ? { narrow: fastestFirst } : {})

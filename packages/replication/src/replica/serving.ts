@@ -3,6 +3,7 @@
 import {
   contentDigest,
   type Failure,
+  isEmptyRecord,
   type Key,
   LISTED_KEYS,
   type Message,
@@ -30,6 +31,7 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly handoff: Handoff
   /** Whether this node is leaving, or is a visitor: it still serves reads, but accepts no copies. */
   readonly isClosed: () => boolean
+  readonly isVisitor: () => boolean
   readonly leases: Leases
   /** A request at another node needs this one. */
   readonly requestBegan: () => void
@@ -103,7 +105,9 @@ export class Serving {
     const { replica, roles } = this.#init
     replica.read(key, {
       onCopy: ({ record }) =>
-        roles.mayRead(from, key, record, (failure) => {
+        roles.mayRead(from, key, record, (refusal) => {
+          // A node that has handed its copy over must not confirm that there is no object.
+          const failure = this.#init.isVisitor() && isEmptyRecord(record) ? CLOSED : refusal
           if (failure !== undefined) this.#answer(from, { type: 'failed', id, failure })
           else this.#answer(from, { type: 'record', id, record, ...(replica.isFull && { full: true }) })
         }),

@@ -39,6 +39,8 @@ export class Presence {
   readonly #agenda: Agenda
   readonly #trace: Trace
   readonly #prng: Prng
+  /** Connections between nodes of which neither is in the other's table. */
+  readonly #kept = new Map<NodeId, NodeId[]>()
 
   constructor(
     options: PresenceOptions,
@@ -82,6 +84,12 @@ export class Presence {
     ] as const)
       if (this.#isReported()) this.#tell(node, peer, 'lost')
     this.connect(a, b)
+  }
+
+  /** The connection stays, although one of its nodes has become a visitor. */
+  keep(a: NodeId, b: NodeId): void {
+    this.#kept.set(a, [...(this.#kept.get(a) ?? []), b])
+    this.#kept.set(b, [...(this.#kept.get(b) ?? []), a])
   }
 
   /** A link was cut. Either node may be told that the connection is lost. */
@@ -189,7 +197,7 @@ export class Presence {
   /** The nodes that are connected to this one, or were until now. */
   peersOf(id: NodeId): NodeId[] {
     if (this.#options.reach !== 'near') return [...this.#hosts.keys()].filter((other) => other !== id)
-    const others = new Set(this.#overlay.contacts(id))
+    const others = new Set([...this.#overlay.contacts(id), ...(this.#kept.get(id) ?? [])])
     for (const { id: other, isUp } of this.#hosts.values())
       if (isUp && this.#overlay.contacts(other).includes(id)) others.add(other)
     return [...others]

@@ -8,6 +8,9 @@ import type { Neighbours } from './neighbours.ts'
 import type { Overlay, RoundTrip } from './overlay.ts'
 import type { Presence } from './presence.ts'
 
+/** As in packages/network/src/overlay/overlay.ts. */
+const JOIN_AGAIN_MS = 1_000
+
 export interface RolesInit {
   readonly hosts: ReadonlyMap<NodeId, Host>
   readonly overlay: Overlay
@@ -35,8 +38,7 @@ export class Roles {
       !overlay.contacts(first).includes(host.id)
     const isVisitor = host.isVisitor || (isNewcomer && mustWait)
     overlay.setVisitor(host.id, isVisitor)
-    for (const contact of contacts.filter((one) => overlay.isVisitor(one)))
-      for (const home of overlay.contacts(contact)) overlay.meet(host.id, home)
+    this.#askVisitors(host.id, contacts)
     if (isVisitor) host.take({ type: 'placement.role', node: host.id, stores: false })
   }
 
@@ -50,13 +52,17 @@ export class Roles {
     }
     overlay.setVisitor(id, !stores)
     if (stores) this.lookAround(host)
+    if (stores) agenda.after(JOIN_AGAIN_MS, () => host.isUp && this.lookAround(host))
     agenda.after(0, () => tell(host))
     for (const peer of presence.peersOf(id)) {
       const took = roundTrip(id, peer)
       if (took === undefined) continue
       agenda.after(took, () => {
         if (stores) overlay.meet(peer, id)
-        else overlay.forget(peer, id)
+        else {
+          overlay.forget(peer, id)
+          presence.keep(id, peer)
+        }
         tell(hosts.get(peer) as Host)
       })
     }
@@ -66,7 +72,15 @@ export class Roles {
   lookAround({ id }: Host): void {
     const { overlay, presence, agenda, roundTrip } = this.#init
     const before = new Set(presence.peersOf(id))
+    if (overlay.contacts(id).length === 0) this.#askVisitors(id, [...before])
     overlay.join(id, agenda.now, roundTrip)
     for (const peer of presence.peersOf(id)) if (!before.has(peer)) presence.connect(id, peer)
+  }
+
+  /** Visitors are in no table, so a node asks them directly. */
+  #askVisitors(node: NodeId, peers: readonly NodeId[]): void {
+    const { overlay, roundTrip } = this.#init
+    for (const peer of peers.filter((one) => overlay.isVisitor(one) && roundTrip(node, one) !== undefined))
+      for (const home of overlay.contacts(peer)) overlay.meet(node, home)
   }
 }
