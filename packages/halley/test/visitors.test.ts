@@ -70,7 +70,8 @@ test('a newcomer to an established network serves at once, and stores after its 
   await writeAll(homes[0], 'first')
   const patient = { probationMs: 3_600_000 }
   const waiting = await start({ tuning: patient })
-  const behind = await start({ tuning: patient, bootstrap: waiting.addresses() })
+  const visitor = await start({ tuning: patient, bootstrap: waiting.addresses(), visitor: true })
+  const behind = await start({ tuning: patient, bootstrap: visitor.addresses() })
   await homesAre(homes, waiting, behind)
   await writeAll(behind, 'second')
   await assertAll(waiting, 'second')

@@ -34,6 +34,8 @@ export class OwnRole {
   readonly #onChange: () => void
   #isVisitor: boolean
   #isDecided: boolean
+  /** A visitor passes this on, because others may join through it before it can judge for itself. */
+  #wasToldEstablished = false
 
   /** @param isKnownHome whether this node counts the peer among the homes already */
   constructor(options: RoleOptions, isKnownHome: (peer: NodeId) => boolean, onChange: () => void) {
@@ -54,12 +56,14 @@ export class OwnRole {
     const role = this.#isVisitor ? 'visitor' : !this.#isDecided && isNewcomer() ? 'newcomer' : undefined
     return {
       ...(role && { role }),
-      ...(!this.#isKnownHome(peer) && isEstablished() && { isEstablished: true })
+      ...(!this.#isKnownHome(peer) &&
+        (isEstablished() || (this.#isVisitor && this.#wasToldEstablished)) && { isEstablished: true })
     }
   }
 
   /** A node of the cluster has answered. One of the first release sends no greeting. */
   greeted(own: RoleClaim, answer: RoleClaim = {}): void {
+    this.#wasToldEstablished ||= answer.isEstablished === true
     if (!this.#isDecided) this.set(isVisitorBy(own, answer))
   }
 
