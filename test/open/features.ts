@@ -18,10 +18,12 @@ const SLOW = 'it takes many seconds, and shorter tests cover the feature'
 export const FEATURES: readonly Feature[] = [
   { files: testing('{answers,code,consistency,coordinates,copies,deploy,late,nat,rejected,replication}') },
   { files: testing('{methods,ordered,select,timers,update,usage,users,watching}') },
+  { files: testing('{call-order,failing-timers,unanswered,upgrades,value-types}') },
+  { files: testing('failed-sends'), exports: true },
   { files: 'examples/{access-log,leaderboard,lease,lifetimes,one-time,password,pub-sub}/simulated.test.ts' },
   {
     files:
-      'examples/{recursive-get,rendezvous,replica-monitor,replication,smart-replication}/simulated.test.ts'
+      'examples/{recursive-get,rendezvous,replica-monitor,replication,self-destruct,smart-replication}/simulated.test.ts'
   },
   { files: testing('migrations'), except: { 'although all nodes crash in turn': SLOW } },
   { files: testing('outbox'), except: { 'for longer than receipts are kept': SLOW } },
