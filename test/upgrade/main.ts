@@ -3,6 +3,7 @@
 // serve what the earlier version has stored.
 //
 //   --placement ring|xor    only this one
+//   --one-way               the five nodes are not rolled back
 //
 // If the earlier version has ordered objects, classes and workflows, these are in use throughout. Without classes, they are set up during
 // the upgrade. Every second node is killed, and the others are stopped cleanly.
@@ -35,7 +36,12 @@ const CALM_MS = 3_000
 /** A program that starts nodes, by the name of its version. */
 type Version = readonly [name: string, launcher: string]
 
-async function upgrade(processes: Processes, placement: string, released: Version): Promise<boolean> {
+async function upgrade(
+  processes: Processes,
+  placement: string,
+  released: Version,
+  isOneWay: boolean
+): Promise<boolean> {
   const current: Version = ['current', LAUNCHER]
   const network = await Network.start(processes, placement, released[1])
   const clients = new Clients(network.urls)
@@ -49,7 +55,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
     clients.begin(step)
     say(`${placement}: ${step}`)
   }
-  for (const [version, launcher] of [current, released]) {
+  for (const [version, launcher] of isOneWay ? [current] : [current, released]) {
     let over = false
     begin(`none is ${version}`)
     const working = load(clients, [`a-${version}`, `b-${version}`], () => over)
@@ -134,7 +140,7 @@ function say(line: string): void {
 async function main(signal: AbortSignal): Promise<boolean> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { placement: { type: 'string' } }
+    options: { placement: { type: 'string' }, 'one-way': { type: 'boolean', default: false } }
   })
   const { placement } = values
   const placements = PLACEMENTS.filter((name) => placement === undefined || name === placement)
@@ -151,7 +157,7 @@ async function main(signal: AbortSignal): Promise<boolean> {
     const processes = await Processes.create()
     try {
       for (const name of placements) {
-        const done = await Promise.race([upgrade(processes, name, released), interrupted])
+        const done = await Promise.race([upgrade(processes, name, released, values['one-way']), interrupted])
         isGood &&= done === true
       }
     } finally {
