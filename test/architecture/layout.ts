@@ -22,7 +22,7 @@ const MANUAL = ['start', 'build', 'operate', 'reference', 'more', 'internals']
 /** What exists once for each kind of object: the file name, and its folders for always-writable and for ordered objects. */
 const TWINS = [
   ['receipts.ts', 'packages/node/src/request', 'packages/order/src/objects'],
-  ['sources.ts', 'packages/halley/src/driver/adapters', 'packages/order/src/objects'],
+  ['sources.ts', 'packages/halley/src/driver/disk', 'packages/order/src/objects'],
   ['timers.ts', 'packages/objects/src/events', 'packages/order/src/objects'],
   ['watchers.ts', 'packages/node/src', 'packages/order/src/origin']
 ] as const

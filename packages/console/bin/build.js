@@ -38,8 +38,8 @@ const IN_BROWSER = {
 /** What packages/testing takes from the library. */
 const OF_LIBRARY = {
   Client: 'api/client.ts',
-  evaluate: 'driver/adapters/evaluate.ts',
-  evaluateJob: 'driver/adapters/evaluate.ts',
+  evaluate: 'driver/handlers/evaluate.ts',
+  evaluateJob: 'driver/handlers/evaluate.ts',
   HalleyError: 'api/errors.ts',
   Logs: 'api/logs.ts',
   NodeClasses: 'classes/classes.ts',

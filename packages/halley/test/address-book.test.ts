@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/storage'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { AddressBook } from '../src/driver/adapters/address-book.ts'
-import { portsInRing } from '../src/driver/adapters/ring.ts'
+import { portsInRing } from '../src/driver/cluster/ring.ts'
+import { AddressBook } from '../src/driver/disk/address-book.ts'
 import { createNode } from '../src/index.ts'
 
 const [A, B] = ['12D3KooWA', '12D3KooWB']

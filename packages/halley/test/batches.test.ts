@@ -4,7 +4,7 @@ import { after, describe, test } from 'node:test'
 import { decodeValue, encodeValue, type Key, NO_ATTACHMENTS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import { createSandbox } from '@halley/sandbox'
-import { evaluateBatch } from '../src/driver/adapters/evaluate.ts'
+import { evaluateBatch } from '../src/driver/handlers/evaluate.ts'
 
 const SOURCE = `let calls = 0
 export default {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { prepareDataFolder } from '../src/driver/adapters/data-folder.ts'
+import { prepareDataFolder } from '../src/driver/disk/data-folder.ts'
 
 test('a data folder that cannot be is refused by name', () => {
   assert.throws(() => prepareDataFolder(' '), { code: 'FOLDER_UNUSABLE', message: /no name/ })

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { createMemoryStorage } from '@halley/storage'
-import { loadDebts, storeDebts } from '../src/driver/adapters/debts.ts'
+import { loadDebts, storeDebts } from '../src/driver/disk/debts.ts'
 import { createCluster } from './memory-cluster.ts'
 
 let sandbox: Sandbox

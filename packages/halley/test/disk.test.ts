@@ -16,9 +16,9 @@ import {
 import type { Input } from '@halley/node'
 import { createMemoryStorage, type Storage } from '@halley/storage'
 import { record } from '../../model/test/words.ts'
-import { epochOf, load, readUptime, store, storeUptime } from '../src/driver/adapters/disk.ts'
-import { feedIndex, list } from '../src/driver/adapters/disk-index.ts'
 import { Counters } from '../src/driver/counters.ts'
+import { epochOf, load, readUptime, store, storeUptime } from '../src/driver/disk/disk.ts'
+import { feedIndex, list } from '../src/driver/disk/disk-index.ts'
 
 const X = record('{a1} a1=x')
 

@@ -6,8 +6,8 @@ import type { Invocation, Outcome, Succeeded } from '@halley/objects'
 import { createSandbox } from '@halley/sandbox'
 import fc from 'fast-check'
 import { Logs } from '../src/api/logs.ts'
-import { evaluate, type NodeFacts } from '../src/driver/adapters/evaluate.ts'
 import { GetCache, MAX_RESULTS_PER_OBJECT } from '../src/driver/caches/get-cache.ts'
+import { evaluate, type NodeFacts } from '../src/driver/handlers/evaluate.ts'
 
 const sandbox = await createSandbox({ workers: 0 })
 after(() => sandbox.close())

@@ -5,7 +5,7 @@ import { bytesByOwner, digestOf, type Key, keyBytes, sha256 } from '@halley/mode
 import { createMemoryStorage, type MemoryStorage } from '@halley/storage'
 import { record, sourceOf } from '../../model/test/words.ts'
 import { type KeysOptions, listKeys } from '../src/api/keys.ts'
-import { store } from '../src/driver/adapters/disk.ts'
+import { store } from '../src/driver/disk/disk.ts'
 
 async function put(storage: MemoryStorage, key: Key, text = '{a1} a1=x'): Promise<void> {
   const copy = record(text)

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { bytesByOwner, keyBytes, readIndexEntry } from '@halley/model'
 import { openLmdbStorage, type Storage } from '@halley/storage'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { readCopy } from '../src/driver/adapters/disk.ts'
+import { readCopy } from '../src/driver/disk/disk.ts'
 import { type CreateNodeOptions, createNode, type HalleyNode, saveCopy } from '../src/index.ts'
 import { clusters } from './memory-cluster.ts'
 

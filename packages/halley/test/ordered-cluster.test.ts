@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { openLmdbStorage } from '@halley/storage'
 import { eventually, until } from '../../../test/support/wait.ts'
-import { hasOrder } from '../src/driver/adapters/order-disk.ts'
+import { hasOrder } from '../src/driver/disk/order-disk.ts'
 import { createNode } from '../src/index.ts'
 import { IMPATIENT, Nodes, TICKETS } from './ordered-nodes.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { faultLog } from '../src/driver/adapters/peer-faults.ts'
+import { faultLog } from '../src/health/peer-faults.ts'
 
 it('a flood of faults makes one line in ten seconds, which counts the others', () => {
   const lines: string[] = []

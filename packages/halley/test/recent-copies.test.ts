@@ -4,8 +4,8 @@ import { describe, it } from 'node:test'
 import { bytesByOwner, digestOf, type IndexMark, keyBytes, type ObjectRecord } from '@halley/model'
 import { createMemoryStorage } from '@halley/storage'
 import { record } from '../../model/test/words.ts'
-import { load, store } from '../src/driver/adapters/disk.ts'
 import { RecentCopies } from '../src/driver/caches/recent-copies.ts'
+import { load, store } from '../src/driver/disk/disk.ts'
 
 const X = record('{a1} a1=x')
 const Y = record('{a2} a2=y')

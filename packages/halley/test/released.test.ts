@@ -6,7 +6,7 @@ import { until } from '../../../test/support/wait.ts'
 import { RELEASED_FOLDERS, unpackReleased } from '../../storage/test/released.ts'
 import { withFolder } from '../../storage/test/words.ts'
 import { listKeys } from '../src/api/keys.ts'
-import { read } from '../src/driver/adapters/disk.ts'
+import { read } from '../src/driver/disk/disk.ts'
 import { type ExportedVersion, readCopies } from '../src/index.ts'
 import { clusters } from './memory-cluster.ts'
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { openLmdbStorage } from '@halley/storage'
 import { eventually, until } from '../../../test/support/wait.ts'
-import { orderDisk } from '../src/driver/adapters/order-disk.ts'
+import { orderDisk } from '../src/driver/disk/order-disk.ts'
 import type { HalleyNode } from '../src/index.ts'
 import { Nodes, PRECIOUS } from './ordered-nodes.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import type { Invocation, Outcome, Sandbox, StoredOutcome } from '@halley/sandbox'
-import { SANDBOX_IDLE_MS, SandboxOnDemand } from '../src/driver/adapters/sandbox-on-demand.ts'
+import { SANDBOX_IDLE_MS, SandboxOnDemand } from '../src/driver/handlers/sandbox-on-demand.ts'
 
 const USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
 const WAITS: Outcome = { ok: true, chain: '1', actions: [], usage: USAGE }

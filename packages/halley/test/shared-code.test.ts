@@ -7,7 +7,7 @@ import { decodeMessage, FORMS, HIGHEST_OBJECT_LIMITS, keyBytes, sha256 } from '@
 import { openLmdbStorage, SHARED_CODE_MARK, type Storage } from '@halley/storage'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
-import { load } from '../src/driver/adapters/disk.ts'
+import { load } from '../src/driver/disk/disk.ts'
 import { createNode, downgradeFolder, readCopies, saveCopy } from '../src/index.ts'
 import { type Cluster, clusters } from './memory-cluster.ts'
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Action } from '@halley/sandbox'
 import { createMemoryStorage } from '@halley/storage'
-import { read, startupInputs, store } from '../src/driver/adapters/disk.ts'
-import { timersOf } from '../src/driver/adapters/outcomes.ts'
 import { Counters } from '../src/driver/counters.ts'
+import { read, startupInputs, store } from '../src/driver/disk/disk.ts'
+import { timersOf } from '../src/driver/handlers/outcomes.ts'
 
 function set(name: string, rest: object): Action {
   return { type: 'setTimer', name, ...rest }

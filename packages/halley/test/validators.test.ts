@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises'
 import { ownedKey } from '@halley/model'
 import type { Verdict } from '@halley/node'
 import type { Invocation, Outcome } from '@halley/sandbox'
-import { Validators } from '../src/driver/adapters/validators.ts'
+import { Validators } from '../src/driver/handlers/validators.ts'
 
 /** The source `slow` needs a million steps and 10 ms. Any other one needs 1 ms. */
 function setUp() {

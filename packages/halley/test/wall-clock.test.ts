@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { until } from '../../../test/support/wait.ts'
-import { PauseDetector } from '../src/driver/adapters/clock.ts'
+import { PauseDetector } from '../src/driver/clock.ts'
 import { createNode } from '../src/index.ts'
 
 const HOUR = 3_600_000

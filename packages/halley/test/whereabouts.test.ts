@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { describeNodes, nodeAddressesOf } from '../src/driver/adapters/calls.ts'
+import { describeNodes, nodeAddressesOf } from '../src/driver/handlers/calls.ts'
 
 const peer = (id: string, ...addresses: string[]) => ({ id, addresses, connected: true })
 

@@ -13,7 +13,7 @@ import {
   ModelError
 } from '@halley/model'
 import type { Storage } from '@halley/storage'
-import { readCopy } from '../driver/adapters/disk.ts'
+import { readCopy } from '../driver/disk/disk.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 
 export type { KeysOptions }

@@ -1,6 +1,6 @@
 // The driver executes the node's effects in the real world, and feeds the results back as inputs. It decides nothing: all decisions are in
 // the cores, the deterministic state machines behind packages/node, which the simulator runs as well. Effects that need more than a line
-// are in adapters/.
+// are in disk/, handlers/, cluster/ and webhooks/.
 
 import { steadyMs, wallMs } from '@halley/clock'
 import {
@@ -40,22 +40,22 @@ import { STOPPED_MIDWAY, STOPPING } from '../api/errors.ts'
 import { isBatched, RequestQueue } from '../calls/queue.ts'
 import type { NodeClasses } from '../classes/classes.ts'
 import type { UntimedEvent } from '../health/event-monitor.ts'
+import { faultLog } from '../health/peer-faults.ts'
 import type { Refusals } from '../health/refusals.ts'
+import { refusalLog } from '../health/refused-entries.ts'
 import { isWaitedFor, type RequestName, RequestTracer } from '../health/request-tracer.ts'
-import { Alarm, PauseDetector, steadyNow, watchWallClock } from './adapters/clock.ts'
-import { storeDebts } from './adapters/debts.ts'
-import { type Read, read, startupInputs, store, storeUptime } from './adapters/disk.ts'
-import { feedIndex } from './adapters/disk-index.ts'
-import { type HandlerParts, run, taken } from './adapters/evaluate.ts'
-import type { MembershipFile } from './adapters/membership-file.ts'
-import type { OperatorRequests } from './adapters/operator-requests.ts'
-import { orderEvent, writeOrder } from './adapters/order-disk.ts'
-import { findClass, postWebhook } from './adapters/outbox.ts'
-import { refusalLog } from './adapters/owned.ts'
-import { faultLog } from './adapters/peer-faults.ts'
-import { diskSources } from './adapters/sources.ts'
-import { Validators } from './adapters/validators.ts'
-import { requestRefusal } from './adapters/value-types.ts'
+import { Alarm, PauseDetector, steadyNow, watchWallClock } from './clock.ts'
+import { requestRefusal } from './cluster/value-types.ts'
+import { storeDebts } from './disk/debts.ts'
+import { type Read, read, startupInputs, store, storeUptime } from './disk/disk.ts'
+import { feedIndex } from './disk/disk-index.ts'
+import type { MembershipFile } from './disk/membership-file.ts'
+import { orderEvent, writeOrder } from './disk/order-disk.ts'
+import { diskSources } from './disk/sources.ts'
+import { type HandlerParts, run, taken } from './handlers/evaluate.ts'
+import { Validators } from './handlers/validators.ts'
+import type { OperatorRequests } from './operator-requests.ts'
+import { findClass, postWebhook } from './outbox.ts'
 import type { Poster } from './webhooks/poster.ts'
 
 export interface DriverInit extends HandlerParts {

@@ -4,8 +4,8 @@ import { setTimeout } from 'node:timers/promises'
 import { type Millis, showDuration } from '@halley/model'
 import type { CopyCount, Input } from '@halley/node'
 import type { CopiesView } from '../api/api.ts'
-import { steadyNow } from '../driver/adapters/clock.ts'
-import type { OperatorRequests } from '../driver/adapters/operator-requests.ts'
+import { steadyNow } from '../driver/clock.ts'
+import type { OperatorRequests } from '../driver/operator-requests.ts'
 import type { Refusals } from './refusals.ts'
 
 /** Missing copies are counted again after this long, so that writes in flight are not reported. */

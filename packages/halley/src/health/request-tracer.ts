@@ -20,7 +20,7 @@ import {
   TokenBucket
 } from '@halley/model'
 import type { Input } from '@halley/node'
-import { steadyNow } from '../driver/adapters/clock.ts'
+import { steadyNow } from '../driver/clock.ts'
 import type { UntimedEvent } from './event-monitor.ts'
 
 /** A client's request, as logs name it. */

@@ -1,6 +1,6 @@
 // On disk and in messages, a record can omit the source code of its object and name it by its hash. This file removes and restores those
 // sources. The cores only see complete records: the source is put back when a record is read from the disk
-// (halley/src/driver/adapters/sources.ts) or arrives from a peer (node/src/source-exchange.ts).
+// (halley/src/driver/disk/sources.ts) or arrives from a peer (node/src/source-exchange.ts).
 import { LruMap } from '../collections/lru-map.ts'
 import type { Code, ObjectRecord } from './record.ts'
 

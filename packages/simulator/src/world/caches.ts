@@ -23,5 +23,5 @@ export function withCaches(handle: Handle): Handle {
   }
 }
 
-/** As in halley/src/driver/adapters/cached.ts. */
+/** As in halley/src/driver/handlers/cached.ts. */
 const EVENTS: ReadonlySet<string> = new Set(['get', 'message', 'answer', 'timer'])

@@ -1,5 +1,5 @@
 // Simulates the world outside the cluster for the outboxes of ordered objects: the HTTP requests of webhooks, and the lookups of classes. On
-// a real node, the driver does this (packages/halley/src/driver/adapters/outbox.ts).
+// a real node, the driver does this (packages/halley/src/driver/outbox.ts).
 import type { Key, NodeId } from '@halley/model'
 import type {
   ClassResult,

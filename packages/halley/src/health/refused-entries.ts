@@ -1,7 +1,7 @@
 // Logs the entries of owned keys that the node refuses (packages/replication/src/owned).
 import { LruMap, signedKey, TokenBucket } from '@halley/model'
 import type { Effect } from '@halley/node'
-import type { UntimedEvent } from '../../health/event-monitor.ts'
+import type { UntimedEvent } from './event-monitor.ts'
 
 type Refusal = Extract<Effect, { readonly type: 'owned.refused' }>
 

@@ -1,8 +1,8 @@
 // Answers the effects of outboxes and inboxes (packages/order/src/outbox/transport.ts).
 import { bareKey } from '@halley/model'
 import type { Effect, Input } from '@halley/node'
-import type { NodeClasses } from '../../classes/classes.ts'
-import type { Poster } from '../webhooks/poster.ts'
+import type { NodeClasses } from '../classes/classes.ts'
+import type { Poster } from './webhooks/poster.ts'
 
 export async function postWebhook(
   poster: Poster | undefined,

@@ -62,11 +62,11 @@ import { namedFailure } from '../../calls/method-names.ts'
 import { countRunEvent } from '../../workflows/counts.ts'
 import { evaluateRun } from '../../workflows/events.ts'
 import type { GetCache } from '../caches/get-cache.ts'
+import { outcomeHasTypes, type TypesCheck, typesRefusal } from '../cluster/value-types.ts'
 import { type Counters, countInvocation } from '../counters.ts'
 import { cacheOf } from './cached.ts'
 import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
 import { outcomeOf, refused, usageOf, withRows } from './outcomes.ts'
-import { outcomeHasTypes, type TypesCheck, typesRefusal } from './value-types.ts'
 
 /** What handlers may know about the node that runs them. */
 export interface NodeFacts {

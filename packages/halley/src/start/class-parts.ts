@@ -4,10 +4,10 @@ import { setTimeout } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'
 import { encodeValue, PLAIN_VALUE_BYTES, sha256 } from '@halley/model'
 import { type Storage, StorageError } from '@halley/storage'
-import { listKeys } from '../../api/keys.ts'
-import type { ExportedVersion, ExportPage } from '../../backup/format.ts'
-import type { ClassParts, StoredVersion } from '../../classes/parts.ts'
-import type { UntimedEvent } from '../../health/event-monitor.ts'
+import { listKeys } from '../api/keys.ts'
+import type { ExportedVersion, ExportPage } from '../backup/format.ts'
+import type { ClassParts, StoredVersion } from '../classes/parts.ts'
+import type { UntimedEvent } from '../health/event-monitor.ts'
 
 interface RealNode {
   readonly storage: Storage

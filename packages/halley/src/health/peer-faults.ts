@@ -1,7 +1,7 @@
 // Logs the protocol violations of peers. A peer can cause thousands a second, so the log gets one line in ten seconds, with the number of
 // suppressed ones.
 import type { NetworkEvents } from '@halley/network'
-import type { UntimedEvent } from '../../health/event-monitor.ts'
+import type { UntimedEvent } from './event-monitor.ts'
 
 const QUIET_MS = 10_000
 

@@ -12,8 +12,8 @@ import { type CreationFacts, type NodeOptions, ringStatusOf } from '@halley/node
 import { type Storage, StorageError } from '@halley/storage'
 import { HalleyError } from '../../api/errors.ts'
 import type { CreateNodeOptions } from '../../start/options.ts'
-import type { AddressBook } from './address-book.ts'
-import { hasOrder } from './order-disk.ts'
+import type { AddressBook } from '../disk/address-book.ts'
+import { hasOrder } from '../disk/order-disk.ts'
 
 const KEY = new TextEncoder().encode('cluster')
 

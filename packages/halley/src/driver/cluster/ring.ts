@@ -8,7 +8,7 @@ import type { MemberView, RingView } from '../../api/api.ts'
 import { HalleyError } from '../../api/errors.ts'
 import { OWN_VERSION, versionOf } from '../../health/versions.ts'
 import { type CreateNodeOptions, isLoopback } from '../../start/options.ts'
-import { byNode } from './address-book.ts'
+import { byNode } from '../disk/address-book.ts'
 
 /**
  * @param held how many copies, and memberships of groups of ordered objects, the disk holds
