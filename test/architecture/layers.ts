@@ -1,23 +1,15 @@
 // Checks that imports only go down. docs/internals/architecture.md shows the layers.
 //
-// 1. A package imports packages of lower layers only. NEIGHBOURS lists the exceptions.
+// 1. A package imports packages of lower layers only.
 // 2. A pure package imports pure packages only.
 // 3. Relative imports stay within the package, and only tests import tests.
-// 4. A test may also import packages of the same layer, and files that the tests of these packages share.
+// 4. A test may also import packages of the same layer, or any interface if it tests one, and files that the tests of these packages share.
 import { type Complaint, isRelative, PACKAGES, type Package, resolve, type Source } from './packages.ts'
 
 const RULE = 'layers'
-const NEIGHBOURS = new Set([
-  '@halley/benchmarks → @halley/client',
-  '@halley/cli → @halley/gateway',
-  '@halley/cli → @halley/bittorrent',
-  '@halley/cli → @halley/examples',
-  '@halley/cli → @halley/testing',
-  '@halley/console → @halley/client',
-  '@halley/console → @halley/testing',
-  '@halley/examples → @halley/bittorrent',
-  '@halley/examples → @halley/testing'
-])
+
+/** The interfaces begin at this layer. Their tests use each other in any direction: the client needs a gateway, and the gateway a client. */
+const INTERFACES = 9
 
 export function checkLayers(sources: readonly Source[]): Complaint[] {
   return sources.flatMap((source) =>
@@ -52,7 +44,7 @@ function relativeImport({ path, home, isTest }: Source, specifier: string): Reas
 /** Whether the file belongs to the tests of a package in this layer or a lower one. */
 function isSharedByTests(home: Package, target: string): boolean {
   if (target.startsWith('test/')) return true
-  return PACKAGES.some(({ folder, layer }) => layer <= home.layer && target.startsWith(`${folder}/test/`))
+  return PACKAGES.some((other) => isOpenToTests(home, other) && target.startsWith(`${other.folder}/test/`))
 }
 
 /** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler or interpreter into a node. */
@@ -84,8 +76,11 @@ function packageImport({ home, isTest }: Source, specifier: string): Reason | un
 
 function mayImport(home: Package, target: Package, isTest: boolean): boolean {
   if (home.pure && !target.pure && !isTest) return false
-  if (target.layer < home.layer || (isTest && target.layer === home.layer)) return true
-  return NEIGHBOURS.has(`${home.name} → ${target.name}`)
+  return target.layer < home.layer || (isTest && isOpenToTests(home, target))
+}
+
+function isOpenToTests(home: Package, target: Package): boolean {
+  return target.layer <= home.layer || home.layer >= INTERFACES
 }
 
 function tooHigh(home: Package, target: Package): Reason {

@@ -5,17 +5,10 @@ const RULE = 'layout'
 const LIBRARY = 'packages/halley/src/'
 
 /** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
-const LEVELS = [
-  ['auth'],
-  ['classes', 'calls', 'queries', 'rooms', 'releases', 'workflows'],
-  ['driver', 'health'],
-  ['backup'],
-  ['api', 'activity'],
-  ['start']
-]
+const LEVELS = [['auth'], ['driver', 'health'], ['backup'], ['api'], ['start']]
 
 /** These belong to the public API, and import nothing that is higher than their users. */
-const SHARED = ['api/abortable.ts', 'api/errors.ts', 'api/guards.ts', 'api/keys.ts', 'start/options.ts']
+const SHARED = ['api/keys.ts', 'start/options.ts']
 
 const MANUAL = ['start', 'build', 'operate', 'reference', 'more', 'internals']
 

@@ -32,17 +32,19 @@ export const PACKAGES: readonly Package[] = [
   inPackages('storage', 4, false),
   { name: '@halley/sandbox', folder: 'sandbox', layer: 4, pure: false },
   inPackages('aso', 4, false),
-  inPackages('halley', 5, false),
-  inPackages('simulator', 5, true),
-  inPackages('lab', 6, false),
-  inPackages('client', 7, false),
-  inPackages('gateway', 7, false),
-  inPackages('bittorrent', 7, false),
-  inPackages('console', 7, false),
-  inPackages('cli', 7, false),
-  inPackages('testing', 7, false),
-  { name: '@halley/examples', folder: 'examples', layer: 7, pure: false },
-  { name: '@halley/benchmarks', folder: 'benchmarks', layer: 7, pure: false }
+  inPackages('requests', 5, false),
+  inPackages('classes', 6, false),
+  inPackages('halley', 7, false),
+  inPackages('simulator', 7, true),
+  inPackages('lab', 8, false),
+  inPackages('client', 9, false),
+  inPackages('gateway', 9, false),
+  inPackages('bittorrent', 9, false),
+  inPackages('testing', 9, false),
+  inPackages('console', 10, false),
+  { name: '@halley/examples', folder: 'examples', layer: 11, pure: false },
+  { name: '@halley/benchmarks', folder: 'benchmarks', layer: 11, pure: false },
+  inPackages('cli', 12, false)
 ]
 
 export interface Source {

@@ -1,4 +1,4 @@
-// The options and results of the client's methods. They are those of the library (packages/halley/src/api/requests.ts), as far as a gateway supports
+// The options and results of the client's methods. They are those of the library (packages/requests/src/options.ts), as far as a gateway supports
 // them.
 import type { Storable } from '@halley/aso'
 import type { HalleyError } from './errors.ts'

@@ -36,20 +36,11 @@ const IN_BROWSER = {
 }
 
 /** What packages/testing takes from the library. */
-const OF_LIBRARY = {
-  Client: 'api/client.ts',
-  evaluate: 'driver/handlers/evaluate.ts',
-  evaluateJob: 'driver/handlers/evaluate.ts',
-  HalleyError: 'api/errors.ts',
-  Logs: 'api/logs.ts',
-  NodeClasses: 'classes/classes.ts',
-  objectOf: 'classes/object.ts',
-  Operators: 'auth/operators.ts',
-  orderedObjects: 'api/ordered.ts',
-  queriesOf: 'classes/object.ts',
-  roomOf: 'rooms/handle.ts',
-  workflowOf: 'workflows/handle.ts'
-}
+const OF_LIBRARY = `
+  export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
+  export { Client, HalleyError, Logs, Operators } from '@halley/requests'
+  export { orderedObjects } from './api/ordered.ts'
+  export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'`
 
 const COMMON = {
   bundle: true,
@@ -190,8 +181,6 @@ function inBrowser(bundler) {
   bundler.onLoad({ filter: /[\\/]halley[\\/]src[\\/]index\.ts$/ }, () => ({
     loader: 'ts',
     resolveDir: library,
-    contents: Object.entries(OF_LIBRARY)
-      .map(([name, file]) => `export { ${name} } from './${file}'`)
-      .join('\n')
+    contents: OF_LIBRARY
   }))
 }

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import type { Client } from '@halley/requests'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
-import type { Client } from '../src/api/client.ts'
 import { clusters, createCluster } from './memory-cluster.ts'
 
 const cluster = clusters()

@@ -5,8 +5,8 @@ import { after, before, type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { CALL_DEPTH } from '@halley/model'
 import type { NodeCount } from '@halley/node'
+import { createOperatorKey, Operators, signCode } from '@halley/requests'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
-import { createOperatorKey, Operators, signCode } from '../src/auth/operators.ts'
 import { type Cluster, createCluster } from './memory-cluster.ts'
 
 const NODES = 4

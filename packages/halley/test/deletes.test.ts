@@ -1,8 +1,8 @@
 // What a delete tells the object that it is about, and deletes by the handlers of others; with the real sandbox over the memory twins.
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { createOperatorKey, Operators, signCode } from '@halley/requests'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
-import { createOperatorKey, Operators, signCode } from '../src/auth/operators.ts'
 import { createCluster } from './memory-cluster.ts'
 
 const GUARDED = `export default {

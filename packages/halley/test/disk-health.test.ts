@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Timings } from '@halley/requests'
 import { createMemoryStorage } from '@halley/storage'
 import { DiskHealth } from '../src/health/disk-health.ts'
 import { Health } from '../src/health/health.ts'
-import { Timings } from '../src/health/timings.ts'
 
 test('a disk that failed is tried every five seconds, until it takes writes again', async () => {
   const storage = createMemoryStorage()

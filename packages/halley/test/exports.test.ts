@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { positionOf } from '@halley/model'
-import { discoverAllNodes, exportPage, pageQuery } from '../src/backup/format.ts'
+import { discoverAllNodes, exportPage, pageQuery } from '@halley/requests'
 import { createNode, type ExportedObject, type HalleyNode } from '../src/index.ts'
 
 async function startNode(t: TestContext): Promise<HalleyNode> {

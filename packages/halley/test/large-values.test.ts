@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { FORMS, PLAIN_VALUE_BYTES, RECORD_SIBLINGS, VALUE_BYTES } from '@halley/model'
+import { createOperatorKey, Operators, signCode } from '@halley/requests'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
-import { createOperatorKey, Operators, signCode } from '../src/auth/operators.ts'
 import type { HalleyError } from '../src/index.ts'
 import { type Cluster, createCluster } from './memory-cluster.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { orderedKey } from '@halley/model'
-import { type Asked, Client } from '../src/api/client.ts'
+import { type Asked, Client } from '@halley/requests'
 
 test('a late ordered write has an unknown outcome, unless its id allows a retry', async () => {
   const failure = { code: 'TIMEOUT', message: 'late', details: { group: 3 } }

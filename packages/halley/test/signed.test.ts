@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { sha256 } from '@halley/model'
+import { createOperatorKey, Operators, signCode } from '@halley/requests'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
-import { createOperatorKey, Operators, signCode } from '../src/auth/operators.ts'
 import { createCluster } from './memory-cluster.ts'
 
 const INDEX = `export default {

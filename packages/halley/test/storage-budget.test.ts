@@ -1,7 +1,7 @@
 // What the objects of one owner may take up, at nodes with real drivers and disks.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { HalleyError } from '../src/api/errors.ts'
+import { HalleyError } from '@halley/requests'
 import { clusters } from './memory-cluster.ts'
 
 const cluster = clusters()

@@ -1,7 +1,7 @@
 // Watching objects through the library: nodes with real cores, driver and sandbox, over the memory twins of network and storage.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Change } from '../src/api/requests.ts'
+import type { Change } from '@halley/requests'
 import { clusters, type Member } from './memory-cluster.ts'
 
 const clusterOf = clusters()

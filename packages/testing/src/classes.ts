@@ -1,4 +1,4 @@
-// Connects classes (packages/halley/src/classes) to a node of the simulated test network. Their background work takes simulated time, but
+// Connects classes (packages/classes/src/classes) to a node of the simulated test network. Their background work takes simulated time, but
 // does not make it pass: only a test that waits does. The announcement of a deploy arrives at once, even across a partition; reading the
 // catalog of classes then goes through the simulated network.
 import {

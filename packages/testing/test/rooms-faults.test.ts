@@ -23,7 +23,7 @@ const PLANTED = [
   },
   {
     what: 'says nothing of a new stream',
-    file: 'halley/src/rooms/subscription.ts',
+    file: 'classes/src/rooms/subscription.ts',
     find: 'if (entry.isResumed) connection.hear(MISSED)',
     replace: '',
     caught: /lost silently/,
@@ -48,7 +48,7 @@ const PLANTED = [
   },
   {
     what: 'keeps the peers that a new leader does not name',
-    file: 'halley/src/rooms/peers.ts',
+    file: 'classes/src/rooms/peers.ts',
     find: 'for (const id of this.#unconfirmed.ids) if (this.#peers.delete(id)) gone.push(id)',
     replace: '',
     caught: /peers are still wrong/,

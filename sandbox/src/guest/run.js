@@ -8,7 +8,7 @@
 // began before. A long replay takes several events. Nothing is sent until `position` has reached the end.
 //
 // An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
-// (packages/halley/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
+// (packages/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
 'use strict'
 ;({ host }) => {
   const real = globalThis.comet
@@ -36,7 +36,7 @@
   const RESTART_MS = 1_000
   const FURTHEST_MS = 365 * 86_400_000
 
-  /** For listings (packages/halley/src/workflows/listing.ts). It has no field that changes with each step. */
+  /** For listings (packages/classes/src/workflows/listing.ts). It has no field that changes with each step. */
   const INDEXES = { runs: { key: ['state', 'startedAt'], with: ['version', 'endedAt', 'error.code'] } }
 
   const refuse = (code, message) => {

@@ -1,5 +1,5 @@
 // Reads `static http = http()`, by which a class asks to answer HTTP requests with its `onRequest` (docs/build/http.md). Each request is a
-// call of a generated method, which takes and returns values (packages/halley/src/calls/http.ts).
+// call of a generated method, which takes and returns values (packages/classes/src/calls/http.ts).
 //
 // Only the imported function has this meaning. Without it, `onRequest` is an ordinary method, as it was in earlier releases.
 import { HTTP_METHOD } from '@halley/model'

@@ -1,6 +1,6 @@
 // The part of a bundle that runs the query functions of a class: its public `static async` methods. Only a class with indexes has it.
 //
-// The client's node runs a function as a get of the key `CLASS/`, which no instance has (halley/src/queries/run.ts). `query` and `count`
+// The client's node runs a function as a get of the key `CLASS/`, which no instance has (classes/src/queries/run.ts). `query` and `count`
 // reach that node as `comet.get`, so the run is suspended like any handler that waits.
 //
 // A run for many watchers is not told who they are. Its state lists the `hidden` properties of the caller. If the function asks for one of

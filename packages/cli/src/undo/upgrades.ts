@@ -18,7 +18,7 @@ import type { Terminal } from '../terminal.ts'
 import { type Contents, deployedClasses, deployedSource, hasSameCode, targetsOf } from './classes.ts'
 import { type SaveOptions, saveFirst } from './saves.ts'
 
-/** Asks the class itself, as a node does (halley/src/classes/changes.ts), because the handler may be inherited. In doubt it has one. */
+/** Asks the class itself, as a node does (classes/src/classes/changes.ts), because the handler may be inherited. In doubt it has one. */
 async function hasOnUpgrade(code: string): Promise<boolean> {
   // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat their calls.
   if (isWorkflow(code)) return false

@@ -4,36 +4,45 @@ import type { Storable } from '@halley/aso'
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
 import type { RoomHandle } from '@halley/aso/room'
 import type { AnyWorkflow, Run, Workflow } from '@halley/aso/run'
+import type {
+  Activity,
+  CallOptions,
+  Classes,
+  NodeRoomOptions,
+  Ownership,
+  QueryOptions,
+  Releases,
+  RunOptions
+} from '@halley/classes'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/node'
-import type { Activity } from '../activity/api.ts'
-import type { ExportedRows, ExportedVersion, ExportPage } from '../backup/format.ts'
-import type { ExportedSend } from '../backup/outbox.ts'
-import type { ListedRows, RowsOptions } from '../backup/rows.ts'
-import type { Cut, CutOptions } from '../backup/snapshot.ts'
-import type { CallOptions, Classes, Ownership, QueryOptions, RunOptions } from '../classes/api.ts'
-import type { RepairReport } from '../driver/operator-requests.ts'
-import type { Timing } from '../health/timings.ts'
-import type { Releases } from '../releases/api.ts'
-import type { NodeRoomOptions } from '../rooms/api.ts'
-import type { FailedSends } from './failed-sends.ts'
-import type { KeysOptions, KeysPage } from './keys.ts'
 import type {
   Change,
   DeleteOptions,
   DeployOptions,
+  ExportedRows,
+  ExportedSend,
+  ExportedVersion,
+  ExportPage,
   GetOptions,
   GetResult,
   Inspection,
+  ListedRows,
   Logged,
   ObjectSource,
   OwnedEntries,
   PutOptions,
+  RowsOptions,
   SetOptions,
+  Timing,
   WatchOptions,
   WriteResult
-} from './requests.ts'
+} from '@halley/requests'
+import type { Cut, CutOptions } from '../backup/snapshot.ts'
+import type { RepairReport } from '../driver/operator-requests.ts'
+import type { FailedSends } from './failed-sends.ts'
+import type { KeysOptions, KeysPage } from './keys.ts'
 
 /** A running node, and through it the whole network. */
 export interface HalleyNode {

@@ -2,9 +2,9 @@
 // objects (order/src/outbox/dead-letters.ts).
 import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
 import { type DeadLettersPage, groupOf, type OutboxQuery, PAGE_SENDS, plainId } from '@halley/node'
+import { checked, HalleyError } from '@halley/requests'
 import { exportedSend, isSendId } from '../backup/outbox.ts'
 import { type AskOutbox, askFor } from '../backup/snapshot.ts'
-import { checked, HalleyError } from './errors.ts'
 
 interface Selection {
   /** Only those of this sender. */

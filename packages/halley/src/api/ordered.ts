@@ -1,6 +1,7 @@
 // `node.ordered`: the key space of ordered objects in the library (api.ts). These are linearizable, and are divided among Raft groups.
 // Requests go through the same client as those of always-writable objects. Listings and exports ask the leader of each group.
 import { setTimeout as pause } from 'node:timers/promises'
+import type { Arrivals, ClassParts, Scan } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
 import {
   type Failure,
@@ -14,23 +15,25 @@ import {
   TRACKER_PREFIX
 } from '@halley/model'
 import { type GroupView, groupOf, type Listed, type Listing, type Page } from '@halley/node'
-import { type ExportedObject, type ExportPage, exported } from '../backup/format.ts'
+import type { Client, Logged, Logs } from '@halley/requests'
+import {
+  checked,
+  type ExportedObject,
+  type ExportPage,
+  errorOf,
+  exported,
+  HalleyError
+} from '@halley/requests'
 import { importOrdered } from '../backup/import.ts'
 import { BAD_CURSOR, exportOrdered } from '../backup/ordered.ts'
 import { importSends, isSendId, readSendLines } from '../backup/outbox.ts'
 import { type RaiseParts, revisionRaiser } from '../backup/revisions.ts'
 import { type AskRows, exportRows, isRowsCursor, listRows, type RowsCursor } from '../backup/rows.ts'
 import { type AskOutbox, askEachGroup, askFor, takeCut, withRaisedRevision } from '../backup/snapshot.ts'
-import type { Arrivals } from '../classes/arrivals.ts'
-import type { ClassParts, Scan } from '../classes/parts.ts'
 import type { CancelOptions, ExportOneOptions, OrderedObjects, Recovery } from './api.ts'
-import type { Client } from './client.ts'
-import { checked, errorOf, HalleyError } from './errors.ts'
 import { failedSends } from './failed-sends.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
-import type { Logs } from './logs.ts'
-import type { Logged } from './requests.ts'
 
 export interface OrderedParts {
   /** Makes a client that maps its keys into the ordered key space with this function. */

@@ -12,10 +12,9 @@ import {
   parseKey,
   type SignedEntry
 } from '@halley/model'
+import type { Asked, Client, OwnedEntries, OwnedOptions } from '@halley/requests'
+import { checked, errorOf, HalleyError } from '@halley/requests'
 import type { Counters } from '../driver/counters.ts'
-import type { Asked, Client } from './client.ts'
-import { checked, errorOf, HalleyError } from './errors.ts'
-import type { OwnedEntries, OwnedOptions } from './requests.ts'
 
 export function ownedEntries(
   node: Asked,

@@ -2,6 +2,17 @@
 // assemble-node.ts has built: the client for requests, and the driver, network and storage for status and operators' commands.
 import type { Remote, RemoteQueries } from '@halley/aso/remote'
 import type { Run, Workflow } from '@halley/aso/run'
+import type {
+  Activity,
+  Arrivals,
+  CallOptions,
+  Classes,
+  NodeRooms,
+  QueryOptions,
+  Releases,
+  RunOptions
+} from '@halley/classes'
+import { objectOf, queriesOf, workflowOf } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
 import {
   type Coordinate,
@@ -14,31 +25,44 @@ import {
 } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Input, Node } from '@halley/node'
-import type { Storage } from '@halley/storage'
-import type { Activity } from '../activity/api.ts'
-import type { Audience } from '../auth/audience.ts'
-import { NO_PROVIDER } from '../auth/callers.ts'
+import type {
+  Change,
+  Client,
+  DeleteOptions,
+  DeployOptions,
+  GetOptions,
+  GetResult,
+  Inspection,
+  Logged,
+  Logs,
+  ObjectSource,
+  OwnedEntries,
+  PutOptions,
+  SetOptions,
+  SignIn,
+  Timing,
+  WatchOptions,
+  WriteResult
+} from '@halley/requests'
 import {
   discoverAllNodes,
   type ExportedVersion,
   type ExportPage,
   exportPage,
-  pageQuery
-} from '../backup/format.ts'
+  HalleyError,
+  NO_PROVIDER,
+  pageQuery,
+  publicError
+} from '@halley/requests'
+import type { Storage } from '@halley/storage'
+import type { Audience } from '../auth/audience.ts'
 import { importAlwaysWritable } from '../backup/import.ts'
-import type { CallOptions, Classes, QueryOptions, RunOptions } from '../classes/api.ts'
-import type { Arrivals } from '../classes/arrivals.ts'
-import { objectOf, queriesOf } from '../classes/object.ts'
 import { steadyNow } from '../driver/clock.ts'
 import { ringView } from '../driver/cluster/ring.ts'
 import type { Counters } from '../driver/counters.ts'
 import type { OperatorRequests, RepairReport } from '../driver/operator-requests.ts'
 import type { Health } from '../health/health.ts'
-import type { Timing } from '../health/timings.ts'
 import { programsView, versionOf } from '../health/versions.ts'
-import type { Releases } from '../releases/api.ts'
-import type { NodeRooms } from '../rooms/rooms.ts'
-import { workflowOf } from '../workflows/handle.ts'
 import type {
   Compacted,
   HalleyNode,
@@ -51,25 +75,7 @@ import type {
   RingView,
   Status
 } from './api.ts'
-import type { Client, SignIn } from './client.ts'
-import { HalleyError, publicError } from './errors.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
-import type { Logs } from './logs.ts'
-import type {
-  Change,
-  DeleteOptions,
-  DeployOptions,
-  GetOptions,
-  GetResult,
-  Inspection,
-  Logged,
-  ObjectSource,
-  OwnedEntries,
-  PutOptions,
-  SetOptions,
-  WatchOptions,
-  WriteResult
-} from './requests.ts'
 
 export interface Parts {
   readonly client: Client

@@ -1,5 +1,6 @@
 // Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads or downgrades such folders without starting a node.
 
+import { needsNewerGlobals } from '@halley/classes'
 import { wallMs } from '@halley/clock'
 import {
   CLASS_BYTES,
@@ -17,15 +18,13 @@ import {
   omittedSources
 } from '@halley/model'
 import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/node'
+import { type ExportedObject, type ExportPage, exported, HalleyError, publicError } from '@halley/requests'
 import type { Change, Entry, Storage } from '@halley/storage'
-import { HalleyError, publicError } from '../api/errors.ts'
-import { needsNewerGlobals } from '../classes/newer-globals.ts'
 import { recordHasTypes } from '../driver/cluster/value-types.ts'
 import { readCopy, writeCopy } from '../driver/disk/disk.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
 import { diskSources } from '../driver/disk/sources.ts'
 import { forgetVersions } from '../driver/disk/versions-file.ts'
-import { type ExportedObject, type ExportPage, exported } from './format.ts'
 import { exportSends, FIRST_SENDS, flawOf } from './outbox.ts'
 import { entriesOf } from './rows.ts'
 

@@ -3,16 +3,14 @@
 //   its form ──► its class ──► the condition ──► stage its rows ──► raise the revisions ──► store it
 //
 // Nothing changes before the rows are staged, and a dry run ends there. Staged rows are hidden, and expire.
+
+import type { Arrivals } from '@halley/classes'
+import { CATALOG_KEY } from '@halley/classes'
 import { isPlainObject, type Key, RESERVED_PREFIX, sha256 } from '@halley/model'
 import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
+import type { Client, ExportedVersion, WriteResult } from '@halley/requests'
+import { checkGuards, errorOf, HalleyError } from '@halley/requests'
 import type { ImportOptions, OrderedObjects } from '../api/api.ts'
-import type { Client } from '../api/client.ts'
-import { errorOf, HalleyError } from '../api/errors.ts'
-import { checkGuards } from '../api/guards.ts'
-import type { WriteResult } from '../api/requests.ts'
-import type { Arrivals } from '../classes/arrivals.ts'
-import { CATALOG_KEY } from '../classes/catalog.ts'
-import type { ExportedVersion } from './format.ts'
 import { type AskRows, confirmRows, rowsPart, stageRows } from './rows.ts'
 
 export interface ImportParts extends Pick<Arrivals, 'admit' | 'importing'> {

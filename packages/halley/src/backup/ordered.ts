@@ -4,8 +4,8 @@
 import { wallMs } from '@halley/clock'
 import { isPlainObject, ModelError } from '@halley/model'
 import { groupOf } from '@halley/node'
-import { checked, HalleyError } from '../api/errors.ts'
-import type { ExportPage } from './format.ts'
+import type { ExportPage } from '@halley/requests'
+import { checked, HalleyError } from '@halley/requests'
 import { exportSends, FIRST_SENDS, flawOf, type Outboxes, type SendsCursor } from './outbox.ts'
 import { type AskOutbox, askFor, isCutId, raiseRevisions, takeCut } from './snapshot.ts'
 

@@ -37,37 +37,9 @@ import {
   sendError
 } from '@halley/node'
 import { sendsOf } from '@halley/objects'
-import { checked } from '../api/errors.ts'
+import type { ExportedSend } from '@halley/requests'
+import { checked } from '@halley/requests'
 import { type AskOutbox, askFor } from './snapshot.ts'
-
-/** A message or a webhook that waits, or is kept because it has failed. It is JSON: values are written as in the HTTP API. */
-export interface ExportedSend {
-  /** Its id. For a webhook, this is the Idempotency-Key. With a `failure`, it follows `failed:`. */
-  readonly send: string
-  readonly kind: Send['kind']
-  /** The key of the sender, and whether that is an instance of a class. */
-  readonly from: string
-  readonly isInstance: boolean
-  readonly to: string
-  readonly method: string
-  /** Of a message. */
-  readonly args?: unknown
-  /** The options of `comet.send` or `comet.webhook`. */
-  readonly options: unknown
-  /** The sender is alive, and has an onAnswer. */
-  readonly wantsAnswer: boolean
-  /** How many further sends it may cause. */
-  readonly allowance: number
-  readonly sentAt: number
-  /** Attempts that have failed. */
-  readonly attempts: number
-  /** Present if it has been delivered, and only the sender's onAnswer is left. */
-  readonly answer?: { readonly status?: number; readonly value?: unknown; readonly error?: SendError }
-  /** The sender has been told that it failed, and is not told so again. */
-  readonly hasFailedBefore?: true
-  /** Present if it has failed for good. An import keeps it for an operator, and does not send it. */
-  readonly failure?: SendError & { readonly at: number }
-}
 
 /** Makes earlier releases refuse the line. They would ignore its `failure`, and send it. */
 const FAILED = 'failed:'

@@ -18,33 +18,24 @@ import {
   NO_GATEWAY,
   type ObjectRecord,
   ROW_BYTES,
-  type Row,
-  type RowRange,
   sha256,
   spanOfExport,
   spanOfRows,
   storedConnection,
-  type Totals,
   type Value
 } from '@halley/model'
 import { PAGE_ROWS, type RowQuery, type RowsPage, stagingToken } from '@halley/node'
-import { checked, errorOf, HalleyError } from '../api/errors.ts'
-import { type ExportedObject, type ExportedRows, exported } from './format.ts'
+import type { ListedRows, RowsOptions } from '@halley/requests'
+import {
+  checked,
+  type ExportedObject,
+  type ExportedRows,
+  errorOf,
+  exported,
+  HalleyError
+} from '@halley/requests'
 
 export type AskRows = (query: RowQuery) => Promise<RowsPage | Failure>
-
-export interface RowsOptions extends RowRange {
-  /** The most rows on the page, 1 to 1,000. Default: 100. */
-  readonly limit?: number | undefined
-}
-
-/** `count` and `bytes` are those of all rows of the object. */
-export interface ListedRows extends Totals {
-  readonly rows: readonly Row[]
-  readonly revision: number
-  /** Present if there are more rows: the `after` of the next page. */
-  readonly next?: string
-}
 
 /** @throws HalleyError NOT_FOUND, REQUEST_INVALID */
 export async function listRows(

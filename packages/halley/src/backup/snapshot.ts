@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { Failure } from '@halley/model'
 import type { GroupView, OutboxQuery, OutboxResult } from '@halley/node'
-import { errorOf, HalleyError } from '../api/errors.ts'
+import { errorOf, HalleyError } from '@halley/requests'
 
 export type AskOutbox = (group: number, query: OutboxQuery) => Promise<OutboxResult | Failure>
 

@@ -1,9 +1,10 @@
 // All counters of a node, for metrics and status: those of its state machines (the cores), and those of the driver and its adapters, which
 // do the I/O.
+
+import { RUN_COUNTS } from '@halley/classes'
 import { Counts } from '@halley/model'
 import { NODE_COUNTS } from '@halley/node'
-import { Timings } from '../health/timings.ts'
-import { RUN_COUNTS } from '../workflows/counts.ts'
+import { Timings } from '@halley/requests'
 
 const DRIVER_COUNTS = {
   methodCalls: 'calls of methods asked of this node by its own clients',

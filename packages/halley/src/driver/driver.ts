@@ -2,6 +2,7 @@
 // the cores, the deterministic state machines behind packages/node, which the simulator runs as well. Effects that need more than a line
 // are in disk/, handlers/, cluster/ and webhooks/.
 
+import type { ClassActivity, NodeClasses } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
 import {
   bareKey,
@@ -34,16 +35,15 @@ import {
   type WatchCursor
 } from '@halley/node'
 import type { Failed, Invocation } from '@halley/objects'
+import type { RequestName } from '@halley/requests'
+import { STOPPED_MIDWAY, STOPPING } from '@halley/requests'
 import type { Storage } from '@halley/storage'
-import type { ClassActivity } from '../activity/activity.ts'
-import { STOPPED_MIDWAY, STOPPING } from '../api/errors.ts'
-import { isBatched, RequestQueue } from '../calls/queue.ts'
-import type { NodeClasses } from '../classes/classes.ts'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 import { faultLog } from '../health/peer-faults.ts'
 import type { Refusals } from '../health/refusals.ts'
 import { refusalLog } from '../health/refused-entries.ts'
-import { isWaitedFor, type RequestName, RequestTracer } from '../health/request-tracer.ts'
+import { isWaitedFor, RequestTracer } from '../health/request-tracer.ts'
+import { isBatched, RequestQueue } from './call-queue.ts'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './clock.ts'
 import { requestRefusal } from './cluster/value-types.ts'
 import { storeDebts } from './disk/debts.ts'

@@ -19,7 +19,7 @@ import type {
   RowQuery,
   RowsPage
 } from '@halley/node'
-import { errorOf, HalleyError } from '../api/errors.ts'
+import { errorOf, HalleyError } from '@halley/requests'
 
 /** The effects that answer such requests. */
 type Answer = Extract<

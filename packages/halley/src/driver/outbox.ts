@@ -1,7 +1,8 @@
 // Answers the effects of outboxes and inboxes (packages/order/src/outbox/transport.ts).
+
+import type { NodeClasses } from '@halley/classes'
 import { bareKey } from '@halley/model'
 import type { Effect, Input } from '@halley/node'
-import type { NodeClasses } from '../classes/classes.ts'
 import type { Poster } from './webhooks/poster.ts'
 
 export async function postWebhook(

@@ -10,9 +10,9 @@ import { statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
 import type { Millis } from '@halley/model'
+import type { Timings } from '@halley/requests'
 import { type Storage, StorageError } from '@halley/storage'
 import type { DiskView } from '../api/api.ts'
-import type { Timings } from './timings.ts'
 
 export interface DiskRefusal {
   /** One of CODES. */

@@ -7,6 +7,7 @@
 // The node's state machines turn inputs into effects, and are unaware of tracing. So this file infers it: an effect belongs to the request
 // whose input has caused it, and an answer to the request whose effect it answers. If requests wait for each other at a busy object, one
 // may get the lines of another.
+
 import {
   bareKey,
   type ClientRequest,
@@ -20,15 +21,9 @@ import {
   TokenBucket
 } from '@halley/model'
 import type { Input } from '@halley/node'
+import type { RequestName } from '@halley/requests'
 import { steadyNow } from '../driver/clock.ts'
 import type { UntimedEvent } from './event-monitor.ts'
-
-/** A client's request, as logs name it. */
-export interface RequestName {
-  readonly id: string
-  /** The client has asked for a trace. */
-  readonly isTraced: boolean
-}
 
 /** RPCs of traced requests that are remembered. An answer that is overtaken by this many other RPCs is not logged. */
 const MAX_TRACKED_RPCS = 1_000

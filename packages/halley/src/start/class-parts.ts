@@ -1,12 +1,12 @@
 // Connects the implementation of classes (../classes) to a real node: gives it the node's disk, peers and clocks, and a way to scan the
 // always-writable objects. ../classes/parts.ts has the interface, which the test network implements too.
 import { setTimeout } from 'node:timers/promises'
+import type { ClassParts, StoredVersion } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
 import { encodeValue, PLAIN_VALUE_BYTES, sha256 } from '@halley/model'
+import type { ExportedVersion, ExportPage } from '@halley/requests'
 import { type Storage, StorageError } from '@halley/storage'
 import { listKeys } from '../api/keys.ts'
-import type { ExportedVersion, ExportPage } from '../backup/format.ts'
-import type { ClassParts, StoredVersion } from '../classes/parts.ts'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 
 interface RealNode {

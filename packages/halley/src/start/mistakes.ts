@@ -11,7 +11,7 @@ import {
   unsafeOption,
   warnOnce
 } from '@halley/model/spelling'
-import { HalleyError } from '../api/errors.ts'
+import { HalleyError } from '@halley/requests'
 import type { DeclaredOptions } from './declared-options.ts'
 import type { CreateNodeOptions } from './options.ts'
 

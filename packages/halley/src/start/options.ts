@@ -16,8 +16,8 @@ import {
   RING_PARTITIONS
 } from '@halley/model'
 import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/node'
-import { HalleyError } from '../api/errors.ts'
-import type { LogLine } from '../api/requests.ts'
+import type { LogLine } from '@halley/requests'
+import { HalleyError } from '@halley/requests'
 import type { DestinationOptions } from '../driver/webhooks/destinations.ts'
 import type { LogEvent } from '../health/event-monitor.ts'
 import type { DeclaredOptions } from './declared-options.ts'

@@ -3,9 +3,9 @@
 // The user's name is the issuer, `#` and the subject, because a subject is unique only within its issuer.
 import { wallMs } from '@halley/clock'
 import { JWT_CHARACTERS, type Login, LruMap, loginOf, type Millis, ModelError } from '@halley/model'
+import type { SignIn } from '@halley/requests'
+import { HalleyError } from '@halley/requests'
 import { errors, type JWTPayload, jwtVerify } from 'jose'
-import type { SignIn } from '../../api/client.ts'
-import { HalleyError } from '../../api/errors.ts'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 import type { CreateNodeOptions } from '../../start/options.ts'
 import { KeySet, type Keys } from './key-set.ts'

@@ -9,8 +9,8 @@ import {
   type StoredCluster
 } from '@halley/network'
 import { type CreationFacts, type NodeOptions, ringStatusOf } from '@halley/node'
+import { HalleyError } from '@halley/requests'
 import { type Storage, StorageError } from '@halley/storage'
-import { HalleyError } from '../../api/errors.ts'
 import type { CreateNodeOptions } from '../../start/options.ts'
 import type { AddressBook } from '../disk/address-book.ts'
 import { hasOrder } from '../disk/order-disk.ts'

@@ -2,10 +2,11 @@
 // member would run differently. Values come from clients, from handlers and from imports, so these three are checked.
 //
 // An older node that does get such a value keeps its bytes, and fails the requests that would decode them.
+
+import { codeRefusal } from '@halley/classes'
 import { type ClientRequest, type Failure, FORMS, hasValueTypes, type ObjectRecord } from '@halley/model'
 import type { OutboxQuery, PeerVersions, RowQuery } from '@halley/node'
 import type { Succeeded, Waiting } from '@halley/objects'
-import { codeRefusal } from '../../classes/newer-globals.ts'
 
 /** @param hasTypes reads the values, so it is called only if a member is older */
 export type TypesCheck = (hasTypes: () => boolean) => Failure | undefined

@@ -1,7 +1,7 @@
 // Creates the data folder if it is missing, private to its user, and refuses one that cannot be used.
 import { existsSync, mkdirSync, type Stats, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { HalleyError } from '../../api/errors.ts'
+import { HalleyError } from '@halley/requests'
 
 /**
  * Creates the missing folders one by one. Node's recursive mkdir never returns on file systems that report a missing parent for every new

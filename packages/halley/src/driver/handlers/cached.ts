@@ -1,9 +1,10 @@
 // Decides which invocations run on a heap that their object keeps for `comet.cached` (sandbox/src/cache). In all others, `comet.cached`
 // loads its value anew for each event.
+
+import { mentionsCache } from '@halley/classes'
 import { createPrng, isOrdered, isWorkflow, LruMap } from '@halley/model'
 import type { Invocation } from '@halley/objects'
 import type { Batch } from '@halley/sandbox'
-import { mentionsCache } from '../../classes/mentions-cache.ts'
 
 /** The events that change the stored object in place. All others create, replace or delete it. */
 const EVENTS: ReadonlySet<Invocation['event']> = new Set(['get', 'message', 'answer', 'timer'])

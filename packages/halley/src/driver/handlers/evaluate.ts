@@ -1,6 +1,7 @@
 // The sandbox adapter: runs the handlers that the node's state machines (the cores) ask for. It translates each invocation for the sandbox
 // and the outcome back (outcomes.ts), with the cache of gets in front.
 
+import { countRunEvent, evaluateRun } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import {
   type Attachments,
@@ -42,6 +43,8 @@ import {
   type Waiting,
   willBeRerun
 } from '@halley/objects'
+import type { Logs, Operators } from '@halley/requests'
+import { namedFailure } from '@halley/requests'
 import type {
   Action,
   Batch,
@@ -55,17 +58,12 @@ import type {
   StoredOutcome
 } from '@halley/sandbox'
 import { UNDEFINED } from '@halley/sandbox/values'
-import type { Logs } from '../../api/logs.ts'
-import type { Operators } from '../../auth/operators.ts'
-import { HeldLog } from '../../calls/held-log.ts'
-import { namedFailure } from '../../calls/method-names.ts'
-import { countRunEvent } from '../../workflows/counts.ts'
-import { evaluateRun } from '../../workflows/events.ts'
 import type { GetCache } from '../caches/get-cache.ts'
 import { outcomeHasTypes, type TypesCheck, typesRefusal } from '../cluster/value-types.ts'
 import { type Counters, countInvocation } from '../counters.ts'
 import { cacheOf } from './cached.ts'
 import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
+import { HeldLog } from './held-log.ts'
 import { outcomeOf, refused, usageOf, withRows } from './outcomes.ts'
 
 /** What handlers may know about the node that runs them. */

@@ -2,7 +2,7 @@
 // of it to the log, so such a class gets slow long before it reaches its limit.
 import { bareKey, isOrdered, VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome } from '@halley/objects'
-import type { LogLine } from '../../api/requests.ts'
+import type { LogLine } from '@halley/requests'
 
 type OnRun = (node: string, invocation: Invocation, outcome: Outcome) => void
 

@@ -12,7 +12,7 @@ import {
   ModelError
 } from '@halley/model'
 import type { NodeOptions } from '@halley/node'
-import { HalleyError } from '../../api/errors.ts'
+import { HalleyError } from '@halley/requests'
 import { credentialsIn, type Header } from './credentials.ts'
 import { Mask, SHORTEST_CREDENTIAL } from './masking.ts'
 

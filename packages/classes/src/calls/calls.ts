@@ -1,0 +1,248 @@
+// Where a call of a method begins, at the client's node; docs/internals/architecture.md tells its whole life. This file finds the class in
+// the catalog (classes/catalog.ts), and names the version that the instance should have. The object's coordinator creates or upgrades the
+// instance if needed (objects/src/events/instance.ts). A watch of a method is a watch of the instance's key.
+import {
+  CodedError,
+  type ConnectionTerms,
+  DECODER,
+  decodeBoxed,
+  decoderOf,
+  type EncodedValue,
+  EXCHANGE_BYTES,
+  encodeValue,
+  FORMS,
+  HTTP_METHOD,
+  type InstanceTerms,
+  instanceKey,
+  LruMap,
+  markUndefined,
+  type Rate,
+  type Source,
+  sourceOf,
+  TokenBucket,
+  type Value,
+  withoutUndefined
+} from '@halley/model'
+import type { ClassResult } from '@halley/node'
+import type { Change, Client } from '@halley/requests'
+import {
+  abortable,
+  checked,
+  encodeCall,
+  errorOf,
+  HalleyError,
+  isOutOfTurn,
+  methodError
+} from '@halley/requests'
+import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
+import type { Catalog, Records } from '../classes/catalog.ts'
+import type { ClassParts } from '../classes/parts.ts'
+import { type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
+import { RUNS_PAUSED } from '../workflows/events.ts'
+
+/** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
+const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
+const CREATORS = 10_000
+
+/** Errors that waiting cannot cure, so they end a watch. */
+const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
+
+const NO_RESULT = encodeValue(null)
+
+type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
+
+export class Calls {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #creations = new LruMap<Source | string, TokenBucket>(CREATORS)
+
+  constructor(parts: ClassParts, catalog: Catalog) {
+    this.#parts = parts
+    this.#catalog = catalog
+  }
+
+  /** @param connection only ../rooms passes it */
+  readonly call = async (
+    name: string,
+    id: string,
+    method: string,
+    args: readonly (Value | undefined)[] = [],
+    options: CallOptions = {},
+    connection?: ConnectionTerms
+  ): Promise<CallResult> => {
+    // The caller may change the arguments while the call waits for the catalog.
+    const payload = this.#payloadOf(method, args, options)
+    const key = checked(() => instanceKey(name, id))
+    const { client, terms, isWorkflow, methods } = this.#route(name, key, await this.#catalog.find(name))
+    const { steady, tally } = this.#parts
+    const since = steady()
+    let [hasFailed, isCounted] = [false, true]
+    const call = (mode: InstanceTerms['mode']): Promise<CallResult> =>
+      client.call(
+        key,
+        { payload, instance: { version: terms.version, hash: terms.hash, mode }, connection },
+        options
+      )
+    try {
+      if (!options.isVisitor) return await call('call')
+      // Only the instance knows whether the call would create it.
+      return await call('call-existing').catch(async (error: HalleyError) => {
+        if (error.code !== 'TOO_MANY_INSTANCES') throw error
+        // A user with a key of its own counts as its address, because keys cost nothing.
+        const { jwt, address } = options
+        this.#chargeCreation(
+          error,
+          jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`
+        )
+        return call(isWorkflow ? 'visit' : 'call')
+      })
+    } catch (error) {
+      hasFailed = true
+      isCounted = !(error instanceof HalleyError && isOutOfTurn(error, options.after))
+      throw error instanceof HalleyError ? methodError(error, method) : error
+    } finally {
+      if (isCounted) tally?.called(name, methods, method, steady() - since, hasFailed)
+    }
+  }
+
+  readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
+    // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
+    const payload = new Promise<Value>((resolve) =>
+      resolve(decodeBoxed(this.#payloadOf(method, args, options)))
+    )
+    payload.catch(() => 'the watch may never be read')
+    return abortable(
+      (signal) => this.#results(name, id, method, payload, { ...options, signal }),
+      options.signal
+    )
+  }
+
+  async *#results(
+    name: string,
+    id: string,
+    method: string,
+    payload: Promise<Value>,
+    options: WatchOptions
+  ): ReturnType<Classes['watch']> {
+    let lastResult: { readonly value: Value } | undefined
+    let lastBytes: EncodedValue | undefined
+    let hasFailed = false
+    // A result is decoded only if its bytes have changed.
+    const undecoded = { ...options, [DECODER]: (bytes: EncodedValue) => bytes }
+    for await (const change of this.#changes(name, id, await payload, undecoded)) {
+      const { revision } = change
+      const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
+      if (change.error !== undefined) {
+        const error = methodError(change.error, method)
+        if (PERMANENT_ERRORS.test(error.code)) throw error
+        hasFailed = true
+        yield { ...lastResult, error }
+      } else if (hasFailed || lastBytes === undefined || Buffer.compare(lastBytes, bytes) !== 0) {
+        const value = decoderOf(options)(bytes, 'the reply')
+        lastResult = { value }
+        lastBytes = bytes
+        hasFailed = false
+        yield { value, ...(revision === undefined ? {} : { revision }) }
+      }
+    }
+  }
+
+  /** Restarts the watch with each new version of the class, because an instance that does not exist yet would not notice the deploy. */
+  async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Change> {
+    for (;;) {
+      const key = checked(() => instanceKey(name, id))
+      const { client, terms, isWorkflow } = this.#route(name, key, await this.#catalog.find(name))
+      const outdated = new AbortController()
+      const check = (): void => {
+        const record = this.#catalog.records.get(name)
+        if (!takesCalls(record) || targetOf(record, key).version !== terms.version) outdated.abort()
+      }
+      const unfollow = this.#catalog.follow(check)
+      const signal = AbortSignal.any([outdated.signal, ...(options?.signal ? [options.signal] : [])])
+      try {
+        check()
+        const mode = isWorkflow && options.isVisitor ? 'visit' : 'call'
+        const authorize = isWorkflow ? options.authorizeRun : undefined
+        authorize?.()
+        for await (const change of client.watch(key, { ...options, payload, signal }, { ...terms, mode })) {
+          authorize?.()
+          yield change
+        }
+      } finally {
+        unfollow()
+      }
+      if (!outdated.signal.aborted || options?.signal?.aborted) return
+    }
+  }
+
+  #payloadOf(
+    method: string,
+    args: readonly (Value | undefined)[],
+    { proof }: Pick<WatchOptions, 'proof'>
+  ): EncodedValue {
+    if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
+    if (!Array.isArray(args))
+      throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
+    const isTooNew = args.includes(undefined) && this.#parts.readByAll() < FORMS.undefinedArguments
+    if (isTooNew && proof !== undefined)
+      throw new HalleyError(
+        'REQUEST_INVALID',
+        'a signed call cannot have "undefined" arguments until all nodes are upgraded'
+      )
+    if (method === HTTP_METHOD && this.#parts.readByAll() >= FORMS.requests)
+      return encodeCall(method, markUndefined(args), EXCHANGE_BYTES)
+    return encodeCall(method, isTooNew ? withoutUndefined(args) : markUndefined(args))
+  }
+
+  /** The client for the class's kind of object, and the version that the instance should have. */
+  #route(name: string, key: string, found: ClassRecord | undefined) {
+    const record = usable(name, found, this.#catalog.records)
+    if (record.isWorkflow && this.#parts.readByAll() < FORMS.workflows) throw errorOf(RUNS_PAUSED)
+    return {
+      client: clientOf(this.#parts, record),
+      terms: targetOf(record, key),
+      methods: record.methods,
+      isWorkflow: record.isWorkflow
+    }
+  }
+
+  #chargeCreation({ code, message }: HalleyError, source: Source | string): void {
+    const now = this.#parts.steady()
+    const bucket = this.#creations.get(source) ?? new TokenBucket(CREATIONS, now)
+    this.#creations.set(source, bucket)
+    if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
+  }
+}
+
+/** A failure to read the catalog becomes CLASS_UNAVAILABLE, after which the message is delivered again. */
+export async function receiverOf(catalog: Catalog, key: string): Promise<ClassResult> {
+  const name = key.slice(0, key.indexOf('/'))
+  try {
+    const record = usable(name, await catalog.find(name), catalog.records)
+    if (record.ordered) return targetOf(record, key)
+    return {
+      code: 'OUTBOX_UNSUPPORTED',
+      message: `the class ${name} is always-writable, so it takes no messages`
+    }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    return { code: error.code === 'CLASS_UNKNOWN' ? error.code : 'CLASS_UNAVAILABLE', message: error.message }
+  }
+}
+
+export function clientOf({ clients }: ClassParts, { ordered }: ClassRecord): Client {
+  return ordered ? clients.ordered : clients.plain
+}
+
+/** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */
+export function usable(name: string, record: ClassRecord | undefined, all: Records): ClassRecord {
+  if (takesCalls(record)) return record
+  if (record !== undefined) throw new HalleyError('CLASS_UNKNOWN', `the class ${name} was removed`)
+  const similar = [...all].find(
+    ([other, { state }]) => state !== 'removed' && other.toLowerCase() === name.toLowerCase()
+  )
+  throw new HalleyError(
+    'CLASS_UNKNOWN',
+    `there is no class or workflow ${name}${similar ? `, but there is ${similar[0]}` : ''}`
+  )
+}

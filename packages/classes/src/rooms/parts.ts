@@ -1,0 +1,20 @@
+// What rooms need from their node and its classes.
+import { NO_ROOMS } from '@halley/node'
+import { errorOf } from '@halley/requests'
+import type { Calls } from '../calls/calls.ts'
+import type { ClassParts, RoomServices } from '../classes/parts.ts'
+
+export interface RoomParts
+  extends RoomServices,
+    Pick<ClassParts, 'self' | 'readByAll' | 'steady' | 'sleep' | 'stopping'> {
+  readonly call: Calls['call']
+}
+
+export function roomPartsOf(parts: ClassParts, call: RoomParts['call']): RoomParts {
+  const { rooms = { ask: refuse, groups: refuse, random: refuse, count: refuse } } = parts
+  return { ...parts, ...rooms, call }
+}
+
+function refuse(): never {
+  throw errorOf(NO_ROOMS)
+}

@@ -1,0 +1,60 @@
+// A call of a method as the cores take it, and its result and errors as the caller gets them.
+import {
+  type ClientResponse,
+  type ConnectionTerms,
+  type EncodedValue,
+  encodeValue,
+  type InstanceTerms,
+  OUT_OF_TURN,
+  PAYLOAD_BYTES,
+  type ResultDecoder,
+  type Value
+} from '@halley/model'
+import { checked, HalleyError } from '../errors.ts'
+import type { CallResult } from './options.ts'
+
+/** What `Client.call` asks of an instance. */
+export interface MethodCall {
+  /** From `encodeCall`. */
+  readonly payload: EncodedValue
+  /** The version of the class that the instance should have, and whether the call may create it. */
+  readonly instance: InstanceTerms
+  readonly connection?: ConnectionTerms | undefined
+}
+
+/** `[method, ...arguments]`, encoded. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
+export function encodeCall(method: string, args: readonly Value[], limit = PAYLOAD_BYTES): EncodedValue {
+  return checked(() => {
+    try {
+      return encodeValue([method, ...args], 'the call', limit)
+    } catch (error) {
+      // This names a wrong argument by its own index.
+      encodeValue(args, 'the arguments', Infinity)
+      throw error
+    }
+  })
+}
+
+/** @param isOrdered whether the instance has a revision, which is the only entry of its context */
+export function resultOf(
+  { replies, context, usage, coordinator }: Extract<ClientResponse, { op: 'get' }>,
+  isOrdered: boolean,
+  decode: ResultDecoder
+): CallResult {
+  const reply = replies.at(-1)
+  const value = reply === undefined ? null : decode(reply.value, 'the result')
+  const revision = isOrdered ? Object.values(context)[0] : undefined
+  return revision === undefined ? { value, usage, coordinator } : { value, revision, usage, coordinator }
+}
+
+/** Whether a call was refused because it was ahead of its predecessor. The client sends it again, so the call has not failed. */
+export function isOutOfTurn({ code }: { readonly code: string }, after: string | undefined): boolean {
+  return code === OUT_OF_TURN.code && after !== undefined
+}
+
+/** An error that the class threw, with its own code and message. `details.method` distinguishes it from Halley's own errors. */
+export function methodError(error: HalleyError, method: string): HalleyError {
+  if (error.code !== 'HANDLER_THREW') return error
+  const { thrown = 'METHOD_THREW', thrownMessage = error.message, handler: _, ...details } = error.details
+  return new HalleyError(String(thrown), String(thrownMessage), { ...details, method })
+}
