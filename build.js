@@ -43,7 +43,7 @@ const ENTRIES = {
   react: 'packages/client/src/react/index',
   sandbox: 'sandbox/src/index',
   testing: 'packages/testing/src/index',
-  vite: 'packages/cli/src/vite/plugin',
+  vite: 'packages/project/src/vite/plugin',
   yjs: 'packages/client/src/yjs/provider',
   'yjs-object': 'packages/client/src/yjs/document'
 }

@@ -15,7 +15,7 @@ const REAL =
 const SLOW: readonly string[] = [
   'examples/{auction/simulated,readmes,shopping-cart/cart,strangers,topics/simulated,tracker/simulated,trackerless/trackerless}.test.ts',
   'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
-  'packages/cli/test/{arguments,dev,settings}.test.ts',
+  'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
   'packages/client/test/rooms/yjs-storage.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',

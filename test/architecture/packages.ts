@@ -41,7 +41,10 @@ export const PACKAGES: readonly Package[] = [
   inPackages('gateway', 9, false),
   inPackages('bittorrent', 9, false),
   inPackages('testing', 9, false),
+  inPackages('shell', 9, false),
+  inPackages('project', 10, false),
   inPackages('console', 10, false),
+  inPackages('exports', 11, false),
   { name: '@halley/examples', folder: 'examples', layer: 11, pure: false },
   { name: '@halley/benchmarks', folder: 'benchmarks', layer: 11, pure: false },
   inPackages('cli', 12, false)

@@ -1,4 +1,5 @@
 // The command line as a library: `run` executes one `halley` command.
-export { CliError } from './errors.ts'
+
+export type { Terminal } from '@halley/shell'
+export { CliError } from '@halley/shell'
 export { run } from './program.ts'
-export type { Terminal } from './terminal.ts'

@@ -1,8 +1,8 @@
 // The entry point of the process: it passes the arguments to `run`, and ends with the exit code that `run` returns.
 import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
+import { processTerminal } from '@halley/shell'
 import { run } from './program.ts'
-import { processTerminal } from './terminal.ts'
 
 // A pipe whose reader has ended, as in `halley peers | head -1`, is not a failure, and does not stop a node. Nor is a terminal that was
 // closed.

@@ -5,9 +5,10 @@
 //   2   it was called wrongly; one line on stderr says what is wrong
 //   3   a class refused a call: the method threw, is unknown, or has other parameters; one line on stderr has the error
 import { trimPasted } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import { clientVariableWarnings, columns, ENVIRONMENT, explain, isFromMethod } from '@halley/shell'
 import { Command, CommanderError, type Option } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
-import { isFromMethod } from './classes.ts'
 import { addBackup } from './commands/backup.ts'
 import { addCall } from './commands/call.ts'
 import { addCancel } from './commands/cancel.ts'
@@ -53,10 +54,6 @@ import { addTracker } from './commands/tracker.ts'
 import { addTry } from './commands/try.ts'
 import { addUndo } from './commands/undo.ts'
 import { addWatch } from './commands/watch.ts'
-import { explain } from './explain.ts'
-import { columns } from './print.ts'
-import { clientVariableWarnings, ENVIRONMENT } from './settings/variables.ts'
-import type { Terminal } from './terminal.ts'
 
 /**
  * Runs one command. Nothing thrown leaves this function.

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { savedCode } from '@halley/project'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { savedCode } from '../src/trial/saved-code.ts'
 import { captured } from './captured.ts'
 
 async function shop(t: TestContext, prices: string): Promise<{ main: string; part: string }> {

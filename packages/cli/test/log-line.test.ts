@@ -1,7 +1,7 @@
 // Text of clients and peers cannot begin a line of its own in a node's log.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LOG_FORMATS, logLine } from '../src/log-line.ts'
+import { LOG_FORMATS, logLine } from '../src/node/log-line.ts'
 
 const message = 'request a\nb\rc\u0085d\u2028e\u2029f'
 const EVENT = { at: 0, level: 'warn', event: 'request', message } as const

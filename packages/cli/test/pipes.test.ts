@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
+import { linesOf } from '@halley/shell'
 import fc from 'fast-check'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { LAUNCHER } from '../../../test/support/program.ts'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
 import { oddTexts } from '../../model/test/odd-texts.ts'
-import { linesOf } from '../src/lines.ts'
 import { captured } from './captured.ts'
 
 const UNIX = { skip: process.platform === 'win32' }

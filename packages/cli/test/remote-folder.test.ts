@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { remoteFolder } from '../src/remote-folder.ts'
+import { remoteFolder } from '../src/node/remote-folder.ts'
 
 test('a data folder on a network file system causes a warning, even before it exists', () => {
   const typeOf = (folder: string) => {

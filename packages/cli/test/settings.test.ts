@@ -3,13 +3,13 @@ import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { parseSettings } from '@halley/shell'
 import { Command } from 'commander'
 import fc from 'fast-check'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { selfSigned } from '../src/cluster/certificate.ts'
 import { withStartFlags } from '../src/commands/start.ts'
 import { run } from '../src/program.ts'
-import { parseSettings } from '../src/settings/parse.ts'
 
 /** The options that `halley start` gets with this file. */
 async function optionsOf(t: TestContext, content: string | Buffer, ...flags: string[]) {

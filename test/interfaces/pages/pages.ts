@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { Command } from 'commander'
 import { withStartFlags } from '../../../packages/cli/src/commands/start.ts'
-import { settingsSchema } from '../../../packages/cli/src/settings/settings.ts'
+import { settingsSchema } from '../../../packages/shell/src/settings/settings.ts'
 import type { Survey } from '../report.ts'
 import { DECLARATIONS } from './declarations.ts'
 import { errorsPage } from './errors.ts'

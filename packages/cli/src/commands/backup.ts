@@ -6,16 +6,25 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { HeldCut } from '@halley/exports'
+import type { Terminal } from '@halley/shell'
+import {
+  type ApiRequest,
+  ask,
+  CliError,
+  download,
+  example,
+  isStream,
+  nodesOf,
+  printableLine,
+  Retries,
+  resumable,
+  type Target,
+  unwritable,
+  withNodes
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { GroupView, PeerView, Status } from 'halley'
-import { type ApiRequest, ask, download, type Target } from '../ask.ts'
-import { CliError } from '../errors.ts'
-import { HeldCut } from '../exports/cut.ts'
-import { example, nodesOf, withNodes } from '../options.ts'
-import { printableLine } from '../print.ts'
-import { Retries, resumable } from '../retries.ts'
-import { isStream, unwritable } from '../streams.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface BackupCommand {
   readonly node: readonly string[]

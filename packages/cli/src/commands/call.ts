@@ -1,13 +1,20 @@
 // halley call CLASS ID METHOD [ARGUMENT…]: calls a method on one instance of a deployed class, or watches the method's result as the
 // instance changes.
 import { toJson } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import {
+  askUntilAnswered,
+  classArgument,
+  classPath,
+  example,
+  keyArgument,
+  methodArguments,
+  type NodeOptions,
+  printable,
+  withNode,
+  withSignIn
+} from '@halley/shell'
 import type { Command } from 'commander'
-import { classArgument, keyArgument } from '../arguments.ts'
-import { classPath, methodArguments } from '../classes.ts'
-import { askUntilAnswered } from '../objects.ts'
-import { example, type NodeOptions, withNode, withSignIn } from '../options.ts'
-import { printable } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 import { watch } from './watch.ts'
 
 interface CallCommand extends NodeOptions {

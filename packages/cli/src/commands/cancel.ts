@@ -1,10 +1,8 @@
 // halley cancel KEY [ID]: gives up messages and webhooks that wait in the outbox of an ordered object.
+
+import type { Terminal } from '@halley/shell'
+import { ask, example, keyArgument, type NodeOptions, plural, withNode } from '@halley/shell'
 import type { Command } from 'commander'
-import { keyArgument } from '../arguments.ts'
-import { ask } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { plural } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface CancelCommand extends NodeOptions {
   readonly force?: boolean

@@ -3,34 +3,42 @@
 // A rollout moves instances to a new version of their class. An instance upgrades when it is next called, or when the background job that
 // visits all instances (the sweep) reaches it.
 import { setTimeout } from 'node:timers/promises'
+import { confirm, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
 import type { IndexStatus } from '@halley/model'
-import type { Command } from 'commander'
-import type { ClassStatus, ClassView, InstancesPage } from 'halley'
-import { classArgument } from '../arguments.ts'
-import { ask, type Target } from '../ask.ts'
 import {
+  ask,
+  CliError,
+  checkOwner,
+  classArgument,
   classPath,
+  columns,
+  example,
+  grouped,
   indexNames,
+  integerOption,
   latestVersion,
+  type NodeOptions,
+  outputDrained,
+  plural,
+  printableLine,
+  Retries,
   reportMissing,
   showClass,
   showIndexes,
   showKind,
   showVersion,
   showWarnings,
+  type Target,
+  type Terminal,
   warnOfStall,
+  withNode,
+  withOwnerKey,
   withStall
-} from '../classes.ts'
-import { CliError } from '../errors.ts'
-import { example, integerOption, type NodeOptions, withNode } from '../options.ts'
-import { columns, grouped, plural, printableLine } from '../print.ts'
-import { checkOwner, withOwnerKey } from '../project/owner.ts'
-import { Retries } from '../retries.ts'
+} from '@halley/shell'
+import type { Command } from 'commander'
+import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { countRuns } from '../runs/requests.ts'
 import { showCounts } from '../runs/show.ts'
-import { outputDrained, type Terminal } from '../terminal.ts'
-import { confirm } from '../undo/bring-back.ts'
-import { type SaveOptions, saveFirst, withSaveOptions } from '../undo/saves.ts'
 
 /** How often --wait asks whether the sweep has finished, in milliseconds. */
 const POLL_MS = 500

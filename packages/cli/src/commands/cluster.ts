@@ -7,19 +7,24 @@ import { dirname, join, resolve } from 'node:path'
 import { domainToASCII } from 'node:url'
 import { wallMs } from '@halley/clock'
 import { NODE_OPTIONS } from '@halley/model'
+import { codeFilesOf, settingsOf } from '@halley/project'
+import type { Terminal } from '@halley/shell'
+import {
+  CliError,
+  collectValues,
+  columns,
+  example,
+  integerOption,
+  nameOfFile,
+  plural,
+  quoted,
+  readText,
+  settingsSchema,
+  unwritable,
+  withFlags
+} from '@halley/shell'
 import { Command, InvalidArgumentError } from 'commander'
-import { collectValues } from '../arguments.ts'
-import { nameOfFile } from '../classes.ts'
 import { clusterFiles } from '../cluster/files.ts'
-import { CliError } from '../errors.ts'
-import { readText } from '../files.ts'
-import { withFlags } from '../flags.ts'
-import { example, integerOption } from '../options.ts'
-import { columns, plural, quoted } from '../print.ts'
-import { codeFilesOf, settingsOf } from '../project/files.ts'
-import { settingsSchema } from '../settings/settings.ts'
-import { unwritable } from '../streams.ts'
-import type { Terminal } from '../terminal.ts'
 import { withPageFlags, withStartFlags } from './start.ts'
 
 interface InitCommand {

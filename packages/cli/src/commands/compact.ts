@@ -1,10 +1,9 @@
 // halley compact: makes a running node release the disk space of deleted objects.
+
+import type { Terminal } from '@halley/shell'
+import { ask, example, grouped, type NodeOptions, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { Compacted } from 'halley'
-import { ask } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { grouped } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 /** A node copies its whole database, and answers when that is done. */
 const TIMEOUT_MS = 24 * 3_600_000

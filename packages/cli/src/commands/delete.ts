@@ -1,12 +1,25 @@
 // halley delete KEY: deletes an object, unless its onDelete handler refuses.
 import type { Usage } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import {
+  aligned,
+  askObject,
+  checkContext,
+  example,
+  jsonArgument,
+  keyArgument,
+  matchQuery,
+  type ObjectOptions,
+  type OptionValue,
+  payloadQuery,
+  showUsage,
+  tokenArgument,
+  versionRow,
+  withNode,
+  withOrdered,
+  withSignIn
+} from '@halley/shell'
 import type { Command } from 'commander'
-import { checkContext, jsonArgument, keyArgument, type OptionValue, tokenArgument } from '../arguments.ts'
-import { matchQuery, payloadQuery } from '../ask.ts'
-import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered, withSignIn } from '../options.ts'
-import { aligned, showUsage, versionRow } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface DeleteCommand extends ObjectOptions {
   readonly payload?: OptionValue

@@ -2,16 +2,14 @@
 // then stays up for the user to try. The steps are in ../demo/story.ts.
 
 import { NODE_OPTIONS } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import { example, integerOption, type StopRequest, stopRequest, withFlags, withJson } from '@halley/shell'
 import type { Command } from 'commander'
 import type { Child } from '../demo/child.ts'
 import { type Cluster, startCluster } from '../demo/cluster.ts'
 import { type Narrator, narratorFor } from '../demo/narrator.ts'
 import { request } from '../demo/requests.ts'
 import { tellStory } from '../demo/story.ts'
-import { withFlags } from '../flags.ts'
-import { example, integerOption, withJson } from '../options.ts'
-import { type StopRequest, stopRequest } from '../stop-request.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface DemoCommand {
   readonly nodes: number

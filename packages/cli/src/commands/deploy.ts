@@ -2,26 +2,56 @@
 // single object new code. Both keep the state.
 import { existsSync, statSync } from 'node:fs'
 import { extname } from 'node:path'
+import { type SaveOptions, undoably, withSaveOptions } from '@halley/exports'
 import { classNameOf, trimPasted } from '@halley/model'
+import {
+  addRelease,
+  apply,
+  buildPage,
+  check,
+  codeFilesOf,
+  compileAll,
+  currentOf,
+  type Deployed,
+  dryRun,
+  messagesIn,
+  ownerOf,
+  plan,
+  releasesAt,
+  remoteClasses,
+  SAMPLE,
+  settingsOf,
+  showPage,
+  showWarning,
+  upload
+} from '@halley/project'
+import type { Terminal } from '@halley/shell'
+import {
+  askObject,
+  CliError,
+  checkOwner,
+  classArgument,
+  example,
+  integerOption,
+  keyArgument,
+  mayChange,
+  type ObjectOptions,
+  pinArgument,
+  plural,
+  printable,
+  quoted,
+  readCode,
+  refuseFileAsKey,
+  refuseFlags,
+  showClass,
+  showWarnings,
+  warnOfStall,
+  withNode,
+  withOrdered,
+  withOwnerKey,
+  withStall
+} from '@halley/shell'
 import type { Command } from 'commander'
-import { classArgument, keyArgument, pinArgument, refuseFileAsKey } from '../arguments.ts'
-import { showClass, showWarnings, warnOfStall, withStall } from '../classes.ts'
-import { CliError } from '../errors.ts'
-import { readCode } from '../files.ts'
-import { askObject } from '../objects.ts'
-import { example, integerOption, type ObjectOptions, refuseFlags, withNode, withOrdered } from '../options.ts'
-import { plural, printable, quoted } from '../print.ts'
-import { apply, compileAll, type Deployed, plan } from '../project/deploy.ts'
-import { dryRun, SAMPLE } from '../project/dry-run.ts'
-import { codeFilesOf, settingsOf } from '../project/files.ts'
-import { checkOwner, mayChange, withOwnerKey } from '../project/owner.ts'
-import { buildPage } from '../project/page.ts'
-import { addRelease, currentOf, ownerOf, releasesAt, showPage, upload } from '../project/release.ts'
-import { messagesIn, remoteClasses } from '../project/remote.ts'
-import type { Terminal } from '../terminal.ts'
-import { check, showWarning } from '../trial/warnings.ts'
-import { type SaveOptions, withSaveOptions } from '../undo/saves.ts'
-import { undoably } from '../undo/upgrades.ts'
 import { showWritten } from './put.ts'
 
 interface DeployCommand extends ObjectOptions, SaveOptions {

@@ -8,21 +8,37 @@ import { basename, dirname, join } from 'node:path'
 import { clearLine, createInterface, cursorTo, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
 import { LIMIT_OPTIONS } from '@halley/model'
+import type { AppOptions } from '@halley/project'
+import {
+  check,
+  codeFilesOf,
+  isDeployable,
+  loadDevServer,
+  loadSession,
+  type Project,
+  savedCode,
+  showWarning
+} from '@halley/project'
+import type { Terminal } from '@halley/shell'
+import {
+  CliError,
+  example,
+  explain,
+  integerOption,
+  isNotText,
+  linesOf,
+  plural,
+  readFlags,
+  readLimits,
+  readText,
+  refuseFlags,
+  stopRequest,
+  webhooksOption,
+  withFlags,
+  withOrdered,
+  withUser
+} from '@halley/shell'
 import { type Command, Option } from 'commander'
-import type { AppOptions } from '../app/serve.ts'
-import { CliError } from '../errors.ts'
-import { explain } from '../explain.ts'
-import { readText } from '../files.ts'
-import { readFlags, readLimits, withFlags } from '../flags.ts'
-import { isNotText, linesOf } from '../lines.ts'
-import { example, integerOption, refuseFlags, withOrdered, withUser } from '../options.ts'
-import { plural } from '../print.ts'
-import { codeFilesOf, isDeployable, type Project } from '../project/files.ts'
-import { stopRequest } from '../stop-request.ts'
-import type { Terminal } from '../terminal.ts'
-import { savedCode } from '../trial/saved-code.ts'
-import { check, showWarning } from '../trial/warnings.ts'
-import { webhooksOption } from '../webhooks.ts'
 import { originFault, SIGN_IN_OPTIONS, withPageFlags } from './start.ts'
 
 /** The step in which virtual time advances, in milliseconds. */
@@ -113,8 +129,7 @@ async function projectOf(
 async function serve(project: Project, options: DevCommand, terminal: Terminal): Promise<void> {
   const stop = stopRequest(options.lifeline ? process.stdin : undefined)
   try {
-    // The node and the bundler are loaded only here, so that the other commands start faster.
-    const { serveApp } = await import('../app/serve.ts')
+    const { serveApp } = await loadDevServer()
     const provider = readFlags(SIGN_IN_OPTIONS, options)
     await serveApp(project, { ...options, limits: readLimits(options), provider }, stop.requested, terminal)
   } finally {
@@ -126,8 +141,7 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   const end = new AbortController()
   const versions = savedCode(file, end.signal)
   const first = await versions.next()
-  // The simulator is loaded only here, so that the other commands start faster.
-  const { Session, COMMAND_NAMES } = await import('../dev/session.ts')
+  const { Session, COMMAND_NAMES } = await loadSession()
   const prompt = new Prompt(terminal, COMMAND_NAMES)
   const notify = (text: string): void => prompt.notify(text)
   const key = basename(file).replace(/(?:\.aso)?\.\w+$/, '') || 'object'

@@ -1,9 +1,8 @@
 // halley downgrade FOLDER: prepares the data folder of a stopped node for an earlier version.
+
+import type { Terminal } from '@halley/shell'
+import { CliError, example, grouped, plural, printableLine } from '@halley/shell'
 import type { Command } from 'commander'
-import { CliError } from '../errors.ts'
-import { example } from '../options.ts'
-import { grouped, plural, printableLine } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 import { hasDatabase } from './backup.ts'
 
 export function addDowngrade(program: Command, terminal: Terminal): void {

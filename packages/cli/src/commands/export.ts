@@ -1,14 +1,29 @@
 // halley export FILE: writes all objects of the network to a file, one per line. The folder ../exports has the format, and the code that
 // fetches the objects.
+
+import {
+  type Checkpoint,
+  Collector,
+  type ExportTotals,
+  type Output,
+  openOutput,
+  resumeOutput
+} from '@halley/exports'
+import type { Terminal } from '@halley/shell'
+import {
+  CliError,
+  example,
+  isStandardOutput,
+  isStream,
+  type ObjectOptions,
+  plural,
+  Retries,
+  resumable,
+  unwritable,
+  withNode,
+  withOrdered
+} from '@halley/shell'
 import type { Command } from 'commander'
-import { CliError } from '../errors.ts'
-import { type Checkpoint, Collector, type ExportTotals } from '../exports/collect.ts'
-import { type Output, openOutput, resumeOutput } from '../exports/write.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
-import { plural } from '../print.ts'
-import { Retries, resumable } from '../retries.ts'
-import { isStandardOutput, isStream, unwritable } from '../streams.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface ExportCommand extends ObjectOptions {
   readonly resume?: boolean

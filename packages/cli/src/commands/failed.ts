@@ -1,11 +1,19 @@
 // halley failed …: lists, resends and discards the messages and webhooks that have failed for good.
+
+import type { Terminal } from '@halley/shell'
+import {
+  ask,
+  columns,
+  example,
+  keyArgument,
+  type NodeOptions,
+  plural,
+  printableLine,
+  type Target,
+  withNode
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { FailedPage, FailedSend, Resent } from 'halley'
-import { keyArgument } from '../arguments.ts'
-import { ask, type Target } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns, plural, printableLine } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface FailedCommand extends NodeOptions {
   readonly id?: string

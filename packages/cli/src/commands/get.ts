@@ -1,12 +1,28 @@
 // halley get KEY: prints an object's answer. If concurrent writes have left several versions (siblings), it prints all of them.
 import { parseDuration, type Usage } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import {
+  aligned,
+  askObject,
+  columns,
+  durationArgument,
+  example,
+  jsonArgument,
+  keyArgument,
+  type ObjectOptions,
+  type OptionValue,
+  payloadQuery,
+  pinArgument,
+  printable,
+  quoted,
+  type Reply,
+  showUsage,
+  versionRow,
+  withNode,
+  withOrdered,
+  withSignIn
+} from '@halley/shell'
 import type { Command } from 'commander'
-import { durationArgument, jsonArgument, keyArgument, type OptionValue, pinArgument } from '../arguments.ts'
-import { payloadQuery, type Reply } from '../ask.ts'
-import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered, withSignIn } from '../options.ts'
-import { aligned, columns, printable, quoted, showUsage, versionRow } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface GetCommand extends ObjectOptions {
   readonly payload?: OptionValue

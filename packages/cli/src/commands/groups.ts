@@ -1,10 +1,18 @@
 // halley groups: shows the Raft groups that hold the ordered (linearizable) objects, with their leaders and members.
+
+import type { Terminal } from '@halley/shell'
+import {
+  ask,
+  columns,
+  example,
+  grouped,
+  type NodeOptions,
+  printableLine,
+  shortId,
+  withNode
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { GroupMember, GroupView } from 'halley'
-import { ask } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns, grouped, printableLine } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 const STATES: Readonly<Record<GroupView['state'], string>> = {
   serving: 'serving',
@@ -56,9 +64,4 @@ export function showMembers(members: readonly GroupMember[]): string {
     state === 'current' ? shortId(node) : `${shortId(node)} (${state})`
   )
   return shown.join(', ') || 'unknown'
-}
-
-/** The end of a node's id. All ids begin alike. */
-export function shortId(node: string): string {
-  return `…${node.slice(-8)}`
 }

@@ -1,12 +1,9 @@
 // halley health: reports whether objects are under-replicated, and whether it is safe to stop one more node.
 import { FORMS } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import { aligned, ask, CliError, example, type NodeOptions, type Target, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { HealthView, ProgramsView } from 'halley'
-import { ask, type Target } from '../ask.ts'
-import { CliError } from '../errors.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { aligned } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface HealthOptions extends NodeOptions {
   readonly beforeStop?: boolean

@@ -1,12 +1,10 @@
 // halley hints: shows the state of hinted handoff at a node. A hint is a copy that it holds for a replica that is down, and delivers when
 // that replica is back.
 import { showDuration } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import { ask, columns, example, grouped, type NodeOptions, plural, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { HintsView } from 'halley'
-import { ask } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns, grouped, plural } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 export function addHints(program: Command, terminal: Terminal): void {
   const command = program

@@ -1,19 +1,28 @@
 // halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is checked first, so that nothing
 // is written if it has an error. A pipe is imported as it arrives, and an error ends the import there.
+
+import {
+  Contents,
+  checkImport,
+  deployedClasses,
+  isReserved,
+  type Line,
+  markedKeyOf,
+  prepareInstances,
+  readExport,
+  type Save,
+  type SaveOptions,
+  type Selection,
+  type StoreOptions,
+  saveFirst,
+  storeObjects,
+  upgradingAgain,
+  withSaveOptions,
+  withStoreOptions
+} from '@halley/exports'
+import type { Terminal } from '@halley/shell'
+import { example, isStream, keysArgument, printable, Retries } from '@halley/shell'
 import type { Command } from 'commander'
-import { keysArgument } from '../arguments.ts'
-import { checkImport } from '../exports/check.ts'
-import { prepareInstances } from '../exports/instances.ts'
-import { readExport } from '../exports/read.ts'
-import { example } from '../options.ts'
-import { printable } from '../print.ts'
-import { Retries } from '../retries.ts'
-import { type Selection, type StoreOptions, storeObjects, withStoreOptions } from '../store-objects.ts'
-import { isStream } from '../streams.ts'
-import type { Terminal } from '../terminal.ts'
-import { Contents, deployedClasses, isReserved, type Line, markedKeyOf } from '../undo/classes.ts'
-import { type Save, type SaveOptions, saveFirst, withSaveOptions } from '../undo/saves.ts'
-import { upgradingAgain } from '../undo/upgrades.ts'
 
 export function addImport(program: Command, terminal: Terminal): void {
   const command = program

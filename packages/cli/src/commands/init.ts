@@ -4,13 +4,10 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import type { Terminal } from '@halley/shell'
+import { CliError, columns, example, OWNER_FILE, quoted, withJson } from '@halley/shell'
 import { type Command, InvalidArgumentError } from 'commander'
-import { CliError } from '../errors.ts'
-import { example, withJson } from '../options.ts'
-import { columns, quoted } from '../print.ts'
-import { halleyFor, install, isInstalled } from '../project/dependencies.ts'
-import { OWNER_FILE } from '../project/owner.ts'
-import type { Terminal } from '../terminal.ts'
+import { halleyFor, install, isInstalled } from './init-dependencies.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,40}$/
 

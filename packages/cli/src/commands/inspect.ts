@@ -9,14 +9,25 @@ import {
   type Timer,
   type VersionSummary
 } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import {
+  aligned,
+  askObject,
+  columns,
+  example,
+  grouped,
+  keyArgument,
+  nearestLimit,
+  type ObjectOptions,
+  plural,
+  printableLine,
+  quoted,
+  withNode,
+  withOrdered
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { ConnectionsPage } from 'halley'
-import { keyArgument } from '../arguments.ts'
-import { connectionsOf, showConnections } from '../connections.ts'
-import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
-import { aligned, columns, grouped, nearestLimit, plural, printableLine, quoted } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
+import { connectionsOf, showConnections } from './inspect-connections.ts'
 
 /** The gateway's answer. */
 export interface Inspected {

@@ -1,11 +1,23 @@
 // halley keys [PREFIX]: lists the objects that a node has copies of.
+
+import {
+  example,
+  grouped,
+  keyArgument,
+  keyPages,
+  type ObjectOptions,
+  outputDrained,
+  plural,
+  printableLine,
+  quoted,
+  Retries,
+  resumable,
+  type Terminal,
+  withNode,
+  withOrdered
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { KeysPage, ListedKey } from 'halley'
-import { keyArgument } from '../arguments.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
-import { grouped, plural, printableLine, quoted } from '../print.ts'
-import { Retries, resumable } from '../retries.ts'
-import { outputDrained, type Terminal } from '../terminal.ts'
 
 interface KeysCommand extends ObjectOptions {
   readonly after?: string
@@ -14,9 +26,6 @@ interface KeysCommand extends ObjectOptions {
 
 /** Keys that are listed without --all. */
 const DEFAULT_COUNT = 100
-
-/** The maximum number of keys that a node lists in one answer. */
-const PAGE = 1_000
 
 export function addKeys(program: Command, terminal: Terminal): void {
   const command = program
@@ -67,27 +76,6 @@ async function* withResumeHint(pages: AsyncIterable<KeysPage>): AsyncGenerator<K
     }
   } catch (error) {
     throw after === undefined ? error : resumable(error, `to resume, add --after ${quoted(after)}`, { after })
-  }
-}
-
-export async function* keyPages(
-  retries: Retries,
-  prefix = '',
-  after = '',
-  max = Number.POSITIVE_INFINITY,
-  isOrdered = false
-): AsyncGenerator<KeysPage> {
-  let [next, left]: [string | undefined, number] = [after, max]
-  while (next !== undefined && left > 0) {
-    const query = new URLSearchParams({ prefix, after: next, limit: String(Math.min(left, PAGE)) })
-    const { body } = await retries.ask({
-      method: 'GET',
-      path: `/v1/${isOrdered ? 'ordered' : 'keys'}?${query}`
-    })
-    const page = body as unknown as KeysPage
-    yield page
-    next = page.next
-    left -= page.keys.length
   }
 }
 

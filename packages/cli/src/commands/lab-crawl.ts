@@ -3,13 +3,19 @@
 import { join } from 'node:path'
 import { wallMs } from '@halley/clock'
 import type * as Lab from '@halley/lab'
+import type { Terminal } from '@halley/shell'
+import {
+  CliError,
+  columns,
+  example,
+  integerOption,
+  plural,
+  printableLine,
+  stopRequest,
+  withJson
+} from '@halley/shell'
 import type { Command } from 'commander'
 import manifest from '../../package.json' with { type: 'json' }
-import { CliError } from '../errors.ts'
-import { example, integerOption, withJson } from '../options.ts'
-import { columns, plural, printableLine } from '../print.ts'
-import { stopRequest } from '../stop-request.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface CrawlCommand {
   readonly bootstrap?: string[]

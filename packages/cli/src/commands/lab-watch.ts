@@ -4,16 +4,25 @@
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { parseDuration, REPLICAS, showDuration, type Timer } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import {
+  CliError,
+  columns,
+  durationArgument,
+  example,
+  isStandardOutput,
+  keyArgument,
+  type NodeOptions,
+  objectPath,
+  plural,
+  printableLine,
+  quoted,
+  Retries,
+  readText,
+  unwritable,
+  withNode
+} from '@halley/shell'
 import type { Command } from 'commander'
-import { durationArgument, keyArgument } from '../arguments.ts'
-import { objectPath } from '../ask.ts'
-import { CliError } from '../errors.ts'
-import { readText } from '../files.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns, plural, printableLine, quoted } from '../print.ts'
-import { Retries } from '../retries.ts'
-import { isStandardOutput, unwritable } from '../streams.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface WatchCommand extends NodeOptions {
   readonly every: string

@@ -2,15 +2,21 @@
 import { stat } from 'node:fs/promises'
 import { basename, extname, join } from 'node:path'
 import type * as Lab from '@halley/lab'
+import type { Terminal } from '@halley/shell'
+import {
+  CliError,
+  columns,
+  example,
+  integerArgument,
+  integerOption,
+  isStream,
+  plural,
+  printableLine,
+  readText,
+  stopRequest,
+  withJson
+} from '@halley/shell'
 import { type Command, CommanderError, Option } from 'commander'
-import { integerArgument } from '../arguments.ts'
-import { CliError } from '../errors.ts'
-import { readText } from '../files.ts'
-import { example, integerOption, withJson } from '../options.ts'
-import { columns, plural, printableLine } from '../print.ts'
-import { stopRequest } from '../stop-request.ts'
-import { isStream } from '../streams.ts'
-import type { Terminal } from '../terminal.ts'
 import { addLabInit } from './init.ts'
 import { addCrawl } from './lab-crawl.ts'
 import { addLabWatch } from './lab-watch.ts'

@@ -4,14 +4,19 @@
 //   halley leave ID       removes another member, which will never come back
 //   halley leave          like --self, but after a warning: a script may have run `halley leave $ID` with an empty variable
 import { setTimeout } from 'node:timers/promises'
+import type { Terminal } from '@halley/shell'
+import {
+  ask,
+  CliError,
+  example,
+  grouped,
+  type NodeOptions,
+  type Target,
+  tokenArgument,
+  withNode
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { RingView } from 'halley'
-import { tokenArgument } from '../arguments.ts'
-import { ask, type Target } from '../ask.ts'
-import { CliError } from '../errors.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { grouped } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface LeaveCommand extends NodeOptions {
   readonly self?: boolean

@@ -2,17 +2,26 @@
 // With --follow, both continue with what is logged from then on.
 import { setTimeout } from 'node:timers/promises'
 import { isClassName } from '@halley/model'
+import {
+  ask,
+  CliError,
+  classPath,
+  example,
+  explain,
+  isTransient,
+  keyArgument,
+  nodesOf,
+  objectPath,
+  outputDrained,
+  printableLine,
+  showLogged,
+  type Target,
+  type Terminal,
+  withNodes,
+  withOrdered
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { ClassLogs, LogLine } from 'halley'
-import { keyArgument } from '../arguments.ts'
-import { ask, objectPath, type Target } from '../ask.ts'
-import { classPath } from '../classes.ts'
-import { CliError } from '../errors.ts'
-import { explain } from '../explain.ts'
-import { example, nodesOf, withNodes, withOrdered } from '../options.ts'
-import { printableLine } from '../print.ts'
-import { isTransient } from '../retries.ts'
-import { outputDrained, type Terminal } from '../terminal.ts'
 
 interface LogsCommand {
   readonly node: readonly string[]
@@ -212,14 +221,4 @@ class NodeLog {
 
 function inOrderOfTime(lines: readonly (readonly NodeLine[])[]): NodeLine[] {
   return lines.flat().sort((a, b) => a.at - b.at || a.seq - b.seq)
-}
-
-/** @param source the node or the object that the line is from, if that is not obvious */
-export function showLogged(
-  { at, event, method, text, failed }: Omit<LogLine, 'seq'>,
-  source?: string
-): string {
-  const where = source === undefined ? '' : ` ${source}`
-  const what = failed === true ? 'failed: ' : ''
-  return `${new Date(at).toISOString()}${where} ${printableLine(method ?? event).padEnd(6)} ${what}${printableLine(text)}`
 }

@@ -1,10 +1,8 @@
 // halley lookup KEY: lists the nodes that are responsible for a key, whether or not there is an object.
+
+import type { Terminal } from '@halley/shell'
+import { ask, columns, example, keyArgument, type ObjectOptions, withNode, withOrdered } from '@halley/shell'
 import type { Command } from 'commander'
-import { keyArgument } from '../arguments.ts'
-import { ask } from '../ask.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
-import { columns } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 export function addLookup(program: Command, terminal: Terminal): void {
   const command = program

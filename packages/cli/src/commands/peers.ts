@@ -1,10 +1,9 @@
 // halley peers: lists the other nodes that a node knows.
+
+import type { Terminal } from '@halley/shell'
+import { ask, columns, example, type NodeOptions, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { PeerView } from 'halley'
-import { ask } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 export function addPeers(program: Command, terminal: Terminal): void {
   const command = program

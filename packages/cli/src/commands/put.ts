@@ -2,26 +2,36 @@
 // needs no context.
 
 import { parseJson, toJson, trimPasted, type Usage } from '@halley/model'
-import type { Command } from 'commander'
-import { Option } from 'commander'
+import type { Terminal } from '@halley/shell'
 import {
+  aligned,
+  askObject,
   checkContext,
+  conditionQuery,
   durationArgument,
+  example,
   jsonArgument,
   keyArgument,
+  type ObjectOptions,
   type OptionValue,
   pinArgument,
+  printableLine,
   type QuorumArguments,
+  quoted,
+  type Reply,
+  readCode,
+  readText,
   refuseFileAsKey,
-  tokenArgument
-} from '../arguments.ts'
-import { conditionQuery, type Reply } from '../ask.ts'
-import { readCode, readText } from '../files.ts'
-import { withQuorum } from '../flags.ts'
-import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered, withSignIn } from '../options.ts'
-import { aligned, printableLine, quoted, showUsage, versionRow } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
+  showUsage,
+  tokenArgument,
+  versionRow,
+  withNode,
+  withOrdered,
+  withQuorum,
+  withSignIn
+} from '@halley/shell'
+import type { Command } from 'commander'
+import { Option } from 'commander'
 
 interface PutCommand extends ObjectOptions, QuorumArguments {
   readonly code?: string

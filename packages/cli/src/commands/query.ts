@@ -10,15 +10,26 @@ import {
   toJson,
   type Value
 } from '@halley/model'
+import {
+  classArgument,
+  columns,
+  example,
+  integerOption,
+  methodArguments,
+  type NodeOptions,
+  outputDrained,
+  plural,
+  printable,
+  printableLine,
+  Retries,
+  showIndexes,
+  type Terminal,
+  typedValue,
+  withNode,
+  withSignIn
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { ClassView } from 'halley'
-import { classArgument } from '../arguments.ts'
-import { methodArguments, showIndexes } from '../classes.ts'
-import { typedValue } from '../dev/typed-value.ts'
-import { example, integerOption, type NodeOptions, withNode, withSignIn } from '../options.ts'
-import { columns, plural, printable, printableLine } from '../print.ts'
-import { Retries } from '../retries.ts'
-import { outputDrained, type Terminal } from '../terminal.ts'
 import { watch } from './watch.ts'
 
 export function addQuery(program: Command, terminal: Terminal): void {

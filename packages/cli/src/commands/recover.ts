@@ -1,13 +1,22 @@
 // halley recover: disaster recovery for ordered objects. It revives their Raft groups after a majority of the members is permanently lost,
 // or creates the groups if no node may do so automatically. It can lose acknowledged writes, so it first prints what it would do.
+
+import type { Terminal } from '@halley/shell'
+import {
+  ask,
+  CliError,
+  columns,
+  example,
+  grouped,
+  type NodeOptions,
+  plural,
+  shortId,
+  type Target,
+  withNode
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { Recovery } from 'halley'
-import { ask, type Target } from '../ask.ts'
-import { CliError } from '../errors.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns, grouped, plural } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
-import { shortId, showMembers } from './groups.ts'
+import { showMembers } from './groups.ts'
 
 interface RecoverCommand extends NodeOptions {
   readonly dryRun?: boolean

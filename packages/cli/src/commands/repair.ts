@@ -1,13 +1,10 @@
 // halley repair KEY: reads all replicas of the key (its homes), and sends each the versions that it lacks.
 // halley repair --all: makes a node run anti-entropy now, comparing all its copies with those of the other replicas.
 import { setTimeout } from 'node:timers/promises'
+import type { Terminal } from '@halley/shell'
+import { ask, example, keyArgument, type NodeOptions, plural, type Target, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { HealthView } from 'halley'
-import { keyArgument } from '../arguments.ts'
-import { ask, type Target } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { plural } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface RepairCommand extends NodeOptions {
   readonly all?: boolean

@@ -3,28 +3,39 @@
 import { statSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Command } from 'commander'
-import { classArgument, collectValues, keysArgument } from '../arguments.ts'
-import { CliError } from '../errors.ts'
-import { checkImport } from '../exports/check.ts'
-import { prepareInstances } from '../exports/instances.ts'
-import { readExport } from '../exports/read.ts'
-import { example, refuseFlags } from '../options.ts'
-import { Retries } from '../retries.ts'
-import { type Selection, type StoreOptions, storeObjects, withStoreOptions } from '../store-objects.ts'
-import type { Terminal } from '../terminal.ts'
-import { type BringBackOptions, bringBack, withQuestion } from '../undo/bring-back.ts'
 import {
+  type BringBackOptions,
+  bringBack,
   bringBackCode,
   Contents,
+  checkImport,
   deployedClasses,
   type Line,
+  prepareInstances,
+  readExport,
   renumbered,
+  type Selection,
+  type StoreOptions,
+  saveFirst,
   showCode,
-  targetsOf
-} from '../undo/classes.ts'
-import { saveFirst, withSaveOptions } from '../undo/saves.ts'
-import { upgradingAgain } from '../undo/upgrades.ts'
+  storeObjects,
+  targetsOf,
+  upgradingAgain,
+  withQuestion,
+  withSaveOptions,
+  withStoreOptions
+} from '@halley/exports'
+import type { Terminal } from '@halley/shell'
+import {
+  CliError,
+  classArgument,
+  collectValues,
+  example,
+  keysArgument,
+  Retries,
+  refuseFlags
+} from '@halley/shell'
+import type { Command } from 'commander'
 import { hasDatabase, isUnfinished, markerOf, readCut, readNeeded, TOO_FEW } from './backup.ts'
 
 interface RestoreCommand extends StoreOptions, BringBackOptions {

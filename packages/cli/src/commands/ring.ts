@@ -1,11 +1,10 @@
 // halley ring: for a cluster with ring placement (docs/operate/ring.md), lists the members, which of them are up as the queried node sees them, and
 // the fraction of the keys that each holds.
+
+import type { Terminal } from '@halley/shell'
+import { ask, columns, example, grouped, type NodeOptions, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { MemberView, RingView } from 'halley'
-import { ask } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns, grouped } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 export function addRing(program: Command, terminal: Terminal): void {
   const command = program

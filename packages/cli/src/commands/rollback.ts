@@ -1,14 +1,20 @@
 // halley rollback: returns to the previous release of the application, with its classes, workflows and page (docs/build/pages.md).
+
+import { currentOf, RELEASES_PATH, releasesAt, showPage } from '@halley/project'
+import type { Terminal } from '@halley/shell'
+import {
+  ask,
+  CliError,
+  columns,
+  example,
+  latestVersion,
+  type NodeOptions,
+  showWarnings,
+  withNode,
+  withOwnerKey
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { ClassView, Release } from 'halley'
-import { ask } from '../ask.ts'
-import { latestVersion, showWarnings } from '../classes.ts'
-import { CliError } from '../errors.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns } from '../print.ts'
-import { withOwnerKey } from '../project/owner.ts'
-import { currentOf, RELEASES_PATH, releasesAt, showPage } from '../project/release.ts'
-import type { Terminal } from '../terminal.ts'
 
 export function addRollback(program: Command, terminal: Terminal): void {
   const command = program

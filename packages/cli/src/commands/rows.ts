@@ -1,11 +1,19 @@
 // halley rows KEY [PREFIX]: lists the rows of an ordered object, without running a handler.
+
+import {
+  example,
+  grouped,
+  keyArgument,
+  type ObjectOptions,
+  outputDrained,
+  plural,
+  printableLine,
+  Retries,
+  type Terminal,
+  withNode
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { ListedRows } from 'halley'
-import { keyArgument } from '../arguments.ts'
-import { example, type ObjectOptions, withNode } from '../options.ts'
-import { grouped, plural, printableLine } from '../print.ts'
-import { Retries } from '../retries.ts'
-import { outputDrained, type Terminal } from '../terminal.ts'
 
 interface RowsCommand extends ObjectOptions {
   readonly after?: string

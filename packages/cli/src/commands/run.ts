@@ -3,26 +3,33 @@
 import { RUN_STATES } from '@halley/aso/run'
 import { wallMs } from '@halley/clock'
 import { toJson } from '@halley/model'
-import { type Command, Option } from 'commander'
-import type { ListedRun, RunState, RunStatus, RunsPage } from 'halley'
-import { classArgument, keyArgument } from '../arguments.ts'
-import { ask } from '../ask.ts'
-import { methodArguments } from '../classes.ts'
-import { CliError } from '../errors.ts'
-import { askUntilAnswered } from '../objects.ts'
 import {
+  ask,
+  askUntilAnswered,
+  CliError,
+  classArgument,
+  columns,
   DEFAULT_NODE,
   example,
+  grouped,
   integerOption,
+  keyArgument,
+  methodArguments,
   type NodeOptions,
   type Nodes,
   nodesOf,
+  outputDrained,
+  printable,
+  printableLine,
+  quoted,
+  Retries,
+  type Terminal,
   withNode,
   withNodes,
   withSignIn
-} from '../options.ts'
-import { columns, grouped, printable, printableLine, quoted } from '../print.ts'
-import { Retries } from '../retries.ts'
+} from '@halley/shell'
+import { type Command, Option } from 'commander'
+import type { ListedRun, RunState, RunStatus, RunsPage } from 'halley'
 import { countRuns, readJournal, runPath } from '../runs/requests.ts'
 import {
   type ShownTimeline,
@@ -32,7 +39,6 @@ import {
   showStatus,
   showTimeline
 } from '../runs/show.ts'
-import { outputDrained, type Terminal } from '../terminal.ts'
 import { changesAt } from './watch.ts'
 
 export function addRun(program: Command, terminal: Terminal): void {

@@ -1,12 +1,9 @@
 // halley serve NAME: runs one of the applications in `examples` on a node that has all options of `halley start`.
 import { lookup } from 'node:dns/promises'
 import { parseArgs } from 'node:util'
+import type { Terminal } from '@halley/shell'
+import { CliError, columns, example, type HostPort, hostPortArgument } from '@halley/shell'
 import { Argument, type Command } from 'commander'
-import { type HostPort, hostPortArgument } from '../arguments.ts'
-import { CliError } from '../errors.ts'
-import { example } from '../options.ts'
-import { columns } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 import { type StartCommand, start, tlsOf, withStartFlags } from './start.ts'
 
 interface ServeCommand extends StartCommand {

@@ -1,21 +1,26 @@
 // halley set KEY VALUE: stores a value, replacing whatever the key held before.
 
 import { ModelError, toJson, type Value } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import {
+  askObject,
+  checkContext,
+  conditionQuery,
+  durationArgument,
+  exactJson,
+  example,
+  keyArgument,
+  type ObjectOptions,
+  type QuorumArguments,
+  tokenArgument,
+  typedValue,
+  withNode,
+  withOrdered,
+  withQuorum,
+  withSignIn
+} from '@halley/shell'
 import type { Command } from 'commander'
 import { Option } from 'commander'
-import {
-  checkContext,
-  durationArgument,
-  keyArgument,
-  type QuorumArguments,
-  tokenArgument
-} from '../arguments.ts'
-import { conditionQuery } from '../ask.ts'
-import { exactJson, typedValue } from '../dev/typed-value.ts'
-import { withQuorum } from '../flags.ts'
-import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered, withSignIn } from '../options.ts'
-import type { Terminal } from '../terminal.ts'
 import { showWritten } from './put.ts'
 
 interface SetCommand extends ObjectOptions, QuorumArguments {

@@ -2,11 +2,9 @@
 // halley sign FILE: signs the code of an object as an operator, so that the object may address other keys. With --text it signs a text
 // instead, which an object can check with comet.verify.
 import { writeFile } from 'node:fs/promises'
+import type { Terminal } from '@halley/shell'
+import { example, isStandardOutput, isStream, readCode, readText, unwritable, withJson } from '@halley/shell'
 import type { Command } from 'commander'
-import { readCode, readText } from '../files.ts'
-import { example, withJson } from '../options.ts'
-import { isStandardOutput, isStream, unwritable } from '../streams.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface SignCommand {
   readonly key: string

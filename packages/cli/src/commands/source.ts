@@ -1,10 +1,16 @@
 // halley source KEY: prints the code of an object, if the object allows it.
+
+import type { Terminal } from '@halley/shell'
+import {
+  askObject,
+  example,
+  keyArgument,
+  type ObjectOptions,
+  printable,
+  withNode,
+  withOrdered
+} from '@halley/shell'
 import type { Command } from 'commander'
-import { keyArgument } from '../arguments.ts'
-import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
-import { printable } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 interface Source {
   readonly version: string

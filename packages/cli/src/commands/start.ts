@@ -9,33 +9,41 @@ import {
   TUNING_OPTIONS,
   trimPasted
 } from '@halley/model'
-import { type Command, Option } from 'commander'
-import type { CreateNodeOptions } from 'halley'
+import type { Terminal } from '@halley/shell'
 import {
+  asTyped,
   collectValues,
+  example,
   type HostPort,
   hostPortArgument,
+  millisArgument,
+  nodeSettingsOption,
   originsArgument,
   proxiesArgument,
   type QuorumArguments,
-  quorumFault
-} from '../arguments.ts'
+  quorumFault,
+  readFlags,
+  readLimits,
+  readSecret,
+  readWebhooks,
+  stopRequest,
+  variableFault,
+  variableWarnings,
+  webhooksOption,
+  withFlags,
+  withJson,
+  withSettings
+} from '@halley/shell'
+import { type Command, Option } from 'commander'
+import type { CreateNodeOptions } from 'halley'
 import {
   type BittorrentArguments,
   bittorrentFault,
   bittorrentOptions,
   withBittorrent
-} from '../bittorrent.ts'
-import { readSecret } from '../files.ts'
-import { asTyped, millisArgument, readFlags, readLimits, withFlags } from '../flags.ts'
-import { LOG_FORMATS, type LogFormat } from '../log-line.ts'
-import type { HostedApplication } from '../node-process.ts'
-import { example, withJson } from '../options.ts'
-import { nodeSettingsOption, withSettings } from '../settings/settings.ts'
-import { variableFault, variableWarnings } from '../settings/variables.ts'
-import { stopRequest } from '../stop-request.ts'
-import type { Terminal } from '../terminal.ts'
-import { readWebhooks, webhooksOption } from '../webhooks.ts'
+} from '../node/bittorrent.ts'
+import { LOG_FORMATS, type LogFormat } from '../node/log-line.ts'
+import type { HostedApplication } from '../node/process.ts'
 
 /** The flags of the process and of its HTTP interface. The node's own flags come from the option tables (../flags.ts). */
 export interface StartCommand extends QuorumArguments, BittorrentArguments {
@@ -222,7 +230,7 @@ export async function start(
   const stop = stopRequest(options.lifeline ? process.stdin : undefined)
   try {
     // The code of the network is loaded only here, so that the other commands start faster.
-    const { runNode } = await import('../node-process.ts')
+    const { runNode } = await import('../node/process.ts')
     const chosen = {
       data,
       mdns: false,

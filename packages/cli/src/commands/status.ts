@@ -1,11 +1,9 @@
 // halley status: shows the state of a node, and its counters that are not 0. Counters that indicate problems come first.
 import { showDuration } from '@halley/model'
+import type { Terminal } from '@halley/shell'
+import { aligned, ask, example, grouped, type NodeOptions, plural, withNode, wrapped } from '@halley/shell'
 import type { Command } from 'commander'
 import { type BudgetsView, type Status as NodeStatus, type ProgramsView, TROUBLE } from 'halley'
-import { ask } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { aligned, grouped, plural, wrapped } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
 
 const ROLES = {
   visitor: 'visitor: stores nothing',

@@ -1,15 +1,28 @@
 // halley tracker …: shows the swarms of the network's BitTorrent trackers, and changes their settings, lists of torrents and keys.
 import type { FeedPage, HashList, KeyView, Overview, Settings } from '@halley/bittorrent'
 import { ModelError, showDuration, trimPasted } from '@halley/model'
+import {
+  type ApiRequest,
+  aligned,
+  ask,
+  bytesOf,
+  CliError,
+  columns,
+  durationArgument,
+  example,
+  grouped,
+  inputName,
+  integerOption,
+  linesOf,
+  type NodeOptions,
+  outputDrained,
+  plural,
+  printableLine,
+  type Target,
+  type Terminal,
+  withNode
+} from '@halley/shell'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
-import { durationArgument } from '../arguments.ts'
-import { type ApiRequest, ask, type Target } from '../ask.ts'
-import { CliError } from '../errors.ts'
-import { linesOf } from '../lines.ts'
-import { example, integerOption, type NodeOptions, withNode } from '../options.ts'
-import { aligned, columns, grouped, plural, printableLine } from '../print.ts'
-import { bytesOf, inputName } from '../streams.ts'
-import { outputDrained, type Terminal } from '../terminal.ts'
 
 /** A node is silent while it stores a list, which takes seconds for a million info-hashes, and longer on a slow network. */
 const STORING_MS = 600_000

@@ -2,7 +2,29 @@
 // time the file is saved.
 import { basename } from 'node:path'
 import { classNameOf, isPlainObject, LIMIT_OPTIONS, limitsByAuthor, toJson, type Value } from '@halley/model'
+import { failure, methodFailure, newInstance, savedCode, show } from '@halley/project'
 import type { Limits, PlainObject, Sandbox } from '@halley/sandbox'
+import type { Terminal } from '@halley/shell'
+import {
+  aligned,
+  CliError,
+  example,
+  explain,
+  jsonArgument,
+  keyArgument,
+  methodArguments,
+  methodRows,
+  type OptionValue,
+  printableLine,
+  readCode,
+  readLimits,
+  refuseFlags,
+  showKind,
+  withFlags,
+  withJson,
+  withOrdered,
+  withUser
+} from '@halley/shell'
 import {
   EVENTS,
   runEvent,
@@ -14,18 +36,6 @@ import {
   warningsAbout
 } from '@halley/testing/trial'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { jsonArgument, keyArgument, type OptionValue } from '../arguments.ts'
-import { methodArguments, methodRows, showKind } from '../classes.ts'
-import { CliError } from '../errors.ts'
-import { explain } from '../explain.ts'
-import { readCode } from '../files.ts'
-import { readLimits, withFlags } from '../flags.ts'
-import { example, refuseFlags, withJson, withOrdered, withUser } from '../options.ts'
-import { aligned, printableLine } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
-import { newInstance } from '../trial/instance.ts'
-import { savedCode } from '../trial/saved-code.ts'
-import { failure, methodFailure, show } from '../trial/show.ts'
 
 interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
   readonly payload?: OptionValue

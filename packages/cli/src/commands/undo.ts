@@ -1,14 +1,17 @@
 // halley undo [SAVE]: takes back a deploy, a removal, an import or a restore, from what that command has saved first (../undo).
+
+import {
+  type BringBackOptions,
+  bringBack,
+  readExport,
+  type Save,
+  savesOf,
+  withQuestion,
+  withSaveOptions
+} from '@halley/exports'
+import type { Terminal } from '@halley/shell'
+import { CliError, columns, example, grouped, Retries, withNode, withOwnerKey } from '@halley/shell'
 import type { Command } from 'commander'
-import { CliError } from '../errors.ts'
-import { readExport } from '../exports/read.ts'
-import { example, withNode } from '../options.ts'
-import { columns, grouped } from '../print.ts'
-import { withOwnerKey } from '../project/owner.ts'
-import { Retries } from '../retries.ts'
-import type { Terminal } from '../terminal.ts'
-import { type BringBackOptions, bringBack, withQuestion } from '../undo/bring-back.ts'
-import { type Save, savesOf, withSaveOptions } from '../undo/saves.ts'
 
 export function addUndo(program: Command, terminal: Terminal): void {
   const command = program

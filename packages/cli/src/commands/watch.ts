@@ -2,16 +2,34 @@
 // next node if several are named.
 import { setTimeout } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
+import {
+  CliError,
+  DEFAULT_NODE,
+  download,
+  example,
+  explain,
+  isMisaddressed,
+  isNotText,
+  isTimeout,
+  isTransient,
+  jsonArgument,
+  keyArgument,
+  linesOf,
+  type Nodes,
+  nodesOf,
+  type OptionValue,
+  objectPath,
+  outputDrained,
+  payloadQuery,
+  pinArgument,
+  printableLine,
+  type Target,
+  type Terminal,
+  withNodes,
+  withOrdered,
+  withSignIn
+} from '@halley/shell'
 import type { Command } from 'commander'
-import { jsonArgument, keyArgument, type OptionValue, pinArgument } from '../arguments.ts'
-import { download, isMisaddressed, isTimeout, objectPath, payloadQuery, type Target } from '../ask.ts'
-import { CliError } from '../errors.ts'
-import { explain } from '../explain.ts'
-import { isNotText, linesOf } from '../lines.ts'
-import { DEFAULT_NODE, example, type Nodes, nodesOf, withNodes, withOrdered, withSignIn } from '../options.ts'
-import { printableLine } from '../print.ts'
-import { isTransient } from '../retries.ts'
-import { outputDrained, type Terminal } from '../terminal.ts'
 
 interface WatchCommand extends Omit<Target, 'node'> {
   readonly node: Nodes

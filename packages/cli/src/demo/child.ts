@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { CliError } from '../errors.ts'
+import { CliError } from '@halley/shell'
 
 export interface Child {
   /** node 1, node 2, … */

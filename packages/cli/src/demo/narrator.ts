@@ -1,6 +1,7 @@
 // Prints the output of the demo: text for people, or with --json one JSON object per line for programs.
-import { columns } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
+
+import type { Terminal } from '@halley/shell'
+import { columns } from '@halley/shell'
 
 export interface Narrator {
   /** Prints a heading, for people. */

@@ -4,10 +4,16 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { FAILURES, type FailureCode, type Usage } from '@halley/model'
-import { type ApiRequest, ask, isMisaddressed, objectPath, type Reply } from '../ask.ts'
+import {
+  type ApiRequest,
+  ask,
+  CliError,
+  isMisaddressed,
+  isTransient,
+  objectPath,
+  type Reply
+} from '@halley/shell'
 import type { Inspected } from '../commands/inspect.ts'
-import { CliError } from '../errors.ts'
-import { isTransient } from '../retries.ts'
 import type { Child } from './child.ts'
 
 type Node = Pick<Child, 'http'>

@@ -2,8 +2,7 @@
 // how always-writable and ordered objects differ.
 import { fileURLToPath } from 'node:url'
 import type { Usage } from '@halley/model'
-import { objectPath } from '../ask.ts'
-import { readText } from '../files.ts'
+import { objectPath, readText } from '@halley/shell'
 import { type Child, nameOf } from './child.ts'
 import { awaitDeletion, putMessage } from './message.ts'
 import { askMonitor, putMonitor } from './monitor.ts'

@@ -1,8 +1,8 @@
 // The requests for runs of workflows that several commands share.
 import { wholeJournal } from '@halley/aso/run'
 import { fromJson } from '@halley/model'
+import { ask, type Target } from '@halley/shell'
 import type { JournalEntry, JournalPage, RunCounts, RunStatus } from 'halley'
-import { ask, type Target } from '../ask.ts'
 
 /** @param parts the id of a run, and what follows it */
 export function runPath(workflow: string, ...parts: string[]): string {

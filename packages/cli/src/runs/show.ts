@@ -1,8 +1,8 @@
 // Formats runs of workflows for the terminal: a list, a status, and a timeline.
 import { wallMs } from '@halley/clock'
 import type { TimelineItem } from '@halley/gateway'
+import { aligned, columns, grouped, plural, printableLine } from '@halley/shell'
 import type { ListedRun, RunCounts, RunError, RunStatus } from 'halley'
-import { aligned, columns, grouped, plural, printableLine } from '../print.ts'
 
 export interface ShownTimeline {
   readonly status: RunStatus

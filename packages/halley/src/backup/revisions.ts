@@ -1,7 +1,7 @@
 // Raises the revisions of all Raft groups before a program imports an ordered object. Applications use revisions as fencing tokens, so after
 // an import they have to exceed all that the source cluster has handed out. A single object does not say where it comes from. So the new
 // revisions are derived from the wall clock, high enough for any source. `halley import` and `halley restore` do know their source, and
-// decide for themselves (cli/src/exports/revisions.ts).
+// decide for themselves (exports/src/export/revisions.ts).
 import { REVISIONS_PER_MS } from '@halley/model'
 
 export interface RaiseParts {

@@ -1,0 +1,23 @@
+// @halley/exports: moves objects out of a cluster and back in, through a node's gateway: exports, imports, scheduled backups and undo.
+export { type Checkpoint, Collector, type ExportTotals } from './export/collect.ts'
+export { HeldCut } from './export/cut.ts'
+export { type BackupOptions, ScheduledBackups, thinnedOut } from './export/scheduled-backups.ts'
+export { type Output, openOutput, resumeOutput } from './export/write.ts'
+export { checkImport } from './import/check.ts'
+export { prepareInstances } from './import/instances.ts'
+export { readExport } from './import/read.ts'
+export { type Selection, type StoreOptions, storeObjects, withStoreOptions } from './import/store-objects.ts'
+export { type BringBackOptions, bringBack, confirm, withQuestion } from './undo/bring-back.ts'
+export {
+  bringBackCode,
+  Contents,
+  deployedClasses,
+  isReserved,
+  type Line,
+  markedKeyOf,
+  renumbered,
+  showCode,
+  targetsOf
+} from './undo/classes.ts'
+export { Save, type SaveOptions, saveFirst, savesOf, withSaveOptions } from './undo/saves.ts'
+export { undoably, upgradingAgain } from './undo/upgrades.ts'

@@ -1,0 +1,96 @@
+// Finds the classes whose onUpgrade is about to change instances: in a deploy, or because older instances arrive from a file.
+import { withCurrentUpgrade } from '@halley/aso/construction'
+import {
+  classFieldsOf,
+  encodeValue,
+  isWorkflow,
+  NO_ATTACHMENTS,
+  orderedKey,
+  sha256,
+  TRIAL_PAYLOAD
+} from '@halley/model'
+import type { Compiled } from '@halley/project'
+import type { Terminal } from '@halley/shell'
+import { CliError, Retries } from '@halley/shell'
+import { TRIAL_SANDBOX } from '@halley/testing/trial'
+import type { ClassView } from 'halley'
+import { type Contents, deployedClasses, deployedSource, hasSameCode, targetsOf } from './classes.ts'
+import { type SaveOptions, saveFirst } from './saves.ts'
+
+/** Asks the class itself, as a node does (classes/src/classes/changes.ts), because the handler may be inherited. In doubt it has one. */
+async function hasOnUpgrade(code: string): Promise<boolean> {
+  // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat their calls.
+  if (isWorkflow(code)) return false
+  // Loaded only here, so that the other commands start faster.
+  const [{ createSandbox }, { evaluate }] = await Promise.all([import('@halley/sandbox'), import('halley')])
+  const sandbox = await createSandbox(TRIAL_SANDBOX)
+  try {
+    const source = withCurrentUpgrade(code)
+    const trial = {
+      ...{ key: orderedKey('class/trial'), attachments: NO_ATTACHMENTS, source, hash: sha256(source) },
+      ...{ caller: { id: 'trial' }, time: 0, seed: () => 'trial' },
+      ...{ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) }
+    }
+    const invocation = { ...trial, event: 'upgrade', isTrial: true, isDeployed: true } as const
+    const outcome = await evaluate(sandbox, invocation, { id: 'trial', address: '' })
+    return classFieldsOf('reply' in outcome ? outcome.reply : undefined)?.hasOnUpgrade ?? true
+  } finally {
+    await sandbox.close()
+  }
+}
+
+/** Runs a deploy. If it has an onUpgrade, the instances of those classes are saved first, and the code of all that it changes. */
+export async function undoably<T>(
+  all: readonly Compiled[],
+  options: SaveOptions & { readonly percent?: number },
+  terminal: Terminal,
+  deploy: () => Promise<T>
+): Promise<T> {
+  if (options.save === false) return deploy()
+  const retries = new Retries(options, terminal)
+  const present = await deployedClasses(retries)
+  const [classes, code]: [ClassView[], ClassView[]] = [[], []]
+  for (const one of all) {
+    const view = present.find(({ name, state }) => name === one.name && state !== 'removing')
+    if (view === undefined) continue
+    if (view.versions.at(-1)?.hash === sha256(one.code) && (options.percent ?? 100) <= view.percent) continue
+    const list = (await hasOnUpgrade(one.code)) ? classes : code
+    list.push(view)
+  }
+  if (classes.length === 0) return deploy()
+  const save = await saveFirst('deploy', { classes, code }, options, terminal)
+  const deployed = await deploy().catch(async (error: unknown) => {
+    // The save of a deploy that was refused would hide the one before it.
+    const isRefused = error instanceof CliError && error.details.outcome === undefined
+    const now = isRefused ? await deployedClasses(retries) : []
+    const isUnchanged = (view: ClassView) =>
+      hasSameCode(
+        view,
+        now.find(({ name }) => name === view.name)
+      )
+    if ([...classes, ...code].every(isUnchanged)) await save?.discard()
+    throw error
+  })
+  await save?.discardOldest()
+  return deployed
+}
+
+/** The classes whose present onUpgrade would run on instances from the file, although it had not been deployed when they were written. */
+export async function upgradingAgain(
+  contents: Contents,
+  present: readonly ClassView[],
+  retries: Retries
+): Promise<ClassView[]> {
+  const found: ClassView[] = []
+  for (const view of present) {
+    const saved = contents.classNamed(view.name)
+    const hashes = contents.hashes.get(view.name) ?? new Set()
+    if (view.state === 'removing' || (saved !== undefined && hasSameCode(saved, view))) continue
+    for (const { hash } of targetsOf(view)) {
+      if (hashes.size === Number(hashes.has(hash)) || found.includes(view)) continue
+      const code = await deployedSource(retries, hash)
+      if (code !== undefined && (await hasOnUpgrade(code))) found.push(view)
+    }
+  }
+  return found
+}

@@ -1,0 +1,136 @@
+// halley deploy --dry-run: has the node try each upgrade on copies of the real instances, and prints what would change and fail.
+
+import type { Terminal } from '@halley/shell'
+import {
+  CliError,
+  columns,
+  grouped,
+  latestVersion,
+  plural,
+  printableLine,
+  reportMissing,
+  showWarnings
+} from '@halley/shell'
+import type { Difference, TriedUpgrade, UpgradeFailure } from 'halley'
+import type { Cluster, Plan } from './deploy.ts'
+
+/** Instances of each class that are tried, unless --sample says otherwise. */
+export const SAMPLE = 10_000
+/** Kinds of failures that are printed. A message may differ for each instance. */
+const SHOWN_FAILURES = 20
+
+interface DryRunOptions {
+  readonly percent?: number
+  readonly sample?: number
+  readonly json?: boolean
+}
+
+/** @throws CliError UPGRADE_FAILED, INSTANCES_INCOMPLETE, CLASSES_ABSENT */
+export async function dryRun(
+  plans: readonly Plan[],
+  cluster: Cluster,
+  options: DryRunOptions,
+  terminal: Terminal
+): Promise<void> {
+  if (plans.some(({ view }) => view === undefined))
+    throw new CliError('CLASSES_ABSENT', 'the node runs a version without dry runs of classes; update it')
+  const results = []
+  for (const plan of plans) {
+    const { name, file, change, view } = plan
+    const { next, ...tried } = change === 'changed' ? await tryAll(plan, cluster, options, terminal) : NOTHING
+    const { newMethods = [], warnings = [] } = view ?? {}
+    results.push({ name, file, change, newMethods, warnings, ...tried, isSample: next !== undefined })
+    if (options.json) continue
+    terminal.out(show(plan, tried, next !== undefined))
+    for (const line of showWarnings(warnings)) terminal.err(line)
+  }
+  terminal.out(
+    options.json ? JSON.stringify({ classes: results }) : 'This was a dry run. Nothing was changed.'
+  )
+  const outdated = results.reduce((sum, { failed }) => sum + failed, 0)
+  if (outdated > 0)
+    throw new CliError('UPGRADE_FAILED', `the upgrade would fail for ${plural(outdated, 'instance')}`, {
+      outdated
+    })
+  reportMissing(terminal, results)
+}
+
+const NOTHING: TriedUpgrade = {
+  ...{ tried: 0, changed: 0, failed: 0 },
+  ...{ differences: [], failures: [], skipped: [], silent: [] }
+}
+
+/** The sum of the pages. It has a `next` if the sample has left instances out. */
+async function tryAll(
+  { name, code }: Plan,
+  cluster: Cluster,
+  { percent = 100, sample = SAMPLE }: DryRunOptions,
+  terminal: Terminal
+): Promise<TriedUpgrade> {
+  let sum = NOTHING
+  do {
+    const { next } = sum
+    const page = await cluster.tryUpgrade(name, {
+      code,
+      percent,
+      limit: sample - sum.tried,
+      ...(next && { next })
+    })
+    sum = {
+      ...page,
+      ...(sum.isPartial && { isPartial: true }),
+      tried: sum.tried + page.tried,
+      changed: sum.changed + page.changed,
+      failed: sum.failed + page.failed,
+      differences: merged(
+        [...sum.differences, ...page.differences],
+        ({ what, change }) => `${change} ${what}`
+      ),
+      failures: merged([...sum.failures, ...page.failures], ({ message }) => message),
+      skipped: [...sum.skipped, ...page.skipped],
+      silent: [...sum.silent, ...page.silent]
+    }
+    terminal.status?.(`${name}: tried ${plural(sum.tried, 'instance')}`)
+  } while (sum.next !== undefined && sum.tried < sample)
+  terminal.status?.('')
+  return sum
+}
+
+/** One of each kind, with the most frequent first. */
+function merged<T extends Difference | UpgradeFailure>(all: readonly T[], kindOf: (one: T) => string): T[] {
+  return [...Map.groupBy(all, kindOf).values()]
+    .map((same) => ({ ...(same[0] as T), instances: same.reduce((sum, one) => sum + one.instances, 0) }))
+    .sort((a, b) => b.instances - a.instances)
+}
+
+function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample: boolean): string {
+  if (change === 'unchanged') return `${name} has not changed`
+  if (change === 'new') return `${name} would be created from ${file}`
+  if (view?.isWorkflow)
+    return `${name} would get version ${latestVersion(view)} from ${file}; runs that have begun keep their code`
+  const { tried, changed, failed, differences, failures, skipped } = result
+  const opened = view?.newMethods?.length ? `; clients could then call ${view.newMethods.join(', ')}` : ''
+  const rows = [
+    ...differences.map((one) => [grouped(one.instances), `${one.what}: ${one.change}`, showExample(one)]),
+    ...failures
+      .slice(0, SHOWN_FAILURES)
+      .map(({ instances, id, code, message }) => [
+        grouped(instances),
+        `fails: ${code}`,
+        `as in ${id}: ${message}`
+      ])
+  ]
+  return [
+    printableLine(`${name} would get version ${view && latestVersion(view)} from ${file}${opened}`),
+    `  tried ${plural(tried, 'instance')}: ${grouped(changed)} would change, ${grouped(failed)} would fail`,
+    ...(rows.length === 0 ? [] : [columns(rows.map((row) => row.map(printableLine)))]),
+    ...(isSample ? ['  There are more instances; a larger --sample tries them.'] : []),
+    ...(skipped.length === 0
+      ? []
+      : [printableLine(`  not tried, because their rows take over 64 MiB: ${skipped.join(', ')}`)])
+  ].join('\n')
+}
+
+function showExample({ id, path, before = 'absent', after = 'absent' }: Difference): string {
+  return path === undefined ? `as in ${id}` : `as in ${id}: ${path} ${before} → ${after}`
+}

@@ -1,0 +1,156 @@
+// halley-dht/vite: starts a local cluster with Vite's development server, deploys each save, and shows the errors of classes in Vite's
+// overlay (docs/build/react.md). The page reaches the nodes through that server, so it needs no other origin.
+import { existsSync, readFileSync } from 'node:fs'
+import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http'
+import type { ErrorPayload, Plugin, ProxyOptions, ViteDevServer } from 'vite'
+import type { DevEvent, Place } from '../dev/events.ts'
+import { DevProcess } from './dev-process.ts'
+
+export interface HalleyOptions {
+  /** The folder of the project, whose package.json may list the classes. Default: the working directory. */
+  readonly project?: string
+  /** A folder that keeps the state between runs. Default: none. */
+  readonly data?: string
+  /** The file of the [destinations](../build/outbox.md#destinations). Default: none. */
+  readonly webhooks?: string
+  /** Signs the page in as this user, unless its address has `?user=`. Default: none. */
+  readonly user?: string
+  /** Further flags of `halley dev`, such as `['--node-port', '7171']`. Default: none. */
+  readonly flags?: readonly string[]
+}
+
+/** Where Vite's server passes requests on to the first node. */
+const PREFIX = '/.halley'
+
+export default function halley({ project = '.', flags = [], ...named }: HalleyOptions = {}): Plugin {
+  const words = Object.entries(named).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${name}`, value]
+  )
+  /** The target is known only when the nodes have started. */
+  let proxy: ProxyOptions = {}
+  /** What ends with each server that has used this plugin, the oldest first. */
+  const closers: (() => Promise<void>)[] = []
+  return {
+    name: 'halley',
+    enforce: 'pre',
+    config() {
+      const toNode: ProxyOptions = {
+        target: 'http://127.0.0.1:0',
+        ws: true,
+        rewrite: (path) => path.slice(PREFIX.length),
+        configure: (server, options) => {
+          server.on('proxyReq', asLocal).on('proxyReqWs', asLocal)
+          proxy = options
+        }
+      }
+      return { server: { proxy: { [`${PREFIX}/`]: toNode } }, preview: { proxy: {} } }
+    },
+    async configureServer(server) {
+      // Tests bring their own network.
+      if (process.env.VITEST !== undefined) return
+      const dev = await DevProcess.use(project, [...words, ...flags])
+      const unfollow = follow(server, dev)
+      closers.push(() => {
+        unfollow()
+        return dev.release()
+      })
+      const { node, page } = await dev.started.catch(async (error: unknown) => {
+        await closers.pop()?.()
+        throw error
+      })
+      server.middlewares.use((request, response, next) => {
+        if (!request.url?.replace(/\?.*/s, '').endsWith('/halley.json')) return next()
+        // Without a server of its own, Vite passes no WebSockets on.
+        sendOptions(page, server.httpServer ? undefined : node, request, response).catch(next)
+      })
+      return () => {
+        proxy.target = node
+      }
+    },
+    buildEnd: () => closers.shift()?.(),
+    resolveId(source, importer, { ssr }) {
+      if (source === 'halley-dht/object' && !ssr)
+        this.error(
+          `the page would get the code of ${importer}, which belongs on the nodes; import it with "import type"`
+        )
+    }
+  }
+}
+
+/**
+ * A phone reaches Vite under an address of this machine that the node does not know. The page's own requests are therefore passed on as
+ * local ones. Any other request keeps its Host and Origin, so that the node refuses other sites, and names that DNS can rebind.
+ */
+function asLocal(toNode: ClientRequest, { headers }: IncomingMessage): void {
+  // With HTTPS, Vite speaks HTTP/2, which has no Host.
+  const { host = String(headers[':authority'] ?? ''), origin } = headers
+  const canBeRebound = !/^(?:[\d.]+|[^.]+)(?::\d+)?$/.test(host)
+  if (canBeRebound || (origin !== undefined && URL.parse(origin)?.host !== host)) return
+  toNode.setHeader('host', 'localhost')
+  if (origin !== undefined) toNode.setHeader('origin', 'http://localhost')
+}
+
+/** Answers `/halley.json`. `halley dev` signs the user in whom the page's address names. */
+async function sendOptions(
+  page: string,
+  node: string | undefined,
+  { headers, socket }: IncomingMessage,
+  response: ServerResponse
+): Promise<void> {
+  const answer = await fetch(`${page}/halley.json`, { headers: { referer: headers.referer ?? '' } })
+  if (!answer.ok) throw new Error(await answer.text())
+  const isSecure = 'encrypted' in socket || headers['x-forwarded-proto'] === 'https'
+  const nodes = [node ?? `${isSecure ? 'https' : 'http'}://${headers.host ?? headers[':authority']}${PREFIX}`]
+  response.writeHead(200, { 'content-type': 'application/json', 'cache-control': 'no-store' })
+  response.end(JSON.stringify({ ...((await answer.json()) as object), nodes }))
+}
+
+/** Prints the events, and keeps the overlay current. Returns a function that ends this. */
+function follow({ ws, config: { logger } }: ViteDevServer, dev: DevProcess): () => void {
+  const showFailure = (): void => {
+    const [failure] = dev.failures.values()
+    if (failure !== undefined) ws.send(overlayOf(failure))
+  }
+  let isShown = dev.failures.size > 0
+  const hear = (event: DevEvent): void => {
+    const isError = event.event === 'failed' || (event.event === 'logged' && event.isBug)
+    logger[isError ? 'error' : 'info'](event.text.replace(/^(?!halley)/gm, 'halley: '))
+    // Vite keeps an error for the first page that connects, by when it may be cured.
+    if (isError && ws.clients.size > 0) ws.send(overlayOf(event))
+    const isCure = event.event === 'deployed' || event.event === 'removed'
+    if (isCure && isShown) {
+      // An update without modules closes the overlay.
+      ws.send({ type: 'update', updates: [] })
+      if (ws.clients.size > 0) showFailure()
+    }
+    isShown = isError || (isCure ? dev.failures.size > 0 : isShown)
+  }
+  dev.on('event', hear)
+  ws.on('connection', showFailure)
+  return () => {
+    dev.off('event', hear)
+    ws.off('connection', showFailure)
+  }
+}
+
+function overlayOf({ text, place }: { readonly text: string; readonly place?: Place }): ErrorPayload {
+  const { file, line, column = 1 } = place ?? {}
+  const located = file !== undefined &&
+    line !== undefined && { loc: { file, line, column }, frame: frameOf(file, line, column) }
+  const err = {
+    message: text.replace(/^halley: /, ''),
+    stack: '',
+    plugin: 'halley',
+    ...(file && { id: file }),
+    ...located
+  }
+  return { type: 'error', err }
+}
+
+/** The lines around a place, as Vite shows them. */
+function frameOf(file: string, line: number, column: number): string {
+  const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r\n?|\n/) : []
+  const numbered = lines.map((text, at) => `${String(at + 1).padStart(4)} | ${text.slice(0, 200)}`)
+  numbered.splice(line, 0, `     | ${' '.repeat(Math.min(200, column - 1))}^`)
+  return lines.length < line ? '' : numbered.slice(Math.max(0, line - 3), line + 3).join('\n')
+}

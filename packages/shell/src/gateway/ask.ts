@@ -1,0 +1,382 @@
+// The command line's HTTP client: sends one request to a node's gateway, and returns the answer or throws its error.
+//
+// This does not use `fetch`, which normalizes paths: an object named `..` would become a step to the parent path.
+import { randomUUID } from 'node:crypto'
+import { type IncomingMessage, type RequestOptions, request } from 'node:http'
+import type { SecureContext } from 'node:tls'
+import { toJson, type Value } from '@halley/model'
+import { CliError } from '../errors.ts'
+import { readText, readToken } from '../input/files.ts'
+import { type OwnerOptions, proofOf } from './owner.ts'
+
+/** A node, and the token for it. */
+export interface Target extends OwnerOptions {
+  /** `http://127.0.0.1:7070`, or `https://example.org/halley` behind a proxy. */
+  readonly node: string
+  /** The token, or `@` and a file with it. */
+  readonly token?: string
+  /** A file with certificates to trust. */
+  readonly ca?: string
+  /** The user of requests that run handlers: a JWT or `@` and a file with it, or else a name and claims to act as. */
+  readonly jwt?: string
+  readonly user?: string
+  readonly claims?: Value
+}
+
+export interface ApiRequest {
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
+  readonly path: string
+  readonly context?: string
+  /** Hash of the code that the object must have. */
+  readonly pin?: string
+  /** For a watch: the id of the last event that was read. */
+  readonly lastEvent?: string | undefined
+  /** For a put that only changes an existing object. */
+  readonly update?: boolean
+  /** Sent as JSON. */
+  readonly body?: unknown
+  /** Milliseconds to wait for the answer beyond the usual time, for a get that waits for a later reply. */
+  readonly extraMs?: number
+  /** Milliseconds of silence after which the request fails, in place of the usual time. */
+  readonly silenceMs?: number
+  /** For a watch: the interval at which the node is to send heartbeats, in milliseconds. */
+  readonly heartbeatMs?: number
+  /** For a request that is retried: its id, and the milliseconds since an attempt that may have run, or 0. */
+  readonly attempt?: { readonly id: string; readonly elapsedMs: number }
+  /** Keeps the connection alive, because more requests follow. */
+  readonly isOneOfMany?: boolean
+}
+
+export interface Reply {
+  readonly status: number
+  readonly context?: string
+  /** When the answer was sent, by the server's clock and to the second. */
+  readonly sentAt?: number
+  readonly body: Readonly<Record<string, unknown>>
+}
+
+/** The idle timeout of a connection: longer than a node takes for any request. A slow but active transfer never times out. */
+const ANSWER_MS = 30_000
+/** More than the largest answer: as many concurrent versions as allowed, each of the largest size, as JSON. */
+const ANSWER_BYTES = 64 * 1024 * 1024
+
+/** A watch has lost its node after this many missing heartbeats. */
+const MISSED_HEARTBEATS = 3
+
+/**
+ * Sends the request once.
+ * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID
+ */
+export async function ask(target: Target, apiRequest: ApiRequest): Promise<Reply> {
+  const response = await exchange(target, apiRequest)
+  const { statusCode: status = 0, headers } = response
+  const body = await bodyOf(target, apiRequest, response)
+  const context = headers['halley-context']
+  const sentAt = Date.parse(headers.date ?? '')
+  return { status, body, ...(typeof context === 'string' && { context }), ...(sentAt > 0 && { sentAt }) }
+}
+
+/** The context that comes with NOT_FOUND, for a get of an absent object. @throws CliError as `ask`, for other errors */
+export async function contextOfAbsent(target: Target, path: string): Promise<string | undefined> {
+  const apiRequest = { method: 'GET', path } as const
+  const response = await exchange(target, apiRequest)
+  await bodyOf(target, apiRequest, response).catch((error: CliError) => {
+    if (error.code !== 'NOT_FOUND') throw error
+  })
+  return response.headers['halley-context']?.toString()
+}
+
+/** Streams a response of any length. @param type its media type @throws CliError as `ask`, also while the bytes are read */
+export async function* download(
+  target: Target,
+  type: string,
+  wanted: Omit<ApiRequest, 'method'>
+): AsyncGenerator<Uint8Array> {
+  const apiRequest = { ...wanted, method: 'GET' } as const
+  const response = await exchange(target, apiRequest)
+  const { statusCode: status = 0, headers } = response
+  if (status !== 200 || !headers['content-type']?.startsWith(type)) {
+    await bodyOf(target, apiRequest, response)
+    throw notANode(target.node, status)
+  }
+  // Older nodes state no interval. Theirs is half of ANSWER_MS.
+  const heartbeatMs = Number(headers['halley-heartbeat'])
+  response.setTimeout(heartbeatMs > 0 ? MISSED_HEARTBEATS * heartbeatMs : ANSWER_MS)
+  try {
+    yield* response
+  } catch (error) {
+    throw unreachable(target.node, apiRequest, error)
+  }
+}
+
+/** Whether the error suggests a wrong address, unless a node has answered there before. */
+export function isMisaddressed(error: unknown): boolean {
+  if (!(error instanceof CliError) || error.code !== 'NODE_UNREACHABLE' || error.cause === undefined)
+    return false
+  return !BROKEN_OFF.has((error.cause as NodeJS.ErrnoException).code)
+}
+
+export function isTimeout({ cause }: CliError): boolean {
+  return (cause as NodeJS.ErrnoException | undefined)?.code === TIMED_OUT
+}
+
+/** The system's error code, which is also used for an idle timeout. */
+const TIMED_OUT = 'ETIMEDOUT'
+
+/** Errors of a connection that ended or timed out, so that a request on it may have arrived. */
+const BROKEN_OFF: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', TIMED_OUT])
+
+/** The path of an object. */
+export function objectPath(key: string, rest = '', isOrdered = false): string {
+  return `/v1/${isOrdered ? 'ordered' : 'objects'}/${encodeURIComponent(key)}${rest}`
+}
+
+/** The query parameter for the payload of a get or a delete. */
+export function payloadQuery(payload: Value): string {
+  return `payload=${encodeURIComponent(JSON.stringify(toJson(payload)))}`
+}
+
+/**
+ * The query parameter for the condition of a put or a delete. The command line does not use the header If-Match, because a node of an old
+ * version would ignore it and write anyway. Such a node refuses the parameter.
+ */
+export function matchQuery(context: string): string {
+  return `ifMatch=${context}`
+}
+
+/** The query parameters for `--if-absent` and `--if-match`. */
+export function conditionQuery({
+  ifAbsent,
+  ifMatch
+}: {
+  readonly ifAbsent?: boolean
+  readonly ifMatch?: string
+}): string[] {
+  return ifAbsent ? ['ifNoneMatch=*'] : ifMatch === undefined ? [] : [matchQuery(ifMatch)]
+}
+
+/** Resolves when the answer begins. */
+async function exchange(target: Target, apiRequest: ApiRequest): Promise<IncomingMessage> {
+  const { node, token, jwt, ownerKey } = target
+  const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = apiRequest
+  const { hostname, port, protocol, pathname } = new URL(node)
+  // Most nodes are reached without TLS, and commands start faster without loading it.
+  const isSecure = protocol === 'https:'
+  const send = isSecure ? (await import('node:https')).request : request
+  const text = body === undefined ? undefined : JSON.stringify(body)
+  const hasUser = RUNS_HANDLERS.test(path)
+  if (hasUser && jwt !== undefined) await checkReadsJwt(target)
+  const hasOwner = ownerKey !== undefined && method !== 'GET' && CHECKS_OWNER.test(path)
+  const options: RequestOptions = {
+    host: hostname.replace(/^\[(.*)\]$/, '$1'),
+    port: port || (isSecure ? 443 : 80),
+    method,
+    path: `${pathname.replace(/\/$/, '')}${hasUser ? withActing(path, target) : path}`,
+    headers: {
+      ...headersOf(apiRequest, token && (await tokenIn(token)), text),
+      ...(hasUser && jwt !== undefined && { 'Halley-JWT': await tokenIn(jwt) }),
+      ...(hasOwner && { 'Halley-Owner': await proofOf(ownerKey) })
+    },
+    // This also replaces the 5 s of Node's global agent.
+    timeout: silenceMs,
+    ...(isOneOfMany ? {} : { agent: false }),
+    ...(isSecure && target.ca !== undefined && { secureContext: await trusting(target.ca) })
+  }
+  return new Promise((resolve, reject) => {
+    let response: IncomingMessage | undefined
+    const asking = send(options, (begun) => {
+      response = begun
+      resolve(begun)
+    })
+    asking.on('error', (error) => reject(unreachable(node, apiRequest, error)))
+    const giveUp = (): void => {
+      const seconds = (asking.socket?.timeout ?? silenceMs) / 1_000
+      const silent = response ?? asking
+      silent.destroy(Object.assign(new Error(`no answer within ${seconds} s`), { code: TIMED_OUT }))
+    }
+    asking.on('timeout', giveUp).end(text)
+  })
+}
+
+/** Cache of TLS contexts by their file, because making one parses the certificates of all authorities. */
+const contexts = new Map<string, SecureContext>()
+
+async function trusting(file: string): Promise<SecureContext> {
+  const { createSecureContext, getCACertificates } = await import('node:tls')
+  if (!contexts.has(file)) {
+    const own = await readText(file)
+    if (!own.includes('BEGIN CERTIFICATE'))
+      throw new CliError('FILE_INVALID', `${file} has no certificate in PEM`, { file })
+    contexts.set(file, createSecureContext({ ca: [own, ...getCACertificates()] }))
+  }
+  return contexts.get(file) as SecureContext
+}
+
+const CHECKS_OWNER = /^\/v1\/(?:classes|releases|import)\b/
+
+const RUNS_HANDLERS =
+  /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2}|workflows(?:\/[^/?]+){2,4})(?:\?|$)/
+
+/** A file is read for each request, so that a watch resumes with a renewed token. */
+async function tokenIn(argument: string): Promise<string> {
+  const token = argument.startsWith('@') ? await readToken(argument.slice(1)) : argument
+  if (/^[ -~]*$/.test(token)) return token
+  throw new CliError(
+    'REQUEST_INVALID',
+    'a token or JWT is one line of ASCII; this one may have been cut off or wrapped when it was copied'
+  )
+}
+
+function withActing(path: string, { user, claims }: Target): string {
+  if (user === undefined) return path
+  const query = new URLSearchParams({
+    user,
+    ...(claims !== undefined && { claims: JSON.stringify(toJson(claims)) })
+  })
+  return `${path}${path.includes('?') ? '&' : '?'}${query}`
+}
+
+/** An older node would ignore the header, and run the request without its user. */
+async function checkReadsJwt(target: Target): Promise<void> {
+  try {
+    if ((await ask(target, { method: 'GET', path: '/v1/hello' })).body.readsJwt === true) return
+  } catch (error) {
+    if (!(error instanceof CliError && error.code === 'ROUTE_UNKNOWN')) throw error
+  }
+  const message = `the node at ${target.node} runs a version that would ignore the JWT; update it`
+  throw new CliError('SIGN_IN_UNSUPPORTED', message)
+}
+
+function headersOf(
+  apiRequest: ApiRequest,
+  token: string | undefined,
+  body: string | undefined
+): Record<string, string | number> {
+  const { path, context, pin, lastEvent, update, heartbeatMs, attempt } = apiRequest
+  // Commands do not repeat a request for an always-writable object, but a proxy may.
+  const mayRunHandler = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/.test(path)
+  return {
+    'Halley-Types': 'true',
+    ...(token !== undefined && { Authorization: `Bearer ${token}` }),
+    ...(mayRunHandler && { 'Idempotency-Key': randomUUID() }),
+    ...(attempt && { 'Idempotency-Key': attempt.id, 'Halley-Elapsed': attempt.elapsedMs }),
+    ...(context !== undefined && { 'Halley-Context': context }),
+    ...(pin !== undefined && { 'Halley-Pin': pin }),
+    ...(lastEvent !== undefined && { 'Last-Event-ID': lastEvent }),
+    ...(heartbeatMs !== undefined && { 'Halley-Heartbeat': heartbeatMs }),
+    // The commands know the source of an import, and raise the revisions only if they have to.
+    ...(path.startsWith('/v1/import') && { 'Halley-Keep-Revisions': 'true' }),
+    ...(update && { 'Halley-Update': 'true' }),
+    ...(body !== undefined && {
+      'Content-Type': 'application/json',
+      'Content-Length': Buffer.byteLength(body)
+    })
+  }
+}
+
+/** The JSON of a successful answer. @throws CliError for any other */
+async function bodyOf(
+  { node }: Target,
+  apiRequest: ApiRequest,
+  response: IncomingMessage
+): Promise<Record<string, unknown>> {
+  const { statusCode: status = 0 } = response
+  const text = await readAll(response).catch((error) => Promise.reject(unreachable(node, apiRequest, error)))
+  const body = parsed(text)
+  if (body !== undefined && status < 400) return body
+  const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
+  // The error of a method keeps its own message, and its code says nothing about the node.
+  if (typeof details.method === 'string') throw new CliError(String(code), String(message), details)
+  if (code === 'ROUTE_UNKNOWN' && apiRequest.path.startsWith('/v1/classes'))
+    throw new CliError(
+      'CLASSES_ABSENT',
+      `the node at ${node} has no classes: update it, or ask its address for operators`
+    )
+  if (code === 'ROUTE_UNKNOWN' && /^\/v1\/(?:queries|indexes)\//.test(apiRequest.path))
+    throw new CliError('CLASSES_ABSENT', `the node at ${node} runs a version without indexes; update it`)
+  if (code === 'ROUTE_UNKNOWN' && apiRequest.path.startsWith('/v1/workflows'))
+    throw new CliError('CLASSES_ABSENT', `the node at ${node} runs a version without workflows; update it`)
+  if (lacksOrdered(apiRequest, code, message))
+    throw new CliError(
+      'ORDERED_ABSENT',
+      `the node at ${node} runs a version without ordered objects; update it`
+    )
+  if (typeof code === 'string' && typeof message === 'string')
+    throw new CliError(code, `${message}${positionOf(message, details)}`, details)
+  if (!FROM_PROXY.has(status)) throw notANode(node, status, outcomeOf(apiRequest))
+  throw new CliError(
+    'NODE_UNREACHABLE',
+    `no node answers at ${node}: a proxy says ${status}${doubtOf(apiRequest)}`,
+    { node, status, ...outcomeOf(apiRequest) }
+  )
+}
+
+/** An older node knows neither the routes for ordered objects, nor the parameter and the property `ordered`. */
+function lacksOrdered({ path }: ApiRequest, code: unknown, message: unknown): boolean {
+  if (code === 'ROUTE_UNKNOWN') return /^\/v1\/(?:ordered|groups|recover)\b/.test(path)
+  return code === 'REQUEST_INVALID' && /unknown (?:query parameter|property) "ordered"/.test(String(message))
+}
+
+/** What proxies answer when their node is down or slow. */
+const FROM_PROXY = new Set([502, 503, 504])
+
+async function readAll(response: IncomingMessage): Promise<string> {
+  const parts: Buffer[] = []
+  let bytes = 0
+  for await (const part of response) {
+    bytes += part.length
+    if (bytes > ANSWER_BYTES) throw new Error(`the answer is larger than ${ANSWER_BYTES} bytes`)
+    parts.push(part)
+  }
+  return Buffer.concat(parts).toString('utf8')
+}
+
+function parsed(text: string): Record<string, unknown> | undefined {
+  try {
+    const json = JSON.parse(text)
+    return typeof json === 'object' && json !== null && !Array.isArray(json) ? json : undefined
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw error
+  }
+}
+
+function notANode(node: string, status: number, more = {}): CliError {
+  const message = `the server at ${node} is not a Halley node (status ${status})`
+  return new CliError('NOT_A_NODE', message, { status, ...more })
+}
+
+// The position in the object's code, unless the message already has it.
+function positionOf(message: string, { line, column }: Record<string, unknown>): string {
+  if (typeof line !== 'number' || message.includes(`line ${line}`) || message.includes(`:${line}:`)) return ''
+  return `, at line ${line}, column ${column}`
+}
+
+/** The details for a request that has left, and got no answer from a node. */
+function outcomeOf({ method, isOneOfMany, attempt }: ApiRequest): { outcome?: 'unknown' } {
+  return (method === 'GET' && attempt === undefined) || isOneOfMany ? {} : { outcome: 'unknown' }
+}
+
+function doubtOf({ method, isOneOfMany }: ApiRequest): string {
+  return method === 'GET' || isOneOfMany ? '' : '; the request may have been carried out'
+}
+
+function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliError {
+  const { code, message } = error as NodeJS.ErrnoException
+  let why = message
+  if (code === 'ECONNREFUSED') why = 'connection refused; "halley start" starts one, --node names another'
+  if (code === 'ECONNRESET' && node.startsWith('http:'))
+    why = `${message}; a node with TLS has an https address`
+  if (code === 'EPROTO') why = 'it does not speak TLS; write http instead of https'
+  if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))
+    why = 'its certificate is unknown here; --ca FILE or NODE_EXTRA_CA_CERTS=FILE makes it known'
+  // The HTTP parser's errors mean that something has answered.
+  const hasLeft = BROKEN_OFF.has(code) || code?.startsWith('HPE_')
+  if (hasLeft) why += doubtOf(apiRequest)
+  return new CliError(
+    'NODE_UNREACHABLE',
+    `no node answers at ${node}: ${why}`,
+    { node, ...(hasLeft && outcomeOf(apiRequest)) },
+    error
+  )
+}

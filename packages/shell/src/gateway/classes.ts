@@ -1,0 +1,194 @@
+// Helpers that the commands for classes (deploy, call, class) share: class names, URL paths, method arguments, and formatting. A class is
+// code that is deployed once and run by many objects, its instances.
+import { basename } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
+import { type IndexStatus, isClassName, ModelError, type Value } from '@halley/model'
+import type { Command } from 'commander'
+import type { ClassView, InstancesPage, LogLine, MethodView } from 'halley'
+import { CliError } from '../errors.ts'
+import { typedValue } from '../input/typed-value.ts'
+import { aligned, columns, grouped, plural, printableLine, shortId } from '../output/print.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { ask, type Target } from './ask.ts'
+
+/** The name of the class in a file: `seats` for `examples/seats/seats.ts`. Undefined if a class cannot have that name. */
+export function nameOfFile(file: string): string | undefined {
+  const name = basename(file).replace(/(?:\.aso)?\.\w+$/i, '')
+  return isClassName(name) ? name : undefined
+}
+
+/** @param parts what follows the class, such as an id and a method */
+export function classPath(name: string, ...parts: string[]): string {
+  return `/v1/classes/${[name, ...parts].map(encodeURIComponent).join('/')}`
+}
+
+/** Reads the arguments of a method as `set` reads a value. Ends the command if one is invalid. */
+export function methodArguments(command: Command, typed: readonly string[]): Value[] {
+  return typed.map((text, at) => {
+    try {
+      return text === '' ? '' : (typedValue(text) as Value)
+    } catch (error) {
+      if (!(error instanceof ModelError)) throw error
+      return command.error(`error: argument ${at + 1} of the method: ${error.message}`)
+    }
+  })
+}
+
+/** Whether a method has thrown the error. Its code is then the author's, even if Halley has the same one. */
+export function isFromMethod(error: unknown): boolean {
+  return typeof (error as { details?: { method?: unknown } } | undefined)?.details?.method === 'string'
+}
+
+export function latestVersion({ versions }: ClassView): number {
+  return versions.at(-1)?.version ?? 0
+}
+
+/** `3`, or during a rollout `3 for 10 % of the instances, 2 for the others`. */
+export function showVersion(view: ClassView): string {
+  const { percent, stable } = view
+  const share =
+    percent === 100
+      ? ''
+      : ` for ${percent} % of the ${view.isWorkflow ? 'new runs' : 'instances'}, ${stable} for the others`
+  return `${latestVersion(view)}${share}`
+}
+
+export function showKind({ ordered, isWorkflow }: Pick<ClassView, 'ordered' | 'isWorkflow'>): string {
+  if (isWorkflow) return 'workflow'
+  return ordered ? 'ordered' : 'always-writable'
+}
+
+/** A row for each method, to be aligned. */
+export function methodRows(
+  methods: readonly MethodView[],
+  newMethods: readonly string[] = [],
+  label = 'methods'
+): (readonly [string, string])[] {
+  const shown = methods.map(({ name, parameters }) =>
+    printableLine(`${name}(${parameters.join(', ')})${newMethods.includes(name) ? '  (new)' : ''}`)
+  )
+  return (shown.length === 0 ? ['none'] : shown).map((text, at) => [at === 0 ? label : '', text])
+}
+
+/** Long enough for a sweep to find that a node does not answer. */
+const FOLLOW_MS = 10_000
+const FOLLOW_POLL_MS = 100
+
+/** Follows the sweep that a command has just begun for a while. Adds `stalled` to the class if the sweep cannot finish. */
+export async function withStall(target: Target, view: ClassView): Promise<ClassView> {
+  let now: ClassView | undefined = view
+  const isSweeping = () => now !== undefined && now.state !== 'current' && now.stalled === undefined
+  try {
+    for (const until = steadyMs() + FOLLOW_MS; isSweeping() && steadyMs() < until; ) {
+      await setTimeout(FOLLOW_POLL_MS)
+      const { body } = await ask(target, { method: 'GET', path: '/v1/classes' })
+      now = (body.classes as ClassView[]).find(({ name }) => name === view.name)
+    }
+  } catch (error) {
+    // The command itself has succeeded.
+    if (!(error instanceof CliError)) throw error
+    return { ...view, stalled: `its progress cannot be read: ${error.message}` }
+  }
+  return now?.stalled === undefined ? view : { ...view, stalled: now.stalled }
+}
+
+export function warnOfStall(terminal: Terminal, { name, stalled }: ClassView): void {
+  if (stalled !== undefined)
+    terminal.err(
+      printableLine(`note: the sweep of the class ${name} cannot finish yet, and keeps trying: ${stalled}`)
+    )
+}
+
+/** Says that a listing misses instances. That is an error, unless an open network shows this node no more. @throws CliError INSTANCES_INCOMPLETE */
+export function reportMissing(
+  terminal: Terminal,
+  parts: readonly Pick<InstancesPage, 'silent' | 'isPartial'>[]
+): void {
+  if (parts.some(({ isPartial }) => isPartial))
+    terminal.err(
+      'note: this is partial. On an open network, a node sees only the instances of which it has copies, unless --allow-export names it at every node'
+    )
+  else checkComplete([...new Set(parts.flatMap(({ silent }) => silent))])
+}
+
+/** @throws CliError INSTANCES_INCOMPLETE */
+export function checkComplete(silent: readonly string[]): void {
+  if (silent.length === 0) return
+  const why = silent[0]?.startsWith('group ')
+    ? `this node is no member of ${silent.join(', ')}`
+    : `${plural(silent.length, 'node')} did not answer: ${silent.map(shortId).join(', ')}`
+  const message = `instances may be missing, because ${why}. Without a secret, only a node that --allow-export names can list all`
+  throw new CliError('INSTANCES_INCOMPLETE', message, { silent })
+}
+
+export function showClass(view: ClassView): string {
+  if (view.isWorkflow) {
+    const { parameters = [] } = view.methods.find(({ name }) => name === 'start') ?? {}
+    return aligned([
+      ['version', showVersion(view)],
+      ['arguments', printableLine(parameters.join(', ')) || 'none']
+    ])
+  }
+  const methods = methodRows(view.methods, view.newMethods)
+  const indexes = indexNames(view)
+  const queries = view.queries === undefined ? [] : methodRows(view.queries, view.newMethods, 'queries')
+  return aligned([
+    ['version', showVersion(view)],
+    ['kind', showKind(view)],
+    ['owner', view.owner && printableLine(view.owner)],
+    ...methods,
+    ...queries,
+    ['indexes', indexes]
+  ])
+}
+
+/** Those of the latest version, if it has any. */
+export function indexNames({ versions }: ClassView): string | undefined {
+  return Object.keys(versions.at(-1)?.indexes ?? {}).join(', ') || undefined
+}
+
+/** A table of the indexes, and the instances that they cannot hold. Empty if there are no indexes. */
+export function showIndexes(indexes: readonly IndexStatus[]): string[] {
+  if (indexes.length === 0) return []
+  const rows = indexes.map(
+    ({ name, definition, state, groups, scanned, stalled, entries, bytes, silent }) => {
+      const progress = {
+        building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
+        replaced: indexes.some((one) => one.name === name && one.state === 'building')
+          ? 'serves until the new one is built'
+          : 'replaced; removed when no version needs it',
+        ready: 'ready'
+      }[state]
+      const seen = groups.all - (silent?.length ?? 0)
+      const shown = silent
+        ? `${seen === 0 ? 'unknown' : progress} (partial: ${seen} of ${plural(groups.all, 'group')})`
+        : progress
+      return [name, definition.key.join(', '), grouped(entries), grouped(bytes), shown].map(printableLine)
+    }
+  )
+  const failed = indexes.flatMap(({ name, unindexed, failures }) =>
+    unindexed === 0
+      ? []
+      : [
+          '',
+          printableLine(`The index ${name} cannot hold ${plural(unindexed, 'instance')}:`),
+          columns(failures.map(({ id, reason }) => [id, reason].map(printableLine)))
+        ]
+  )
+  return [columns([['index', 'key', 'entries', 'bytes', 'state'], ...rows]), ...failed]
+}
+
+export function showWarnings(warnings: readonly string[] = []): string[] {
+  return warnings.map((warning) => printableLine(`warning: ${warning}`))
+}
+
+/** @param source the node or the object that the line is from, if that is not obvious */
+export function showLogged(
+  { at, event, method, text, failed }: Omit<LogLine, 'seq'>,
+  source?: string
+): string {
+  const where = source === undefined ? '' : ` ${source}`
+  const what = failed === true ? 'failed: ' : ''
+  return `${new Date(at).toISOString()}${where} ${printableLine(method ?? event).padEnd(6)} ${what}${printableLine(text)}`
+}

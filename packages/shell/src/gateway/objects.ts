@@ -1,0 +1,113 @@
+// Sends a command's request for one object, which may be always-writable or ordered. A request for an ordered object is retried, because it
+// carries an id that makes it idempotent.
+import { randomUUID } from 'node:crypto'
+import { steadyMs } from '@halley/clock'
+import type { KeysPage } from 'halley'
+import { CliError } from '../errors.ts'
+import type { ObjectOptions } from '../input/options.ts'
+import { type ApiRequest, ask, isMisaddressed, objectPath, type Reply } from './ask.ts'
+import { isFromMethod } from './classes.ts'
+import { Retries } from './retries.ts'
+
+/** Long enough for a node to restart. The node itself has already waited for a leader. */
+const RETRY_PERIOD_MS = 10_000
+
+/** The timeout of the extra request that finds out whether the user meant the other key space. It only adds a hint to an error. */
+const HINT_MS = 1_000
+
+/** @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
+export async function askObject(options: ObjectOptions, key: string, apiRequest: ApiRequest): Promise<Reply> {
+  const send = options.ordered ? askUntilAnswered : ask
+  try {
+    return await send(options, { ...apiRequest, path: objectPath(key, apiRequest.path, options.ordered) })
+  } catch (error) {
+    if (!(error instanceof CliError) || error.code !== 'NOT_FOUND') throw error
+    if (options.json || !(await isInOtherSpace(options, key))) throw error
+    const hint = options.ordered
+      ? 'there is an always-writable one: leave out --ordered'
+      : 'there is an ordered one: add --ordered'
+    throw new CliError(error.code, `${error.message}; ${hint}`, error.details, error)
+  }
+}
+
+/** Retries with one id, so the request takes effect at most once. @throws CliError as `ask` */
+export async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest): Promise<Reply> {
+  const id = randomUUID()
+  const startMs = steadyMs()
+  let mayHaveRun = false
+  const attempt = async (): Promise<Reply> => {
+    const elapsedMs = mayHaveRun ? Math.floor(steadyMs() - startMs) + 1 : 0
+    try {
+      return await ask(options, { ...apiRequest, attempt: { id, elapsedMs } })
+    } catch (error) {
+      mayHaveRun ||= isOutcomeUnknown(error)
+      throw error
+    }
+  }
+  const isWorthRetrying = ({ code, details }: CliError): boolean =>
+    // With `outcome`, a TIMEOUT is what every retry would get. A write without a quorum has run, and may yet spread.
+    code === 'NO_MAJORITY'
+      ? mayHaveRun
+      : !(code === 'TIMEOUT' && 'outcome' in details) && code !== 'WRITE_QUORUM_UNMET'
+  try {
+    return await new Retries(options, { err: () => {} }, RETRY_PERIOD_MS).run(attempt, isWorthRetrying)
+  } catch (error) {
+    if (!mayHaveRun || !(error instanceof CliError) || isFromMethod(error)) throw error
+    if (!INCONCLUSIVE.test(error.code)) throw error
+    const message = isOutcomeUnknown(error)
+      ? error.message
+      : `an earlier attempt may have taken effect; the last one failed: ${error.message}`
+    throw new CliError(error.code, message, { ...error.details, outcome: 'unknown' }, error)
+  }
+}
+
+/** Failures of a retry that say nothing about earlier attempts. */
+const INCONCLUSIVE =
+  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|STOPPING|TIMEOUT|BUSY|CONNECTIONS_FULL|BUDGET_EXCEEDED|STORAGE_\w+|TOKEN_INVALID|RIGHT_MISSING|JWT_\w+|SIGN_IN_UNSUPPORTED)$/
+
+function isOutcomeUnknown(error: unknown): boolean {
+  if (!(error instanceof CliError)) return false
+  if (error.details.outcome !== undefined) return true
+  return !isMisaddressed(error) && /^(NODE_UNREACHABLE|STOPPING|TIMEOUT)$/.test(error.code)
+}
+
+/** Neither request runs a handler, and a listing creates no groups. */
+async function isInOtherSpace(options: ObjectOptions, key: string): Promise<boolean> {
+  const path = options.ordered
+    ? objectPath(key, '/inspect')
+    : `/v1/ordered?limit=1&prefix=${encodeURIComponent(key)}`
+  try {
+    const { body } = await ask(options, { method: 'GET', path, silenceMs: HINT_MS })
+    if (options.ordered) return (body.versions as { kind: string }[]).some(({ kind }) => kind === 'value')
+    return (body as unknown as KeysPage).keys[0]?.key === key
+  } catch (error) {
+    // The node may be old or slow, or the token may lack the right. The error is then shown without a hint.
+    if (error instanceof CliError) return false
+    throw error
+  }
+}
+
+/** The maximum number of keys that a node lists in one answer. */
+const PAGE = 1_000
+
+/** Lists the keys that a node has, one page at a time. */
+export async function* keyPages(
+  retries: Retries,
+  prefix = '',
+  after = '',
+  max = Number.POSITIVE_INFINITY,
+  isOrdered = false
+): AsyncGenerator<KeysPage> {
+  let [next, left]: [string | undefined, number] = [after, max]
+  while (next !== undefined && left > 0) {
+    const query = new URLSearchParams({ prefix, after: next, limit: String(Math.min(left, PAGE)) })
+    const { body } = await retries.ask({
+      method: 'GET',
+      path: `/v1/${isOrdered ? 'ordered' : 'keys'}?${query}`
+    })
+    const page = body as unknown as KeysPage
+    yield page
+    next = page.next
+    left -= page.keys.length
+  }
+}

@@ -1,0 +1,58 @@
+// The key that owns a project's classes and releases on an open network (docs/build/deploying.md). It stays on this machine: requests carry
+// only a proof of it.
+import { existsSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { CodedError } from '@halley/model'
+import { type Command, Option } from 'commander'
+import { CliError } from '../errors.ts'
+import { readText } from '../input/files.ts'
+
+export const OWNER_FILE = 'owner.pem'
+
+export interface OwnerOptions {
+  /** The file with the private key. */
+  readonly ownerKey?: string
+}
+
+/** Adds `--owner-key`. @param placeOf a file or folder of the project, if the command names one */
+export function withOwnerKey(command: Command, placeOf = (): string | undefined => undefined): Command {
+  const option = new Option(
+    '--owner-key <file>',
+    `private key that owns the classes on an open network, as keygen made it (default: the project's ${OWNER_FILE})`
+  )
+  return command.addOption(option.env('HALLEY_OWNER_KEY')).hook('preAction', () => {
+    if (command.opts().ownerKey) return
+    const folders = [resolve(placeOf() ?? '.'), resolve()].flatMap((place) => [place, projectAbove(place)])
+    command.setOptionValue('ownerKey', folders.map((folder) => join(folder, OWNER_FILE)).find(existsSync))
+  })
+}
+
+/** The nearest folder with a package.json, or else the place itself. */
+function projectAbove(place: string): string {
+  for (let folder = place; folder !== dirname(folder); folder = dirname(folder))
+    if (existsSync(join(folder, 'package.json'))) return folder
+  return place
+}
+
+/** @throws CliError FILE_UNREADABLE, FILE_INVALID, OPERATOR_KEY_INVALID */
+export async function proofOf(file: string): Promise<string> {
+  const [{ proveOwner }, privateKey] = await Promise.all([import('halley'), readText(file)])
+  try {
+    return proveOwner(privateKey)
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    throw new CliError(error.code, `${file}: ${error.message}`, { file }, error)
+  }
+}
+
+/** Whether the node would let this command change something with that owner. */
+export async function mayChange({ ownerKey }: OwnerOptions, owner: string | undefined): Promise<boolean> {
+  return owner === undefined || (ownerKey !== undefined && (await proofOf(ownerKey)).startsWith(`${owner}.`))
+}
+
+/** For commands of several steps, which the node would refuse only halfway. @throws CliError NOT_OWNER */
+export async function checkOwner(options: OwnerOptions, what: string, owner?: string): Promise<void> {
+  if (await mayChange(options, owner)) return
+  const message = `${what} belongs to the key ${owner}, so nothing was changed; --owner-key names the file with that key`
+  throw new CliError('NOT_OWNER', message, { owner })
+}

@@ -1,0 +1,108 @@
+// Retries for long-running commands such as export and import, so that they survive a busy node, a restart, and a proxy that has lost its
+// node for a moment. Other commands retry only method calls, and requests for ordered objects (objects.ts).
+import { setTimeout } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
+import { CliError } from '../errors.ts'
+import { printableLine } from '../output/print.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { type ApiRequest, ask, contextOfAbsent, isMisaddressed, type Reply, type Target } from './ask.ts'
+import { isFromMethod } from './classes.ts'
+
+/** The node has refused the request before it ran. */
+const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL', 'READ_QUORUM_UNMET', 'JWT_KEYS_UNAVAILABLE'])
+
+/** The request may or may not have taken effect. */
+const UNSURE = new Set([
+  'NODE_UNREACHABLE',
+  'STOPPING',
+  'TIMEOUT',
+  'REQUEST_SLOW',
+  'NO_MAJORITY',
+  'NO_REPLICA',
+  'WRITE_QUORUM_UNMET'
+])
+
+/** Whether an idempotent request that failed like this may succeed later. */
+export function isTransient(error: unknown): error is CliError {
+  if (!(error instanceof CliError) || isFromMethod(error)) return false
+  return REFUSED.has(error.code) || UNSURE.has(error.code)
+}
+
+/** A request is retried for this long after its first failure. */
+const RETRY_PERIOD_MS = 30_000
+const FIRST_PAUSE_MS = 100
+const LONGEST_PAUSE_MS = 2_000
+
+export class Retries {
+  readonly #target: Target
+  readonly #terminal: Pick<Terminal, 'err'>
+  readonly #retryPeriodMs: number
+  #hasAnswered = false
+  #warnedAt = Number.NEGATIVE_INFINITY
+
+  constructor(
+    target: Target & { readonly json?: boolean },
+    terminal: Pick<Terminal, 'err'>,
+    retryPeriodMs = RETRY_PERIOD_MS
+  ) {
+    this.#target = target
+    // With --json, programs read the standard error as JSON.
+    this.#terminal = target.json ? { err: () => {} } : terminal
+    this.#retryPeriodMs = retryPeriodMs
+  }
+
+  /** The node has answered a request that was sent otherwise, so its address is right. */
+  answered(): void {
+    this.#hasAnswered = true
+  }
+
+  /** Sends an idempotent request. @throws CliError as `ask` */
+  ask(apiRequest: ApiRequest): Promise<Reply> {
+    return this.run(() => ask(this.#target, { ...apiRequest, isOneOfMany: true }))
+  }
+
+  /** @throws CliError as `contextOfAbsent` */
+  contextOfAbsent(path: string): Promise<string | undefined> {
+    return this.run(() => contextOfAbsent(this.#target, path))
+  }
+
+  /** Sends a request that may run a handler, so it is retried only if it was refused. @throws CliError as `ask` */
+  askAtMostOnce(apiRequest: ApiRequest): Promise<Reply> {
+    return this.run(
+      () => ask(this.#target, apiRequest),
+      ({ code }) => REFUSED.has(code)
+    )
+  }
+
+  /** Repeats the attempt until it succeeds, fails permanently, or the retry period ends. */
+  async run<T>(attempt: () => Promise<T>, isSafe: (error: CliError) => boolean = () => true): Promise<T> {
+    let deadline: number | undefined
+    for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
+      try {
+        const result = await attempt()
+        this.#hasAnswered = true
+        return result
+      } catch (error) {
+        this.#hasAnswered ||= !isMisaddressed(error)
+        if (!this.#hasAnswered || !isTransient(error) || !isSafe(error)) throw error
+        deadline ??= steadyMs() + this.#retryPeriodMs
+        if (steadyMs() >= deadline) throw error
+        if (pause === LONGEST_PAUSE_MS) this.#warn(error)
+        await setTimeout(pause)
+      }
+    }
+  }
+
+  /** Says why the command is slow: once, however many requests are in flight. */
+  #warn({ message }: CliError): void {
+    if (steadyMs() - this.#warnedAt < this.#retryPeriodMs) return
+    this.#warnedAt = steadyMs()
+    this.#terminal.err(`halley: ${printableLine(message)}; trying again`)
+  }
+}
+
+/** The same error, with advice on how to continue the command. */
+export function resumable(error: unknown, advice: string, details: object = {}): unknown {
+  if (!(error instanceof CliError)) return error
+  return new CliError(error.code, `${error.message}; ${advice}`, { ...error.details, ...details }, error)
+}

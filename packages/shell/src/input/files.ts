@@ -1,0 +1,86 @@
+// Reads the files that are given as arguments: text, and the code of objects.
+import { extname } from 'node:path'
+import { readObject, SourceError } from '@halley/aso'
+import { decodeText } from '@halley/model'
+import { CliError } from '../errors.ts'
+import { bytesOf, inputName, isStream } from './streams.ts'
+
+/** Larger files are refused. The limits of code and values are far below this. */
+const FILE_BYTES = 16 * 1024 * 1024
+
+/** @throws CliError FILE_UNREADABLE, FILE_INVALID */
+export async function readText(file: string, maxBytes = FILE_BYTES): Promise<string> {
+  const bytes = await readBytes(file, maxBytes)
+  const text = decodeText(bytes)
+  if (text !== undefined) return text
+  const line = new TextDecoder().decode(bytes).split('\ufffd')[0]?.split('\n').length
+  const message = `${file} is neither UTF-8 nor UTF-16 (the first other byte is in line ${line}); save it as UTF-8`
+  throw new CliError('FILE_INVALID', message, { file, line })
+}
+
+/** @throws CliError FILE_UNREADABLE, FILE_INVALID */
+export async function readSecret(file: string): Promise<string> {
+  const secret = await readText(file)
+  if (secret.trim() !== '') return secret
+  throw new CliError('FILE_INVALID', `${file} is empty; it has to hold the secret of the cluster`, { file })
+}
+
+/**
+ * The first token of a file. The file may have comments, and may be a node's token file, in which a permission precedes each token.
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID
+ */
+export async function readToken(file: string): Promise<string> {
+  const lines = (await readText(file)).split(/[\r\n]+/).map((line) => line.replace(/(?:^|\s)#.*$/, '').trim())
+  const token = lines
+    .find((line) => line !== '')
+    ?.split(/\s+/)
+    .at(-1)
+  if (token !== undefined) return token.replace(/^["']|["']$/g, '')
+  throw new CliError('FILE_INVALID', `${file} has no token`, { file })
+}
+
+/**
+ * The code of an object, from a file of JavaScript or TypeScript and all that it imports.
+ * @param onImport called with the path of each imported file
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID, CODE_INVALID
+ */
+export async function readCode(file: string, onImport: (path: string) => void = () => {}): Promise<string> {
+  const text = await readText(file)
+  // A pipe has no file extension to tell the language, and its imports are resolved from the working directory. JavaScript passes through
+  // unchanged, and the sandbox reports its errors.
+  const mayBeTyped = extname(file) === '' && (await isStream(file))
+  try {
+    return await readObject(mayBeTyped ? 'input.ts' : file, { text, onImport })
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error
+    if (mayBeTyped && error.file === undefined) return text
+    const { code, message, line, column } = error
+    throw new CliError(code, message, { file: error.file ?? file, line, column }, error)
+  }
+}
+
+/** The contents of pipes, which can be read only once. A token is needed for each request, for example. */
+const piped = new Map<string, Promise<Uint8Array>>()
+
+async function readBytes(file: string, maxBytes: number): Promise<Uint8Array> {
+  if (!(await isStream(file))) return readAll(file, maxBytes)
+  const bytes = piped.get(file) ?? readAll(file, maxBytes)
+  piped.set(file, bytes)
+  return bytes
+}
+
+async function readAll(file: string, maxBytes: number): Promise<Uint8Array> {
+  const parts: Buffer[] = []
+  let size = 0
+  for await (const part of bytesOf(file)) {
+    parts.push(part)
+    size += part.length
+    if (size > maxBytes)
+      throw new CliError(
+        'FILE_INVALID',
+        `${inputName(file)} is too large; at most ${maxBytes} bytes are allowed`,
+        { file }
+      )
+  }
+  return Buffer.concat(parts)
+}

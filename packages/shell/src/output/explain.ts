@@ -1,0 +1,133 @@
+// Turns the error of a command into the line that is printed: what failed, what to do instead if that is known, and the error code.
+//
+// The advice is for mistakes that people make with their first objects. Developers who know JavaScript from browsers or Node expect things
+// that handlers lack. The advice names what handlers have instead.
+import { isFromMethod } from '../gateway/classes.ts'
+import { printable } from './print.ts'
+
+export function explain(error: unknown, asJson: boolean): string {
+  return asJson ? JSON.stringify({ error: describe(error) }) : sentence(error)
+}
+
+interface ErrorDescription {
+  readonly code: string
+  readonly message: string
+  readonly advice?: string
+}
+
+function describe(error: unknown): ErrorDescription {
+  const { code, details } = error as { code?: unknown; details?: object }
+  const message = (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ')
+  if (typeof code !== 'string') return { code: 'INTERNAL', message: `unexpected: ${message}` }
+  const { whose, owner } = (details ?? {}) as { whose?: unknown; owner?: unknown }
+  const isStored = whose === 'stored' && owner === undefined
+  const advice = isStored
+    ? 'to replace that code and keep the state: halley deploy KEY FILE'
+    : ADVICE.find(({ codes, pattern }) => codes.includes(code) && pattern.test(message))?.advice
+  return { ...details, code, message, ...(advice === undefined ? {} : { advice }) }
+}
+
+function sentence(error: unknown): string {
+  if (process.env.HALLEY_DEBUG !== undefined && error instanceof Error) return String(error.stack)
+  const { code, message, advice } = describe(error)
+  // The message may come from the code of an object, so it may contain anything.
+  return printable(
+    `halley: ${message}${placeOfThrow(error)}${advice === undefined ? '' : `; ${advice}`} (${code})`
+  )
+}
+
+/** The message of a method's error is the author's, and so lacks the position. */
+function placeOfThrow(error: unknown): string {
+  if (!isFromMethod(error)) return ''
+  const { file, line, column } = (error as { details: Record<string, unknown> }).details
+  return file === undefined || line === undefined ? '' : `, at ${file}:${line}:${column}`
+}
+
+interface Advice {
+  readonly codes: readonly string[]
+  /** Matches the message. */
+  readonly pattern: RegExp
+  /** A sentence without its full stop. */
+  readonly advice: string
+}
+
+const THROWN = ['HANDLER_THREW', 'CODE_INVALID']
+const VALUES = ['VALUE_INVALID', 'CODE_INVALID']
+const NO_IMPORTS = "write `import … from '…'` at the top of the file, so that it is bundled"
+
+/** For globals that handlers lack. */
+const missing = (names: string, advice: string): Advice => ({
+  codes: THROWN,
+  pattern: new RegExp(`ReferenceError: '(?:${names})' is not defined`),
+  advice
+})
+
+/** For values that cannot be stored. */
+const unstorable = (pattern: RegExp, advice: string): Advice => ({ codes: VALUES, pattern, advice })
+
+const ADVICE: readonly Advice[] = [
+  missing(
+    'setTimeout|setInterval|setImmediate',
+    "use comet.setTimer('name', { after: '10s' }), which runs onTimer later, also after a restart. Only a workflow can wait (docs/build/workflows.md)"
+  ),
+  missing(
+    'XMLHttpRequest|WebSocket|EventSource',
+    'handlers can reach other objects with comet.get and comet.put, but nothing else on the network'
+  ),
+  missing('module|exports', 'write the object as an ES module: export default { … }'),
+  missing('require', NO_IMPORTS),
+  missing('Buffer', 'use Uint8Array for bytes, TextEncoder for text, and btoa for base64'),
+  missing(
+    'Intl|crypto',
+    'only bundles have it; put or deploy the file again with this version of the command, or with readObject. A workflow has no Intl'
+  ),
+  missing(
+    'localStorage|sessionStorage',
+    'keep the state of the object in `this`, and that of one replica in `local`'
+  ),
+  missing(
+    'process|global|window|document|navigator',
+    'handlers have only JavaScript itself, `comet` and `local`, but nothing of Node or browsers'
+  ),
+  missing("[^']+", 'read properties of the object as this.NAME, and those of the replica as local.NAME'),
+  {
+    codes: THROWN,
+    pattern: /TypeError: cannot (?:read|set) property '[^']*' of undefined/,
+    advice: 'if that was `this`: arrow functions have no `this`, so write onGet() { … }'
+  },
+  {
+    codes: THROWN,
+    pattern: /could not load module/,
+    advice: NO_IMPORTS
+  },
+  {
+    codes: THROWN,
+    pattern: /read the clock/,
+    advice: 'read the clock in onPut or onUpdate, and store the time in the object'
+  },
+  {
+    codes: ['CODE_INVALID'],
+    pattern: /the default export must be a plain object/,
+    advice: 'write export default class { … }, or export default { … } with data and functions'
+  },
+  {
+    codes: ['CODE_INVALID'],
+    pattern: /the code takes (?!.* of 1,048,576 bytes)/,
+    advice: 'raise --max-code'
+  },
+  {
+    codes: ['CODE_INVALID'],
+    pattern: /unexpected character/i,
+    advice: 'use straight quotes and the plain minus sign; word processors and phones replace them'
+  },
+  {
+    codes: ['PROMISE_PENDING'],
+    pattern: /./,
+    advice: 'a handler can only wait for promises of comet'
+  },
+  { codes: ['TOKEN_INVALID'], pattern: /./, advice: 'give one with --token or HALLEY_TOKEN' },
+  unstorable(/an instance of Weak(?:Map|Set)/, 'store a Map or a Set instead'),
+  unstorable(/is an invalid Date/, 'check what the Date was made of'),
+  unstorable(/is a function/, 'functions can only be properties of the exported object itself'),
+  unstorable(/is (?:-?Infinity|NaN)/, 'store null instead')
+]

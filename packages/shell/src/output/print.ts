@@ -1,0 +1,90 @@
+// Formats numbers, lists and untrusted text for the terminal.
+import type { Usage } from '@halley/model'
+
+/** Rows of a label and a text, in two columns. Rows without text are omitted. */
+export function aligned(rows: readonly (readonly [label: string, text: string | undefined])[]): string {
+  const shown = rows.filter((row): row is readonly [string, string] => row[1] !== undefined)
+  const width = Math.max(0, ...shown.map(([label]) => label.length))
+  return shown.map(([label, text]) => `  ${label.padEnd(width)}  ${text}`).join('\n')
+}
+
+/** Rows of several columns. */
+export function columns(rows: readonly (readonly string[])[]): string {
+  const widths: number[] = []
+  for (const row of rows) {
+    for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, cell.length)
+  }
+  return rows
+    .map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join('  ')}`.trimEnd())
+    .join('\n')
+}
+
+/** Items, separated by commas, in lines of at most `characters`. A longer item has a line of its own. */
+export function wrapped(items: readonly string[], characters: number): string[] {
+  const lines: string[] = []
+  items.forEach((item, at) => {
+    const text = at === items.length - 1 ? item : `${item},`
+    const longer = `${lines.at(-1)} ${text}`
+    if (lines.length > 0 && longer.length <= characters) lines[lines.length - 1] = longer
+    else lines.push(text)
+  })
+  return lines
+}
+
+/** `state, at 93 % of its limit`: the limit of which the largest share is used. */
+export function nearestLimit(
+  shares: readonly { readonly limit: string; readonly used: number; readonly allowed: number }[]
+): string {
+  const { limit, used, allowed } = shares.reduce((a, b) => (b.used / b.allowed > a.used / a.allowed ? b : a))
+  return `${limit}, at ${Math.floor((100 * used) / allowed)} % of its limit`
+}
+
+/** `31 instructions, 7 steps, 1,000 bytes of memory`. Undefined if no handler ran. */
+export function showUsage({ instructions, steps, memory }: Usage): string | undefined {
+  if (instructions === 0 && steps === 0) return undefined
+  return `${grouped(instructions)} instructions, ${grouped(steps)} steps, ${grouped(memory)} bytes of memory`
+}
+
+/** The row that names a state: by its revision if the object is ordered, or else by its versions. */
+export function versionRow(revision: unknown, versions: readonly unknown[]): [string, string | undefined] {
+  return revision === undefined
+    ? ['version', versions.join(', ') || undefined]
+    : ['revision', String(revision)]
+}
+
+/** `1,000,000`. JavaScript's own `toLocaleString` would take 7 MB of memory, also in a node that never prints. */
+export function grouped(number: number): string {
+  return String(number).replace(/^\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ','))
+}
+
+/** `1 owner`, `1,200 owners` */
+export function plural(count: number, one: string, more = `${one}s`): string {
+  return `${grouped(count)} ${count === 1 ? one : more}`
+}
+
+/** The text as one word of a POSIX shell, in quotes if it needs them. */
+export function quoted(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+}
+
+/**
+ * Untrusted text, made safe for the terminal. Control characters, marks that change the direction of writing and the like are shown as
+ * `\u{1b}`; tabs and line ends stay.
+ */
+export function printable(text: string): string {
+  return text.replace(/[^\P{C}\n\t]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)
+}
+
+/** The same, in one line. Unicode's line ends are escaped as in JSON, so that a line of JSON stays valid. */
+export function printableLine(text: string): string {
+  return printable(text)
+    .replaceAll('\u2028', '\\u2028')
+    .replaceAll('\u2029', '\\u2029')
+    .replaceAll('\n', '\\n')
+    .replaceAll('\t', ' ')
+}
+
+/** The end of a node's id. All ids begin alike. */
+export function shortId(node: string): string {
+  return `…${node.slice(-8)}`
+}

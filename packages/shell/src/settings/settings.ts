@@ -1,0 +1,143 @@
+// --config FILE: the flags of a command in a file. A setting has the name of its flag without the dashes, and passes through the flag's own
+// parser. So the flags stay the only declaration, of the file and of its JSON schema.
+//
+//   { "listen": ["/ip4/10.0.0.1/tcp/4001"], "secret-file": "secret", "workers": 4, "mdns": true }
+import { homedir } from 'node:os'
+import { dirname, resolve } from 'node:path'
+import { nearestName } from '@halley/model/spelling'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { CliError } from '../errors.ts'
+import { readText } from '../input/files.ts'
+import { printableLine } from '../output/print.ts'
+
+/** Flags that say how one run behaves. */
+const NOT_SETTINGS = new Set(['config', 'lifeline'])
+
+/**
+ * Adds `--config`. Flags and variables override the file.
+ * @param only the names of the flags that the file may set. Default: all that the command has by now
+ */
+export function withSettings(command: Command, option: Option, only?: readonly string[]): Command {
+  const flags = settingsOf(command).filter((flag) => only?.includes(flag.name()) ?? true)
+  return command.addOption(option).hook('preAction', async () => {
+    const file: string | undefined = command.opts().config
+    if (!file) return
+    try {
+      await apply(command, flags, file)
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error
+      command.error(`error: ${printableLine(error.message)}`)
+    }
+  })
+}
+
+export function nodeSettingsOption(): Option {
+  return new Option(
+    '--config <file>',
+    'JSON file with settings, which have the names of these flags; flags and variables override it (default: none)'
+  ).env('HALLEY_CONFIG')
+}
+
+function settingsOf(command: Command): Option[] {
+  return command.options.filter((flag) => !NOT_SETTINGS.has(flag.name()))
+}
+
+async function apply(command: Command, flags: readonly Option[], file: string): Promise<void> {
+  // The parser is loaded only here, so that commands without a file start faster.
+  const { parseSettings } = await import('./parse.ts')
+  // A node must find its data whatever the working directory is.
+  if (command.getOptionValueSource('data') === 'default')
+    command.setOptionValueWithSource('data', resolve(dirname(file), command.opts().data), 'config')
+  for (const { name, value, line } of parseSettings(await readText(file), file)) {
+    if (name === '$schema') continue
+    const refuse = (why: string): never => {
+      throw new CliError('FILE_INVALID', `${file}, line ${line}: ${why}`)
+    }
+    const flag = flags.find((one) => one.name() === name) ?? refuse(unknown(name, flags))
+    if (value === null) continue
+    try {
+      const parsed = parsedBy(flag, value, dirname(file))
+      const source = command.getOptionValueSource(flag.attributeName())
+      if (source !== 'cli' && source !== 'env' && parsed !== undefined)
+        command.setOptionValueWithSource(flag.attributeName(), parsed, 'config')
+    } catch (error) {
+      if (!(error instanceof InvalidArgumentError)) throw error
+      refuse(`the setting "${name}" is invalid. ${error.message}`)
+    }
+  }
+}
+
+function parsedBy(flag: Option, value: unknown, folder: string): unknown {
+  if (flag.isBoolean()) {
+    if (typeof value === 'boolean') return value
+    throw new InvalidArgumentError('Write true or false, without quotes.')
+  }
+  // One file names all nodes, and a command that asks only one of them takes the first.
+  const isList = isRepeatable(flag) || flag.name() === 'node'
+  const items: unknown[] = isList && Array.isArray(value) ? value : [value]
+  return items.slice(0, isRepeatable(flag) ? undefined : 1).reduce((before, item) => {
+    if (typeof item !== 'string' && typeof item !== 'number')
+      throw new InvalidArgumentError(`Write one text or number${isList ? ', or a list of them' : ''}.`)
+    const text = located(flag, String(item), folder)
+    return flag.parseArg === undefined ? text : flag.parseArg(text, before ?? flag.defaultValue)
+  }, undefined)
+}
+
+function isRepeatable({ description }: Option): boolean {
+  return /; repeatable|; may be given once for/.test(description)
+}
+
+/** The value, with a path in it resolved against the folder of the file. */
+function located({ flags }: Option, text: string, folder: string): string {
+  if (flags.endsWith('<token>') && text.startsWith('@')) return `@${pathOf(text.slice(1), folder)}`
+  const isPath = /<(?:file|folder)>$/.test(flags)
+  return isPath || (flags.endsWith('<url-or-file>') && !/^\s*\w+:\/\//.test(text))
+    ? pathOf(text, folder)
+    : text
+}
+
+function pathOf(text: string, folder: string): string {
+  const path = text.trim().replaceAll('\\', '/')
+  if (path === '') throw new InvalidArgumentError('It is empty.')
+  if (process.platform !== 'win32' && /^[a-z]:\//i.test(path))
+    throw new InvalidArgumentError('It names a drive of Windows; write a path of this machine.')
+  return resolve(folder, path.replace(/^~(?=\/|$)/, homedir))
+}
+
+function unknown(name: string, flags: readonly Option[]): string {
+  const nearest = nearestName(
+    name,
+    flags.map((flag) => flag.name())
+  )
+  return `there is no setting ${JSON.stringify(name.slice(0, 64))}; the nearest one is "${nearest}"`
+}
+
+/** The JSON schema of a file for the command, as text. */
+export function settingsSchema(command: Command): string {
+  const properties = settingsOf(command).map((flag) => {
+    const one = schemaOf(flag)
+    const type = isRepeatable(flag) ? { anyOf: [{ type: 'array', items: one }, one] } : one
+    return [flag.name(), { description: flag.description, ...type }]
+  })
+  const schema = {
+    $schema: 'http://json-schema.org/draft-07/schema#',
+    title: 'The settings of a Halley node',
+    type: 'object',
+    // Visual Studio Code reads these two.
+    allowComments: true,
+    allowTrailingCommas: true,
+    additionalProperties: false,
+    properties: { $schema: { type: 'string' }, ...Object.fromEntries(properties) }
+  }
+  return `${JSON.stringify(schema, null, 2)}\n`
+}
+
+function schemaOf(flag: Option): object {
+  if (flag.isBoolean()) return { type: 'boolean' }
+  if (flag.argChoices !== undefined) return { enum: flag.argChoices }
+  // A description ends with the allowed range in brackets (../options.ts).
+  const [, min, max, off] = /\((\d+) to (\d+)(, or off)?[;)]/.exec(flag.description) ?? []
+  if (min === undefined) return { type: 'string' }
+  const integer = { type: 'integer', minimum: Number(min), maximum: Number(max) }
+  return off === undefined ? integer : { anyOf: [integer, { const: 'off' }] }
+}

@@ -1,0 +1,34 @@
+// Each row of the tables of options, through the flag that is made from it.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, type OptionTable, TUNING_OPTIONS } from '@halley/model'
+import { Command } from 'commander'
+import { readFlags, withFlags } from '../src/input/flags.ts'
+
+const ALL: OptionTable = { ...NODE_OPTIONS, ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS }
+
+function parse(...args: string[]): object {
+  const command = withFlags(new Command(), ALL)
+  command.exitOverride().configureOutput({ writeErr: () => {} })
+  return readFlags(ALL, command.parse(args, { from: 'user' }).opts())
+}
+
+test('each flag sets its own option, and only within its bounds', () => {
+  for (const [name, row] of Object.entries(ALL)) {
+    const flag = row.flag.split(' ')[0] as string
+    const sets = (value: unknown, ...args: string[]) =>
+      assert.deepEqual(parse(flag, ...args), { placement: 'xor', [name]: value })
+    if (row.type === 'switch') sets(true)
+    else if (row.type === 'list') sets(['a', 'b', 'c'], 'a, b', flag, 'c')
+    else if (row.type === 'duration') sets(90_000, '90s')
+    else if (row.type === 'choice') for (const choice of row.choices) sets(choice, choice)
+    else if (row.type !== 'number') sets('a', 'a')
+    else {
+      const [min, max] = row.range
+      sets(min, min === 0 ? 'off' : String(min))
+      sets(max, String(max))
+      for (const wrong of [min - 1, max + 1, 1.5])
+        assert.throws(() => parse(flag, String(wrong)), { code: 'commander.invalidArgument' }, flag)
+    }
+  }
+})
