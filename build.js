@@ -64,7 +64,7 @@ const FILES = [
   'examples/self-destruct/self-destruct.aso.js',
   'examples/tracker/tracker.aso.js',
   // The objects and pages of `halley serve`.
-  ...['archive', 'rendezvous', 'telephone', 'topics', 'web-cache'].map((name) => `examples/${name}`)
+  'packages/servers/src'
 ]
 
 // npm also calls this script in an installed package, when that is linked to or packed again. Its `dist` could not be rebuilt there.
@@ -99,8 +99,7 @@ if (isPacked()) {
 
 /** @param {string} path */
 function isShipped(path) {
-  if (path.startsWith(join(ROOT, 'sandbox'))) return !path.endsWith('.ts')
-  return !(path.startsWith(join(ROOT, 'examples')) && /\.(test\.ts|md)$/.test(path))
+  return !(path.startsWith(join(ROOT, 'sandbox')) && path.endsWith('.ts'))
 }
 
 /** npm names the folder that it makes a package of. Other package managers install nothing but packages. */

@@ -5,8 +5,8 @@
 
 /** Each file with its reason. */
 export const SECOND_TRY: Readonly<Record<string, string>> = {
-  'examples/readmes.test.ts': 'its scripts wait for lifetimes, leases and rates by the real clock',
-  'examples/pages.test.ts': 'it drives Chromium',
+  'examples/test/readmes.test.ts': 'its scripts wait for lifetimes, leases and rates by the real clock',
+  'examples/test/pages.test.ts': 'it drives Chromium',
   'packages/client/test/browser.test.ts': 'it drives Chromium',
   'packages/console/test/console.test.ts': 'it drives Chromium'
 }

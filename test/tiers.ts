@@ -13,13 +13,14 @@ const REAL =
 
 /** Files that are long although their sources do not show it: they compute for many seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
-  'examples/{auction/simulated,readmes,shopping-cart/cart,strangers,topics/simulated,tracker/simulated,trackerless/trackerless}.test.ts',
+  'examples/{auction/simulated,shopping-cart/cart,test/readmes,test/strangers,tracker/simulated,trackerless/trackerless}.test.ts',
   'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
   'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
   'packages/client/test/rooms/yjs-storage.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/order/test/indexes.test.ts',
+  'packages/servers/test/topics/simulated.test.ts',
   'packages/simulator/test/{groups,kept,mutations,visitors}.test.ts',
   'packages/storage/test/{log,logged}.test.ts',
   'packages/testing/test/{large-events,largest-inputs}.test.ts',

@@ -23,7 +23,7 @@ import { tierOf } from './tiers.ts'
 const TOGETHER = [
   'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
   'packages/{model,membership,objects,order,node,replication,simulator}/test/**/!(mutations).test.ts',
-  '{packages/testing/test/*,test/differential/few,examples/*/{simulated,trackerless,cart}}.test.ts',
+  '{packages/testing/test/*,packages/servers/test/*/simulated,test/differential/few,examples/*/{simulated,trackerless,cart}}.test.ts',
   'packages/storage/test/*.test.ts',
   'sandbox/test/{chains,contract,coordinates,departures,digests,hot,isolation,limits,readme,repeatable,timers,values}.test.ts',
   'packages/{cli,exports,project,shell}/test/!(demo|launcher).test.ts',

@@ -179,19 +179,19 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/bittorrent.ts')
   },
   'web-cache': {
-    what: 'requests a second of examples/web-cache beside nginx; needs wrk and nginx',
+    what: 'requests a second of `halley serve web-cache` beside nginx; needs wrk and nginx',
     takes: '1 min',
     heading: 'Web cache',
     load: () => import('./suites/web-cache.ts')
   },
   archive: {
-    what: 'backups and restores of examples/archive beside `rclone serve restic`; needs restic and rclone',
+    what: 'backups and restores of `halley serve archive` beside `rclone serve restic`; needs restic and rclone',
     takes: '1 min',
     heading: 'Archive',
     load: () => import('./suites/archive.ts')
   },
   topics: {
-    what: 'how long a message of examples/topics takes in a simulated network, beside a direct one',
+    what: 'how long a message of `halley serve topics` takes in a simulated network, beside a direct one',
     takes: '1 min',
     load: () => import('./suites/topics.ts')
   },

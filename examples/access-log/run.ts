@@ -3,7 +3,7 @@
 //   node examples/access-log/run.ts
 import { readFile } from 'node:fs/promises'
 import type { Value } from 'halley-dht'
-import { type Print, withNodes } from '../local-network.ts'
+import { type Print, withNodes } from '../support/local-network.ts'
 
 interface Read {
   readonly who: string

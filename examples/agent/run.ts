@@ -2,7 +2,7 @@
 //
 //   node examples/agent/run.ts
 import { readObject } from 'halley-dht/object'
-import { type Print, withNodes } from '../local-network.ts'
+import { type Print, withNodes } from '../support/local-network.ts'
 import type Account from './account.ts'
 import type agent from './agent.ts'
 import { startModel } from './model.ts'

@@ -3,7 +3,7 @@
 //   node examples/auction/run.ts
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork } from 'halley-dht/testing'
-import type { Print } from '../local-network.ts'
+import type { Print } from '../support/local-network.ts'
 import type Lot from './lot.ts'
 
 export async function runExample(print: Print): Promise<void> {

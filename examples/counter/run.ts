@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNode, type HalleyNode } from 'halley-dht'
-import { type Print, until } from '../local-network.ts'
+import { type Print, until } from '../support/local-network.ts'
 
 /** One copy is enough to read and to write, so that each node can work alone. */
 const ALONE = { n: 2, r: 1, w: 1, workers: 1 } as const

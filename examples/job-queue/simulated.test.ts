@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/testing'
-import { compete, FAULTS, MOMENTS, membersOf } from '../faults.ts'
+import { compete, FAULTS, MOMENTS, membersOf } from '../test/faults.ts'
 
 const code = await readObject(new URL('./job-queue.aso.ts', import.meta.url))
 

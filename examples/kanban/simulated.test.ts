@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
-import { compete, FAULTS, MOMENTS } from '../faults.ts'
+import { compete, FAULTS, MOMENTS } from '../test/faults.ts'
 import type Kanban from './kanban.ts'
 
 const code = await readObject(new URL('./kanban.ts', import.meta.url))

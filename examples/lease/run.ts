@@ -2,7 +2,7 @@
 //
 //   node examples/lease/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Print, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../support/local-network.ts'
 
 type Answer = { readonly holder: string | null; readonly token?: number }
 

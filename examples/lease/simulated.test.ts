@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import type { Value } from 'halley-dht'
 import { createTestNetwork, type TestNode, type TestObjects } from 'halley-dht/testing'
-import { compete, FAULTS, MOMENTS, membersOf } from '../faults.ts'
+import { compete, FAULTS, MOMENTS, membersOf } from '../test/faults.ts'
 
 const code = await readFile(new URL('./lease.aso.js', import.meta.url), 'utf8')
 

@@ -2,7 +2,7 @@
 //
 //   node examples/lifetimes/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Print, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../support/local-network.ts'
 
 type Seen = Readonly<Record<string, readonly (readonly [first: number, last: number])[]>>
 

@@ -2,7 +2,7 @@
 //
 //   node examples/one-time/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Print, withNodes } from '../local-network.ts'
+import { type Print, withNodes } from '../support/local-network.ts'
 
 export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./one-time.aso.js', import.meta.url), 'utf8')

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'
-import { compete, FAULTS, MOMENTS } from '../faults.ts'
+import { compete, FAULTS, MOMENTS } from '../test/faults.ts'
 
 const code = await readFile(new URL('./one-time.aso.js', import.meta.url), 'utf8')
 const SECRET = 'burn after reading'

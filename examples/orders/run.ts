@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import type { HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
-import { type Print, withNodes } from '../local-network.ts'
+import { type Print, withNodes } from '../support/local-network.ts'
 import type order from './order.ts'
 import type Stock from './stock.ts'
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
-import { compete, FAULTS } from '../faults.ts'
+import { compete, FAULTS } from '../test/faults.ts'
 import type placeOrder from './order.ts'
 import type Stock from './stock.ts'
 

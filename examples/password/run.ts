@@ -3,7 +3,7 @@
 //   node examples/password/run.ts
 import { randomUUID } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import { codeOf, type Print, withNodes } from '../local-network.ts'
+import { codeOf, type Print, withNodes } from '../support/local-network.ts'
 
 export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./password.aso.js', import.meta.url), 'utf8')

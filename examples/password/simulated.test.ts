@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'
-import { codeOf } from '../local-network.ts'
+import { codeOf } from '../support/local-network.ts'
 
 const code = await readFile(new URL('./password.aso.js', import.meta.url), 'utf8')
 const VALUE = { salt: '5f0c8a1e', password: 'correct horse', secret: 'the map' }

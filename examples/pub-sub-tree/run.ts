@@ -1,8 +1,8 @@
 // Builds a tree of topics with one root, two branches and four leaves. Subscribers wait at the leaves for what is published at the root.
 //
 //   node examples/pub-sub-tree/run.ts
-import { codeOf, type Print, until, withNodes } from '../local-network.ts'
-import { OPERATORS, signedObject } from '../signed.ts'
+import { codeOf, type Print, until, withNodes } from '../support/local-network.ts'
+import { OPERATORS, signedObject } from '../support/signed.ts'
 
 const LEAVES = ['leaf 1', 'leaf 2', 'leaf 3', 'leaf 4']
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/testing'
-import { OPERATORS, signedObject } from '../signed.ts'
+import { OPERATORS, signedObject } from '../support/signed.ts'
 
 const signed = await signedObject(new URL('./pub-sub-tree.aso.js', import.meta.url))
 const LEAVES = ['leaf 1', 'leaf 2', 'leaf 3', 'leaf 4']

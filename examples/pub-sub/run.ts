@@ -3,7 +3,7 @@
 //   node examples/pub-sub/run.ts
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode, Value } from 'halley-dht'
-import { type Print, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../support/local-network.ts'
 
 type Publications = Readonly<Record<string, string>>
 

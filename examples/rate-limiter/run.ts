@@ -2,7 +2,7 @@
 //
 //   node examples/rate-limiter/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Print, withNodes } from '../local-network.ts'
+import { type Print, withNodes } from '../support/local-network.ts'
 
 type Answer = { readonly allowed: boolean; readonly retryMs?: number }
 

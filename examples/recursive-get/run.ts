@@ -1,8 +1,8 @@
 // Makes nested folders, each of which is an object, and reads a path through them with one get.
 //
 //   node examples/recursive-get/run.ts
-import { type Print, withNodes } from '../local-network.ts'
-import { OPERATORS, signedObject } from '../signed.ts'
+import { type Print, withNodes } from '../support/local-network.ts'
+import { OPERATORS, signedObject } from '../support/signed.ts'
 
 export async function runExample(print: Print): Promise<void> {
   const signed = await signedObject(new URL('./recursive-get.aso.js', import.meta.url))

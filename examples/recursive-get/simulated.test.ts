@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from 'halley-dht'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
-import { OPERATORS, signedObject } from '../signed.ts'
+import { OPERATORS, signedObject } from '../support/signed.ts'
 
 const signed = await signedObject(new URL('./recursive-get.aso.js', import.meta.url))
 

@@ -1,28 +1,8 @@
 // Starts a Halley node with the rendezvous front end.
 //
 //   npx node examples/rendezvous/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
-import { once } from 'node:events'
-import type { AddressInfo } from 'node:net'
-import { sendError } from '../http.ts'
-import { serve } from '../serving.ts'
-import { Links } from './links.ts'
-import { Rendezvous } from './rendezvous.ts'
+//
+// The code is in packages/servers/src/rendezvous.
+import { loadApplication, runAlone } from '@halley/servers'
 
-/** Milliseconds of CPU a minute for one name, and for all. */
-const CPU_MS = 30_000
-
-await serve(
-  'rendezvous',
-  { objectCpuMs: CPU_MS, ownerCpuMs: CPU_MS },
-  async (node, server, stopping, { access }) => {
-    const links = new Links()
-    const rendezvous = new Rendezvous(node, links, access, stopping)
-    server.on('request', (request, response) => {
-      rendezvous
-        .answer(request, response)
-        .catch((error) => sendError(response, error, { HANDLER_THREW: 403 }))
-    })
-    await once(server, 'listening')
-    await links.bind(server.address() as AddressInfo, stopping)
-  }
-)
+await runAlone(await loadApplication('rendezvous'))

@@ -2,7 +2,7 @@
 //
 //   node examples/replica-monitor/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Print, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../support/local-network.ts'
 
 type Replicas = Readonly<Record<string, { readonly readers: Readonly<Record<string, number>> }>>
 

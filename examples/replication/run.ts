@@ -4,7 +4,7 @@
 //   node examples/replication/run.ts
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode } from 'halley-dht'
-import { codeOf, type Print, until, withNodes } from '../local-network.ts'
+import { codeOf, type Print, until, withNodes } from '../support/local-network.ts'
 
 const SOURCE = new URL('./replication.aso.js', import.meta.url)
 

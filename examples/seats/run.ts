@@ -3,7 +3,7 @@
 //   node examples/seats/run.ts
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork } from 'halley-dht/testing'
-import { codeOf, type Print } from '../local-network.ts'
+import { codeOf, type Print } from '../support/local-network.ts'
 import type Seats from './seats.ts'
 
 export async function runExample(print: Print): Promise<void> {

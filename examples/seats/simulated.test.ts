@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import type { HalleyError } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
-import { compete, FAULTS, MOMENTS, membersOf } from '../faults.ts'
+import { compete, FAULTS, MOMENTS, membersOf } from '../test/faults.ts'
 import type Seats from './seats.ts'
 
 const code = await readObject(new URL('./seats.ts', import.meta.url))

@@ -2,7 +2,7 @@
 //
 //   node examples/smart-replication/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Print, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../support/local-network.ts'
 
 const SOURCE = new URL('./smart-replication.aso.js', import.meta.url)
 

@@ -2,7 +2,7 @@
 //
 //   node examples/time-release/run.ts
 import { readFile } from 'node:fs/promises'
-import { codeOf, type Print, until, withNodes } from '../local-network.ts'
+import { codeOf, type Print, until, withNodes } from '../support/local-network.ts'
 
 /** @param ms time for which the bid is sealed, and then time for which it is open */
 export async function runExample(print: Print, ms = 2_500): Promise<void> {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
-import { codeOf } from '../local-network.ts'
+import { codeOf } from '../support/local-network.ts'
 
 const code = await readFile(new URL('./time-release.aso.js', import.meta.url), 'utf8')
 const HOUR = 3_600_000

@@ -1,26 +1,8 @@
 // Starts a Halley node with the front end of the topics.
 //
 //   npx node examples/topics/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
-import { notReadyReasons } from '../front-end.ts'
-import { serve } from '../serving.ts'
-import { Attachments } from './attachments.ts'
-import { Ntfy } from './ntfy.ts'
-import { Topics } from './topics.ts'
+//
+// The code is in packages/servers/src/topics.
+import { loadApplication, runAlone } from '@halley/servers'
 
-/** Milliseconds of CPU a minute for all topics, and for one: some thousand messages. */
-const CPU_MS = 20_000
-/** The time allowed for sending a request. */
-const REQUEST_MS = 600_000
-
-await serve(
-  'topics',
-  { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
-  (node, server, stopping, { access }) => {
-    server.requestTimeout = REQUEST_MS
-    const ntfy = new Ntfy(new Topics(node), new Attachments(node), access, stopping)
-    server.on('request', (request, response) => void ntfy.answer(request, response, notReadyReasons(node)))
-    server.on('upgrade', (request, socket, head) => {
-      void ntfy.upgrade(request, socket, head, notReadyReasons(node))
-    })
-  }
-)
+await runAlone(await loadApplication('topics'))

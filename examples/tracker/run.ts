@@ -3,7 +3,7 @@
 //   node examples/tracker/run.ts
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode } from 'halley-dht'
-import { type Print, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../support/local-network.ts'
 
 type Offers = readonly { readonly peer: string; readonly address: string }[]
 

@@ -4,7 +4,7 @@
 //
 //   node examples/trackerless/run.ts [FILE.svg]
 import { writeFile } from 'node:fs/promises'
-import type { Print } from '../local-network.ts'
+import type { Print } from '../support/local-network.ts'
 import { downloadTimes } from './download.ts'
 import { pictureOf } from './picture.ts'
 import { Swarm } from './swarm.ts'

@@ -42,6 +42,7 @@ export const PACKAGES: readonly Package[] = [
   inPackages('bittorrent', 9, false),
   inPackages('testing', 9, false),
   inPackages('shell', 9, false),
+  inPackages('servers', 10, false),
   inPackages('project', 10, false),
   inPackages('console', 10, false),
   inPackages('exports', 11, false),

@@ -328,7 +328,10 @@ describe('documents and dependencies', () => {
 describe('packages and complaints', () => {
   it('the packages are in the order of their layers, and have unique names', () => {
     const layers = PACKAGES.map(({ layer }) => layer)
-    assert.deepEqual(layers, [...layers].sort())
+    assert.deepEqual(
+      layers,
+      layers.toSorted((a, b) => a - b)
+    )
     assert.equal(new Set(PACKAGES.map(({ name }) => name)).size, PACKAGES.length)
   })
   it('a complaint names the place, the rule, the problem and a solution', () => {

@@ -10,7 +10,7 @@ import { SECOND_TRY } from '../second-try.ts'
 import { temporaryFolder } from '../support/folder.ts'
 
 const DURABILITY = 'packages/storage/test/kill.test.ts'
-const LISTED = 'examples/readmes.test.ts'
+const LISTED = 'examples/test/readmes.test.ts'
 
 describe('a second try', { concurrency: true }, () => {
   it('is not given to a test of durability', async (t) => {

@@ -1,4 +1,4 @@
-// Compares examples/archive on three machines with `rclone serve restic`: how long restic takes to back up and to restore the same files.
+// Compares `halley serve archive` on three machines with `rclone serve restic`: how long restic takes to back up and to restore the same files.
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

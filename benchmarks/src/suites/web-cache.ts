@@ -1,4 +1,4 @@
-// Compares examples/web-cache with nginx as a caching proxy: requests a second for a page that is cached, and for one that may not be.
+// Compares `halley serve web-cache` with nginx as a caching proxy: requests a second for a page that is cached, and for one that may not be.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

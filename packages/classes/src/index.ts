@@ -52,7 +52,7 @@ export type {
 } from './rooms/api.ts'
 export { roomOf } from './rooms/handle.ts'
 export { NodeRooms } from './rooms/rooms.ts'
-export { countRunEvent, RUN_COUNTS } from './workflows/counts.ts'
+export { countRunEvent } from './workflows/counts.ts'
 export { evaluateRun } from './workflows/events.ts'
 export { workflowOf } from './workflows/handle.ts'
 export type { ListedRun, RunCounts, RunsOptions, RunsPage } from './workflows/listing.ts'

@@ -27,7 +27,6 @@ const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url))
 const BUILDER = fileURLToPath(new URL('./bundle.js', import.meta.url))
 const CONSOLE = fileURLToPath(new URL('../../console/bin/build.js', import.meta.url))
 const SOURCES = fileURLToPath(new URL('../src/main.ts', import.meta.url))
-const EXAMPLES = join(CHECKOUT, 'examples')
 
 /** Number of bundles that are kept. A running process may still load a file from an older one. */
 const KEPT = 4
@@ -91,7 +90,7 @@ function digestOfSources() {
       const path = join(folder, entry.name)
       if (entry.name === 'node_modules') continue
       if (entry.isDirectory()) walk(path)
-      else if (!folder.startsWith(EXAMPLES) || entry.name.endsWith('.ts')) add(path)
+      else add(path)
     }
   }
   const packages = join(CHECKOUT, 'packages')
@@ -100,7 +99,6 @@ function digestOfSources() {
     if (existsSync(sources)) walk(sources)
   }
   walk(join(CHECKOUT, 'sandbox', 'src'))
-  walk(EXAMPLES)
   for (const file of [BUILDER, CONSOLE, join(CHECKOUT, 'package-lock.json')]) add(file)
   return hash.digest('hex').slice(0, 32)
 }

@@ -78,6 +78,8 @@ export type {
   WriteResult
 } from '@halley/requests'
 export {
+  COUNTERS,
+  type CounterName,
   createOperatorKey,
   type ExportedObject,
   type ExportedRows,
@@ -89,7 +91,8 @@ export {
   signCode,
   signText,
   TIMING_BOUNDS,
-  type Timing
+  type Timing,
+  TROUBLE
 } from '@halley/requests'
 export type {
   BudgetsView,
@@ -133,7 +136,6 @@ export {
   surveyCopies
 } from './backup/folder.ts'
 export type { Cut, CutOptions } from './backup/snapshot.ts'
-export { COUNTERS, type CounterName, TROUBLE } from './driver/counters.ts'
 export type { RepairReport } from './driver/operator-requests.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
 export type { LogEvent } from './health/event-monitor.ts'

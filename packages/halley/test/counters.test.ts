@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
+import { COUNTERS, Counters, countInvocation } from '@halley/requests'
 import { createSandbox } from '@halley/sandbox'
-import { COUNTERS, Counters, countInvocation } from '../src/driver/counters.ts'
 import { createCluster } from './memory-cluster.ts'
 
 const PACKAGES = join(import.meta.dirname, '../..')

@@ -14,9 +14,9 @@ import {
   regionOf
 } from '@halley/model'
 import type { Input } from '@halley/node'
+import { Counters } from '@halley/requests'
 import { createMemoryStorage, type Storage } from '@halley/storage'
 import { record } from '../../model/test/words.ts'
-import { Counters } from '../src/driver/counters.ts'
 import { epochOf, load, readUptime, store, storeUptime } from '../src/driver/disk/disk.ts'
 import { feedIndex, list } from '../src/driver/disk/disk-index.ts'
 

@@ -1,9 +1,9 @@
 // What handlers ask for with comet.setTimer and comet.clearTimer, as the cores take it; and the timers of a storage.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Counters } from '@halley/requests'
 import type { Action } from '@halley/sandbox'
 import { createMemoryStorage } from '@halley/storage'
-import { Counters } from '../src/driver/counters.ts'
 import { read, startupInputs, store } from '../src/driver/disk/disk.ts'
 import { timersOf } from '../src/driver/handlers/outcomes.ts'
 

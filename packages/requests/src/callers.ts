@@ -1,4 +1,4 @@
-// Makes the caller of a request from its options, for requests to objects (api/client.ts) and for query functions (queries/queries.ts).
+// Makes the caller of a request from its options, for requests to objects (client.ts) and for query functions (queries/queries.ts).
 import { type Caller, loginOf, type Mutable, PROOF_CHARACTERS } from '@halley/model'
 import { checked, HalleyError } from './errors.ts'
 import type { WatchOptions } from './options.ts'

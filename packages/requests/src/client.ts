@@ -56,6 +56,7 @@ import { abortable } from './abortable.ts'
 import { callerOf, NO_PROVIDER } from './callers.ts'
 import type { CallOptions, CallResult } from './calls/options.ts'
 import { isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
+import type { Counters } from './counters.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
 import { checkGuards } from './guards.ts'
@@ -85,21 +86,6 @@ export interface RequestName {
   readonly id: string
   /** The client has asked for a trace. */
   readonly isTraced: boolean
-}
-
-/** The node's counters of requests. */
-interface RequestCounters {
-  add(
-    name:
-      | 'puts'
-      | 'gets'
-      | 'deletes'
-      | 'watches'
-      | 'inspections'
-      | 'failures'
-      | 'methodCalls'
-      | 'failedMethodCalls'
-  ): void
 }
 
 /** The node that the client sends its requests to. */
@@ -149,7 +135,7 @@ export class Client {
   readonly #instanceLimits: ((key: Key) => ObjectLimits | undefined) | undefined
   /** Checks a key, and marks it if it is that of an ordered object. */
   readonly #key: (key: string) => Key
-  readonly #counters: RequestCounters
+  readonly #counters: Pick<Counters, 'add'>
   readonly #signIn: SignIn
 
   /**
@@ -161,7 +147,7 @@ export class Client {
     node: Asked,
     self: string,
     quorum: Quorum,
-    counters: RequestCounters,
+    counters: Pick<Counters, 'add'>,
     limits: ObjectLimits = OBJECT_LIMITS,
     inSpace = (key: Key): Key => key,
     signIn: SignIn = NO_PROVIDER,

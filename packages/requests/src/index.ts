@@ -1,4 +1,4 @@
-// @halley/requests: how a program asks a node's cores for an object, and what it gets back: results, errors and logs. The library and
+// @halley/requests: how a program asks a node's cores for an object, and what it gets back: results, errors, logs and counters. The library and
 // the classes both build on it. Start reading at client.ts.
 export { abortable } from './abortable.ts'
 export { callerOf, NO_PROVIDER } from './callers.ts'
@@ -6,6 +6,7 @@ export { namedFailure } from './calls/method-names.ts'
 export type { CallOptions, CallResult } from './calls/options.ts'
 export { encodeCall, isOutOfTurn, methodError } from './calls/request.ts'
 export { type Asked, Client, type RequestName, type SignIn } from './client.ts'
+export { COUNTERS, type CounterName, Counters, countInvocation, TROUBLE } from './counters.ts'
 export { checked, errorOf, HalleyError, publicError, STOPPED_MIDWAY, STOPPING } from './errors.ts'
 export {
   discoverAllNodes,

@@ -1,4 +1,4 @@
-// restic and curl against the archive (examples/archive) on three machines, one of which dies during a backup.
+// restic and curl against the archive (`halley serve archive`) on three machines, one of which dies during a backup.
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'

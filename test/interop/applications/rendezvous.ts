@@ -1,4 +1,4 @@
-// curl and socat against the names of examples/rendezvous on three machines. `npm run nat` puts routers between them.
+// curl and socat against the names of `halley serve rendezvous` on three machines. `npm run nat` puts routers between them.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:http'

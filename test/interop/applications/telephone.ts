@@ -1,8 +1,8 @@
-// SIPp and baresip against the SIP proxy (examples/telephone) on three machines, one of which dies.
+// SIPp and baresip against the SIP proxy (`halley serve telephone`) on three machines, one of which dies.
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { serveDns } from '../../../examples/web-cache/dns.ts'
+import { serveDns } from '../../../packages/servers/src/web-cache/dns.ts'
 import { hostAt, nameOf } from '../namespace.ts'
 import { HESITATION_MS, type Scene } from './scene.ts'
 

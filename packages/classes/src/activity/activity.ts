@@ -1,4 +1,4 @@
-// `node.activity`: gathers the log lines and the counts of a class from all nodes. Each node keeps only its own (api/logs.ts, tally.ts), and
+// `node.activity`: gathers the log lines and the counts of a class from all nodes. Each node keeps only its own (packages/requests/src/logs.ts, tally.ts), and
 // nothing travels until somebody asks. Logs may be private, so a node answers only the peers that may also export its objects.
 import { bareKey, type Failure, instanceKey, type Key, type Message, parseClassName } from '@halley/model'
 import { checked, HalleyError, Logs } from '@halley/requests'

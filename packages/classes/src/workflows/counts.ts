@@ -2,27 +2,16 @@
 // (sandbox/src/guest/run.js), so the code of a workflow reports nothing itself.
 import type { RunStatus } from '@halley/aso/run'
 import { decodeBoxed, type EncodedValue, PLAIN_VALUE_BYTES } from '@halley/model'
+import type { Counters } from '@halley/requests'
 
-export const RUN_COUNTS = {
-  runsStarted: 'runs of workflows that this node has started, as their leader',
-  runSteps: 'steps that those runs have begun: calls, requests, sleeps, and waits for signals and other runs',
-  runsCompleted: 'runs of workflows that have completed at this node',
-  runsCancelled: 'runs of workflows that have ended at this node because they were cancelled',
-  runsFailed:
-    'runs of workflows that have failed at this node. Tell their author: `halley run list WORKFLOW --state failed` names them',
-  runsResumed: 'failed runs that an operator has resumed at this node'
-} as const
-
-type RunCount = keyof typeof RUN_COUNTS
-
-const ENDS: Readonly<Record<string, RunCount>> = {
+const ENDS: Readonly<Record<string, Parameters<Counters['add']>[0]>> = {
   completed: 'runsCompleted',
   cancelled: 'runsCancelled',
   failed: 'runsFailed'
 }
 
 export function countRunEvent(
-  counters: { add(name: RunCount, amount?: number): void },
+  counters: Pick<Counters, 'add'>,
   before: EncodedValue | undefined,
   after: EncodedValue
 ): void {

@@ -1,4 +1,4 @@
-// halley dev: the development server for an application, which consists of classes and a web page (../app/serve.ts).
+// halley dev: the development server for an application, which consists of classes and a web page (packages/project/src/dev/serve.ts).
 //
 // halley dev FILE, for a single object: runs it in a simulated network, gives it the new code each time the file is saved, and offers a
 // prompt to use it. Answers go to the standard output, and everything else to standard error. So scripts can use the prompt, too.

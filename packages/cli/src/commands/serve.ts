@@ -45,7 +45,7 @@ export function addServe(program: Command, terminal: Terminal): void {
   program.hook('preSubcommand', async ({ args }, chosen) => {
     const name = chosen === command ? args.find((word) => NAMES.includes(word)) : undefined
     if (name === undefined) return
-    const { helpOf, loadApplication } = await import('@halley/examples')
+    const { helpOf, loadApplication } = await import('@halley/servers')
     const application = await loadApplication(name)
     command.options.find(({ long }) => long === '--users')?.hideHelp(application.lacks === 'users')
     const rows = helpOf(application)
@@ -66,7 +66,7 @@ async function serve(
   options: ServeCommand,
   terminal: Terminal
 ): Promise<void> {
-  const { helpOf, listen, loadApplication } = await import('@halley/examples')
+  const { helpOf, listen, loadApplication } = await import('@halley/servers')
   const application = await loadApplication(name)
   const { address, users } = options
   const tls = tlsOf(options)

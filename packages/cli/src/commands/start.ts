@@ -1,4 +1,4 @@
-// halley start: runs a node in the foreground. This module defines and checks its flags; node-process.ts runs it.
+// halley start: runs a node in the foreground. This module defines and checks its flags; node/process.ts runs it.
 import { join } from 'node:path'
 import { wallMs } from '@halley/clock'
 import {

@@ -12,9 +12,8 @@ import {
   parseKey,
   type SignedEntry
 } from '@halley/model'
-import type { Asked, Client, OwnedEntries, OwnedOptions } from '@halley/requests'
+import type { Asked, Client, Counters, OwnedEntries, OwnedOptions } from '@halley/requests'
 import { checked, errorOf, HalleyError } from '@halley/requests'
-import type { Counters } from '../driver/counters.ts'
 
 export function ownedEntries(
   node: Asked,

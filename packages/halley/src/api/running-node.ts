@@ -28,6 +28,7 @@ import type { Input, Node } from '@halley/node'
 import type {
   Change,
   Client,
+  Counters,
   DeleteOptions,
   DeployOptions,
   GetOptions,
@@ -59,7 +60,6 @@ import type { Audience } from '../auth/audience.ts'
 import { importAlwaysWritable } from '../backup/import.ts'
 import { steadyNow } from '../driver/clock.ts'
 import { ringView } from '../driver/cluster/ring.ts'
-import type { Counters } from '../driver/counters.ts'
 import type { OperatorRequests, RepairReport } from '../driver/operator-requests.ts'
 import type { Health } from '../health/health.ts'
 import { programsView, versionOf } from '../health/versions.ts'

@@ -2,8 +2,8 @@
 // nodes join and leave, and when copies are repaired. It takes a snapshot of the node every two seconds, and logs what has changed. A
 // lasting condition is logged when it begins and when it is over, and not in between (condition.ts).
 import { type Millis, type Quorum, showDuration } from '@halley/model'
+import { COUNTERS, type CounterName, TROUBLE } from '@halley/requests'
 import type { CopiesView } from '../api/api.ts'
-import { COUNTERS, type CounterName, TROUBLE } from '../driver/counters.ts'
 import { DebouncedCondition } from './condition.ts'
 import { copiesText } from './copies.ts'
 import type { DiskRefusal } from './disk-health.ts'

@@ -36,7 +36,7 @@ import {
   Proofs,
   type RowQuery
 } from '@halley/node'
-import { Client, HalleyError, Logs, Operators, publicError } from '@halley/requests'
+import { Client, Counters, HalleyError, Logs, Operators, publicError } from '@halley/requests'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
 import type { HalleyNode } from '../api/api.ts'
@@ -51,7 +51,6 @@ import { clusterOptions, clusterSettings, creationFactsOf, forgetMaker } from '.
 import { handoverFailed, Neighbours, onProbation, PROBATION_ENDED } from '../driver/cluster/overlay.ts'
 import { checkRingStatus, portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
 import { importHasTypes, typesRefusal } from '../driver/cluster/value-types.ts'
-import { Counters } from '../driver/counters.ts'
 import { AddressBook, byNode } from '../driver/disk/address-book.ts'
 import { hasOnlyIdentity, prepareDataFolder } from '../driver/disk/data-folder.ts'
 import { epochOf, REQUIRED_NOTES, readUptime } from '../driver/disk/disk.ts'

@@ -11,8 +11,8 @@ import {
   readIndexEntry
 } from '@halley/model'
 import type { Effect, Input } from '@halley/node'
+import type { Counters } from '@halley/requests'
 import { type Entry, type Storage, StorageError } from '@halley/storage'
-import type { Counters } from '../counters.ts'
 
 type List = Extract<Effect, { type: 'storage.list' }>
 type Page = Extract<Input, { type: 'storage.listed' }>['page']

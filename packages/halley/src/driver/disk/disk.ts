@@ -18,9 +18,9 @@ import {
   timerEntryKey
 } from '@halley/model'
 import type { Effect, Input } from '@halley/node'
+import type { Counters } from '@halley/requests'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import { recentCopies } from '../caches/recent-copies.ts'
-import type { Counters } from '../counters.ts'
 import { loadDebts } from './debts.ts'
 import { list, markOf, noteN } from './disk-index.ts'
 import { diskSources } from './sources.ts'

@@ -44,7 +44,7 @@ import {
   willBeRerun
 } from '@halley/objects'
 import type { Logs, Operators } from '@halley/requests'
-import { namedFailure } from '@halley/requests'
+import { type Counters, countInvocation, namedFailure } from '@halley/requests'
 import type {
   Action,
   Batch,
@@ -60,7 +60,6 @@ import type {
 import { UNDEFINED } from '@halley/sandbox/values'
 import type { GetCache } from '../caches/get-cache.ts'
 import { outcomeHasTypes, type TypesCheck, typesRefusal } from '../cluster/value-types.ts'
-import { type Counters, countInvocation } from '../counters.ts'
 import { cacheOf } from './cached.ts'
 import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
 import { HeldLog } from './held-log.ts'

@@ -1,0 +1,71 @@
+// Migrates the repositories that earlier versions of this application have stored. They had no rows, and spread a repository over 321
+// always-writable objects, called folders.
+// A repository moves into rows when its owner first uses it. A file for curl stays in its folder until its owner deletes it.
+import { createHash } from 'node:crypto'
+import { HalleyError, type HalleyNode, type Remote } from 'halley-dht'
+import { oncePerKey, retried } from '../common/front-end.ts'
+import { each } from './archive.ts'
+import type Repository from './repository.ts'
+
+export type FolderNode = Pick<HalleyNode, 'get' | 'delete'>
+
+/** The hash of the owner's secret, and the upload of each name. */
+type Folder = { readonly owner: string; readonly files: Record<string, string> }
+
+const DIGITS = [...'0123456789abcdef']
+const SHARDS = [
+  ...DIGITS.flatMap((first) => DIGITS.map((second) => ['data', first + second])),
+  ...['index', 'keys', 'locks', 'snapshots'].flatMap((type) => DIGITS.map((digit) => [type, digit]))
+]
+
+export class Folders {
+  readonly #node: FolderNode
+  readonly #once = oncePerKey()
+
+  constructor(node: FolderNode) {
+    this.#node = node
+  }
+
+  /** Any number of machines may do this at once, and any may stop halfway: the root folder stays until the rows are complete. */
+  move(path: string, secret: string, to: Remote<Repository>): Promise<void> {
+    return this.#once(`${secret} ${path}`, async () => {
+      const rootKey = `archive/config//${path}`
+      const root = await this.#read(rootKey)
+      if (root === undefined) return
+      if (!isOwner(root, secret)) throw new HalleyError('NOT_OWNER', 'this belongs to somebody else')
+      const keys = await each(SHARDS, async ([type, shard]) => {
+        const key = `archive/${type}/${shard}/${path}`
+        const folder = await this.#read(key)
+        if (folder === undefined || !isOwner(folder, secret)) return []
+        await to.adopt(secret, `${type}/`, folder.files, false)
+        return [key]
+      })
+      await to.adopt(secret, '', root.files, true)
+      await each([rootKey, ...keys.flat()], (key) => this.#delete(key, secret))
+    })
+  }
+
+  async find(hash: string): Promise<string | undefined> {
+    return (await this.#read(`archive/file/${hash}`))?.files[hash]
+  }
+
+  /** Deletes the folder of a file if it is this owner's. Returns the uploads that are no longer needed. */
+  async release(hash: string, secret: string): Promise<string[]> {
+    const folder = await this.#read(`archive/file/${hash}`)
+    if (folder === undefined || !isOwner(folder, secret)) return []
+    await this.#delete(`archive/file/${hash}`, secret)
+    return Object.values(folder.files)
+  }
+
+  async #read(key: string): Promise<Folder | undefined> {
+    return (await retried(() => this.#node.get<Folder>(key))).value
+  }
+
+  #delete(key: string, secret: string): Promise<unknown> {
+    return retried(() => this.#node.delete(key, { payload: secret }))
+  }
+}
+
+function isOwner({ owner }: Folder, secret: string): boolean {
+  return owner === createHash('sha256').update(secret).digest('hex')
+}

@@ -1,0 +1,20 @@
+// @halley/servers: the applications that `halley serve` starts (docs/more/applications.md). They use only the public API of Halley.
+import type { Application } from './common/serving.ts'
+
+export { runAlone } from './common/alone.ts'
+export { type Application, helpOf, listen } from './common/serving.ts'
+
+/** Each is loaded only when it is asked for, because that compiles its objects. */
+const MODULES: Readonly<Record<string, () => Promise<{ application: Application }>>> = {
+  archive: () => import('./archive/application.ts'),
+  rendezvous: () => import('./rendezvous/application.ts'),
+  telephone: () => import('./telephone/application.ts'),
+  topics: () => import('./topics/application.ts'),
+  'web-cache': () => import('./web-cache/application.ts')
+}
+
+export async function loadApplication(name: string): Promise<Application> {
+  const load = MODULES[name]
+  if (load === undefined) throw new Error(`there is no application ${name}`)
+  return (await load()).application
+}

@@ -1,0 +1,114 @@
+// The caller's side of UDP: what unmodified programs send to a port goes to a name, and the answers come back to them.
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { setTimeout as delay } from 'node:timers/promises'
+import { HttpError } from '../common/http.ts'
+import type { Inbox } from './inbox.ts'
+import { type Address, Link, type Links, socketFor } from './links.ts'
+import type { Relays } from './relays.ts'
+import { ID_BYTES, LARGEST, Sessions } from './sessions.ts'
+import { reportUnlessTransient, type Triggers } from './triggers.ts'
+
+const PORTS = 100
+/** How often a port renews its offer, and so learns who listens. */
+const ROUND_MS = 500
+/** Rounds in which a direct path may come about before a relay is tried. */
+const DIRECT_ROUNDS = 2
+
+export class Ports {
+  readonly #triggers: Triggers
+  readonly #inbox: Inbox
+  readonly #links: Links
+  readonly #relays: Relays
+  readonly #stopping: AbortSignal
+  readonly #sessions = new Sessions()
+  readonly #open = new Map<AbortController, { name: string; opener: string; port?: number }>()
+
+  constructor(triggers: Triggers, inbox: Inbox, links: Links, relays: Relays, stopping: AbortSignal) {
+    this.#triggers = triggers
+    this.#inbox = inbox
+    this.#links = links
+    this.#relays = relays
+    this.#stopping = stopping
+  }
+
+  /** @param opener who may close it again @returns the port */
+  async open(
+    name: string,
+    opener: string,
+    { address, port }: Address,
+    closing: AbortController
+  ): Promise<number> {
+    const from = await this.#inbox.name()
+    if (this.#open.size >= PORTS) throw new HttpError(503, `this machine opens at most ${PORTS} ports`)
+    const signal = AbortSignal.any([closing.signal, this.#stopping])
+    const socket = socketFor(address, signal)
+    this.#open.set(closing, { name, opener })
+    signal.addEventListener('abort', () => this.#open.delete(closing))
+    await once(socket.bind(port, address), 'listening').catch((error) => {
+      closing.abort()
+      throw new HttpError(409, error.message)
+    })
+    this.#open.set(closing, { name, opener, port: socket.address().port })
+
+    const { waiting } = this.#inbox
+    const link = new Link(this.#links, (body) =>
+      waiting.get(body.toString('hex', 0, ID_BYTES))?.({ data: body.subarray(ID_BYTES) })
+    )
+    const offer = link.offer()
+    const since = Date.now()
+    let listeners = 0
+    socket.on('message', (data, sender) => {
+      if (data.length > LARGEST || sender.port === 0) return
+      const key = `${offer.id} ${sender.address} ${sender.port}`
+      this.#sessions.give(key, data, () => {
+        const bytes = randomBytes(ID_BYTES)
+        const id = bytes.toString('hex')
+        waiting.set(id, (answer) => {
+          this.#sessions.answered(key)
+          socket.send(answer.data, sender.port, sender.address)
+        })
+        const give = (data: Uint8Array) => {
+          // The link serves only if it reaches all listeners.
+          if (listeners > 0 && link.reached === listeners) link.send(bytes, data)
+          else this.#triggers.cast(name, { data, from, id, offer })
+        }
+        return { give, end: () => waiting.delete(id) }
+      })
+    })
+    // Listeners that cannot reach this machine offer their own addresses.
+    waiting.set(offer.id, (answer) => answer.offer && link.greet(answer.offer))
+    signal.addEventListener('abort', () => {
+      link.close()
+      waiting.delete(offer.id)
+      this.#sessions.endAll(offer.id)
+    })
+    let lacking = 0
+    const round = async () => {
+      lacking = link.needsRelay(listeners) ? lacking + 1 : 0
+      link.register(lacking > DIRECT_ROUNDS ? (link.offer().relay ?? (await this.#relays.next())) : undefined)
+      const sent = await this.#triggers.send(
+        name,
+        { data: new Uint8Array(), from, offer: link.offer() },
+        since
+      )
+      if (sent === 'removed') closing.abort()
+      else if (sent !== 'full') listeners = sent
+    }
+    void (async () => {
+      for (; !signal.aborted; await delay(ROUND_MS, undefined, { ref: false }))
+        await round().catch(reportUnlessTransient)
+    })()
+    return socket.address().port
+  }
+
+  /** Closes the ports of a name: all, or one that somebody has opened. @returns whether there was any */
+  close(name: string, only?: { readonly opener: string; readonly port: number }): boolean {
+    const chosen = [...this.#open].filter(
+      ([, open]) =>
+        open.name === name && (only === undefined || (open.opener === only.opener && open.port === only.port))
+    )
+    for (const [closing] of chosen) closing.abort()
+    return chosen.length > 0
+  }
+}

@@ -1,0 +1,131 @@
+// Stores SIP users in a Halley network, with their passwords and registered phones, and authenticates their requests.
+import { createHash, createHmac, randomBytes } from 'node:crypto'
+import type { HalleyError, HalleyNode } from 'halley-dht'
+import { readObject } from 'halley-dht/object'
+import { Access, type Right } from '../common/access.ts'
+import { retried, update } from '../common/front-end.ts'
+import type { Change, User } from './location.aso.ts'
+import { asUtf8, type Message, unquoted } from './message.ts'
+import { SipError } from './transactions.ts'
+
+/** Part of each stored password, so it never changes. */
+const REALM = 'halley'
+/** How long a challenge stays valid. */
+const CHALLENGE_MS = 300_000
+
+/** Names and numbers of users. */
+export const NAME = /^[-\p{L}\p{N}_.+*#!'()~]{1,64}$/u
+
+const code = await readObject(new URL('./location.aso.ts', import.meta.url))
+
+export class Users {
+  readonly #node: Pick<HalleyNode, 'get' | 'put'>
+  readonly #access: Access
+  readonly #secret = randomBytes(16)
+  /** The nonce count of each challenge, which detects replayed requests. */
+  readonly #uses = new Map<string, number>()
+
+  constructor(node: Pick<HalleyNode, 'get' | 'put'>, access = new Access()) {
+    this.#access = access
+    this.#node = node
+  }
+
+  async read(name: string): Promise<User | undefined> {
+    if (!NAME.test(name)) return undefined
+    const { value, siblings } = await retried(() => this.#node.get<User>(keyOf(name)))
+    const users = siblings?.map((sibling) => sibling.value) ?? []
+    // After a split of the network the sides are merged at the next write.
+    const contacts = Object.assign({}, ...users.map((user) => user.contacts), value?.contacts)
+    // Registrations outlast the right to register.
+    return value && { ...value, contacts: this.#access.allows(name, 'write', name) ? contacts : {} }
+  }
+
+  /** The user, with the password that it takes to register (`write`) or to call (`read`) under the name. The operator's list comes first. */
+  async #readFor(right: Right, name: string): Promise<User | undefined> {
+    const listed = this.#access.passwordOf(name)
+    // Nobody can answer the challenge, and nobody learns which names exist.
+    if (!this.#access.allows(name, right, name)) return { digest: this.#sign(`locked ${name}`), contacts: {} }
+    const user = await this.read(name)
+    return listed === undefined ? user : { digest: digestOf(name, listed), contacts: user?.contacts ?? {} }
+  }
+
+  mayChoosePassword(name: string): boolean {
+    return this.#access.passwordOf(name) === undefined && this.#access.allows(undefined, 'write', name)
+  }
+
+  /** @returns the phones of the user, or undefined if the former password is wrong */
+  async change(name: string, value: Change): Promise<User['contacts'] | undefined> {
+    try {
+      return (await update(this.#node, keyOf(name), code, value)) as User['contacts']
+    } catch (error) {
+      if ((error as HalleyError).code === 'REFUSED') return undefined
+      throw error
+    }
+  }
+
+  /**
+   * Checks that a request may register, or else call, under a name (RFC 3261, section 22).
+   * @throws SipError with a challenge
+   */
+  async authenticate(request: Message, name: string): Promise<User | undefined> {
+    const isRegister = request.method === 'REGISTER'
+    const user = await this.#readFor(isRegister ? 'write' : 'read', name)
+    if (!user?.digest) return user
+    const proofs = request.all(isRegister ? 'Authorization' : 'Proxy-Authorization').map(fieldsOf)
+    const right = proofs.filter(({ realm, username = '', nonce, uri, qop, nc, cnonce, response = '' }) => {
+      // Phones that follow RFC 2543 send no qop.
+      const parts = [user.digest, nonce, ...(qop ? [nc, cnonce, qop] : []), md5(`${request.method}:${uri}`)]
+      return (
+        realm === REALM && username.split('@')[0] === name && response.toLowerCase() === md5(parts.join(':'))
+      )
+    })
+    if (right.some((proof) => this.#use(proof))) return user
+    const nonce = `${Date.now()}-${randomBytes(8).toString('hex')}`
+    // Without `stale`, a phone whose nonce is old or from another machine would take its password for wrong, and give up.
+    const stale = right.length > 0 ? ', stale=true' : ''
+    const challenge = `Digest realm="${REALM}", nonce="${nonce}.${this.#sign(nonce)}", qop="auth", algorithm=MD5${stale}`
+    throw isRegister
+      ? new SipError(401, 'Unauthorized', ['WWW-Authenticate', challenge])
+      : new SipError(407, 'Proxy Authentication Required', ['Proxy-Authenticate', challenge])
+  }
+
+  /** Whoever gets a proof could guess the password from it. Those for other proxies pass on. */
+  removeProofs(request: Message): void {
+    for (const header of ['Authorization', 'Proxy-Authorization'])
+      request.set(header, ...request.all(header).filter((value) => fieldsOf(value).realm !== REALM))
+  }
+
+  /** Whether the nonce is ours, recent, and has not been used with this count. */
+  #use({ nonce = '', qop, nc = '' }: Fields): boolean {
+    const [text = '', signature] = nonce.split('.')
+    const count = qop ? Number.parseInt(nc, 16) : 1
+    const isRecent = signature === this.#sign(text) && Date.now() - Number.parseInt(text, 10) < CHALLENGE_MS
+    if (!isRecent || !(count > (this.#uses.get(nonce) ?? 0))) return false
+    this.#uses.set(nonce, count)
+    setTimeout(() => this.#uses.delete(nonce), CHALLENGE_MS).unref()
+    return true
+  }
+
+  #sign(text: string): string {
+    return createHmac('sha256', this.#secret).update(text).digest('hex').slice(0, 32)
+  }
+}
+
+type Fields = Partial<Record<string, string>>
+
+function fieldsOf(credentials: string): Fields {
+  const fields = asUtf8(credentials).matchAll(/\b([a-z]+)\s*=\s*("(?:[^"\\]|\\.)*"|[^\s,]+)/gi)
+  return Object.fromEntries(Array.from(fields, ([, name, text]) => [name!.toLowerCase(), unquoted(text!)]))
+}
+
+export function digestOf(name: string, password: string): string {
+  return md5(`${name}:${REALM}:${password}`)
+}
+
+function md5(text: string): string {
+  return createHash('md5').update(text).digest('hex')
+}
+
+function keyOf(name: string): string {
+  return `telephone/${name}`
+}

@@ -1,0 +1,24 @@
+// The application `topics`: its options, the defaults of its node, and how it answers on its HTTP server.
+import { notReadyReasons } from '../common/front-end.ts'
+import { defineApplication } from '../common/serving.ts'
+import { Attachments } from './attachments.ts'
+import { Ntfy } from './ntfy.ts'
+import { Topics } from './topics.ts'
+
+/** Milliseconds of CPU a minute for all topics, and for one: some thousand messages. */
+const CPU_MS = 20_000
+/** The time allowed for sending a request. */
+const REQUEST_MS = 600_000
+
+export const application = defineApplication(
+  'topics',
+  { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
+  (node, server, stopping, { access }) => {
+    server.requestTimeout = REQUEST_MS
+    const ntfy = new Ntfy(new Topics(node), new Attachments(node), access, stopping)
+    server.on('request', (request, response) => void ntfy.answer(request, response, notReadyReasons(node)))
+    server.on('upgrade', (request, socket, head) => {
+      void ntfy.upgrade(request, socket, head, notReadyReasons(node))
+    })
+  }
+)

@@ -1,0 +1,57 @@
+// Migrates the topics that earlier versions of this application have stored. They had no rows: an always-writable object held a topic's
+// latest messages, and older ones were in separate values, called shelves. These move into rows when a machine first uses the topic, and
+// expire by themselves.
+import type { HalleyNode, Remote } from 'halley-dht'
+import { oncePerKey, retried } from '../common/front-end.ts'
+import type Topic from './topic.ts'
+import type { Entry } from './topic.ts'
+
+export type ShelfNode = Pick<HalleyNode, 'get' | 'put'>
+
+interface Shelf {
+  /** The text of a message that was scheduled is empty. */
+  readonly entries: readonly Entry[]
+  /** Keys of the shelves before it. */
+  readonly shelves: readonly string[]
+  /** Only in the topic itself. */
+  readonly later?: readonly { readonly at: number; readonly drawn: string; readonly name: string }[]
+}
+
+export class Shelves {
+  readonly #node: ShelfNode
+  readonly #once = oncePerKey()
+
+  constructor(node: ShelfNode) {
+    this.#node = node
+  }
+
+  /** Any number of machines may do this at once, and any may stop halfway. */
+  move(name: string, to: Remote<Topic>): Promise<void> {
+    return this.#once(name, async () => {
+      const key = `topics/topic/${name}`
+      const old = await this.#read<Shelf>(key)
+      if (old === undefined) return
+      const adopt = async ({ id, text }: Entry, scheduledAs?: string) => {
+        const found = text || (await this.#read<string>(`topics/later/${name}/${id.slice(8)}`))
+        if (found !== undefined) await to.adopt({ id, text: found }, scheduledAs)
+      }
+      // A set visits what is added while it is iterated.
+      const keys = new Set([key])
+      for (const next of keys) {
+        const shelf = next === key ? old : await this.#read<Shelf>(next)
+        await Promise.all((shelf?.entries ?? []).map((entry) => adopt(entry)))
+        for (const before of shelf?.shelves ?? []) keys.add(before)
+      }
+      for (const { at, drawn, name } of old.later ?? [])
+        await adopt({ id: at.toString(36).padStart(8, '0') + drawn, text: '' }, name)
+      await to.adopt()
+      // Otherwise the old object would publish them too, and live for days.
+      for (const { name: cancel } of old.later ?? [])
+        await retried(() => this.#node.put(key, { value: { cancel, later: [] }, update: true }))
+    })
+  }
+
+  async #read<T>(key: string): Promise<T | undefined> {
+    return (await retried(() => this.#node.get<T>(key))).value
+  }
+}

@@ -1,0 +1,109 @@
+// Topics in a Halley network: any node can publish messages and read them.
+import { randomBytes } from 'node:crypto'
+import type { Remote } from 'halley-dht'
+import { readObject } from 'halley-dht/object'
+import { type ClassNode, Instances } from '../common/front-end.ts'
+import { type ShelfNode, Shelves } from './shelves.ts'
+import type Topic from './topic.ts'
+import type { Entry } from './topic.ts'
+
+/** The retention time of messages. */
+export const KEPT_MS = 12 * 3_600_000
+
+const code = await readObject(new URL('./topic.ts', import.meta.url))
+
+/** Which earlier messages a reader wants: all, none, the last one, those since a time (ms), or those after these ids. */
+export type Since = 'all' | 'none' | 'latest' | number | readonly string[]
+
+/** A batch of messages for a reader. */
+export interface News {
+  readonly entries: readonly Entry[]
+  /** The id from which the reader could resume, as of before these entries. Empty if there is none. */
+  readonly position: string
+}
+
+export class Topics {
+  readonly #topics: Instances<Topic>
+  readonly #shelves: Shelves
+
+  constructor(node: ClassNode & ShelfNode) {
+    this.#topics = new Instances(node, 'ntfy-topic', code)
+    this.#shelves = new Shelves(node)
+  }
+
+  /**
+   * Publishes a message, at once or at a later time (ms). Returns its id when it is durable.
+   * @param name replaces the scheduled message of that name or id
+   */
+  async publish(
+    name: string,
+    text: string,
+    options: { at?: number | undefined; name?: string | undefined } = {}
+  ): Promise<string> {
+    const [topic, suffix] = [await this.#open(name), randomBytes(4).toString('hex')]
+    if (options.at === undefined) return topic.publish(suffix, text, options.name)
+    return topic.schedule(suffix, text, options.at, options.name)
+  }
+
+  /** The scheduled messages. */
+  async later(name: string): Promise<Entry[]> {
+    return allAfter(await this.#open(name), '', true)
+  }
+
+  /** Yields the missed messages, possibly none, and then each new message until the signal is aborted. */
+  async *read(name: string, since: Since, signal: AbortSignal): AsyncGenerator<News, void, void> {
+    const topic = await this.#open(name)
+    let position: string | undefined
+    for await (const { value: recent, error } of this.#topics.watch<Entry[]>(name, 'recent', signal)) {
+      // A reader that has begun waits for the network. A new one is better told to try another machine.
+      if (error !== undefined && position === undefined) throw error
+      if (error !== undefined) continue
+      const after = position ?? (await startOf(topic, since, recent))
+      const isCovered = (recent[0]?.id ?? '') <= after
+      const entries = isCovered ? recent.filter(({ id }) => id > after) : await allAfter(topic, after)
+      if (position === undefined || entries.length > 0) yield { entries, position: after }
+      // `since` may be a time that has not come yet.
+      position = entries.at(-1)?.id ?? position ?? recent.at(-1)?.id ?? ''
+    }
+  }
+
+  async #open(name: string): Promise<Remote<Topic>> {
+    const topic = this.#topics.of(name)
+    await this.#shelves.move(name, topic)
+    return topic
+  }
+}
+
+/** When the message with this id was published, in ms. */
+export function timeOf(id: string): number {
+  return Number.parseInt(id.slice(0, 8), 36)
+}
+
+/** An id for a reader that has all messages up to this time. */
+export function idAt(time: number): string {
+  return `${Math.min(Math.max(time, 0), 36 ** 8 - 1)
+    .toString(36)
+    .padStart(8, '0')}zzzzzzzz`
+}
+
+/** The id after which a reader's messages begin. */
+async function startOf(topic: Remote<Topic>, since: Since, recent: readonly Entry[]): Promise<string> {
+  const last = recent.at(-1)?.id ?? ''
+  if (since === 'all') return ''
+  if (since === 'none') return last
+  // No two messages of a topic have the same time.
+  if (since === 'latest') return last && idAt(timeOf(last) - 1)
+  if (typeof since === 'number') return idAt(since - 1)
+  // The other ids are those of other topics, or of messages that are gone.
+  const known = since.length === 1 ? [] : await topic.known([...since])
+  return (known.length > 0 ? known : since).toSorted().at(-1) ?? ''
+}
+
+async function allAfter(topic: Remote<Topic>, id: string, isScheduled = false): Promise<Entry[]> {
+  const entries: Entry[] = []
+  for (;;) {
+    const page = await topic.after(entries.at(-1)?.id ?? id, isScheduled)
+    if (page.length === 0) return entries
+    entries.push(...page)
+  }
+}

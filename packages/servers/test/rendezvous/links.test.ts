@@ -1,0 +1,76 @@
+// Tests the frames of a link against somebody who alters and replays them, and links through a relay.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Address, Link, Links } from '../../src/rendezvous/links.ts'
+
+test('a link takes only authentic frames, and a replayed greeting does not divert it', () => {
+  const sent: [Buffer, Address][] = []
+  const reach = { addresses: ['127.0.0.1'], port: 1 }
+  const links = {
+    ends: new Map(),
+    reach,
+    send: (...frame: [Buffer, Address]) => sent.push(frame)
+  } as unknown as Links
+  const got: string[] = []
+  const port = new Link(links, (body) => got.push(`${body}`))
+  const listener = new Link(links, () => {}, port.offer().key)
+  const [honest, thief] = [1, 2].map((port) => ({ address: '127.0.0.1', port })) as [Address, Address]
+  listener.greet(port.offer())
+  for (const [at, end] of [port, listener, port].entries()) end.take(sent[at]![0], honest)
+  assert.deepEqual([port.reached, listener.reached], [1, 1])
+
+  for (const [frame] of sent.splice(0)) links.ends.get(frame.toString('hex', 0, 6))!.take(frame, thief)
+  port.send(Buffer.from('secret'))
+  assert.deepEqual(
+    sent.map(([frame, { port }]) => [frame.includes('secret'), port]),
+    [[false, 1]]
+  )
+
+  listener.send(Buffer.from('hello'))
+  const [frame] = sent.at(-1)!
+  for (let at = 0; at < frame.length; at++) {
+    port.take(Buffer.from(frame.with(at, frame[at]! ^ 1)), honest)
+    port.take(frame.subarray(0, at), honest)
+  }
+  port.take(frame, honest)
+  assert.deepEqual(got, ['hello'])
+})
+
+test('ends that cannot reach each other meet at a relay, which forwards for nobody else', () => {
+  const machines: Machine[] = []
+  const at = (port: number) => ({ address: '127.0.0.1', port })
+  const forwarded: Buffer[] = []
+  /** All but the first are behind a router, and hear only from the first. */
+  class Machine extends Links {
+    readonly port = machines.push(this)
+    override get reach() {
+      return { addresses: ['127.0.0.1'], port: this.port }
+    }
+    override send(frame: Buffer, { port }: Address): void {
+      if (port === 1 || this.port === 1) machines[port - 1]!.receive(frame, at(this.port))
+    }
+  }
+  const [middle, here, there] = [new Machine(), new Machine(), new Machine()]
+  const relay = new Link(middle, () => {})
+  middle.forward = (frame, from) => {
+    const to = relay.routeOf(frame, from)
+    if (to !== undefined && forwarded.push(frame)) middle.send(frame, to)
+  }
+  const got: string[] = []
+  const port = new Link(here, (body) => got.push(`${body}`))
+  const listener = new Link(there, (body) => listener.send(body, Buffer.from('!')), port.offer().key)
+  listener.greet(port.offer())
+  port.register({ ...relay.offer(), key: new Uint8Array(32) })
+  assert.deepEqual([port.needsRelay(1), port.offer().relay, relay.reached], [true, undefined, 0])
+
+  port.register(undefined)
+  port.register(relay.offer())
+  listener.register(port.offer().relay)
+  listener.greet(port.offer())
+  port.send(Buffer.from('secret'))
+  assert.deepEqual([got, port.reached, port.needsRelay(1)], [['secret!'], 1, true])
+  assert.ok(forwarded.every((frame) => !frame.includes('secret')))
+
+  middle.receive(forwarded.at(-1)!, at(4))
+  assert.deepEqual(got, ['secret!'], 'a frame from an address that has not registered')
+})

@@ -1,0 +1,140 @@
+// Topics in a simulated network: each reader gets each message once, whatever happens to nodes and connections.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
+import { type Since, Topics } from '../../src/topics/topics.ts'
+
+const topicsOf = ({ nodes }: TestNetwork) => nodes.map((node) => new Topics(node))
+
+/** Reads a topic in the background. Returns the texts and ids that have come, and stops the reader when the test ends. */
+async function read(t: TestContext, topics: Topics, since: Since, topic = 'news') {
+  const stop = new AbortController()
+  t.after(() => stop.abort())
+  const got: { texts: string[]; ids: string[] } = { texts: [], ids: [] }
+  const news = topics.read(topic, since, stop.signal)
+  const take = ({ entries }: { entries: readonly { id: string; text: string }[] }) => {
+    got.texts.push(...entries.map(({ text }) => text))
+    got.ids.push(...entries.map(({ id }) => id))
+  }
+  const first = await news.next()
+  assert(!first.done)
+  take(first.value)
+  void (async () => {
+    for await (const more of news) take(more)
+  })()
+  return got
+}
+
+const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, at) => `${from + at}`)
+
+test('a reader gets each message once, and returns at another node without a gap', async (t) => {
+  await using network = await createTestNetwork()
+  const [first, second, third] = topicsOf(network)
+  const early = await read(t, first!, 'none')
+  for (const text of numbers(0, 5)) await second!.publish('news', text)
+  await network.advance('1s')
+  assert.deepEqual(early.texts, numbers(0, 5))
+  network.nodes[0]!.crash()
+  for (const text of numbers(5, 300)) await second!.publish('news', text)
+  for (const since of [[early.ids.at(-1)!], early.ids])
+    assert.deepEqual((await read(t, third!, since)).texts, numbers(5, 300))
+  assert.deepEqual((await read(t, third!, 'all')).texts, numbers(0, 300))
+  assert.deepEqual((await read(t, third!, 'latest')).texts, ['299'])
+  const late = await read(t, third!, 'none')
+  assert.deepEqual(late.texts, [])
+  await second!.publish('news', 'x'.repeat(8_000))
+  await second!.publish('news', 'y'.repeat(8_000))
+  await network.advance('1s')
+  assert.deepEqual(
+    late.texts.map((text) => text[0]),
+    ['x', 'y']
+  )
+})
+
+test('messages that come at the same time at two nodes are all there, also large ones', async (t) => {
+  await using network = await createTestNetwork()
+  const topics = topicsOf(network)
+  const reader = await read(t, topics[2]!, 'none')
+  const texts = numbers(0, 200).map((text) => text + (Number(text) % 10 === 0 ? 'Ж'.repeat(8_000) : ''))
+  const ids = await Promise.all(texts.map((text, at) => topics[at % 2]!.publish('news', text)))
+  await network.advance('1s')
+  assert.deepEqual(reader.texts.toSorted(), texts.toSorted())
+  assert.deepEqual(reader.ids.toSorted(), ids.toSorted())
+})
+
+test('messages for later are published in their time, also if the node that took them has gone', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const [first, second] = topicsOf(network)
+  const now = network.time
+  const id = await first!.publish('news', 'soon', { at: now + 120_000 })
+  await first!.publish('news', 'in 14 hours', { at: now + 14 * 3_600_000 })
+  await first!.publish('other', 'given up', { at: now + 60_000, name: 'x' })
+  await first!.publish('other', 'instead', { name: 'x' })
+  assert.deepEqual(await first!.later('other'), [])
+  network.nodes[0]!.crash()
+  const reader = await read(t, second!, 'none')
+  await network.advance('100s')
+  assert.deepEqual(reader.texts, [])
+  await network.advance('1m')
+  assert.deepEqual([reader.texts, reader.ids], [['soon'], [id]])
+  assert.deepEqual(
+    (await second!.later('news')).map(({ text }) => text),
+    ['in 14 hours']
+  )
+})
+
+test('messages end after 12 hours, and so does a topic without any', async (t) => {
+  await using network = await createTestNetwork({ nodes: 1, n: 1 })
+  const [topics] = topicsOf(network)
+  for (const text of numbers(0, 50)) await topics!.publish('news', text)
+  await topics!.publish('news', 'in 14 hours', { at: network.time + 14 * 3_600_000 })
+  await topics!.publish('other', 'old')
+  await network.advance('15h')
+  assert.deepEqual((await read(t, topics!, 'all')).texts, ['in 14 hours'])
+  assert.equal((await network.nodes[0]!.classes.instances('ntfy-topic')).instances.length, 1)
+})
+
+test('during a split only the larger side publishes, and readers on the smaller one catch up', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const [here, , there] = topicsOf(network)
+  await here!.publish('news', 'before')
+  await network.advance('10s')
+  const readers = [await read(t, here!, 'all'), await read(t, there!, 'all')]
+  network.partition(network.nodes.slice(0, 2))
+  for (const text of numbers(0, 50)) await here!.publish('news', text)
+  await assert.rejects(read(t, there!, 'all'), { code: 'NO_MAJORITY' })
+  network.heal()
+  await network.advance('20s')
+  for (const { texts } of readers) assert.deepEqual(texts, ['before', ...numbers(0, 50)])
+})
+
+test('the messages that earlier versions have stored or scheduled are there once, with their ids', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const node = network.nodes[0]!
+  const idOf = (ago: number, drawn: string) =>
+    (network.time - ago).toString(36).padStart(8, '0') + drawn.repeat(8)
+  const entries = [...'abcd'].map((text, at) => ({
+    id: idOf(9_000 - at, text),
+    text: text === 'c' ? '' : text
+  }))
+  await node.put('topics/shelf/1', {
+    value: { entries: entries.slice(0, 1), shelves: ['topics/shelf/expired'] }
+  })
+  await node.put('topics/shelf/2', { value: { entries: entries.slice(1, 2), shelves: ['topics/shelf/1'] } })
+  for (const drawn of 'cef') await node.put(`topics/later/news/${drawn.repeat(8)}`, { value: drawn })
+  const later = [...'ef'].map((name) => ({ at: network.time + 60_000, drawn: name.repeat(8), name }))
+  await node.put('topics/topic/news', {
+    code: 'export default { onUpdate({ cancel }) { this.later = this.later.filter(({ name }) => name !== cancel) } }',
+    value: { entries: entries.slice(2), shelves: ['topics/shelf/2'], later }
+  })
+  const [first, second, third] = topicsOf(network)
+  const [all, since] = await Promise.all([read(t, first!, 'all'), read(t, second!, [entries[1]!.id])])
+  assert.deepEqual(
+    all.ids,
+    entries.map(({ id }) => id)
+  )
+  await first!.publish('news', 'instead of f', { name: 'f' })
+  await network.advance('70s')
+  assert.deepEqual(since.texts, ['c', 'd', 'instead of f', 'e'])
+  assert.deepEqual((await read(t, third!, 'all')).texts, ['a', 'b', ...since.texts])
+})
