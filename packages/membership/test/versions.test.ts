@@ -5,7 +5,7 @@ import { FORMS, FORMS_OF_0_3_0, OWN_FORMS } from '@halley/model'
 import { PeerVersions, type PeerVersionsInit, type StoredVersions } from '../src/peers/versions.ts'
 
 const OLD = { version: '0.2.0', forms: 20 }
-const NEW = { version: '0.3.0', forms: OWN_FORMS }
+const NEW = { version: '0.4.0', forms: OWN_FORMS }
 
 const MINUTE = 60_000
 

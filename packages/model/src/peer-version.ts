@@ -84,7 +84,9 @@ export const FORMS = {
   /** Groups keep the indexes of classes, and answer queries. */
   indexes: 34,
   /** The messages `inquiry` and `report`, which gather the logs and counts of a class. */
-  activity: 35
+  activity: 35,
+  /** Tagged optional fields in records and messages. This is the level of release 0.4.0. */
+  fields: 36
 } as const
 
 /** The level of release 0.3.0. Only from this level on is a node sure to have `Intl` and `crypto.subtle`. */
