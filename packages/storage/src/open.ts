@@ -89,9 +89,8 @@ async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage
   try {
     const actor = await checkFormat(file, base)
     await checkOwner(folder, base, owner)
-    const logged = await createLoggedEngine(base, join(folder, LOG_FILE))
-    engine = logged
-    const storage = createStorage({ ...logged, close: () => logged.close().then(claim.release) }, actor)
+    engine = await createLoggedEngine(base, join(folder, LOG_FILE))
+    const storage = createStorage(engine, actor, claim.release)
     for (const key of vital) checkVital(file, storage, key)
     if (owner !== undefined)
       await adopt(base, file, async () => options.whenCopied?.(storage, isBackup(base)))

@@ -8,8 +8,11 @@ import { createGroupCommit } from './group-commit.ts'
 import { checkBatch, checkKey, SCAN_CHUNK_BYTES, SCAN_CHUNK_ENTRIES, SEAL_BYTES } from './limits.ts'
 import type { Change, Entry, ScanOptions, Space, Storage } from './port.ts'
 
-/** @param actor the random id that the engine's database was created with */
-export function createStorage(engine: Engine, actor: string): Storage {
+/**
+ * @param actor the random id that the engine's database was created with
+ * @param release frees the folder once the engine is closed
+ */
+export function createStorage(engine: Engine, actor: string, release?: () => void | Promise<void>): Storage {
   const commits = createGroupCommit(engine)
   let closing: Promise<void> | undefined
   let compacting: Promise<void> | undefined
@@ -43,6 +46,7 @@ export function createStorage(engine: Engine, actor: string): Storage {
     await compacting?.catch(() => {})
     await commits.idle()
     await engine.close()
+    await release?.()
   }
 
   return {

@@ -26,11 +26,12 @@ export function onDisk(
       let commits = 0
       const open = async () => {
         const engine = await openEngine(folder)
-        const commit = async (changes: readonly Change[]) => {
+        const commit = engine.commit.bind(engine)
+        engine.commit = async (changes: readonly Change[]) => {
           if (failures.has(++commits)) throw new StorageError('DISK_FULL', 'told to fail')
-          await engine.commit(changes)
+          await commit(changes)
         }
-        const storage = createStorage({ ...engine, commit }, ACTOR)
+        const storage = createStorage(engine, ACTOR)
         storages.push(storage)
         return storage
       }

@@ -21,7 +21,7 @@
 import { dirname } from 'node:path'
 import { steadyMs } from '@halley/clock'
 import { Compaction, refused } from '../compaction.ts'
-import type { Engine, RunExclusive } from '../engine.ts'
+import type { Engine, RunExclusive, Span } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
 import { removeFile, renameFile, syncFolder } from '../folder/files.ts'
 import { isMark, noteFormat } from '../format.ts'
@@ -35,12 +35,14 @@ import {
 } from '../limits.ts'
 import type { LmdbEngine } from '../lmdb/engine.ts'
 import { addWriteSize, isDiskFull, type WriteSize } from '../lmdb/room.ts'
-import type { Change } from '../port.ts'
+import type { Change, Space } from '../port.ts'
 import { createLogFile, openLogFile } from './file.ts'
 import { frameLength } from './frame.ts'
 import { Log } from './log.ts'
 import { type Generation, mergedChunk, PendingChanges } from './pending.ts'
 import { closeLog, commitBatches, logNote, recoverLog, temporaryName } from './recovery.ts'
+
+type Rename = (from: string, to: string) => void
 
 /**
  * Puts a log in front of the database. If there is a log already, its changes are written to the database first; see `recoverLog` for the
@@ -51,78 +53,93 @@ import { closeLog, commitBatches, logNote, recoverLog, temporaryName } from './r
 export async function createLoggedEngine(
   database: LmdbEngine,
   file: string,
-  rename?: (from: string, to: string) => void
+  rename?: Rename
 ): Promise<Engine> {
-  let base = database
-  const pending = new PendingChanges(base.pageBytes)
-  let log = await recoverLog(base, file)
-  /** Commits without a log, counted since the last pause between two of them. */
-  let commits = 0
-  let committedAt = 0
-  /** Settles when the file of a new log has been created. */
-  let creatingLog: Promise<void> | undefined
-  /** The salt of a new log whose file exists but is not in use yet. */
-  let draftSalt: Uint8Array | undefined
-  /** The checkpoint in progress. */
-  let checkpoint: Promise<void> | undefined
-  let timer: NodeJS.Timeout | undefined
-  let isCommitting = false
-  /** The newer generation has waited for long enough: its checkpoint begins as soon as possible. */
-  let isDue = false
-  /** How many snapshots are open. */
-  let snapshots = 0
-  /** The failure after which nothing is written until `recover` succeeds. */
-  let broken: StorageError | undefined
+  return new LoggedEngine(database, file, await recoverLog(database, file), rename)
+}
 
-  async function commit(changes: readonly Change[]): Promise<void> {
-    isCommitting = true
+class LoggedEngine implements Engine {
+  readonly #file: string
+  readonly #rename: Rename | undefined
+  readonly #pending: PendingChanges
+  /** The database. A compaction replaces it. */
+  #base: LmdbEngine
+  #log: Log | undefined
+  /** Commits without a log, counted since the last pause between two of them. */
+  #commits = 0
+  #committedAt = 0
+  /** Settles when the file of a new log has been created. */
+  #creatingLog: Promise<void> | undefined
+  /** The salt of a new log whose file exists but is not in use yet. */
+  #draftSalt: Uint8Array | undefined
+  /** The checkpoint in progress. */
+  #checkpoint: Promise<void> | undefined
+  #timer: NodeJS.Timeout | undefined
+  #isCommitting = false
+  /** The newer generation has waited for long enough: its checkpoint begins as soon as possible. */
+  #isDue = false
+  /** How many snapshots are open. */
+  #snapshots = 0
+  /** The failure after which nothing is written until `recover` succeeds. */
+  #broken: StorageError | undefined
+
+  constructor(database: LmdbEngine, file: string, log: Log | undefined, rename?: Rename) {
+    this.#base = database
+    this.#file = file
+    this.#log = log
+    this.#rename = rename
+    this.#pending = new PendingChanges(database.pageBytes)
+  }
+
+  async commit(changes: readonly Change[]): Promise<void> {
+    this.#isCommitting = true
     try {
-      if (broken !== undefined) throw broken
+      if (this.#broken !== undefined) throw this.#broken
       const mark = changes.findLast(isMark)
-      if (mark !== undefined) return await commitMark(changes, mark)
-      log ??= await beginLog()
-      if (log === undefined || !(await append(log, changes))) {
-        await flush()
-        await base.commit(changes)
+      if (mark !== undefined) return await this.#commitMark(changes, mark)
+      this.#log ??= await this.#beginLog()
+      if (this.#log === undefined || !(await this.#append(this.#log, changes))) {
+        await this.#flush()
+        await this.#base.commit(changes)
       }
     } finally {
-      isCommitting = false
-      if (isDue && checkpoint === undefined) beginCheckpoint()
+      this.#isCommitting = false
+      if (this.#isDue && this.#checkpoint === undefined) this.#beginCheckpoint()
     }
   }
 
   /** The format number rises before the mark is written, and falls after it is removed. So no crash leaves it too low. */
-  async function commitMark(changes: readonly Change[], mark: Change): Promise<void> {
-    await flush()
-    if (mark.value !== null) await noteFormat(base, true)
-    await base.commit(changes)
-    await noteFormat(base)
+  async #commitMark(changes: readonly Change[], mark: Change): Promise<void> {
+    await this.#flush()
+    if (mark.value !== null) await noteFormat(this.#base, true)
+    await this.#base.commit(changes)
+    await noteFormat(this.#base)
   }
 
   /** Appends the changes to the log. Resolves to whether that was possible; if so, they are durable and readable. */
-  async function append(log: Log, changes: readonly Change[]): Promise<boolean> {
+  async #append(log: Log, changes: readonly Change[]): Promise<boolean> {
     const length = frameLength(changes)
     if (length > LOG_FRAME_MAX_BYTES || changes.length > LOG_SEGMENT_CHANGES) return false
-    if (!log.fits(length) || pending.newer.demand.changes + changes.length > LOG_SEGMENT_CHANGES) {
-      await checkpointed()
-      beginCheckpoint()
+    if (!log.fits(length) || this.#pending.newer.demand.changes + changes.length > LOG_SEGMENT_CHANGES) {
+      await this.#checkpointed()
+      this.#beginCheckpoint()
     }
-    if (!(await base.reserve(pendingSizeWith(changes)))) return false
+    if (!(await this.#base.reserve(this.#pendingSizeWith(changes)))) return false
     try {
       await log.append(changes, length)
     } catch (error) {
       if (isDiskFull(error)) return false
-      throw failed(error)
+      throw this.#failed(error)
     }
-    pending.newer.add(changes)
-    timer ??= setTimeout(onTimer, LOG_WAIT_MS).unref()
+    this.#pending.newer.add(changes)
+    this.#timer ??= setTimeout(() => this.#onTimer(), LOG_WAIT_MS).unref()
     return true
   }
 
   /** The database space needed for all pending changes plus these. */
-  function pendingSizeWith(changes: readonly Change[]): WriteSize {
-    const newer = addWriteSize(pending.newer.demand, changes)
-    const older = pending.older?.demand
+  #pendingSizeWith(changes: readonly Change[]): WriteSize {
+    const newer = addWriteSize(this.#pending.newer.demand, changes)
+    const older = this.#pending.older?.demand
     if (older === undefined) return newer
     return {
       pageBytes: newer.pageBytes,
@@ -133,210 +150,220 @@ export async function createLoggedEngine(
   }
 
   /** Resolves when no checkpoint is in progress. Rejects if one has failed. */
-  async function checkpointed(): Promise<void> {
-    while (checkpoint !== undefined) await checkpoint
-    if (broken !== undefined) throw broken
+  async #checkpointed(): Promise<void> {
+    while (this.#checkpoint !== undefined) await this.#checkpoint
+    if (this.#broken !== undefined) throw this.#broken
   }
 
   /** Writes all pending changes to the database. */
-  async function flush(): Promise<void> {
-    await checkpointed()
-    if (pending.newer.isEmpty) return
-    beginCheckpoint()
-    await checkpointed()
+  async #flush(): Promise<void> {
+    await this.#checkpointed()
+    if (this.#pending.newer.isEmpty) return
+    this.#beginCheckpoint()
+    await this.#checkpointed()
   }
 
-  function onTimer(): void {
-    timer = undefined
-    isDue = true
+  #onTimer(): void {
+    this.#timer = undefined
+    this.#isDue = true
     // While a commit is in progress, its frame may be in this segment of the log, but its changes are not in the generation yet.
-    if (!isCommitting && checkpoint === undefined) beginCheckpoint()
+    if (!this.#isCommitting && this.#checkpoint === undefined) this.#beginCheckpoint()
   }
 
   /** Writes the newer generation to the database. New commits go to the other segment. No other checkpoint may be in progress. */
-  function beginCheckpoint(): void {
-    isDue = false
-    clearTimeout(timer)
-    timer = undefined
-    if (log === undefined || pending.newer.isEmpty || broken !== undefined) return
-    const generation = pending.nextGeneration()
-    log.nextSegment()
-    checkpoint = writeToDatabase(generation, logNote(log.salt, log.last)).then(
+  #beginCheckpoint(): void {
+    this.#isDue = false
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    if (this.#log === undefined || this.#pending.newer.isEmpty || this.#broken !== undefined) return
+    const generation = this.#pending.nextGeneration()
+    this.#log.nextSegment()
+    this.#checkpoint = this.#writeToDatabase(generation, logNote(this.#log.salt, this.#log.last)).then(
       () => {
-        checkpoint = undefined
-        pending.dropOlder()
-        if (isDue && !isCommitting) beginCheckpoint()
+        this.#checkpoint = undefined
+        this.#pending.dropOlder()
+        if (this.#isDue && !this.#isCommitting) this.#beginCheckpoint()
       },
       (error: unknown) => {
-        checkpoint = undefined
-        failed(error)
+        this.#checkpoint = undefined
+        this.#failed(error)
       }
     )
   }
 
   // The note goes with the last batch, so the database records the checkpoint only when all of it is written.
-  async function writeToDatabase(generation: Generation, note: ReturnType<typeof logNote>): Promise<void> {
+  async #writeToDatabase(generation: Generation, note: ReturnType<typeof logNote>): Promise<void> {
     let last: Change[] = []
     for (const batch of commitBatches(generation)) {
-      if (last.length > 0) await base.commitReserved(last)
+      if (last.length > 0) await this.#base.commitReserved(last)
       last = batch
     }
-    await base.commitReserved(last, note)
+    await this.#base.commitReserved(last, note)
   }
 
-  function failed(error: unknown): StorageError {
-    const message = `cannot write to the log ${file}, or from it to the database: ${messageOf(error)}`
-    broken ??= error instanceof StorageError ? error : new StorageError('WRITE_FAILED', message, {}, error)
-    return broken
+  #failed(error: unknown): StorageError {
+    const message = `cannot write to the log ${this.#file}, or from it to the database: ${messageOf(error)}`
+    this.#broken ??=
+      error instanceof StorageError ? error : new StorageError('WRITE_FAILED', message, {}, error)
+    return this.#broken
   }
 
   /**
    * Called at each commit while there is no log. After many commits in a short time it starts to create a log file, which takes a
    * while. When the file is there, it returns the log.
    */
-  async function beginLog(): Promise<Log | undefined> {
+  async #beginLog(): Promise<Log | undefined> {
     const now = steadyMs()
-    if (now - committedAt > LOG_SERIES_PAUSE_MS) commits = 0
-    committedAt = now
-    commits++
-    if (commits % LOG_RETRY_COMMITS === LOG_FIRST_COMMIT) creatingLog ??= makeDraft()
-    if (draftSalt === undefined) return undefined
-    const salt = draftSalt
+    if (now - this.#committedAt > LOG_SERIES_PAUSE_MS) this.#commits = 0
+    this.#committedAt = now
+    this.#commits++
+    if (this.#commits % LOG_RETRY_COMMITS === LOG_FIRST_COMMIT) this.#creatingLog ??= this.#makeDraft()
+    if (this.#draftSalt === undefined) return undefined
+    const salt = this.#draftSalt
     // `close` removes a log file that is not in use. From here on the database may know the log, so the file must stay.
-    draftSalt = undefined
+    this.#draftSalt = undefined
     try {
-      await base.notes.set(...logNote(salt, 0))
+      await this.#base.notes.set(...logNote(salt, 0))
     } catch (error) {
       if (!(error instanceof StorageError && error.code === 'DISK_FULL')) throw error
-      draftSalt = salt
+      this.#draftSalt = salt
       return undefined
     }
-    await renameFile(temporaryName(file), file, rename)
-    return new Log(await openLogFile(file), salt, 0)
+    await renameFile(temporaryName(this.#file), this.#file, this.#rename)
+    return new Log(await openLogFile(this.#file), salt, 0)
   }
 
-  async function makeDraft(): Promise<void> {
+  async #makeDraft(): Promise<void> {
     try {
-      draftSalt = await createLogFile(temporaryName(file))
+      this.#draftSalt = await createLogFile(temporaryName(this.#file))
     } catch {
       // There is no room for a log. Commits continue without it, and another attempt follows.
-      creatingLog = undefined
+      this.#creatingLog = undefined
     }
   }
 
   /** Removes the log, because the database has everything. Later commits begin a new one. */
-  async function endLog(): Promise<void> {
-    await creatingLog
-    await closeLog(base)
-    const ended = log
-    log = undefined
+  async #endLog(): Promise<void> {
+    await this.#creatingLog
+    await closeLog(this.#base)
+    const ended = this.#log
+    this.#log = undefined
     await ended?.close()
-    for (const name of [file, temporaryName(file)]) await removeFile(name)
-    creatingLog = undefined
-    draftSalt = undefined
-    commits = 0
+    for (const name of [this.#file, temporaryName(this.#file)]) await removeFile(name)
+    this.#creatingLog = undefined
+    this.#draftSalt = undefined
+    this.#commits = 0
   }
 
-  async function recover(): Promise<void> {
-    while (checkpoint !== undefined) await checkpoint
-    await base.recover()
+  async recover(): Promise<void> {
+    while (this.#checkpoint !== undefined) await this.#checkpoint
+    await this.#base.recover()
     // The compacted file may have been renamed just before the failure; see `compact`.
-    syncFolder(dirname(file))
+    syncFolder(dirname(this.#file))
     // Not `commitReserved`: the checkpoint that failed may have used a part of the reserved space.
-    for (const batch of commitBatches(pending.copy().newer)) await base.commit(batch)
-    await endLog()
-    pending.clear()
-    broken = undefined
+    for (const batch of commitBatches(this.#pending.copy().newer)) await this.#base.commit(batch)
+    await this.#endLog()
+    this.#pending.clear()
+    this.#broken = undefined
   }
 
-  function refuseDuringBackup(): void {
-    if (snapshots > 0) throw refused('a backup of it is being made')
+  #refuseDuringBackup(): void {
+    if (this.#snapshots > 0) throw refused('a backup of it is being made')
   }
 
-  async function compact(exclusively: RunExclusive, isClosing: () => boolean): Promise<void> {
-    const old = base
+  async compact(exclusively: RunExclusive, isClosing: () => boolean): Promise<void> {
+    const old = this.#base
     const compaction = await exclusively(async () => {
-      await checkpointed()
-      refuseDuringBackup()
+      await this.#checkpointed()
+      this.#refuseDuringBackup()
       const begun = new Compaction(old)
-      base = begun.source
+      this.#base = begun.source
       return begun
     })
     try {
       await compaction.copy()
       await exclusively(async () => {
         if (isClosing()) throw new StorageError('CLOSED', 'the storage is closed')
-        await flush()
-        await endLog()
+        await this.#flush()
+        await this.#endLog()
         const copy = await compaction.complete()
-        refuseDuringBackup()
-        compaction.rename(rename)
-        base = copy
+        this.#refuseDuringBackup()
+        compaction.rename(this.#rename)
+        this.#base = copy
         try {
           // Without this, a power cut could bring the old file back, without the commits that follow.
-          syncFolder(dirname(file))
+          syncFolder(dirname(this.#file))
           await old.close()
         } catch (error) {
-          throw failed(error)
+          throw this.#failed(error)
         }
       })
     } finally {
-      if (base === compaction.source) {
-        base = old
+      if (this.#base === compaction.source) {
+        this.#base = old
         await compaction.discard()
       }
     }
   }
 
-  return {
-    get(space, key) {
-      const change = pending.get(space, key)
-      if (change === undefined) return base.get(space, key)
-      return change.value === null ? undefined : new Uint8Array(change.value)
-    },
-    commit,
-    chunk(space, span, entries, bytes) {
-      if (!pending.has(space)) return base.chunk(space, span, entries, bytes)
-      return mergedChunk(pending, space, (...part) => base.chunk(space, ...part), span, entries, bytes)
-    },
-    snapshot() {
-      const [stored, changes] = [base.snapshot(), pending.copy()]
-      let isOpen = true
-      snapshots++
-      return {
-        chunk: (space, span, entries, bytes) =>
-          mergedChunk(changes, space, (...part) => stored.chunk(space, ...part), span, entries, bytes),
-        close() {
-          if (isOpen) snapshots--
-          isOpen = false
-          stored.close()
-        }
+  get(space: Space, key: Uint8Array): Uint8Array | undefined {
+    const change = this.#pending.get(space, key)
+    if (change === undefined) return this.#base.get(space, key)
+    return change.value === null ? undefined : new Uint8Array(change.value)
+  }
+
+  chunk(space: Space, span: Span, entries: number, bytes: number) {
+    if (!this.#pending.has(space)) return this.#base.chunk(space, span, entries, bytes)
+    return mergedChunk(
+      this.#pending,
+      space,
+      (...part) => this.#base.chunk(space, ...part),
+      span,
+      entries,
+      bytes
+    )
+  }
+
+  snapshot(): ReturnType<Engine['snapshot']> {
+    const [stored, changes] = [this.#base.snapshot(), this.#pending.copy()]
+    let isOpen = true
+    this.#snapshots++
+    return {
+      chunk: (space, span, entries, bytes) =>
+        mergedChunk(changes, space, (...part) => stored.chunk(space, ...part), span, entries, bytes),
+      close: () => {
+        if (isOpen) this.#snapshots--
+        isOpen = false
+        stored.close()
       }
-    },
-    count(space) {
-      let count = base.count(space)
-      if (!pending.has(space)) return count
-      for (const { key, value } of pending.within(space))
-        count += Number(value !== null) - Number(base.has(space, key))
-      return count
-    },
-    room: () => base.room?.(),
-    recover,
-    compact,
-    async close() {
-      try {
-        // A closed folder has only the database.
-        if (broken !== undefined) await recover()
-        await flush()
-        await endLog()
-      } catch (error) {
-        // The pending changes are in the log. They are written to the database when it is opened the next time.
-        if (!(error instanceof StorageError)) throw error
-      } finally {
-        clearTimeout(timer)
-        await log?.close()
-        await base.close()
-      }
+    }
+  }
+
+  count(space: Space): number {
+    let count = this.#base.count(space)
+    if (!this.#pending.has(space)) return count
+    for (const { key, value } of this.#pending.within(space))
+      count += Number(value !== null) - Number(this.#base.has(space, key))
+    return count
+  }
+
+  room() {
+    return this.#base.room?.()
+  }
+
+  async close(): Promise<void> {
+    try {
+      // A closed folder has only the database.
+      if (this.#broken !== undefined) await this.recover()
+      await this.#flush()
+      await this.#endLog()
+    } catch (error) {
+      // The pending changes are in the log. They are written to the database when it is opened the next time.
+      if (!(error instanceof StorageError)) throw error
+    } finally {
+      clearTimeout(this.#timer)
+      await this.#log?.close()
+      await this.#base.close()
     }
   }
 }
