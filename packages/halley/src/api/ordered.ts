@@ -1,12 +1,11 @@
 // `node.ordered`: the key space of ordered objects in the library (api.ts). These are linearizable, and are divided among Raft groups.
-// Requests go through the same client as those of always-writable objects. Listings and exports ask the leader of each group.
+// Requests go through the same client as those of always-writable objects.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Arrivals, ClassParts, Scan } from '@halley/classes'
-import { steadyMs, wallMs } from '@halley/clock'
+import { steadyMs } from '@halley/clock'
 import {
   type Failure,
   type Key,
-  keyBytes,
   ModelError,
   orderedKey,
   parseClassName,
@@ -14,26 +13,18 @@ import {
   RESERVED_PREFIX,
   TRACKER_PREFIX
 } from '@halley/model'
-import { type GroupView, groupOf, type Listed, type Listing, type Page } from '@halley/node'
+import { type GroupView, groupOf, type Listing, type Page } from '@halley/node'
 import type { Client, Logged, Logs } from '@halley/requests'
-import {
-  checked,
-  type ExportedObject,
-  type ExportPage,
-  errorOf,
-  exported,
-  HalleyError
-} from '@halley/requests'
+import { checked, HalleyError } from '@halley/requests'
 import { importOrdered } from '../backup/import.ts'
-import { BAD_CURSOR, exportOrdered } from '../backup/ordered.ts'
+import { exportOrdered } from '../backup/ordered.ts'
 import { importSends, isSendId, readSendLines } from '../backup/outbox.ts'
 import { type RaiseParts, revisionRaiser } from '../backup/revisions.ts'
-import { type AskRows, exportRows, isRowsCursor, listRows, type RowsCursor } from '../backup/rows.ts'
+import { type AskRows, listRows } from '../backup/rows.ts'
 import { type AskOutbox, askEachGroup, askFor, takeCut, withRaisedRevision } from '../backup/snapshot.ts'
-import type { CancelOptions, ExportOneOptions, OrderedObjects, Recovery } from './api.ts'
+import type { CancelOptions, OrderedObjects, Recovery } from './api.ts'
 import { failedSends } from './failed-sends.ts'
-import type { KeysPage } from './keys.ts'
-import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
+import { OrderedListing } from './ordered-listing.ts'
 
 export interface OrderedParts {
   /** Makes a client that maps its keys into the ordered key space with this function. */
@@ -57,10 +48,6 @@ export interface OrderedParts {
   readonly groups: () => number | undefined
 }
 
-/** Objects on a page of an export, and the bytes of their rows after which it ends. */
-const EXPORTED_OBJECTS = 1_000
-const EXPORTED_ROW_BYTES = 2 * 1024 * 1024
-
 /** How long recovered groups have to elect their leaders. */
 const RECOVERY_MS = 10_000
 
@@ -68,7 +55,7 @@ const RECOVERY_MS = 10_000
 export function orderedObjects({
   clientWith,
   survey,
-  page: ask,
+  page,
   rows,
   outbox = async () => ({ code: 'OUTBOX_UNSUPPORTED', message: 'this node cannot reach outboxes' }),
   logs,
@@ -98,137 +85,7 @@ export function orderedObjects({
     admit,
     raise
   }
-  const list = async (group: number, listing: Listing): Promise<Page> => {
-    const page = await ask(group, listing)
-    if ('code' in page) throw errorOf(page)
-    return page
-  }
-
-  async function keys(options: KeysOptions = {}): Promise<KeysPage> {
-    const { prefix, after, limit } = checked(() => checkKeysOptions(options))
-    const length = await groupCount()
-    // Hashing spreads the keys of a page over the groups, so each needs to list little more than its share.
-    const listing = {
-      prefix,
-      after,
-      limit: Math.min(limit, 16 + Math.ceil((2 * limit) / length)),
-      withRecords: false
-    }
-    const answers = await askEachGroup(length, (group) =>
-      options.partial ? unlessRefused(list(group, listing)) : list(group, listing)
-    )
-    const pages = answers.filter((page) => page !== undefined)
-    const silent = answers.flatMap((page, group) => (page === undefined ? `group ${group}` : []))
-    const objects = pages.flatMap((page) => page.objects).sort((a, b) => byBytes(a.key, b.key))
-    // The merged page ends at the earliest key at which any group's page was cut, because that group may have more keys right after it.
-    const pageEnds = [
-      ...pages.flatMap(({ next }) => next ?? []),
-      ...(objects.length > limit ? [objects[limit - 1]?.key as string] : [])
-    ]
-    const [next] = pageEnds.sort(byBytes)
-    const isCovered = (key: string): boolean => next === undefined || byBytes(key, next) <= 0
-    return {
-      keys: objects
-        .filter(({ key }) => isCovered(key) && !key.startsWith(RESERVED_PREFIX))
-        .map(({ key, revision, stateBytes, codeHash, writtenAt }) => {
-          return {
-            key,
-            versions: 1,
-            revision,
-            stateBytes,
-            ...(codeHash === undefined ? {} : { codeHash }),
-            writtenAt
-          }
-        }),
-      unread: pages.flatMap(({ unread }) => unread).filter(isCovered),
-      ...(silent.length > 0 && { silent }),
-      ...(next === undefined ? {} : { next })
-    }
-  }
-
-  /** One page of all groups, one after another. Its `next` is a cursor. */
-  async function scanGroups(
-    cursor: string | undefined,
-    wanted: Pick<Listing, 'prefix' | 'withRecords' | 'cut'>
-  ): Promise<Page> {
-    const { group, after } = checked(() => readCursor(cursor))
-    const groupTotal = await groupCount()
-    if (groupTotal === 0 && cursor === undefined) return { objects: [], unread: [] }
-    if (group >= groupTotal) throw new HalleyError('REQUEST_INVALID', BAD_CURSOR)
-    const page = await list(group, { ...wanted, after, limit: EXPORTED_OBJECTS })
-    const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
-    return {
-      ...page,
-      next: next.group < groupTotal ? cursorOf(next) : undefined
-    }
-  }
-
-  /** An object with rows may take several pages. The cursor then names it, and says how far its rows have got. */
-  async function exportPage(
-    cursor: string | undefined,
-    cut: string | undefined,
-    prefix: string
-  ): Promise<ExportPage> {
-    const { group, after, rows: from } = checked(() => readCursor(cursor))
-    if (from !== undefined) {
-      const { next, page } = await rowsOf(after, from, cut)
-      return { ...page, next: cursorOf({ group, after, rows: next }) }
-    }
-    const listed = await scanGroups(cursor, { prefix, withRecords: true, cut })
-    const [objects, unread]: [ExportedObject[], string[]] = [[], []]
-    let bytes = 0
-    for (const object of listed.objects) {
-      const { key } = object
-      const found = object.hasRows
-        ? await rowsOf(key, undefined, cut)
-        : { page: pageWith(object), bytes: 0, next: undefined }
-      objects.push(...found.page.objects)
-      unread.push(...found.page.unread)
-      bytes += found.bytes
-      if (found.next === undefined && bytes < EXPORTED_ROW_BYTES) continue
-      unread.push(...listed.unread.filter((other) => byBytes(other, key) < 0))
-      return { objects, unread, silent: [], next: cursorOf({ group, after: key, rows: found.next }) }
-    }
-    return {
-      objects,
-      unread: [...unread, ...listed.unread],
-      silent: [],
-      ...(listed.next && { next: listed.next })
-    }
-  }
-
-  async function rowsOf(key: string, from?: RowsCursor, cut?: string) {
-    const ask: AskRows = (query) => rows(query.kind === 'rows' ? { ...query, cut } : query)
-    const found = await exportRows(ask, orderedKey(key), key, wallMs(), from)
-    const page: ExportPage = {
-      objects: found?.entries ?? [],
-      unread: found === undefined ? [key] : [],
-      silent: []
-    }
-    return { page, bytes: found?.bytes ?? 0, next: found?.next }
-  }
-
-  async function exportOne(
-    key: string,
-    { next: cursor, withRows = true }: ExportOneOptions = {}
-  ): Promise<ExportPage> {
-    const [fullKey, { rows: from }] = [checkedOrderedKey(key), checked(() => readCursor(cursor))]
-    const groupTotal = await groupCount()
-    if (groupTotal === 0) return EMPTY_PAGE
-    if (from === undefined) {
-      const listed = await list(groupOf(fullKey, groupTotal), {
-        prefix: key,
-        after: '',
-        limit: 1,
-        withRecords: true
-      })
-      const object = listed.objects.find((one) => one.key === key)
-      if (object === undefined) return { ...EMPTY_PAGE, unread: listed.unread.filter((one) => one === key) }
-      if (!object.hasRows || !withRows) return pageWith(object)
-    }
-    const { next, page } = await rowsOf(key, from)
-    return { ...page, ...(next && { next: cursorOf({ group: 0, after: key, rows: next }) }) }
-  }
+  const listing = new OrderedListing(page, rows, groupCount)
 
   async function cancel(key: string, { id, force = false }: CancelOptions = {}): Promise<number> {
     const fullKey = checkedOrderedKey(key)
@@ -274,12 +131,12 @@ export function orderedObjects({
       const { coordinator, replicas } = await client.inspect(key)
       return [...new Set([coordinator, ...replicas.map(({ node }) => node)])]
     },
-    keys,
+    keys: (options) => listing.keys(options),
     export: async (cursor, { classes } = {}) => {
       const prefixes =
         classes && checked(() => [...new Set(classes)].map((name) => `${parseClassName(name)}/`))
       return exportOrdered(
-        { outbox, groupCount, objects: exportPage },
+        { outbox, groupCount, objects: (...asked) => listing.exportPage(...asked) },
         cursor,
         prefixes && [RESERVED_PREFIX, ...prefixes]
       )
@@ -291,39 +148,15 @@ export function orderedObjects({
     cut: (options) => takeCut(outbox, groupCount, options),
     cancel,
     failed: failedSends(outbox, groupCount),
-    exportOne,
+    exportOne: async (key, options) => listing.exportOne(checkedOrderedKey(key), key, options),
     groups: async () => {
       const views = await groups()
       return askEachGroup(views.length, (group) => withRaisedRevision(outbox, views[group] as GroupView))
     },
     recover
   }
-  const scanOrdered: Scan = async (prefix, cursor, withRecords = false) => {
-    const page = await unlessRefused(scanGroups(cursor, { prefix, withRecords }))
-    if (page === undefined) {
-      const { group } = readCursor(cursor)
-      const next = group + 1 < (await groupCount()) ? cursorOf({ group: group + 1, after: '' }) : undefined
-      return { objects: [], silent: [`group ${group}`], next }
-    }
-    const { objects, unread, next } = page
-    const found = objects.map(({ key, codeHash = '', record }) => ({
-      key,
-      codeHashes: [codeHash],
-      ...(record && { codes: record.siblings.flatMap(({ code }) => code?.source ?? []) }),
-      versions: record?.siblings ?? [],
-      timers: record?.siblings[0]?.timers ?? []
-    }))
-    return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
-  }
+  const scanOrdered: Scan = (...asked) => listing.scan(...asked)
   return { api, scanOrdered, listRows: api.rows, hasGroups }
-}
-
-/** Undefined if the group lists its objects only for its members, as on an open network. */
-function unlessRefused(page: Promise<Page>): Promise<Page | undefined> {
-  return page.catch((error: HalleyError) => {
-    if (error.code !== 'NOT_A_HOME') throw error
-    return undefined
-  })
 }
 
 function checkedOrderedKey(key: string): Key {
@@ -334,38 +167,4 @@ function unreserved(key: string): Key {
   // The BitTorrent gateway keeps its feed through this API.
   if (!key.startsWith(RESERVED_PREFIX) || key.startsWith(TRACKER_PREFIX)) return orderedKey(key)
   throw new ModelError('KEY_INVALID', `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
-}
-
-const EMPTY_PAGE: ExportPage = { objects: [], unread: [], silent: [] }
-
-function pageWith({ key, record }: Listed): ExportPage {
-  const object = record && exported(key, record, wallMs())
-  return { ...EMPTY_PAGE, objects: object ? [{ ...object, ordered: true }] : [] }
-}
-
-interface Cursor {
-  readonly group: number
-  readonly after: string
-  /** The rows of the object `after` are not finished. */
-  readonly rows?: RowsCursor | undefined
-}
-
-function cursorOf(cursor: Cursor): string {
-  return Buffer.from(JSON.stringify(cursor)).toString('base64url')
-}
-
-function readCursor(text: string | undefined): Cursor {
-  if (text === undefined) return { group: 0, after: '' }
-  try {
-    const { group, after, rows } = JSON.parse(Buffer.from(text, 'base64url').toString())
-    if (Number.isInteger(group) && group >= 0 && (rows === undefined || isRowsCursor(rows)))
-      return { group, after: after === '' && rows === undefined ? '' : parseKey(after), rows }
-  } catch {
-    // Not a cursor: the error below says so.
-  }
-  throw new ModelError('REQUEST_INVALID', BAD_CURSOR)
-}
-
-function byBytes(a: string, b: string): number {
-  return Buffer.compare(keyBytes(a), keyBytes(b))
 }
