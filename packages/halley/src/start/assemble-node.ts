@@ -1,8 +1,7 @@
-// Assembles a node: identity, storage, sandbox, cores and network. Stopping the node closes them in reverse order.
+// Assembles a node: storage (open-node.ts), cores, clients and network. Stopping the node closes them in reverse order.
 
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { join } from 'node:path'
 import type { ClassParts } from '@halley/classes'
 import { ClassActivity, classesWithNewerGlobals, NodeClasses, releasesOf } from '@halley/classes'
 import { every, steadyMs, wallMs } from '@halley/clock'
@@ -19,47 +18,26 @@ import {
   sha256,
   showDuration
 } from '@halley/model'
-import {
-  createIdentity,
-  createLibp2pNetwork,
-  type Identity,
-  type Libp2pNetworkOptions,
-  loadOrCreateIdentity,
-  type Network
-} from '@halley/network'
-import {
-  groupsOnDisk,
-  type Input,
-  membersOn,
-  Node,
-  type NodeOptions,
-  Proofs,
-  type RowQuery
-} from '@halley/node'
-import { Client, Counters, HalleyError, Logs, Operators, publicError } from '@halley/requests'
+import { createLibp2pNetwork, type Identity, type Libp2pNetworkOptions, type Network } from '@halley/network'
+import { groupsOnDisk, type Input, Node, type NodeOptions, Proofs, type RowQuery } from '@halley/node'
+import { Client, Logs, Operators, publicError } from '@halley/requests'
 import type { Sandbox } from '@halley/sandbox'
-import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
 import type { HalleyNode } from '../api/api.ts'
 import { orderedObjects } from '../api/ordered.ts'
 import { ownedEntries } from '../api/owned.ts'
 import { RunningNode } from '../api/running-node.ts'
-import { Audience } from '../auth/audience.ts'
-import type { Provider } from '../auth/sign-in/provider.ts'
 import { isSigned } from '../auth/signatures.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
-import { clusterOptions, clusterSettings, creationFactsOf, forgetMaker } from '../driver/cluster/cluster.ts'
+import { clusterOptions, creationFactsOf } from '../driver/cluster/cluster.ts'
 import { handoverFailed, Neighbours, onProbation, PROBATION_ENDED } from '../driver/cluster/overlay.ts'
-import { checkRingStatus, portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
+import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
 import { importHasTypes, typesRefusal } from '../driver/cluster/value-types.ts'
-import { AddressBook, byNode } from '../driver/disk/address-book.ts'
-import { hasOnlyIdentity, prepareDataFolder } from '../driver/disk/data-folder.ts'
-import { epochOf, REQUIRED_NOTES, readUptime } from '../driver/disk/disk.ts'
-import { dropLocals } from '../driver/disk/disk-copied.ts'
-import { ElectorateFile, markForgetful } from '../driver/disk/electorate-file.ts'
-import { MembershipFile } from '../driver/disk/membership-file.ts'
-import { dropMembers, orderDisk } from '../driver/disk/order-disk.ts'
+import type { AddressBook } from '../driver/disk/address-book.ts'
+import { epochOf, readUptime } from '../driver/disk/disk.ts'
+import type { ElectorateFile } from '../driver/disk/electorate-file.ts'
+import { orderDisk } from '../driver/disk/order-disk.ts'
 import { diskSources } from '../driver/disk/sources.ts'
-import { VersionsFile } from '../driver/disk/versions-file.ts'
+import type { VersionsFile } from '../driver/disk/versions-file.ts'
 import { Driver } from '../driver/driver.ts'
 import { randomDrops } from '../driver/handlers/cached.ts'
 import { evaluate } from '../driver/handlers/evaluate.ts'
@@ -67,17 +45,13 @@ import { withWarnings } from '../driver/handlers/large-states.ts'
 import { publishPrice, publishRun } from '../driver/handlers/method-runs.ts'
 import { SandboxOnDemand } from '../driver/handlers/sandbox-on-demand.ts'
 import { OperatorRequests } from '../driver/operator-requests.ts'
-import { type Destinations, destinationsOf, settingsOf } from '../driver/webhooks/destinations.ts'
+import type { Destinations } from '../driver/webhooks/destinations.ts'
 import type { Poster } from '../driver/webhooks/poster.ts'
 import { Copies } from '../health/copies.ts'
-import { DiskHealth } from '../health/disk-health.ts'
-import { Health } from '../health/health.ts'
 import { OWN_VERSION } from '../health/versions.ts'
 import { classPartsOf } from './class-parts.ts'
-import { type CreateNodeOptions, nodeOptions, trustOf, withAddressLists } from './options.ts'
-
-/** Functions that close what was opened. They are called in reverse order. */
-type Closers = (() => Promise<void>)[]
+import { type Closers, type Opened, openNode } from './open-node.ts'
+import { type CreateNodeOptions, trustOf, withAddressLists } from './options.ts'
 
 /** @throws HalleyError, as createNode says */
 export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNode> {
@@ -91,221 +65,27 @@ export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNo
 }
 
 async function assemble(options: CreateNodeOptions, closers: Closers): Promise<HalleyNode> {
-  const destinations = destinationsOf(options.webhooks)
-  const settings = { ...nodeOptions(options), ...settingsOf(destinations) }
-  // A wrong setting is refused before anything is opened.
-  const audience = new Audience(clusterSettings(options))
-  if (options.data !== undefined) prepareDataFolder(options.data)
-  const isWiped = options.data !== undefined && hasOnlyIdentity(options.data)
-  const identity = await identityOf(options)
-  const counters = new Counters()
-  const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
-  const provider = await providerOf(options, settings.isClosed === true, health)
-  closers.push(async () => provider?.close())
-  health.provider = provider
-  const storage = health.disk.watched(await storageOf(options, identity, health))
-  closers.push(() => storage.close())
-  if (isWiped) await markForgetful(storage)
-  const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
-  const storedRing = membership.read()
-  const versionsFile = new VersionsFile(storage, storedRing, () => counters.add('addressBookFailures'))
-  // After any other write, a start that fails would leave a folder that no longer shows which release it came from.
-  await versionsFile.update(versionsFile.initial)
-  // Copies of always-writable objects, and memberships of the Raft groups of ordered objects.
-  const countHeld = (): number => storage.count('record') + membersOn(orderDisk(storage))
-  const heldCount = countHeld()
-  checkRingStatus(identity.id, storedRing, settings, options.rejoin === true, heldCount)
-  if (settings.isVisitor && heldCount > 0)
-    throw new HalleyError(
-      'PLACEMENT_INVALID',
-      'this data folder holds objects, which a visitor would withhold from the network; give the visitor an empty one'
-    )
-  const sandbox = new SandboxOnDemand(() => startSandbox(options, settings))
-  closers.push(() => sandbox.close())
-
-  const poster = await posterOf(destinations)
-  closers.push(async () => poster?.close())
-
-  const addressBook = new AddressBook(storage, () => counters.add('addressBookFailures'))
-  // Only its bootstrap addresses tell a node that has lost its database that there are others, which may have groups.
-  const known = (isWiped ? byNode(options.bootstrap ?? []) : addressBook.nodes).keys()
-  const electorate = new ElectorateFile(storage, [...known], () => counters.add('addressBookFailures'))
-  const boot = firstMessageId()
-  const trust = trustOf(options, [...addressBook.nodes.values()].flat())
-  const verifier = { isSigned, isOwnCluster: (name: string) => audience.includes(name) }
-  const node = new Node({
-    self: identity.id,
-    // Two nodes that were started from the same backup must not mistake each other's versions for their own.
-    actor: actorOfStart(sha256(`${storage.actor} ${identity.id}`).slice(0, 16), boot),
-    database: storage.actor,
-    boot,
-    secret: randomBytes(32).toString('hex'),
-    epoch: epochOf(storage),
-    uptime: readUptime(storage),
-    versions: versionsFile.initial,
-    options: { ...settings, ...trust },
-    disk: orderDisk(storage),
-    sources: diskSources(storage),
-    electorate: () => electorate.current,
-    classOf: (key) => classes.catalog.classOf(key),
-    indexes: () => classes.indexes.wanted,
-    verifier
-  })
-  const { versions } = node.peers
-  const requests = new OperatorRequests()
-  const address = addressOf(options.listen?.[0])
-  const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
-  const logs = new Logs(wallMs, options.onObjectLog)
-  const getCache = new GetCache(() => counters.add('rememberedInvocations'))
-  const activity: ClassActivity = new ClassActivity({
-    self: identity.id,
-    logs,
-    catalog: () => classes.catalog,
-    others: () => driver.others(),
-    freeBytes: () => health.disk.space?.freeBytes,
-    mayRead: (peer) => mayExport(trust, peer),
-    send: (peer, message) => driver.tell(peer, message)
-  })
-  const parts = {
-    node,
-    activity,
-    storage,
-    sandbox,
-    counters,
-    membership,
-    requests,
-    address,
-    operators,
-    logs,
-    getCache,
-    dropsCache: options.development === true ? randomDrops() : undefined,
-    poster,
-    refusals: health.refusals,
-    log: health.log,
-    onRun: options.development === true ? withWarnings(publishRun, options.onObjectLog) : publishRun,
-    classes: () => classes
-  }
-  const driver = new Driver(parts)
-  closers.push(() => driver.stop())
-  const feed = (input: Input): void => driver.feed(input)
-  const deployedLimits = trust.isPrivate ? settings.deployedLimits : undefined
-  const instanceLimits = (key: Key) => classes.catalog.classOf(key) && deployedLimits
-  const clientWith = (mark?: (key: Key) => Key): Client =>
-    new Client(
-      driver,
-      identity.id,
-      settings.quorum,
-      counters,
-      settings.limits,
-      mark,
-      provider,
-      instanceLimits
-    )
-  const client = clientWith()
-  const refusalOf = (query: Parameters<typeof importHasTypes>[0]) =>
-    typesRefusal(versions, () => importHasTypes(query))
-  // Beside an older node there are no rooms, and it could not read their connections.
-  const readable = (query: RowQuery): RowQuery =>
-    query.kind === 'stage' && versions.readByAll() < FORMS.rooms
-      ? { ...query, rows: query.rows.filter(({ connection }) => !connection) }
-      : query
-  const { api: ordered, ...scans } = orderedObjects({
-    clientWith,
-    survey: (type) => requests.survey(type, feed),
-    page: (group, listing) => requests.list(group, listing, feed),
-    rows: async (query) => refusalOf(query) ?? requests.rows(readable(query), feed),
-    outbox: async (group, query) => refusalOf(query) ?? requests.outbox(group, query, feed),
-    logs,
-    importCatalog: (...entry) => classes.arrivals.importCatalog(...entry),
-    admit: (...entry) => classes.arrivals.admit(...entry),
-    importing: (...step) => classes.arrivals.importing(...step),
-    raising: { wall: wallMs, mayRaise: () => versions.readByAll() >= FORMS.raised },
-    recovered: () => classes.arrivals.recovered(),
-    groups: () => node.groups
-  })
+  const opened = await openNode(options, closers)
+  const { settings, identity, counters, health, provider, storage, audience, heldCount } = opened
+  // The cores and the classes need each other, but only once the node runs.
+  const cores = await createCores(opened, () => classes, closers)
+  const { node, driver, requests, logs, activity, feed } = cores
+  const { standing } = node
   // A peer may announce classes, and so start a sweep, before the start is complete.
   const assembled = Promise.withResolvers<HalleyNode>()
   const stopping = new AbortController()
   // Each background task of classes may listen while it sleeps.
   setMaxListeners(0, stopping.signal)
-  const proofs = new Proofs(settings.quorum, wallMs, verifier)
-  const classParts: ClassParts = {
-    ...classPartsOf({
-      storage,
-      log: health.log,
-      exportPage: async (cursor) => (await assembled.promise).export(cursor),
-      stopping: stopping.signal
-    }),
-    ...scans,
-    askIndex: (question) => requests.index(question, feed),
-    self: identity.id,
-    clients: { plain: client, ordered: clientWith(orderedKey) },
-    evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
-    queries: {
-      run: (asked) => evaluate(sandbox, asked, { id: identity.id, address, logs, resumesInline: true }),
-      prove: (request, caller) => proofs.prove(request, caller),
-      signIn: provider,
-      onPrice: publishPrice,
-      secret: randomBytes(32).toString('hex')
-    },
-    isPrivate: trust.isPrivate === true,
-    ...(!trust.isPrivate && { open: { limits: settings.limits, exporters: trust.exporters } }),
-    readByAll: () => versions.readByAll(),
-    rooms: {
-      ask: (group, query) => requests.room(group, query, feed),
-      groups: () => node.groups,
-      signIn: provider,
-      random: randomBytes,
-      count: (name) => counters.add(name)
-    },
-    tally: activity.tally,
-    announce: () => driver.announce()
-  }
+  const { client, ordered, deployedLimits, classParts } = createClients(
+    opened,
+    cores,
+    assembled.promise,
+    stopping.signal
+  )
   const classes: NodeClasses = new NodeClasses(classParts)
   const stopClasses = async (): Promise<void> => stopping.abort()
   closers.push(stopClasses)
-  const lastPorts = addressBook.ports ?? portsInRing(identity.id, storedRing)
-  const cluster = await clusterOptions({
-    self: identity.id,
-    options,
-    chosen: settings,
-    storage,
-    book: addressBook,
-    known: storedRing,
-    onKept: (kept) => {
-      audience.kept = kept
-      feed({
-        type: 'order.creationFacts',
-        ...creationFactsOf(kept, identity.id, (options.bootstrap ?? []).length > 0)
-      })
-    },
-    onFailure: () => counters.add('addressBookFailures')
-  })
-  const { standing } = node
-  let neighbours: Neighbours | undefined
-  const role = {
-    stores: !settings.isVisitor,
-    isNewcomer: () => standing !== undefined && trust.guardsCopies && countHeld() === 0,
-    isEstablished: () => standing?.isEstablished === true
-  }
-  const onRole = (id: string, stores: boolean): void => {
-    if (id === identity.id && standing?.role !== 'leaving')
-      health.log(stores ? PROBATION_ENDED : onProbation(showDuration(settings.probationMs)))
-    feed({ type: 'placement.role', node: id, stores })
-    neighbours?.check()
-  }
-  const events = { ...driver.events, onRole }
-  const network = await joinNetwork(options, { cluster, role, events, lastPorts }, addressBook, identity)
-  closers.push(() => network.stop())
-  closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))
-  driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
-  // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
-  if (classes.catalog.records.size > 0) sandbox.warmUp()
-  if (standing !== undefined) neighbours = new Neighbours(network, feed)
-  closers.push(async () => neighbours?.stop())
-  const isRefusedByCluster = network.cluster?.().misfit !== undefined
-  if (storedRing === undefined && (options.bootstrap ?? []).length > 0 && !isRefusedByCluster)
-    await waitForRingPeer(node)
+  const { network, neighbours } = await connect(opened, cores, closers)
   closers.push(
     health.begin({
       node,
@@ -359,21 +139,208 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   return running
 }
 
-function identityOf({ data }: CreateNodeOptions): Promise<Identity> {
-  return data === undefined ? createIdentity() : loadOrCreateIdentity(join(data, 'identity.key'))
+type Cores = Awaited<ReturnType<typeof createCores>>
+
+/** The cores, and the driver that carries out their effects. */
+async function createCores(opened: Opened, classes: () => NodeClasses, closers: Closers) {
+  const { options, settings, destinations, audience, identity, counters, health } = opened
+  const { storage, membership, versionsFile, addressBook, electorate } = opened
+  const sandbox = new SandboxOnDemand(() => startSandbox(options, settings))
+  closers.push(() => sandbox.close())
+
+  const poster = await posterOf(destinations)
+  closers.push(async () => poster?.close())
+
+  const boot = firstMessageId()
+  const trust = trustOf(options, [...addressBook.nodes.values()].flat())
+  const verifier = { isSigned, isOwnCluster: (name: string) => audience.includes(name) }
+  const node = new Node({
+    self: identity.id,
+    // Two nodes that were started from the same backup must not mistake each other's versions for their own.
+    actor: actorOfStart(sha256(`${storage.actor} ${identity.id}`).slice(0, 16), boot),
+    database: storage.actor,
+    boot,
+    secret: randomBytes(32).toString('hex'),
+    epoch: epochOf(storage),
+    uptime: readUptime(storage),
+    versions: versionsFile.initial,
+    options: { ...settings, ...trust },
+    disk: orderDisk(storage),
+    sources: diskSources(storage),
+    electorate: () => electorate.current,
+    classOf: (key) => classes().catalog.classOf(key),
+    indexes: () => classes().indexes.wanted,
+    verifier
+  })
+  const requests = new OperatorRequests()
+  const address = addressOf(options.listen?.[0])
+  const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
+  const logs = new Logs(wallMs, options.onObjectLog)
+  const getCache = new GetCache(() => counters.add('rememberedInvocations'))
+  const activity: ClassActivity = new ClassActivity({
+    self: identity.id,
+    logs,
+    catalog: () => classes().catalog,
+    others: () => driver.others(),
+    freeBytes: () => health.disk.space?.freeBytes,
+    mayRead: (peer) => mayExport(trust, peer),
+    send: (peer, message) => driver.tell(peer, message)
+  })
+  const parts = {
+    node,
+    activity,
+    storage,
+    sandbox,
+    counters,
+    membership,
+    requests,
+    address,
+    operators,
+    logs,
+    getCache,
+    dropsCache: options.development === true ? randomDrops() : undefined,
+    poster,
+    refusals: health.refusals,
+    log: health.log,
+    onRun: options.development === true ? withWarnings(publishRun, options.onObjectLog) : publishRun,
+    classes
+  }
+  const driver = new Driver(parts)
+  closers.push(() => driver.stop())
+  const feed = (input: Input): void => driver.feed(input)
+  return { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }
 }
 
-async function providerOf(
-  options: CreateNodeOptions,
-  isClosed: boolean,
-  { log }: Health
-): Promise<Provider | undefined> {
-  if ((options.jwtKeys ?? options.jwtIssuer ?? options.jwtAudience) === undefined) return undefined
-  // Loaded on demand, so that other nodes never load jose.
-  const { Provider } = await import('../auth/sign-in/provider.ts')
-  const provider = await Provider.open(options, log)
-  if (!isClosed) log(SIGN_IN_OPEN)
-  return provider
+/** The clients for both kinds of object, and what classes need of the node. */
+function createClients(
+  { settings, identity, counters, health, provider, storage }: Opened,
+  { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }: Cores,
+  assembled: Promise<HalleyNode>,
+  stopping: AbortSignal
+) {
+  const { versions } = node.peers
+  const deployedLimits = trust.isPrivate ? settings.deployedLimits : undefined
+  const instanceLimits = (key: Key) => classes().catalog.classOf(key) && deployedLimits
+  const clientWith = (mark?: (key: Key) => Key): Client =>
+    new Client(
+      driver,
+      identity.id,
+      settings.quorum,
+      counters,
+      settings.limits,
+      mark,
+      provider,
+      instanceLimits
+    )
+  const client = clientWith()
+  const refusalOf = (query: Parameters<typeof importHasTypes>[0]) =>
+    typesRefusal(versions, () => importHasTypes(query))
+  // Beside an older node there are no rooms, and it could not read their connections.
+  const readable = (query: RowQuery): RowQuery =>
+    query.kind === 'stage' && versions.readByAll() < FORMS.rooms
+      ? { ...query, rows: query.rows.filter(({ connection }) => !connection) }
+      : query
+  const { api: ordered, ...scans } = orderedObjects({
+    clientWith,
+    survey: (type) => requests.survey(type, feed),
+    page: (group, listing) => requests.list(group, listing, feed),
+    rows: async (query) => refusalOf(query) ?? requests.rows(readable(query), feed),
+    outbox: async (group, query) => refusalOf(query) ?? requests.outbox(group, query, feed),
+    logs,
+    importCatalog: (...entry) => classes().arrivals.importCatalog(...entry),
+    admit: (...entry) => classes().arrivals.admit(...entry),
+    importing: (...step) => classes().arrivals.importing(...step),
+    raising: { wall: wallMs, mayRaise: () => versions.readByAll() >= FORMS.raised },
+    recovered: () => classes().arrivals.recovered(),
+    groups: () => node.groups
+  })
+  const proofs = new Proofs(settings.quorum, wallMs, verifier)
+  const classParts: ClassParts = {
+    ...classPartsOf({
+      storage,
+      log: health.log,
+      exportPage: async (cursor) => (await assembled).export(cursor),
+      stopping
+    }),
+    ...scans,
+    askIndex: (question) => requests.index(question, feed),
+    self: identity.id,
+    clients: { plain: client, ordered: clientWith(orderedKey) },
+    evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
+    queries: {
+      run: (asked) => evaluate(sandbox, asked, { id: identity.id, address, logs, resumesInline: true }),
+      prove: (request, caller) => proofs.prove(request, caller),
+      signIn: provider,
+      onPrice: publishPrice,
+      secret: randomBytes(32).toString('hex')
+    },
+    isPrivate: trust.isPrivate === true,
+    ...(!trust.isPrivate && { open: { limits: settings.limits, exporters: trust.exporters } }),
+    readByAll: () => versions.readByAll(),
+    rooms: {
+      ask: (group, query) => requests.room(group, query, feed),
+      groups: () => node.groups,
+      signIn: provider,
+      random: randomBytes,
+      count: (name) => counters.add(name)
+    },
+    tally: activity.tally,
+    announce: () => driver.announce()
+  }
+  return { client, ordered, deployedLimits, classParts }
+}
+
+/** Joins the network, and starts the driver. */
+async function connect(
+  opened: Opened,
+  { node, driver, feed, sandbox, classes, trust }: Cores,
+  closers: Closers
+) {
+  const { options, settings, audience, identity, counters, health } = opened
+  const { storage, storedRing, versionsFile, addressBook, electorate, countHeld } = opened
+  const lastPorts = addressBook.ports ?? portsInRing(identity.id, storedRing)
+  const cluster = await clusterOptions({
+    self: identity.id,
+    options,
+    chosen: settings,
+    storage,
+    book: addressBook,
+    known: storedRing,
+    onKept: (kept) => {
+      audience.kept = kept
+      feed({
+        type: 'order.creationFacts',
+        ...creationFactsOf(kept, identity.id, (options.bootstrap ?? []).length > 0)
+      })
+    },
+    onFailure: () => counters.add('addressBookFailures')
+  })
+  const { standing } = node
+  let neighbours: Neighbours | undefined
+  const role = {
+    stores: !settings.isVisitor,
+    isNewcomer: () => standing !== undefined && trust.guardsCopies && countHeld() === 0,
+    isEstablished: () => standing?.isEstablished === true
+  }
+  const onRole = (id: string, stores: boolean): void => {
+    if (id === identity.id && standing?.role !== 'leaving')
+      health.log(stores ? PROBATION_ENDED : onProbation(showDuration(settings.probationMs)))
+    feed({ type: 'placement.role', node: id, stores })
+    neighbours?.check()
+  }
+  const events = { ...driver.events, onRole }
+  const network = await joinNetwork(options, { cluster, role, events, lastPorts }, addressBook, identity)
+  closers.push(() => network.stop())
+  closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))
+  driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
+  // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
+  if (classes().catalog.records.size > 0) sandbox.warmUp()
+  if (standing !== undefined) neighbours = new Neighbours(network, feed)
+  closers.push(async () => neighbours?.stop())
+  const isRefusedByCluster = network.cluster?.().misfit !== undefined
+  if (storedRing === undefined && (options.bootstrap ?? []).length > 0 && !isRefusedByCluster)
+    await waitForRingPeer(node)
+  return { network, neighbours }
 }
 
 async function posterOf(destinations: Destinations): Promise<Poster | undefined> {
@@ -382,63 +349,6 @@ async function posterOf(destinations: Destinations): Promise<Poster | undefined>
   const { Poster } = await import('../driver/webhooks/poster.ts')
   return new Poster(destinations)
 }
-
-const SIGN_IN_OPEN = {
-  level: 'warn',
-  event: 'sign-in-without-secret',
-  message:
-    'this node requires no secret, so any node that reaches it can join, and act as any user who signs in',
-  remedy: 'In production, start all nodes with --secret-file'
-} as const
-
-async function storageOf(
-  { data, refill = false, compact = false, moved = false }: CreateNodeOptions,
-  { id }: Identity,
-  { log }: Health
-): Promise<Storage> {
-  if (data === undefined) return createMemoryStorage({ actor: randomBytes(8).toString('hex') })
-  // A folder that is known to be out of date is never a moved one. A backup is taken from a running node.
-  const whenCopied = async (storage: Storage, isOlder: boolean): Promise<void> => {
-    if (moved && !isOlder) return
-    await dropLocals(storage, log)
-    await forgetMaker(storage, id)
-    await markForgetful(storage)
-    if ((await dropMembers(storage)) > 0) log(MEMBERS_DROPPED)
-  }
-  const storage = await openLmdbStorage({
-    folder: data,
-    owner: id,
-    replaceDamaged: refill,
-    compact,
-    vital: REQUIRED_NOTES,
-    whenCopied
-  })
-  return witnessed(storage, {
-    folder: data,
-    whenCopied: (isOlder) => whenCopied(storage, isOlder),
-    onFailure: ({ message }) => log({ ...WITNESS_FAILED, cause: message })
-  }).catch(async (error: unknown) => {
-    await storage.close()
-    throw error
-  })
-}
-
-const WITNESS_FAILED = {
-  level: 'warn',
-  event: 'witness-failed',
-  message:
-    'the file halley.witness-… cannot be renamed, so an older copy that is written over the data folder may go unnoticed',
-  remedy: 'Let the node create and rename files in its data folder'
-} as const
-
-const MEMBERS_DROPPED = {
-  level: 'warn',
-  event: 'seats-dropped',
-  message: 'this node gave up its memberships of the groups of ordered objects, and joins them as a newcomer',
-  cause: 'the data folder is a backup or a copy, so it may have forgotten votes and writes',
-  remedy:
-    'The other members fill it again. Only if most of them are gone for good, see "halley recover", which can lose acknowledged writes. To move a stopped node and keep its memberships, start it with --moved the first time'
-} as const
 
 async function startSandbox(
   { workers }: CreateNodeOptions,
