@@ -32,8 +32,6 @@ import { PerfectWorld } from './world.ts'
 export interface ClusterOptions extends Partial<NodeOptions> {
   /** Runs a handler. The default accepts everything and answers a get with nothing. */
   readonly handlers?: (invocation: Invocation) => Partial<Outcome>
-  /** Nodes announce no version, so they take each other for the first release. */
-  readonly firstRelease?: boolean
 }
 
 const UNCHANGED: Outcome = {
@@ -62,12 +60,12 @@ export class Cluster {
   readonly #responses = new Map<number, ClientResponse>()
   #nextRequest = 1
 
-  constructor(names: string, { handlers, firstRelease = false, ...options }: ClusterOptions = {}) {
+  constructor(names: string, { handlers, ...options }: ClusterOptions = {}) {
     this.list = [...names]
     this.#world = new PerfectWorld({
       options,
       time: 1_000,
-      build: (init) => this.#build(init, firstRelease),
+      build: (init) => this.#build(init),
       handle: (_, asked, yielded) => yielded({ ...UNCHANGED, ...handlers?.(asked as Invocation) } as Outcome),
       onEvent: (event) => {
         if (event.type === 'sent') this.traffic.push(`${event.node}>${event.to} ${event.message.type}`)
@@ -223,15 +221,14 @@ export class Cluster {
       .reduce((sum, load) => sum + load.reads + load.writes + load.routes + load.questions + load.turns, 0)
   }
 
-  #build({ self, boot, secret, options }: NodeInit, firstRelease: boolean): NodeLike {
+  #build({ self, boot, secret, options }: NodeInit): NodeLike {
     const node = new Node({ self, actor: actor(self.toLowerCase()), boot, secret, options })
     return {
       step: (input, now, wall) => {
         // A node that has no index does no anti-entropy.
         if (input.type === 'storage.indexed' || input.type === 'placement.neighbours') return []
         if (input.type === 'storage.loaded') readBack(input.copy.record)
-        const isUnannounced = firstRelease && input.type === 'peer.connected'
-        const effects = node.step(isUnannounced ? { type: input.type, peer: input.peer } : input, now, wall)
+        const effects = node.step(input, now, wall)
         for (const effect of effects)
           if (effect.type === 'placement.find')
             this.feed(self, { type: 'placement.found', key: effect.key, list: this.list }, this.lookupMs)

@@ -62,23 +62,11 @@ test('the summary names the worst state, and who is missing', () => {
   )
 })
 
-test('a downgraded member does not count, although its node is up and its leader has not noticed', () => {
-  const group: GroupView = { group: 0, state: 'serving', members: members('A B C'), revision: 5, era: 0 }
-  const { beforeStop } = judgeGroups([group], () => false, { n: 3, lacksGroups: (node) => node === 'C' })
-  assert.match(
-    beforeStop ?? '',
-    /would lose its majority.*downgraded to a version without ordered objects: C/
-  )
-})
-
 test('no node may be stopped while a leader is silent: only it knows who has caught up', () => {
   assert.match(judged('a B C D E', { leader: 'A' }).beforeStop ?? '', /electing a leader/)
 })
 
 test('a group with fewer than N members lacks one', () => {
   const group: GroupView = { group: 0, state: 'serving', members: members('A B'), revision: 5, era: 0 }
-  assert.match(
-    judgeGroups([group], () => false, { n: 3, lacksGroups: () => false }).summary,
-    /lacks a member/
-  )
+  assert.match(judgeGroups([group], () => false, 3).summary, /lacks a member/)
 })

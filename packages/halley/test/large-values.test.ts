@@ -1,7 +1,7 @@
 // Objects without code may have values of 1 MiB. Handlers may not, and nodes of earlier versions cannot read them.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { FORMS, PLAIN_VALUE_BYTES, RECORD_SIBLINGS, VALUE_BYTES } from '@halley/model'
+import { PLAIN_VALUE_BYTES, RECORD_SIBLINGS, VALUE_BYTES } from '@halley/model'
 import { createOperatorKey, Operators, signCode } from '@halley/requests'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import type { HalleyError } from '../src/index.ts'
@@ -106,24 +106,6 @@ test('a handler that gets a large value is told that it is too large', async () 
   await client.put('reader', { code, signature: signCode(code, privateKey) })
   const { value } = await client.get('reader')
   assert.ok(tooLarge(VALUE_BYTES + 1)(value))
-})
-
-test('as long as a node near the object runs an earlier version, larger values are refused and nothing is written', async () => {
-  await using cluster = three()
-  const { client, driver } = cluster.member(0)
-  const earlier = (forms: number): void =>
-    driver.feed({ type: 'peer.connected', peer: 'node-1', version: { version: '0.2.0', forms } })
-  await client.put('k', { value: 'small' })
-  earlier(FORMS.largeValues - 1)
-  const value = bytesOf(VALUE_BYTES + 1)
-  await assert.rejects(client.put('k', { value }), (error) => {
-    assert.match((error as Error).message, /earlier version. Update node-1/)
-    return tooLarge(VALUE_BYTES + 1)(error)
-  })
-  await client.put('k', { value: bytesOf(VALUE_BYTES), context: (await client.get('k')).context })
-  earlier(FORMS.largeValues)
-  await client.put('k', { value, context: (await client.get('k')).context })
-  assert.ok(same((await cluster.member(2).client.get('k')).value, value))
 })
 
 test('an import takes as many versions as an export can have', async () => {

@@ -4,14 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import {
-  CODE_BYTES,
-  FORMS,
-  HIGHEST_OBJECT_LIMITS,
-  OBJECT_LIMITS,
-  sandboxLimits,
-  VALUE_BYTES
-} from '@halley/model'
+import { CODE_BYTES, HIGHEST_OBJECT_LIMITS, OBJECT_LIMITS } from '@halley/model'
 import { createSandbox } from '@halley/sandbox'
 import { type CreateNodeOptions, createNode, type HalleyNode } from '../src/index.ts'
 import { createCluster } from './memory-cluster.ts'
@@ -85,29 +78,6 @@ test('the coordinator applies its own limits, whatever the node that was asked a
   })
   await client.put('k', { code: padded(CODE, 1_000) })
   await assert.rejects(client.put('k', { value: 'x'.repeat(1_000) }), { code: 'VALUE_TOO_LARGE' })
-  await sandbox.close()
-})
-
-test('an object stays within the default sizes while a node that may hold it runs an earlier version', async () => {
-  const sandbox = await createSandbox({ workers: 0, limits: sandboxLimits(HIGHEST_OBJECT_LIMITS) })
-  await using cluster = createCluster(3, sandbox, { limits: HIGHEST_OBJECT_LIMITS })
-  const claim = (forms: number): void => {
-    for (const at of [0, 1, 2])
-      cluster.member(at).driver.feed({
-        type: 'peer.connected',
-        peer: `node-${(at + 1) % 3}`,
-        version: { version: '0.2.0', forms }
-      })
-  }
-  const { client } = cluster.member(0)
-  await client.put('k', { code: padded(CODE, CODE_BYTES) })
-  claim(FORMS.largeObjects - 1)
-  const grow = () => client.put('k', { value: { size: VALUE_BYTES } })
-  await assert.rejects(grow(), { code: 'VALUE_TOO_LARGE', message: /earlier version\. Update node-\d/ })
-  assert.equal(await lengthAt(client), 0)
-  claim(FORMS.largeObjects)
-  await grow()
-  assert.equal(await lengthAt(cluster.member(2).client), VALUE_BYTES)
   await sandbox.close()
 })
 

@@ -16,7 +16,7 @@ export function announces(t: TestContext, node: NodeId, version: PeerVersion): (
   const { mock } = t.mock.method(
     Peers.prototype,
     'connected',
-    function (this: Peers, peer: NodeId, now: Millis, announced?: PeerVersion) {
+    function (this: Peers, peer: NodeId, now: Millis, announced: PeerVersion) {
       connected.call(this, peer, now, peer === node ? version : announced)
     }
   )

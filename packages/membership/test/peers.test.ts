@@ -1,7 +1,7 @@
 // Liveness and round trips use the same pings.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { TIMED_PING } from '@halley/model'
+import { OLDEST_PEER, TIMED_PING } from '@halley/model'
 import { MEMBERSHIP_DEFAULTS } from '../src/options.ts'
 import { Peers, type PeersEffect } from '../src/peers/peers.ts'
 
@@ -43,7 +43,7 @@ describe('peers', () => {
 
   it('the answer to a probe shows that the peer is up, and is no round trip', () => {
     const { peers, take } = setUp()
-    peers.connected('B', 0)
+    peers.connected('B', 0, OLDEST_PEER)
     peers.liveness.suspect('B', 0)
     take()
     peers.tick(100)
@@ -55,7 +55,8 @@ describe('peers', () => {
 
   it('round trips are measured with connected peers', () => {
     const { peers, take } = setUp()
-    peers.connected('B', 0)
+    peers.connected('B', 0, OLDEST_PEER)
+    take()
     assert.equal(peers.deadline()?.reason, 'measure a round trip')
     peers.tick(10_000)
     assert.deepEqual(take(), [
@@ -72,7 +73,7 @@ describe('peers', () => {
     const aheadAfterPings = (areNodes: boolean): number => {
       const { peers, take } = setUp()
       for (const peer of ['B', 'C', 'D']) {
-        if (areNodes) peers.connected(peer, 0)
+        if (areNodes) peers.connected(peer, 0, OLDEST_PEER)
         peers.receive(peer, { type: 'ping', id: 1 }, 0)
       }
       for (let now = 0; now <= 100_000; now += 1_000) {

@@ -86,7 +86,7 @@ export {
   writeCaller,
   writeRequest
 } from './wire/request.ts'
-export { readResponse, toLegacyResponse, writeResponse } from './wire/response.ts'
+export { readResponse, writeResponse } from './wire/response.ts'
 export { asStored, isCrowded, packedRetryAfter } from './wire/timer-retries.ts'
 export { Writer } from './wire/writer.ts'
 export * from './workflow.ts'

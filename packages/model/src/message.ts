@@ -4,11 +4,9 @@
 import type { Coordinate } from './coordinate.ts'
 import type { Failure } from './failure.ts'
 import type { Key } from './key.ts'
-import { VALUE_BYTES } from './limits.ts'
 import type { Member } from './member.ts'
-import { isLargeObject } from './object-limits.ts'
 import type { Region } from './positions.ts'
-import { type CausalHistory, hasLargeValue, type ObjectRecord } from './record/record.ts'
+import type { CausalHistory, ObjectRecord } from './record/record.ts'
 import type { Dot, VersionVector } from './record/version.ts'
 import type { Caller, ClientRequest, ClientResponse, NodeId } from './request.ts'
 import type { Millis } from './time.ts'
@@ -19,41 +17,6 @@ export type MessageId = number
 
 /** A ping with this id or a higher one also asks for the time of the wall clock. */
 export const TIMED_PING = 2 ** 40
-
-/** Whether only later versions can read the message (FORMS.largeValues): it has a value that is larger than handlers may have. */
-export function carriesLargeValue(message: Message): boolean {
-  switch (message.type) {
-    case 'record':
-    case 'write':
-      return hasLargeValue(message.record)
-    case 'request': {
-      const { request } = message
-      if (request.op !== 'put') return false
-      const { value, restored } = request
-      return (value?.length ?? 0) > VALUE_BYTES || (restored !== undefined && hasLargeValue(restored))
-    }
-    case 'response': {
-      const { response } = message
-      return (
-        response.ok &&
-        response.op === 'get' &&
-        response.replies.some(({ value }) => value.length > VALUE_BYTES)
-      )
-    }
-    default:
-      return false
-  }
-}
-
-/** Whether only later versions can read the message (FORMS.largeObjects): it has an object with code that is above their limits. */
-export function carriesLargeObject(message: Message): boolean {
-  const hasLargeObject = (record: ObjectRecord | undefined): boolean =>
-    record?.siblings.some(({ code, state }) => isLargeObject(code?.source, state)) === true
-  if (message.type === 'record' || message.type === 'write') return hasLargeObject(message.record)
-  if (message.type !== 'request' || message.request.op !== 'put') return false
-  const { code, value, restored } = message.request
-  return isLargeObject(code, value) || hasLargeObject(restored)
-}
 
 /** A summary of a node's durable copy of a key: enough to tell whether a watcher has seen it. */
 export interface CopySummary {
@@ -77,7 +40,7 @@ export type Message =
       readonly caller: Caller
       readonly knows?: CausalHistory
       /** The way of a get, if the coordinator has to know it (packages/node/src/request/plan.ts). */
-      readonly via?: 'checked' | 'old-hedge'
+      readonly via?: 'checked'
     }
   | { readonly type: 'response'; readonly id: MessageId; readonly response: ClientResponse }
   /**

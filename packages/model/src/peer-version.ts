@@ -92,6 +92,9 @@ export const FORMS = {
 /** The level of release 0.3.0. Only from this level on is a node sure to have `Intl` and `crypto.subtle`. */
 export const FORMS_OF_0_3_0 = 35
 
+/** The oldest release that may join this one in a cluster. */
+export const OLDEST_PEER: PeerVersion = { version: '0.3.0', forms: 35 }
+
 export const OWN_FORMS = Math.max(...Object.values(FORMS))
 
 export function ownPeerVersion(version: string): PeerVersion {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { sha256 } from '../src/key.ts'
 import { LARGE_RECORD_BYTES, LARGE_SIBLINGS_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES } from '../src/limits.ts'
-import { carriesLargeValue, type Message } from '../src/message.ts'
+import type { Message } from '../src/message.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
 import { applyEdits, type Content, EMPTY_RECORD, type ObjectRecord } from '../src/record/record.ts'
@@ -83,7 +83,7 @@ describe('values without code may be larger', () => {
     assert.equal(encodeMessageInPieces({ ...to, record: holding(plain(1_000)) } as typeof to).length, 1)
   })
 
-  it('such messages are known, so that they are not sent to nodes of earlier versions', () => {
+  it('every message that can carry such a value is read back', () => {
     const large = holding(plain(VALUE_BYTES + 1))
     const [value, dot] = [new Uint8Array(VALUE_BYTES + 1), { actor: actor('a'), counter: 1 }]
     const answered = { ok: true, op: 'get', coordinator: 'A', context: {}, usage: NO_USAGE } as const
@@ -94,8 +94,6 @@ describe('values without code may be larger', () => {
       { type: 'request', id: 1, caller: { id: 'A' }, request: restoreRequest('k', record) },
       { type: 'response', id: 1, response: { ...answered, replies: [{ value, dot }] } }
     ]
-    assert.ok(messages(value, large).every(carriesLargeValue))
-    assert.ok(!messages(value.subarray(1), holding(plain(VALUE_BYTES))).some(carriesLargeValue))
     for (const message of messages(value, large))
       assert.doesNotThrow(() => decodeMessage(encodeMessage(message)))
   })

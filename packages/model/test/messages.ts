@@ -83,10 +83,6 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     }
   ],
   [
-    'a get besides another',
-    { type: 'request', id: 2, request: { op: 'get', key: 'k' }, via: 'old-hedge', caller }
-  ],
-  [
     'a get for a watcher',
     { type: 'request', id: 2, request: { op: 'get', key: 'k', watching: true }, caller }
   ],

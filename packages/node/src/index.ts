@@ -35,7 +35,6 @@ export {
   MAX_GROUPS,
   type MemberState,
   membersOn,
-  NO_ROOMS,
   nextElectorate,
   nextWorkOnDisk,
   type OrderChange,
@@ -74,10 +73,10 @@ export type { Effect } from './effects.ts'
 export { InputQueue } from './input-queue.ts'
 export type { ClientInput, FinishedInput, Input } from './inputs.ts'
 export { Node, type NodeInit } from './node.ts'
-export { undeliverable } from './older-peers.ts'
 export { NODE_DEFAULTS, type NodeOptions, type Placement } from './options.ts'
 export { groupName } from './ordered.ts'
 export type { Way } from './request/plan.ts'
 export { Proofs, signedPart, type Verifier } from './request/proofs.ts'
 export type { StoredSources } from './source-exchange.ts'
+export { undeliverable } from './undeliverable.ts'
 export type { WatchCursor } from './watchers.ts'

@@ -63,8 +63,8 @@ export type Input =
    */
   | { readonly type: 'client.gone'; readonly id: number }
   | { readonly type: 'message.received'; readonly from: NodeId; readonly message: Message }
-  /** There is a channel to the peer. Without `version`, the peer runs the first release. */
-  | { readonly type: 'peer.connected'; readonly peer: NodeId; readonly version?: PeerVersion }
+  /** There is a channel to the peer. */
+  | { readonly type: 'peer.connected'; readonly peer: NodeId; readonly version: PeerVersion }
   /** The channel broke, or could not be set up. What was sent may not have arrived. Without `isDisconnected`, the connection may remain. */
   | { readonly type: 'peer.lost'; readonly peer: NodeId; readonly isDisconnected?: boolean }
   /** A large message is being transferred to or from the peer, so the peer's answers will be late. */

@@ -30,7 +30,6 @@ import {
   type Deadline,
   earliest,
   type Failure,
-  FORMS,
   isOrdered,
   isOwned,
   type Key,
@@ -55,7 +54,6 @@ import { Calls } from './calls.ts'
 import { countsOf, INVARIANT_COUNTS, type NodeCount } from './counts.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import { adapt, undeliverable } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
 import { NO_DISK, Ordered } from './ordered.ts'
 import { Coordinator } from './request/coordinator.ts'
@@ -66,7 +64,6 @@ import { answerPermission, type PermissionLink } from './request/permission.ts'
 import type { Way } from './request/plan.ts'
 import { Proofs, type Verifier } from './request/proofs.ts'
 import { NO_SOURCES, SourceExchange, type StoredSources } from './source-exchange.ts'
-import { UnmetPeers } from './unmet-peers.ts'
 import { Watchers } from './watchers.ts'
 
 export interface NodeInit {
@@ -129,8 +126,6 @@ export class Node {
   readonly #backgroundEvents: BackgroundEvents
   readonly #proofs: Proofs
   readonly #permissionLink: PermissionLink
-  readonly #reads = (node: NodeId, form: number): boolean => this.peers.versions.reads(node, form)
-  readonly #unmet = new UnmetPeers()
   readonly #calls: Calls
   readonly #watchers: Watchers
   readonly #ordered: Ordered
@@ -140,8 +135,6 @@ export class Node {
   /** Why this node does not fit into its cluster. */
   #clusterMismatch: string | undefined
   #effects: Effect[] = []
-  /** Inputs that this step has caused. They are processed when the cores have finished with the current one. */
-  readonly #followUps: Input[] = []
   #nextTurn = 1
   #startedAt: Millis | undefined
   #now: Millis = 0
@@ -167,7 +160,6 @@ export class Node {
     const wall = (): Millis => this.#wall
     const agreedWall = (): Millis => wall() + this.clockAhead(this.#now, wall())
     const clockAhead = (): Millis => this.peers.clocks.suspectedAheadBy(this.#now, wall())
-    const reads = this.#reads
     const coordinates = (): Coordinate | undefined => this.peers.coordinates.own
     const overlay = options.isPrivate ? 'private overlay' : 'open overlay'
     const cluster = options.placement === 'ring' ? 'ring' : overlay
@@ -200,7 +192,6 @@ export class Node {
       options,
       wall,
       clockAhead,
-      reads,
       isSigned: verifier?.isSigned,
       emit: (effect) => this.#onReplication(effect)
     })
@@ -226,7 +217,6 @@ export class Node {
       proofs: new Proofs(options.quorum, (key) => (isOrdered(key) ? agreedWall() : wall()), verifier),
       now: () => this.#now,
       wall,
-      reads,
       coordinates,
       nextTurn: () => this.#nextTurn++,
       declines: (storesNothing = false) => {
@@ -308,7 +298,6 @@ export class Node {
     })
     this.#sources = new SourceExchange({
       stored: sources,
-      readsHashes: (peer) => this.peers.versions.hasMet(peer) && reads(peer, FORMS.codeByHash),
       send: parts.send,
       deliver: (from, message) => this.#receive(from, message, this.#now)
     })
@@ -349,10 +338,8 @@ export class Node {
     this.#now = now
     this.#wall = wall
     this.peers.clocks.check(now, wall)
-    for (let next: Input | undefined = input; next !== undefined; next = this.#followUps.shift()) {
-      this.#dispatch(next, now)
-      this.#ordered.order.flush()
-    }
+    this.#dispatch(input, now)
+    this.#ordered.order.flush()
     const effects = this.#effects
     this.#effects = []
     // All events of this step have arrived now, so the batches are complete.
@@ -367,11 +354,6 @@ export class Node {
   /** When the input `time.reached` is due, and why. */
   deadline(): Deadline | undefined {
     return earliest(...this.#coresWithDeadlines.map((core) => core.deadline()))
-  }
-
-  /** Whether the other node is known to run a version that can be no member of a group. */
-  lacksGroups(node: NodeId): boolean {
-    return this.#ordered.lacksGroups(node)
   }
 
   /** Whether this node considers the other one down. */
@@ -467,7 +449,6 @@ export class Node {
         this.peers.connected(input.peer, now, input.version)
         this.membership?.connected(input.peer, now)
         this.standing?.declared(input.peer, true)
-        this.#sendHeldMessages(input.peer)
         this.#ordered.order.met(input.peer)
         return replication.up(input.peer, now)
       case 'peer.lost':
@@ -476,7 +457,6 @@ export class Node {
         if (input.isDisconnected) this.peers.versions.lost(input.peer, now)
         this.membership?.lost(input.peer)
         this.standing?.disconnected(input.peer)
-        this.#unmet.take(input.peer)
         this.#ordered.order.lost(input.peer)
         return replication.lost(input.peer, now)
       case 'peer.transferring':
@@ -560,9 +540,8 @@ export class Node {
   #receive(from: NodeId, message: Message, now: Millis): void {
     // `peers` consumes pings. A pong continues, because it may answer an RPC of another core.
     if (this.peers.receive(from, message, now) && message.type !== 'pong') return
-    if (message.type === 'pong') this.#sendHeldMessages(from)
-    // Only a peer that has completed the handshake, so that its version is known, may change the ring. A new node loses nothing: it is
-    // asked for its members once it is connected.
+    // Only a peer that has completed the handshake may change the ring. A new node loses nothing: it is asked for
+    // its members once it is connected.
     if (message.type === 'members' && !this.peers.versions.hasMet(from)) return
     if (message.type === 'request') this.#coordinator.fromPeer(from, message)
     else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)
@@ -702,19 +681,6 @@ export class Node {
   }
 
   #send(to: NodeId, message: Message): void {
-    const isVersionUnknown = message.type === 'ordered' && !this.peers.versions.hasMet(to)
-    const adapted = isVersionUnknown ? this.#unmet.hold(to, message) : adapt(to, message, this.#reads)
-    const next =
-      'code' in adapted
-        ? undeliverable(to, message, adapted)
-        : ({ type: 'message.send', to, message: this.#sources.outgoing(to, adapted) } as const)
-    if (next.type === 'message.send') this.#effects.push(next)
-    else this.#followUps.push(next)
-  }
-
-  /** The peer has connected, or has answered a ping. If its version is still unknown then, waiting longer would not help. */
-  #sendHeldMessages(to: NodeId): void {
-    for (const message of this.#unmet.take(to))
-      if (!this.lacksGroups(to)) this.#effects.push({ type: 'message.send', to, message })
+    this.#effects.push({ type: 'message.send', to, message: this.#sources.outgoing(message) })
   }
 }

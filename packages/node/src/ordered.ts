@@ -8,18 +8,15 @@ import {
   type ClusterClocks,
   Counts,
   type Failure,
-  FORMS,
   type Key,
   type Millis,
   mayExport,
   type NodeId,
-  OUT_OF_TURN,
   TransitMap
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
 import {
   type Electorate,
-  FEW_GROUPS,
   failuresSurvived,
   type IndexCatalog,
   Order,
@@ -29,7 +26,6 @@ import {
 import { REPLICATION_COUNTS, type Replication, type Standings } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import { claimsRefusal, GROUP_FORM } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
 import type { Proofs } from './request/proofs.ts'
 
@@ -98,7 +94,6 @@ export class Ordered {
         list: (group, found) => replication.nodesOf(groupName(group), now(), found),
         sites: () => new Map(membership()?.members.map(({ id, weight, zone }) => [id, { weight, zone }])),
         versions,
-        isOutdated: (node) => this.lacksGroups(node),
         isMisfit: init.isMisfit,
         hasLeft,
         hasProved: (node) => standings.hasProved(node)
@@ -129,14 +124,6 @@ export class Ordered {
     return this.#requests.size
   }
 
-  /** Whether the other node runs a version that can be no member of this cluster's groups. */
-  lacksGroups(node: NodeId): boolean {
-    return !this.#init.versions.reads(
-      node,
-      (this.order.groups ?? 0) > FEW_GROUPS ? FORMS.manyGroups : GROUP_FORM
-    )
-  }
-
   get #ringMembers(): NodeId[] {
     return this.#init.membership()?.joined ?? []
   }
@@ -155,13 +142,7 @@ export class Ordered {
 
   /** Starts a request from one of this node's clients or watchers. */
   start(id: number, request: ClientRequest, caller: Caller): void {
-    const { versions, answer } = this.#init
-    // Any member may lead the group, or pass the request on.
-    const isTooNew = caller.attempt?.after !== undefined && versions.readByAll() < FORMS.after
-    const failure = isTooNew
-      ? OUT_OF_TURN
-      : claimsRefusal(caller, () => versions.lacking(FORMS.largeClaims)[0])
-    if (failure !== undefined) return answer(id, { ok: false, failure })
+    const { answer } = this.#init
     const cancel = this.order.request(request, caller, (response) => {
       this.#requests.delete(id)
       answer(id, response)

@@ -32,7 +32,6 @@ export const NO_SOURCES: StoredSources = { has: () => false, read: () => undefin
 
 export interface SourceExchangeInit {
   readonly stored: StoredSources
-  readonly readsHashes: (peer: NodeId) => boolean
   readonly send: (to: NodeId, message: Message) => void
   /** Hands a message to the cores. */
   readonly deliver: (from: NodeId, message: Message) => void
@@ -78,12 +77,12 @@ export class SourceExchange {
     this.#init = init
   }
 
-  /** The message as it is sent to the peer. */
-  outgoing(to: NodeId, message: Message): Message {
+  /** The message as it is sent to a peer. */
+  outgoing(message: Message): Message {
     if (!('record' in message) || message.record === undefined) return message
-    const { stored, readsHashes } = this.#init
+    const { stored } = this.#init
     const record = withoutSources(message.record, (code) => {
-      if (!stored.has(code) || !readsHashes(to)) return false
+      if (!stored.has(code)) return false
       // A deploy may free the stored source before the peer asks for it.
       this.#recent.set(code.hash, code.source)
       return true

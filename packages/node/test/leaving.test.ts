@@ -2,7 +2,7 @@
 // says so.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { encodeValue, type Key, type Member, type Millis, type NodeId } from '@halley/model'
+import { encodeValue, type Key, type Member, type Millis, type NodeId, OLDEST_PEER } from '@halley/model'
 import { actor, record } from '../../model/test/words.ts'
 import type { Effect } from '../src/effects.ts'
 import type { Input } from '../src/inputs.ts'
@@ -24,7 +24,7 @@ class Leaver {
     const membership = { partitions: NODE_DEFAULTS.partitions, members: [member('A'), member('B')] }
     this.feed({ type: 'membership.started', start: { profile, seeds: [], rejoin: false, membership } })
     this.feed({ type: 'storage.indexed', entries: [], last: true })
-    this.feed({ type: 'peer.connected', peer: 'B' })
+    this.feed({ type: 'peer.connected', peer: 'B', version: OLDEST_PEER })
   }
 
   feed(input: Input): void {

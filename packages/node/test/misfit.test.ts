@@ -30,12 +30,8 @@ it('a node that does not fit refuses its clients and its peers, until it fits ag
   feed({ type: 'cluster.misfit', reason: 'its placement is another' })
   assert.equal(codeOf(putByClient(1)), 'CLUSTER_MISMATCH')
   const handedOver = { type: 'request', request, caller: { id: 'B' } } as const
-  const ask = (forms: number): Effect[] => {
-    feed({ type: 'peer.connected', peer: 'B', version: { version: '0', forms } })
-    return feed({ type: 'message.received', from: 'B', message: { ...handedOver, id: forms } })
-  }
-  assert.equal(codeOf(ask(4)), 'CLUSTER_MISMATCH')
-  assert.equal(codeOf(ask(3)), 'STORAGE_FAILED', 'which an earlier version knows')
+  const answer = feed({ type: 'message.received', from: 'B', message: { ...handedOver, id: 1 } })
+  assert.equal(codeOf(answer), 'CLUSTER_MISMATCH')
   feed({ type: 'cluster.misfit', reason: undefined })
   assert.equal(codeOf(putByClient(2)), 'storage.load')
 })

@@ -1,7 +1,7 @@
 // The choice of a way. A, B and C are the homes, and A is the coordinator; D is not a home.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Caller, type ClientRequest, FORMS, type Quorum } from '@halley/model'
+import type { Caller, ClientRequest, Quorum } from '@halley/model'
 import type { Hint } from '../src/request/key-hints.ts'
 import { plan } from '../src/request/plan.ts'
 
@@ -12,7 +12,6 @@ interface Case {
   readonly down?: string
   readonly tried?: string
   readonly triedDirect?: boolean
-  readonly forms?: number
   readonly checkable?: number
   readonly redirect?: string
 }
@@ -43,7 +42,6 @@ const CASES: readonly (readonly [
   ['the 16th checkable get', GET, { ...DECLINED, checkable: 15 }, [LOCAL, WITH_COPY, 'forwarded A true']],
   ['a get while B is down', GET, { ...DECLINED, down: 'B' }, [LOCAL, WITH_COPY, 'checked A C']],
   ['a get without a second home', GET, { ...DECLINED, down: 'BC' }, [LOCAL, WITH_COPY, 'forwarded A true']],
-  ['a get with older peers', GET, { ...DECLINED, forms: FORMS.largeValues }, [LOCAL, FORWARDED, FORWARDED]],
   ['a get with R = 1', GET, { quorum: { n: 3, r: 1, w: 2 } }, [LOCAL, FORWARDED, FORWARDED]],
   ['a get with R = 3', GET, { ...DECLINED, quorum: { n: 3, r: 3, w: 1 } }, [LOCAL, WITH_COPY, FORWARDED]],
   ['a get without overlap', GET, { quorum: { n: 3, r: 2, w: 1 } }, [LOCAL, WITH_COPY, FORWARDED]],
@@ -79,13 +77,7 @@ const CASES: readonly (readonly [
 
 for (const [what, request, given, ways] of CASES)
   test(`the way of ${what}`, () => {
-    const {
-      quorum = { n: 3, r: 2, w: 2 },
-      down = '',
-      triedDirect = false,
-      forms = FORMS.attempt,
-      checkable = 0
-    } = given
+    const { quorum = { n: 3, r: 2, w: 2 }, down = '', triedDirect = false, checkable = 0 } = given
     const chosen = ['A', 'B', 'D'].map((self) =>
       plan(
         {
@@ -101,7 +93,6 @@ for (const [what, request, given, ways] of CASES)
           checkable,
           hints: { has: (_, hint) => hint === given.hint },
           isDown: (node) => node !== self && down.includes(node),
-          reads: (_, form) => form <= forms,
           fastest: ([first]) => first
         },
         given.redirect

@@ -8,7 +8,6 @@ import {
   type ClientResponse,
   decodeValue,
   encodeValue,
-  FORMS,
   NO_USAGE,
   OUTCOME_UNKNOWN,
   RECEIPTS,
@@ -16,7 +15,6 @@ import {
   receiptsIn
 } from '@halley/model'
 import { Cluster } from '../../../test/support/cluster.ts'
-import { adapt } from '../src/older-peers.ts'
 import { RememberedAnswers } from '../src/request/remembered-answers.ts'
 import { contextOf, told, values } from './words.ts'
 
@@ -227,20 +225,6 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
     assert.equal(told(retry('bound', { ...put, conditions: { match } })), 'ok')
     assert.deepEqual(retry('late', { ...put, conditions: { match } }), UNKNOWN)
   })
-
-  it('is not sent to a node of an earlier version', () => {
-    const reads = (_: string, form: number) => form <= FORMS.checked
-    const asking = (elapsedMs: number) => ({
-      type: 'request' as const,
-      id: 1,
-      request: LOOK,
-      via: 'checked' as const,
-      caller: { id: 'A', proof: 'signed', attempt: { id: 'one', scope: '', elapsedMs } }
-    })
-    assert.deepEqual(adapt('B', asking(1), reads), OUTCOME_UNKNOWN)
-    const readable = { type: 'request', id: 1, request: LOOK, caller: { id: 'A', proof: 'signed' } }
-    assert.deepEqual(adapt('B', asking(0), reads), readable)
-  })
 })
 
 describe('a request that names its predecessor', () => {
@@ -258,13 +242,6 @@ describe('a request that names its predecessor', () => {
     cluster.feed('B', { type: 'client.gone', id: gone })
     cluster.settle()
     assert.deepEqual([told(cluster.response(next)), count()], ['PRECONDITION_FAILED', [0]])
-  })
-
-  it('is not sent to a node of an earlier version', () => {
-    const caller = { id: 'A', attempt: { ...AFTER, scope: '' } }
-    const message = { type: 'request', id: 1, request: LOOK, caller } as const
-    const sent = adapt('B', message, (_, form) => form < FORMS.after)
-    assert.partialDeepStrictEqual(sent, { code: 'PRECONDITION_FAILED' })
   })
 })
 
@@ -337,32 +314,6 @@ describe('a first attempt that its retry has overtaken', () => {
     const given = started()
     assert.deepEqual(contextOf(overtake(given, SET)), contextOf(given.cluster.get('C', 'plain')))
   })
-})
-
-it('a request with a login is refused, not sent to a node that would not see its user', () => {
-  const request = {
-    type: 'request',
-    id: 1,
-    request: LOOK,
-    caller: { id: 'A', login: { user: 'ann' } }
-  } as const
-  const sent = (forms: number) => adapt('B', request, (_, form) => form <= forms)
-  for (const forms of [1, FORMS.proof, FORMS.login - 1])
-    assert.partialDeepStrictEqual(sent(forms), { code: 'SIGN_IN_UNSUPPORTED' })
-  assert.deepEqual(sent(FORMS.login), request)
-})
-
-it('large claims are not sent to a node that cannot read them', () => {
-  const sent = (bytes: number, forms: number) => {
-    const caller = { id: 'A', login: { user: 'ann', claims: new Uint8Array(bytes) } }
-    const request = { type: 'request', id: 1, request: LOOK, caller } as const
-    const adapted = adapt('B', request, (_, form) => form <= forms)
-    return 'code' in adapted ? adapted.code : 'sent'
-  }
-  assert.deepEqual(
-    [sent(8_192, FORMS.largeClaims - 1), sent(8_193, FORMS.largeClaims - 1), sent(8_193, FORMS.largeClaims)],
-    ['sent', 'SIGN_IN_UNSUPPORTED', 'sent']
-  )
 })
 
 it('a node that moves on to the next coordinator does not have a handler count twice', () => {

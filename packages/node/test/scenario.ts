@@ -5,7 +5,7 @@
 //   > permit 1 B 7            turn 1 asks B for permission for its request 7; `client 5`: this node's own request 5
 //
 // If a scenario does not load a copy, its peers are too old for the way `with-copy`. That keeps those about other things short.
-import { type ClientRequest, FORMS, type Message } from '@halley/model'
+import type { ClientRequest, Message } from '@halley/model'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '@halley/replication'
 import {
   messageOf,
@@ -14,13 +14,15 @@ import {
   showMessage,
   showResponse
 } from '../../replication/test/scenario.ts'
-import { local } from '../../replication/test/words.ts'
+import { BROKEN, local } from '../../replication/test/words.ts'
 import { KeyHints } from '../src/request/key-hints.ts'
 import { Origin } from '../src/request/origin.ts'
 import { answerPermission, type Requester, requestPermission } from '../src/request/permission.ts'
 
 export function scenario(text: string, options: Partial<ReplicationOptions> = {}): void {
   play(text, options, (replication, { now, say }) => {
+    // Only the scenarios that show it send the origin's copy along with a request.
+    if (!text.includes('load k')) replication.shared.replica.read = (_, { refused }) => refused(BROKEN)
     const link = {
       options: { ...REPLICATION_DEFAULTS, ...options },
       replication,
@@ -32,7 +34,6 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
       ...link,
       self: 'A',
       hints: new KeyHints(),
-      reads: (_, form) => form !== FORMS.withCopy || text.includes('load k'),
       took: () => {},
       broken: (message) => say(`broken: ${message}`),
       serve: (id, { op, key }, _, via) =>

@@ -22,7 +22,6 @@ function exchangeWith(stored = NO_SOURCES) {
   const [sent, delivered]: [Message[], Message[]] = [[], []]
   const exchange = new SourceExchange({
     stored,
-    readsHashes: (peer) => peer !== 'older',
     send: (_, message) => sent.push(message),
     deliver: (_, message) => delivered.push(message)
   })
@@ -30,11 +29,10 @@ function exchangeWith(stored = NO_SOURCES) {
   return { exchange, sent, delivered, seen: () => [shown(sent.splice(0)), shown(delivered.splice(0))] }
 }
 
-test('only a stored source is omitted, only for peers that read hashes, and it can be fetched after it was freed', () => {
-  assert.deepEqual(exchangeWith().exchange.outgoing('B', write(1, WHOLE)), write(1, WHOLE))
+test('only a stored source is omitted, and it can be fetched after it was freed', () => {
+  assert.deepEqual(exchangeWith().exchange.outgoing(write(1, WHOLE)), write(1, WHOLE))
   const { exchange, sent } = exchangeWith({ has: () => true, read: () => undefined })
-  assert.deepEqual(exchange.outgoing('older', write(1, WHOLE)), write(1, WHOLE))
-  assert.deepEqual(exchange.outgoing('B', write(1, WHOLE)), write(1))
+  assert.deepEqual(exchange.outgoing(write(1, WHOLE)), write(1))
   exchange.receive('B', { type: 'fetch', id: 0, hash }, 0)
   assert.deepEqual(sent, [{ type: 'source', id: 0, hash, source }])
 })

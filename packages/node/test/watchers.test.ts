@@ -1,9 +1,8 @@
-// Clients that watch objects: who gets how many gets, with a stand-in for replication; and nodes of earlier versions, with whole nodes.
+// Clients that watch objects: who gets how many gets, with a stand-in for replication.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ClientResponse, encodeValue, type GetRequest, NO_USAGE, type Usage } from '@halley/model'
 import type { SeenVersions } from '@halley/replication'
-import { Cluster } from '../../../test/support/cluster.ts'
 import { dot, vector } from '../../model/test/words.ts'
 import type { WatchCursor } from '../src/watchers.ts'
 import { Watchers, type WatchersInit } from '../src/watchers.ts'
@@ -143,19 +142,5 @@ describe('watchers of an object', () => {
     )
     for (let client = 0; client < 50_000; client++) watchers.gone(client, 0)
     assert.equal(watchers.size, 0)
-  })
-})
-
-describe('a watcher among nodes of the first release, which know no notices', () => {
-  it('sees a write some seconds later', () => {
-    const cluster = new Cluster('ABCD', { firstRelease: true })
-    const { context } = cluster.put('A', 'k', 'x') as { context: SeenVersions['context'] } & ClientResponse
-    cluster.watch('D', 'k')
-    cluster.settle()
-    cluster.watch('D', 'k')
-    cluster.put('A', 'k', 'y', { context })
-    cluster.rest(6_000)
-    assert.deepEqual(cluster.seen, ['x', 'y'])
-    assert.ok(!cluster.traffic.some((message) => / (?:watch|present)$/.test(message)))
   })
 })

@@ -23,7 +23,7 @@ export interface SelectRequest {
 }
 
 /** What a request may not do at this node (events/direct.ts). */
-export type Restriction = 'no-side-effects' | 'no-handlers'
+export type Restriction = 'no-side-effects'
 
 /** A request, its caller, and whether the cluster requires a secret. */
 interface RequestAtNode {

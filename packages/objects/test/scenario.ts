@@ -170,7 +170,7 @@ function requestOf(text: string): TurnRequest {
 }
 
 // `put x!update@500/5.3.3 over a1 b1`, `put x update`, `put x direct`, `get payload`, `get alone`, `get watching`, `get watching direct`,
-// `get hedged`, `get direct`, `delete over a1`, `merge`, `inspect`; every key is k unless `… of l`
+// `get direct`, `delete over a1`, `merge`, `inspect`; every key is k unless `… of l`
 function plainRequestOf(text: string): TurnRequest {
   const [, head = '', over, key = 'k'] = /^(.*?)(?: over ([a-f0-9 ]+?))?(?: of (\S+))?$/.exec(text) ?? []
   const [op, argument, only] = head.split(' ')
@@ -195,7 +195,6 @@ function plainRequestOf(text: string): TurnRequest {
       if (argument === 'alone') return { op, key, alone: true }
       if (argument === 'watching')
         return { op, key, watching: true, ...(only && { restriction: 'no-side-effects' as const }) }
-      if (argument === 'hedged') return { op, key, restriction: 'no-handlers' }
       if (argument === 'direct') return { op, key, restriction: 'no-side-effects' }
       return { op, key, ...(argument === undefined ? {} : { payload: encodeValue(argument) }) }
     case 'delete':

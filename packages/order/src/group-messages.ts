@@ -97,21 +97,14 @@ export type OutboxResult =
   | ({ readonly kind: 'received' } & Recorded)
   | ({ readonly kind: 'dead' } & DeadLettersPage)
 
-/** Whether only nodes that know consistent snapshots can read the query. */
-export function needsCuts(query: Query): boolean {
-  return isOutboxQuery(query) || ('cut' in query && query.cut !== undefined)
-}
-
 export const OUTBOX_QUERIES = ['step', 'sends', 'received', 'resend', 'cancel'] as const
 
 export const DEAD_LETTER_QUERIES = ['dead', 'keep', 'revive', 'discard'] as const
 
-export function isOutboxQuery(query: Query): query is OutboxQuery {
-  return (OUTBOX_QUERIES as readonly string[]).includes(query.kind) || isDeadLetterQuery(query)
-}
+const OUTBOX_KINDS: ReadonlySet<string> = new Set([...OUTBOX_QUERIES, ...DEAD_LETTER_QUERIES])
 
-export function isDeadLetterQuery(query: Query): query is DeadLetterQuery {
-  return (DEAD_LETTER_QUERIES as readonly string[]).includes(query.kind)
+export function isOutboxQuery(query: Query): query is OutboxQuery {
+  return OUTBOX_KINDS.has(query.kind)
 }
 
 /** An operator reads the rows of an object (objects/row-pages.ts), or imports some (objects/imports.ts). Both get a RowsPage. */

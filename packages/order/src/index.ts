@@ -59,7 +59,6 @@ export {
   ANNOUNCED,
   type Announcement,
   type Cursor,
-  NO_ROOMS,
   type RoomEntry,
   type RoomPage,
   type RoomPeers,

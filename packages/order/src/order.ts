@@ -25,7 +25,6 @@ import {
   createPrng,
   type Deadline,
   type Failure,
-  FORMS,
   type Key,
   LruMap,
   type Message,
@@ -37,19 +36,17 @@ import {
 import { type Condition, conditionOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
 import type { GroupSet } from './disk/layout.ts'
-import {
-  type GroupMessage,
-  type GroupMessageOf,
-  isDeadLetterQuery,
-  type Listing,
-  needsCuts,
-  type OutboxQuery,
-  type OutboxResult,
-  type Page,
-  type Query,
-  type Result,
-  type RowQuery,
-  type RowsPage
+import type {
+  GroupMessage,
+  GroupMessageOf,
+  Listing,
+  OutboxQuery,
+  OutboxResult,
+  Page,
+  Query,
+  Result,
+  RowQuery,
+  RowsPage
 } from './group-messages.ts'
 import { Creation, type CreationFacts } from './groups/creation.ts'
 import type { Electorate } from './groups/electorate.ts'
@@ -59,19 +56,18 @@ import type { Placement } from './groups/reconfiguration.ts'
 import { Background } from './indexes/background.ts'
 import { askAllGroups } from './indexes/fan-out.ts'
 import type { IndexAnswer, IndexCatalog, IndexQuestion } from './indexes/format.ts'
-import { IndexServer, NO_INDEXES } from './indexes/server.ts'
-import { NO_CUTS } from './objects/consistent-snapshots.ts'
+import { IndexServer } from './indexes/server.ts'
 import type { OrderedEvent } from './objects/service.ts'
 import { ORDER_COUNTS, type OrderOptions } from './options.ts'
 import { type OwnId, OwnIds } from './origin/own-ids.ts'
 import { type Outcome, Router } from './origin/router.ts'
 import { type GroupView, StatusPoll } from './origin/status-poll.ts'
 import { Watches } from './origin/watchers.ts'
-import { type DeadKind, NO_DEAD_LETTERS } from './outbox/dead-letters.ts'
+import type { DeadKind } from './outbox/dead-letters.ts'
 import type { Backlog } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
-import { isRoomResult, NO_ROOMS, needsRooms, type RoomQuery, type RoomResult } from './rooms/messages.ts'
+import { isRoomResult, type RoomQuery, type RoomResult } from './rooms/messages.ts'
 import { decodePacket, encodePackets, whyUnreadable } from './wire/group-messages.ts'
 
 export type OrderEffect =
@@ -157,7 +153,6 @@ export class Order {
     this.#creation = new Creation({
       ...init,
       n: init.options.quorum.n,
-      groups: init.options.orderedGroups,
       prng: createPrng(`${init.secret} creation`),
       creationFacts,
       journal: () => this.#members?.journal,
@@ -249,7 +244,7 @@ export class Order {
   }
 
   #ownId(key: Key): OwnId {
-    const groups = this.#init.placement.versions.readByAll() >= FORMS.sessions ? this.groups : undefined
+    const { groups } = this
     return this.#ownIds.next(groups === undefined ? undefined : groupOf(key, groups))
   }
 
@@ -417,9 +412,6 @@ export class Order {
   readonly #send = (to: NodeId, message: GroupMessage, mayWait = false): void => {
     if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message)) return
     if (to === this.#init.self) return void this.#ownMessages.push(message)
-    // A member that was downgraded could not read the message.
-    if (this.#init.placement.isOutdated(to)) return
-    if (message.type === 'ask' && this.#refuses(to, message)) return
     const messages = this.#outbox.get(to)
     if (messages === undefined) this.#outbox.set(to, [message])
     else messages.push(message)
@@ -447,20 +439,6 @@ export class Order {
     return true
   }
 
-  /** Answers a query in place of a node that could not read it. */
-  #refuses(to: NodeId, { group, epoch, origin, id, query }: GroupMessageOf<'ask'>): boolean {
-    const lacks = (form: number): boolean => !this.#init.placement.versions.reads(to, form)
-    let failure: Failure | false
-    if (query.kind === 'index') failure = lacks(FORMS.indexes) && NO_INDEXES
-    else if (needsRooms(query)) failure = lacks(FORMS.rooms) && NO_ROOMS
-    else if (isDeadLetterQuery(query)) failure = lacks(FORMS.deadLetters) && NO_DEAD_LETTERS
-    else failure = needsCuts(query) && lacks(FORMS.cuts) && NO_CUTS
-    if (!failure) return false
-    const result = { kind: 'response', response: { ok: false, failure }, isRecorded: false } as const
-    this.#send(origin, { type: 'answer', group, epoch, origin, id, result })
-    return true
-  }
-
   #take(from: NodeId, message: GroupMessage): void {
     if (message.group >= (this.#groupSet?.groups ?? 1)) {
       if (message.type === 'find') this.#send(from, { type: 'found', group: message.group, epoch: 0 })
@@ -475,7 +453,6 @@ export class Order {
     this.#members?.receive(from, message)
     if (message.type === 'find' && message.creates && !isFounded) this.#creation.need(from)
     if (message.type !== 'found') return
-    if (!isFounded) this.#creation.blank(from)
     this.#router.found(from, message)
     this.#statusPoll.found(from, message)
   }

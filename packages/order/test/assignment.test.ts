@@ -1,4 +1,4 @@
-// The assignment of groups to nodes, and what a cluster does with more groups than older versions can read.
+// The assignment of groups to nodes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, encodeValue, type NodeId, orderedKey } from '@halley/model'
@@ -74,17 +74,13 @@ test('no group’s keys begin with those of another, and each character is one b
   assert.ok(prefixes.every((prefix) => Buffer.from(prefix, 'latin1').toString('latin1') === prefix))
 })
 
-test('leaders spread only once no node is older, and then stay where they are', () => {
+test('leaders spread, and then stay where they are', () => {
   const cluster = new Cluster({ orderedGroups: 6 })
   const leaders = (): unknown[] =>
     cluster
       .answer<readonly GroupView[]>('a', (core, done) => core.statusPoll(done))
       .map(({ leader }) => leader)
-  cluster.withFewGroups.add('c')
   assert.ok(cluster.request('a', PUT).ok)
-  cluster.pass(10_000)
-  assert.equal(most(leaders()), 6)
-  cluster.withFewGroups.clear()
   cluster.pass(30_000)
   assert.ok(most(leaders()) <= 3)
   cluster.sent.length = 0
@@ -105,16 +101,6 @@ test('a group whose leader is not on its list is found, and stays as it is', () 
   assert.ok(groups.every(({ state, members }) => state === 'serving' && members.length === 3))
   assert.equal(most(groups.map(({ leader }) => leader)), 2)
   for (let at = 0; at < 30; at++) assert.ok(cluster.request('f', { ...PUT, key: orderedKey(`${at}`) }).ok)
-})
-
-test('more than 64 groups are not created while a node could not read them', () => {
-  const cluster = new Cluster({ orderedGroups: 65 })
-  cluster.withFewGroups.add('c')
-  const refused = cluster.request('a', PUT)
-  assert.match(refused.ok ? '' : refused.failure.message, /c did not\. Start or upgrade/)
-  cluster.withFewGroups.clear()
-  assert.ok(cluster.request('a', PUT).ok)
-  assert.equal(cluster.groupSet?.groups, 65)
 })
 
 test('elections take turns, unless a client waits', () => {

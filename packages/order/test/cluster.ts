@@ -7,7 +7,6 @@ import {
   type ClockSample,
   encodeValue,
   type Failure,
-  FORMS,
   NO_USAGE,
   type NodeId,
   OWN_FORMS,
@@ -88,23 +87,15 @@ export class Cluster {
   /** Added to the wall clocks of single nodes. */
   readonly skews = new Map<NodeId, number>()
   groupSet: GroupSet | undefined
-  /** Set if each node takes the others for versions without cuts. */
-  lackCuts = false
-  /** The nodes that the others take for versions without dead letters. */
-  readonly withoutDeadLetters = new Set<NodeId>()
-  readonly withoutIndexes = new Set<NodeId>()
   /** What all nodes take for the indexes of classes. */
   indexes: IndexCatalog | undefined
   /** The nodes that do not notice time passing. */
   readonly paused = new Set<NodeId>()
-  /** The nodes that are known to read no pledges, have left the ring, do not fit into the cluster, or have lost their database. */
-  readonly older = new Set<NodeId>()
+  /** The nodes that have left the ring, do not fit into the cluster, or have lost their database. */
   readonly left = new Set<NodeId>()
   readonly unproved = new Set<NodeId>()
   readonly misfits = new Set<NodeId>()
   readonly forgetful = new Set<NodeId>()
-  /** The nodes that are known to read at most 64 groups, and not to balance them. */
-  readonly withFewGroups = new Set<NodeId>()
   /** The nodes whose disks refuse every write. */
   readonly readOnly = new Set<NodeId>()
   listOf: (group: number) => NodeId[] = () => this.list
@@ -148,12 +139,7 @@ export class Cluster {
       disk,
       placement: {
         list: (group, found) => found(this.listOf(group)),
-        isOutdated: () => false,
-        versions: {
-          reads: (node, form) => node === self || !this.#lacks(node, form),
-          readByAll: () => OWN_FORMS,
-          hasMet: () => true
-        },
+        versions: { readByAll: () => OWN_FORMS },
         hasLeft: (node) => this.left.has(node),
         hasProved: (node) => !this.unproved.has(node),
         isMisfit: () => this.misfits.has(self)
@@ -259,14 +245,6 @@ export class Cluster {
       input(core)
       core.flush()
     })
-  }
-
-  #lacks(node: NodeId, form: number): boolean {
-    if (form === FORMS.cuts) return this.lackCuts
-    if (form === FORMS.deadLetters) return this.withoutDeadLetters.has(node)
-    if (form === FORMS.indexes) return this.withoutIndexes.has(node)
-    if (form === FORMS.manyGroups) return this.withFewGroups.has(node)
-    return this.older.has(node)
   }
 }
 

@@ -80,21 +80,6 @@ test('a node with a damaged pledge abstains', () => {
   assert.equal(put(cluster, 'a'), 'stored')
 })
 
-test('nodes that read no pledges are sent none, and count for the first node only', () => {
-  for (const [older, gone, expected] of [
-    ['bc', '', 'stored'],
-    ['c', 'a', 'FOUNDER_UNREACHABLE']
-  ] as const) {
-    const cluster = new Cluster()
-    for (const node of older) cluster.older.add(node)
-    for (const node of gone) cluster.stop(node)
-    assert.equal(put(cluster, gone === '' ? 'a' : 'b'), expected)
-    assert.ok(
-      !cluster.sent.some(({ to, message }) => older.includes(to) && /claim|pledge/.test(message.type))
-    )
-  }
-})
-
 test('rival candidates create one set of groups, under lost messages and restarts', () => {
   for (let seed = 0; seed < 60; seed++) {
     const prng = createPrng(`rivals ${seed}`)

@@ -1,4 +1,4 @@
-// How long and how many failed sends a group keeps, and what older members mean for them.
+// How long and how many failed sends a group keeps.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue, type Failure } from '@halley/model'
@@ -85,18 +85,4 @@ test('if onAnswer never took a failure, it is told what becomes of the resend', 
     cluster.pass(2_000)
     assert.deepEqual([runs, kept().length], [2, 1])
   }
-})
-
-test('with an older member, failed sends are kept and listed, but not resent', () => {
-  const { cluster, ask, kept, send } = start()
-  cluster.withoutDeadLetters.add('c')
-  send(doomed('one'))
-  const serials = kept().map(({ serial }) => serial)
-  const refusal = ask({ kind: 'revive', serials, withNewIds: false })
-  assert.deepEqual([(refusal as Failure).code, kept().length], ['OUTBOX_UNSUPPORTED', 1])
-  for (const node of NODES) cluster.withoutDeadLetters.add(node)
-  cluster.sent.length = 0
-  for (const node of NODES)
-    cluster.answer(node, (core, done) => core.outbox(0, { kind: 'discard', serials }, done))
-  assert.ok(cluster.sent.every(({ message }) => message.type !== 'ask'))
 })

@@ -1,4 +1,4 @@
-// Indexes in the groups: what a query costs and confirms, and how an index gets over older leaders, recoveries, damage and its removal.
+// Indexes in the groups: what a query costs and confirms, and how an index gets over downgrades, recoveries, damage and its removal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -118,7 +118,7 @@ test('a deposed leader that does not know it yet answers no query', () => {
   assert.equal(ids(old), 'cy,bob,ann')
 })
 
-test('a change of the leader keeps the index, but a leader of an earlier version makes it be built again', () => {
+test('a change of the leader keeps the index, but a downgrade below 0.3.0 makes it be built again', () => {
   const { cluster, declare, put, ids, keysAt } = start()
   const restart = (): void => {
     for (const node of NODES) cluster.start(node)
@@ -130,7 +130,7 @@ test('a change of the leader keeps the index, but a leader of an earlier version
   cluster.pass(2_000)
   assert.deepEqual(keysAt('a').sort(), before)
 
-  // An earlier version stores the keys of indexes, and never reads them.
+  // Such a release stores the keys of indexes, and never reads them.
   for (const disk of cluster.disks.values()) disk.hidden = /^G.d[XY]/s
   cluster.indexes = undefined
   restart()
@@ -143,14 +143,6 @@ test('a change of the leader keeps the index, but a leader of an earlier version
   cluster.pass(2_000)
   assert.equal(ids(), 'ann,bob')
   assert.equal(keysAt('a').length, before.length)
-})
-
-test('nothing about indexes is sent to a member of an earlier version', () => {
-  const { cluster, ids } = start()
-  cluster.withoutIndexes.add('b')
-  cluster.sent.length = 0
-  assert.deepEqual([ids('a'), ids('c')], ['INDEX_UNSUPPORTED', 'INDEX_UNSUPPORTED'])
-  assert.ok(cluster.sent.every(({ to, message }) => to !== 'b' || message.type === 'raft'))
 })
 
 test('a recovery builds the index again, since it may continue from a part of a snapshot', () => {

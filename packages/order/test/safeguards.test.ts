@@ -36,9 +36,8 @@ function start(stored = new Map<string, Uint8Array>()) {
     },
     placement: {
       list: (_, found) => found(['self', 'peer']),
-      isOutdated: () => false,
       hasProved: () => true,
-      versions: { reads: () => true, readByAll: () => OWN_FORMS, hasMet: () => true },
+      versions: { readByAll: () => OWN_FORMS },
       hasLeft: () => false,
       isMisfit: () => false
     },

@@ -68,8 +68,6 @@ export interface ReplicationInit {
   readonly wall: () => Millis
   /** How far the time that most nodes agree on is ahead of this node's wall clock. */
   readonly clockAhead?: () => Millis
-  /** Whether a node reads a protocol level, or form (see model/peer-version.ts). Default: true. */
-  readonly reads?: (node: NodeId, form: number) => boolean
   readonly standings?: Standings | undefined
   /** Default: no signature is valid. */
   readonly isSigned?: EntryVerifierInit['isSigned'] | undefined
@@ -115,7 +113,6 @@ export class Replication {
     options,
     wall,
     clockAhead = () => 0,
-    reads = () => true,
     standings = TRUSTED_MEMBERS,
     isSigned = () => false,
     emit
@@ -172,7 +169,6 @@ export class Replication {
       rpcs,
       isDown,
       standings,
-      reads,
       now,
       wall,
       send,
@@ -229,7 +225,6 @@ export class Replication {
     })
     this.#writes = new Writes({
       ...requestParts,
-      reads,
       handoff: this.#background.handoff,
       stored: (key, record) => this.#extraCopies.stored(key, record)
     })

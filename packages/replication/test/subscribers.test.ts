@@ -14,7 +14,6 @@ it('a node that has filled the room gives way to others, and cannot take it back
     {
       replica: { read: () => {} } as unknown as Replica,
       counts: new Counts(REPLICATION_COUNTS),
-      reads: () => true,
       now: () => 0,
       wall: () => 0,
       send: (to) => notified.push(to)

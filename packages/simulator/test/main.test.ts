@@ -33,7 +33,7 @@ test('1,000 seeds fail if some way was never taken', (t) => {
   const tally = new Tally(false)
   const passed = { seed: '1', failed: [], first: '', requests: 1, writes: 1 }
   for (let runs = 0; runs < 1_000; runs++)
-    tally.note({ ...passed, ways: ['direct', 'local', 'with-copy', 'forwarded', 'one-replica', 'old-hedge'] })
+    tally.note({ ...passed, ways: ['direct', 'local', 'with-copy', 'forwarded', 'one-replica'] })
   assert.equal(tally.conclude(), 1)
   assert.deepEqual(log.mock.calls.at(-1)?.arguments, ['no request took these ways: checked'])
   tally.note({ ...passed, ways: ['checked'] })

@@ -15,7 +15,6 @@ const QUICK: Readonly<Record<string, number | string>> = {
   'sends an empty copy along with a get': 1,
   'asks another coordinator although one has permission to write': 3,
   'continues a handler before all its answers have come': 18,
-  'runs handlers for the hedge of an old node': 'hedged-by-an-old-node.txt',
   'counts the write quorum one short': 1,
   'acknowledges a write before it is durable': 1,
   'drops a hint before the home has acknowledged': 3,

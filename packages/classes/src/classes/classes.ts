@@ -16,7 +16,6 @@ import {
   sha256
 } from '@halley/model'
 import type { QueryLetter } from '@halley/node'
-import { NO_ROOMS } from '@halley/node'
 import { checked, errorOf, HalleyError } from '@halley/requests'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'
@@ -239,7 +238,6 @@ export class NodeClasses {
         'CODE_INVALID',
         'only an ordered class can have indexes, and this one is always-writable'
       )
-    if ((reply as { isRoom?: true } | null)?.isRoom && readByAll() < FORMS.rooms) throw errorOf(NO_ROOMS)
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))
       return { ordered, methods, ...indexed, ...(isWorkflow(source) && { isWorkflow: true }) }

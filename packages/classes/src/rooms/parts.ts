@@ -1,12 +1,9 @@
 // What rooms need from their node and its classes.
-import { NO_ROOMS } from '@halley/node'
-import { errorOf } from '@halley/requests'
+import { HalleyError } from '@halley/requests'
 import type { Calls } from '../calls/calls.ts'
 import type { ClassParts, RoomServices } from '../classes/parts.ts'
 
-export interface RoomParts
-  extends RoomServices,
-    Pick<ClassParts, 'self' | 'readByAll' | 'steady' | 'sleep' | 'stopping'> {
+export interface RoomParts extends RoomServices, Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping'> {
   readonly call: Calls['call']
 }
 
@@ -16,5 +13,5 @@ export function roomPartsOf(parts: ClassParts, call: RoomParts['call']): RoomPar
 }
 
 function refuse(): never {
-  throw errorOf(NO_ROOMS)
+  throw new HalleyError('ROOMS_UNSUPPORTED', 'this node was assembled without rooms')
 }

@@ -3,7 +3,6 @@
 import type { RoomError, RoomHandle } from '@halley/aso/room'
 import {
   CONNECTION_ID_CHARACTERS,
-  FORMS,
   instanceKey,
   JOIN_METHOD,
   type Key,
@@ -16,7 +15,7 @@ import {
   sourceOf,
   TokenBucket
 } from '@halley/model'
-import { groupOf, NO_ROOMS } from '@halley/node'
+import { groupOf } from '@halley/node'
 import type { CallResult } from '@halley/requests'
 import { checked, encodeCall, errorOf, HalleyError } from '@halley/requests'
 import { usable } from '../calls/calls.ts'
@@ -175,10 +174,9 @@ export class NodeRooms implements RoomCommands {
   }
 
   async #locate(name: string, id: string): Promise<{ readonly key: Key; readonly group: number }> {
-    const { groups, readByAll } = this.#parts
+    const { groups } = this.#parts
     const key = orderedKey(checked(() => instanceKey(name, id)))
     if (!usable(name, await this.#catalog.find(name), this.#catalog.records).ordered) throw notARoom(name)
-    if (readByAll() < FORMS.rooms) throw errorOf(NO_ROOMS)
     // The catalog may have come from this node's cache.
     if (groups() === undefined) await this.#catalog.read()
     return { key, group: groupOf(key, groups() ?? 1) }

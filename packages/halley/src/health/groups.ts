@@ -13,22 +13,16 @@ export interface GroupsVerdict {
 /** The maximum number of nodes in a sentence. */
 const MAX_NAMED = 3
 
-/** What this node knows besides the status poll. */
-export interface Cluster {
-  /** How many members a group should have. */
-  readonly n: number
-  /** Whether the node runs a version without ordered objects. It is up then, but its members are silent. */
-  readonly lacksGroups: (node: string) => boolean
-}
-
-/** @param isDown this node may have noticed a stop sooner than a group's leader */
+/**
+ * @param isDown this node may have noticed a stop sooner than a group's leader
+ * @param n how many members a group should have
+ */
 export function judgeGroups(
   groups: readonly GroupView[],
   isDown: (node: string) => boolean,
-  { n, lacksGroups }: Cluster = { n: 1, lacksGroups: () => false }
+  n = 1
 ): GroupsVerdict {
-  const isHealthy = ({ node, state }: GroupMember): boolean =>
-    state === 'current' && !isDown(node) && !lacksGroups(node)
+  const isHealthy = ({ node, state }: GroupMember): boolean => state === 'current' && !isDown(node)
   const everybody = ({ members, outgoing = [] }: GroupView): GroupMember[] => [...members, ...outgoing]
   const spareMembers = (members: readonly GroupMember[]): number =>
     members.filter(isHealthy).length - (Math.floor(members.length / 2) + 1)
@@ -36,11 +30,7 @@ export function judgeGroups(
     `${found.length} of the ${groups.length} groups of ordered objects ${found.length === 1 ? one : many}`
 
   const absent = new Set(groups.flatMap(everybody).flatMap((one) => (isHealthy(one) ? [] : one.node)))
-  const absentText =
-    named(
-      'down or behind',
-      [...absent].filter((node) => !lacksGroups(node))
-    ) + named('downgraded to a version without ordered objects', [...absent].filter(lacksGroups))
+  const absentText = named('down or behind', [...absent])
   const lost = groups.filter(({ state }) => state === 'lost')
   // Only a leader knows which members have caught up. Followers still name it for a moment after it has gone.
   const waiting = groups.filter(

@@ -143,13 +143,7 @@ export class Health {
     const monitored = this.#monitored as MonitoredNode
     const { node, quorum } = monitored
     const [copies, groups] = await Promise.all([monitored.copies.check(), this.#pollGroups(monitored.groups)])
-    const verdict =
-      groups.length === 0
-        ? undefined
-        : judgeGroups(groups, (id) => node.isDown(id), {
-            n: quorum.n,
-            lacksGroups: (id) => node.lacksGroups(id)
-          })
+    const verdict = groups.length === 0 ? undefined : judgeGroups(groups, (id) => node.isDown(id), quorum.n)
     const snapshot = this.#snapshotOf(monitored)
     const lowering = loweredRevisions(
       groups,

@@ -5,11 +5,10 @@ import {
   createPrng,
   type Deadline,
   earliest,
-  FIRST_RELEASE,
-  FORMS,
   type Message,
   type Millis,
-  type NodeId
+  type NodeId,
+  type PeerVersion
 } from '@halley/model'
 import { PeerClocks } from './clocks.ts'
 import { Liveness, type LivenessEffect, type LivenessOptions } from './liveness.ts'
@@ -48,11 +47,11 @@ export class Peers {
   }
 
   /** There is a channel to the peer, and the network has found that it is a node of the cluster. */
-  connected(peer: NodeId, now: Millis, version = FIRST_RELEASE): void {
+  connected(peer: NodeId, now: Millis, version: PeerVersion): void {
     this.versions.met(peer, version)
     this.liveness.heard(peer)
     this.coordinates.connected(peer, now)
-    if (version.forms >= FORMS.clockOff) this.clocks.connected(peer, now)
+    this.clocks.connected(peer, now)
   }
 
   /** The channel broke, or could not be set up. */

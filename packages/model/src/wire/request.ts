@@ -173,10 +173,10 @@ function readConditions(from: Reader): Conditions {
   return conditions
 }
 
-/** `hedged` is the way `old-hedge`, and `seconded` the way `checked` (packages/node/src/request/plan.ts). */
-const GET = { payload: 1, alone: 2, pin: 4, source: 8, hedged: 16, watching: 32, seconded: 64, instance: 128 }
+/** `seconded` is the way `checked` (packages/node/src/request/plan.ts). The bit 16 is unused. */
+const GET = { payload: 1, alone: 2, pin: 4, source: 8, watching: 32, seconded: 64, instance: 128 }
 
-/** flags (payload, alone, pin, source, hedged, watching, seconded, instance) · payload · pin (32 bytes) · instance */
+/** flags (payload, alone, pin, source, watching, seconded, instance) · payload · pin (32 bytes) · instance */
 function writeGet(to: Writer, get: Omit<GetRequest, 'op'>, via: RequestWithWay['via']): void {
   const { payload, alone, pin, source, watching, instance } = get
   to.byte(
@@ -184,7 +184,6 @@ function writeGet(to: Writer, get: Omit<GetRequest, 'op'>, via: RequestWithWay['
       (alone ? GET.alone : 0) |
       (pin === undefined ? 0 : GET.pin) |
       (source ? GET.source : 0) |
-      (via === 'old-hedge' ? GET.hedged : 0) |
       (watching ? GET.watching : 0) |
       (via === 'checked' ? GET.seconded : 0) |
       (instance === undefined ? 0 : GET.instance)
@@ -217,7 +216,6 @@ function readGet(from: Reader, get: Mutable<GetRequest>): RequestWithWay {
   if (flags & GET.source) get.source = true
   if (flags & GET.watching) get.watching = true
   const request = asCall(get) ?? get
-  if (flags & GET.hedged) return { request, via: 'old-hedge' }
   return flags & GET.seconded ? { request, via: 'checked' } : { request }
 }
 

@@ -141,13 +141,6 @@ function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): Writ
   return response
 }
 
-/** The response for a peer that does not read FORMS.written (../peer-version.ts). */
-export function toLegacyResponse(response: ClientResponse): ClientResponse {
-  if (!response.ok || (response.op !== 'put' && response.op !== 'delete')) return response
-  const { value: _, code: __, codeKept: ___, concurrent: ____, ...known } = response
-  return known
-}
-
 // ── what an inspection has found ──
 
 type Inspected = Pick<InspectResponse, 'versions' | 'replicas' | 'quorum' | 'spent'>

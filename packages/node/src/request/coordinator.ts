@@ -5,7 +5,7 @@
 //      └──► answered from memory, if it is a retry (receipts.ts)
 //      └──► reading ──► running handlers ──► asking for permission (permission.ts) ──► writing ──► answered
 //
-// Three ways of plan.ts restrict what the turn may do (objects/src/events/direct.ts). They have no side effects that a retry or a second
+// Two ways of plan.ts restrict what the turn may do (objects/src/events/direct.ts). They have no side effects that a retry or a second
 // coordinator could repeat, so they skip the memory of answers and do not ask for permission early.
 import {
   type Caller,
@@ -119,19 +119,8 @@ export class Coordinator {
       if ('alone' in request) took('one-replica')
       return this.#beginForPeer(turn, request, caller)
     }
-    switch (via) {
-      case 'checked':
-        this.#checked.set(turn, { request, caller })
-        return objects.arrive(
-          turn,
-          { ...request, alone: true, restriction: 'no-side-effects' },
-          caller,
-          now()
-        )
-      case 'old-hedge':
-        took(via)
-        return objects.arrive(turn, { ...request, restriction: 'no-handlers' }, caller, now())
-    }
+    this.#checked.set(turn, { request, caller })
+    objects.arrive(turn, { ...request, alone: true, restriction: 'no-side-effects' }, caller, now())
   }
 
   // If a request that may write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.

@@ -40,7 +40,6 @@ export interface OriginInit {
   readonly options: ReplicationOptions
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
   readonly hints: KeyHints
-  readonly reads: OriginView['reads']
   readonly now: () => Millis
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
@@ -120,7 +119,7 @@ export class Origin {
   #backlogUntil: Millis = Number.NEGATIVE_INFINITY
 
   constructor(init: OriginInit) {
-    const { self, options, hints, reads, replication } = init
+    const { self, options, hints, replication } = init
     this.#init = init
     this.#checks = new CheckedReads(init)
     this.#view = {
@@ -128,7 +127,6 @@ export class Origin {
       quorum: options.quorum,
       guardsCopies: options.guardsCopies,
       hints,
-      reads,
       isDown: replication.shared.isDown,
       fastest: (homes) => this.#checks.fastest(homes),
       checkable: 0

@@ -27,9 +27,7 @@
 //   forwarded    Everything else.                         The coordinator reads a quorum      2      The next coordinator is asked,
 //                                                         and runs the handlers.                     unless this one has permission.
 //
-// `checked` and `with-copy` also need a coordinator whose version of Halley knows them. An older one gets the request `forwarded`.
-//
-// Four more ways bypass `plan`:
+// Three more ways bypass `plan`:
 //
 //   ordered      The key is in the ordered key space      The leader of the key's Raft        2      The origin finds the new leader
 //                (../ordered.ts).                         group runs the handlers.                   and asks again.
@@ -40,9 +38,6 @@
 //   own-copy     The client asks for the copy of its      The origin answers from its copy,   0      The client gets the failure.
 //                own node.                                if that changes nothing.
 //
-//   old-hedge    A node of version 0.1 asks a second      That node answers only if no        2      The old node keeps waiting for the
-//                coordinator because the first is late.   handler has to run.                        first coordinator.
-//
 // `direct` and `checked` are optimistic. Both need R + W > N, and neither takes a retry, a request with conditions, or one that waits for a
 // later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts). In a network that is open to
 // strangers only homes may read copies, so an origin that is not a home takes neither.
@@ -52,7 +47,7 @@
 //   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (plan.ts, checked-read.ts)
 //   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts) ──► the objects core ──► permission.ts
 //   at the origin again  replies.ts, if the client waits for a later reply
-import { type Caller, type ClientRequest, FORMS, isGetOrCall, type NodeId, type Quorum } from '@halley/model'
+import { type Caller, type ClientRequest, isGetOrCall, type NodeId, type Quorum } from '@halley/model'
 import type { PreferenceList } from '@halley/replication'
 import { declinedHint, type KeyHints } from './key-hints.ts'
 
@@ -64,7 +59,7 @@ export type Delivery =
   /** `isCheckable`: the get qualifies for `checked`, but it is the one in 16, or no second home is up. */
   | { readonly via: 'forwarded'; readonly to: NodeId; readonly isCheckable?: true }
 
-export type Way = Delivery['via'] | 'one-replica' | 'old-hedge'
+export type Way = Delivery['via'] | 'one-replica'
 
 /** What the origin knows about itself and its peers. */
 export interface OriginView {
@@ -74,8 +69,6 @@ export interface OriginView {
   readonly guardsCopies?: boolean | undefined
   readonly hints: Pick<KeyHints, 'has'>
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node's version of Halley understands a form, which is a level of the protocol (model/src/peer-version.ts). */
-  readonly reads: (node: NodeId, form: number) => boolean
   readonly fastest: (nodes: readonly NodeId[]) => NodeId | undefined
   /** How many gets have qualified for `checked` so far. */
   readonly checkable: number
@@ -102,7 +95,7 @@ const UNCHECKED_EVERY = 16
 export function plan(progress: Progress, view: OriginView, redirect?: NodeId): Delivery | undefined {
   if (mayGoDirect(progress, view)) return { via: 'direct' }
   const { request, list, tried } = progress
-  const { self, quorum, isDown, reads } = view
+  const { self, quorum, isDown } = view
   const to =
     redirect ??
     list.find((node) => !tried.has(node) && !isDown(node)) ??
@@ -112,10 +105,10 @@ export function plan(progress: Progress, view: OriginView, redirect?: NodeId): D
   const homes = list.slice(0, quorum.n)
   if (homes.includes(self)) {
     const isWrite = request.op === 'put' || request.op === 'delete'
-    const savesRead = (isWrite || getsAnswer(request)) && quorum.r > 1 && reads(to, FORMS.withCopy)
+    const savesRead = (isWrite || getsAnswer(request)) && quorum.r > 1
     return { via: savesRead ? 'with-copy' : 'forwarded', to }
   }
-  if (view.guardsCopies || !homes.includes(to) || !reads(to, FORMS.checked) || !mayBeChecked(progress, view))
+  if (view.guardsCopies || !homes.includes(to) || !mayBeChecked(progress, view))
     return { via: 'forwarded', to }
   const isSample = (view.checkable + 1) % UNCHECKED_EVERY === 0
   const second = isSample ? undefined : view.fastest(homes.filter((home) => home !== to && !isDown(home)))

@@ -1,7 +1,7 @@
 // Requests that this node may serve only under a restriction, because it is not their coordinator or has not read a quorum. If the request
 // needs more, the node declines it, and the coordinator serves it as usual. packages/node/src/request/plan.ts says when that happens.
 //
-// `no-side-effects`:
+// The restriction is `no-side-effects`:
 // - A get runs `onGet` at one of the object's replicas (a home), provided that it only replies. If the handler changes anything, replies to
 //   another caller, calls other nodes or uses replica-local state (`local`), its run is discarded. Only the coordinator runs an object's
 //   events in order, and only its `local` sees every get.
@@ -9,8 +9,6 @@
 //   other nodes.
 // - A put may write a plain value over nothing or over a plain value. That runs no handler, so any home may coordinate it (Dynamo, section
 //   4.5).
-//
-// `no-handlers`: a get is answered only if no handler has to run.
 import {
   type ClassVersion,
   isGetOrCall,
@@ -35,8 +33,6 @@ export function shouldDecline(
   target?: ClassVersion
 ): boolean {
   if (!isGetOrCall(request) && request.op !== 'put') return false
-  const isPlainGet = request.op === 'get' && needsNoHandler(request, live)
-  if (request.restriction === 'no-handlers') return !isPlainGet
   if (request.restriction === undefined) return false
   // Only the coordinator creates, upgrades or removes an instance of a class.
   const terms = isGetOrCall(request) && !isForWatcher(request) ? request.instance : undefined
@@ -51,7 +47,7 @@ export function shouldDecline(
   const isHome = list.slice(0, n).includes(self)
   // In a large overlay, new homes make themselves known only to their neighbours.
   if (live.length === 0 && !isHome && list.length >= REPLICAS) return true
-  if (isPlainGet) return false
+  if (request.op === 'get' && needsNoHandler(request, live)) return false
   const mayRun = isForWatcher(request) || isHome
   return !mayRun || (request.op === 'put' ? live.some(hasCode) : wouldMerge(live))
 }

@@ -123,7 +123,7 @@ export function readGroupSet(from: Reader): GroupSet {
 
 export const MAX_GROUPS = 1_024
 
-/** The most groups that versions before the form `manyGroups` can read. */
+/** Beyond this number, a node checks its groups less often. Releases before 0.3.0 cannot open a folder with more. */
 export const FEW_GROUPS = 64
 
 export const GROUP_SET = format(writeGroupSet, readGroupSet)

@@ -6,7 +6,7 @@
 //
 // The assignment depends only on the lists of all groups, and not on who is up or busy. Each leader computes the same one without asking
 // anybody, so groups do not move back and forth.
-import { FORMS, type Millis, type NodeId, REPLICAS } from '@halley/model'
+import { type Millis, type NodeId, REPLICAS } from '@halley/model'
 
 /** How a ring's operator has described a node. */
 export interface Site {
@@ -18,12 +18,6 @@ export interface Site {
 export interface Topology {
   /** The preference list of a group. `found` is called later if that takes a lookup. */
   list(group: number, found: (list: readonly NodeId[]) => void): void
-  /** Which protocol levels the other nodes read (packages/membership/src/peers/versions.ts). */
-  readonly versions: {
-    reads(node: NodeId, form: number): boolean
-    readByAll(): number
-    hasMet(node: NodeId): boolean
-  }
   /** The weights and zones of a ring's members. */
   sites?(): ReadonlyMap<NodeId, Site>
 }
@@ -125,7 +119,7 @@ export class Assignment {
   /** What `#members` was computed from. */
   #lists: Lists = []
   #nodes: readonly NodeId[] = []
-  #conditions = ''
+  #sites = ''
   #isSteady = false
   #isReading = false
   #readAt: Millis = Number.NEGATIVE_INFINITY
@@ -173,15 +167,12 @@ export class Assignment {
     const { placement, n, now } = this.#init
     const isSame = lists.every((list, group) => sameNodes(list, this.#lists[group]))
     if (!isSame) this.#nodes = [...new Set(lists.flat())]
-    // An older leader wants the first nodes of the list, and would undo each move.
-    const isBalanced = this.#nodes.every((node) => placement.versions.reads(node, FORMS.manyGroups))
     const sites = placement.sites?.()
-    const conditions = JSON.stringify([isBalanced, [...(sites ?? [])]])
-    this.#isSteady = isSame && conditions === this.#conditions
-    if (!this.#isSteady)
-      this.#members = isBalanced ? assign(lists, n, sites) : lists.map((list) => list.slice(0, n))
+    const sitesText = JSON.stringify([...(sites ?? [])])
+    this.#isSteady = isSame && sitesText === this.#sites
+    if (!this.#isSteady) this.#members = assign(lists, n, sites)
     this.#lists = lists
-    this.#conditions = conditions
+    this.#sites = sitesText
     this.#isReading = false
     this.#readAt = now()
   }

@@ -9,11 +9,10 @@
 // A pledge does not expire, since its candidate may have won. Only the candidate can release it. A node that knows of groups answers with
 // their group set instead, which ends the matter.
 //
-// The node that generated the cluster's id, its maker, is asked first. Nodes before form 21 let only the maker create the groups, so they
-// count as pledged to it.
-import { FORMS, type Millis, type NodeId, type Prng } from '@halley/model'
+// The node that generated the cluster's id, its maker, is asked first.
+import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Journal } from '../disk/journal.ts'
-import { FEW_GROUPS, GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge, unlessDamaged } from '../disk/layout.ts'
+import { GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge, unlessDamaged } from '../disk/layout.ts'
 import type { GroupMessageBody, GroupMessageOf } from '../group-messages.ts'
 import { ELECTORATE_NODES, type Electorate } from './electorate.ts'
 import type { Placement } from './reconfiguration.ts'
@@ -31,8 +30,6 @@ export interface CreationInit {
   /** Where the numbers of rounds begin. It differs from start to start. */
   readonly boot: number
   readonly n: number
-  /** How many this node would create. */
-  readonly groups: number
   readonly placement: Placement
   readonly prng: Prng
   readonly now: () => Millis
@@ -78,7 +75,6 @@ export class Creation {
 
   /** The voters that did not pledge themselves in the latest round. */
   get missing(): readonly NodeId[] {
-    if (this.#tooOld.length > 0) return this.#tooOld
     return [...(this.#round?.voters ?? [])].filter((node) => !this.#round?.pledges.has(node))
   }
 
@@ -86,11 +82,9 @@ export class Creation {
   need(from: NodeId): void {
     const { self, placement, now, creationFacts, create } = this.#init
     const { creator, isAlone } = creationFacts()
-    const isCandidate = !this.#lacksPledges(from) && !placement.hasLeft(from)
-    if (from !== self && creator !== self && isCandidate) return
+    if (from !== self && creator !== self && !placement.hasLeft(from)) return
     if ((isAlone && creator !== self) || placement.hasLeft(self) || this.#hasRecord) return
     if (this.#hasWon) return create()
-    if (this.#tooOld.length > 0) return
     if (this.#isIdle) {
       this.#round = undefined
       this.#beginsAt = now() + ((creator ?? self) === self ? 0 : MAKER_MS)
@@ -109,19 +103,6 @@ export class Creation {
         list.filter((node) => !known.has(node))
       )
     })
-  }
-
-  /** A node has said that it knows of no groups. */
-  blank(from: NodeId): void {
-    const { self, creationFacts, now } = this.#init
-    if (!this.#lacksPledges(from)) return
-    const { creator } = creationFacts()
-    if (creator === self && this.#round !== undefined) this.#count(this.#round, from, false)
-    // Such a maker needs no pledges.
-    else if (creator === from) {
-      this.#round = undefined
-      this.#beginsAt = now() + MAKER_MS
-    }
   }
 
   receive(from: NodeId, message: GroupMessageOf<'claim' | 'pledge' | 'release'>): void {
@@ -161,15 +142,10 @@ export class Creation {
   }
 
   #canvass(round: Round, nodes: readonly NodeId[]): void {
-    const { self, placement, creationFacts, send } = this.#init
+    const { send } = this.#init
     if (round !== this.#round) return
     for (const node of nodes) round.voters.add(node)
-    for (const node of nodes) {
-      if (round.pledges.has(node)) continue
-      if (this.#hasMet(node) && !this.#lacksPledges(node)) send(node, { type: 'claim', round: round.number })
-      else if (!placement.isOutdated(node)) send(node, { type: 'find', creates: false })
-      else if (creationFacts().creator === self) round.pledges.set(node, false)
-    }
+    for (const node of nodes) if (!round.pledges.has(node)) send(node, { type: 'claim', round: round.number })
     this.#decide(round)
   }
 
@@ -186,17 +162,13 @@ export class Creation {
       if (!round.voters.has(from)) return
       const unasked = nodes.filter((node) => !round.voters.has(node) && !placement.hasLeft(node))
       this.#canvass(round, unasked.slice(0, Math.max(0, VOTERS - round.voters.size)))
-      this.#count(round, from, mayHaveForgotten)
+      round.pledges.set(from, mayHaveForgotten)
+      this.#decide(round)
     } else {
       const isRemembered =
         !this.#electorate.mayHaveForgotten || (number >= boot && number < boot + this.#rounds)
       if (!this.#hasWon && isRemembered) send(from, { type: 'release', round: number })
     }
-  }
-
-  #count(round: Round, voter: NodeId, mayHaveForgotten: boolean): void {
-    if (round.voters.has(voter)) round.pledges.set(voter, mayHaveForgotten)
-    this.#decide(round)
   }
 
   /** A node that may have forgotten counts only if nobody is missing: whoever remembers would have answered. The maker breaks a tie. */
@@ -209,23 +181,6 @@ export class Creation {
     if (pledges.size < voters.size && lead <= 0) return
     this.#hasWon = true
     create()
-  }
-
-  /** Only a handshake tells how a node votes: its stored level may be out of date, and a wrong guess could create the groups twice. */
-  #hasMet(node: NodeId): boolean {
-    return node === this.#init.self || this.#init.placement.versions.hasMet(node)
-  }
-
-  #lacksPledges(node: NodeId): boolean {
-    return this.#hasMet(node) && !this.#init.placement.versions.reads(node, FORMS.pledges)
-  }
-
-  /** The nodes that could not read so many groups. One of them might create its own. */
-  get #tooOld(): NodeId[] {
-    const { groups, placement } = this.#init
-    return groups <= FEW_GROUPS
-      ? []
-      : this.#electorate.nodes.filter((node) => !placement.versions.reads(node, FORMS.manyGroups))
   }
 
   get #isIdle(): boolean {

@@ -17,8 +17,10 @@ import { type Assignment, mayHaveOutsider, type Topology } from './assignment.ts
 
 /** What the node knows about the others. */
 export interface Placement extends Topology {
-  /** Whether the node is known to run a version without ordered objects. */
-  isOutdated(node: NodeId): boolean
+  readonly versions: {
+    /** The highest protocol level that all members read (packages/membership/src/peers/versions.ts). */
+    readByAll(): number
+  }
   /** Whether the node has left the ring or is leaving it, or is a visitor of the overlay. */
   hasLeft(node: NodeId): boolean
   /** Whether the node is likely to stay. */
@@ -225,7 +227,7 @@ export class Reconfiguration {
     for (const node of list) {
       if (wanted.length + expected.length >= n) break
       const voter = voters.find((member) => nodeOf(member) === node)
-      if (voter === undefined && !placement.isOutdated(node) && !placement.hasLeft(node)) {
+      if (voter === undefined && !placement.hasLeft(node)) {
         invited.add(node)
         wanted.push(...this.#invite(node))
       } else if (voter !== undefined && this.#answers(voter)) wanted.push(voter)

@@ -5,8 +5,6 @@
 //   Y slot e position   an entry (model/src/indexes/entries.ts)
 //   Y slot f id         why the index cannot hold this instance
 //   Y slot t            the totals of these two
-//
-// No key is longer than those of objects, so a member of an earlier version stores them all, without knowing their meaning.
 import {
   ENTRY_VALUE_BYTES,
   INDEX_LIMITS,

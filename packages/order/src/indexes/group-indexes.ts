@@ -4,7 +4,7 @@
 //   the catalog asks for it ──► building ──all instances are read──► ready
 //                                  └──────────► dropped ◄──────────────┘    then swept
 //
-// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after a leader of an earlier version, a recovery, or
+// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after a downgrade below 0.3.0, a recovery, or
 // damage. If the catalog still has it, it is then built again.
 import {
   bareKey,
@@ -374,7 +374,7 @@ export class GroupIndexes {
 
 /**
  * Whether no leader after this term has changed the state. A leader that knows indexes writes its term into their heads before any other
- * change, so such a leader would be of an earlier version.
+ * change, so such a leader would be of a release before 0.3.0.
  */
 function isUnchangedSince(log: Log, term: number): boolean {
   for (let { index } = log.last; (log.termAt(index) as number) > term; index--)

@@ -6,10 +6,9 @@
 // were in the leader's term after the query had begun: then no later leader had been elected. So a request names the terms of its sender's
 // members, which with three voters is enough. For the other groups, the leader's node asks each node once. That changes nothing in the
 // groups, so those that are quiescent stay so. Requests that arrive together share the round.
-import { type Failure, FORMS, type Millis, type NodeId } from '@halley/model'
+import type { Failure, Millis, NodeId } from '@halley/model'
 import type { GroupMessageOf, Result, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
-import type { Placement } from '../groups/reconfiguration.ts'
 import { POLL_MS, type Service } from '../objects/service.ts'
 import type { OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
@@ -22,7 +21,6 @@ export interface IndexServerInit {
   /** Where the numbers of rounds begin. It differs from start to start. */
   readonly boot: number
   readonly options: OrderOptions
-  readonly placement: Pick<Placement, 'versions'>
   readonly groups: () => LocalGroups | undefined
   readonly now: () => Millis
   readonly send: Send
@@ -59,12 +57,6 @@ const ASKERS = 2_000
 const WATCHES = 20_000
 
 const ELSEWHERE: Result = { kind: 'elsewhere', mayHaveRun: false }
-
-export const NO_INDEXES: Failure = {
-  code: 'INDEX_UNSUPPORTED',
-  message:
-    'a member of a group runs a version of Halley below protocol level 34, which has no indexes. Update all nodes'
-}
 
 const BUSY: Failure = {
   code: 'BUSY',
@@ -117,10 +109,8 @@ export class IndexServer {
   ask(from: NodeId, request: IndexRequest, mayRead: (group: number) => boolean, reply: Asker['reply']): void {
     if (this.#confirming + this.#uncommitted.size >= ASKERS || this.#watches.size >= WATCHES)
       return reply(refusal(BUSY))
-    const { placement } = this.#init
     const local = this.#init.groups()
     const terms = new Map(request.terms.map((one) => [one.group, one]))
-    const nodes = new Set<NodeId>()
     const led: Led[] = []
     for (const group of request.groups) {
       const { raft, service } = local?.groupOf(group) ?? {}
@@ -132,10 +122,7 @@ export class IndexServer {
         (member) => member === raft.id || member === witness
       )
       led.push({ group, leader: raft.leader, service, isConfirmed })
-      for (const { node } of votersOf(raft.leader.members)) nodes.add(node)
     }
-    if (nodes.values().some((node) => !placement.versions.reads(node, FORMS.indexes)))
-      return reply(refusal(NO_INDEXES))
     const asker = { request, reply, led, until: 0 }
     if (led.every(({ isConfirmed }) => isConfirmed)) return this.#serve(asker)
     this.#arrived.push(asker)

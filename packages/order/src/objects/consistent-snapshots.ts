@@ -7,9 +7,9 @@
 //   kept     the group delivers again. The snapshot can be read until its lease ends
 //
 // An import has only the step `importing`, which is a pause: a message must not reach a receiver that is about to be replaced.
-// Before it, the step `paused` without a lease raises the group's revisions: its id is a revision in hex. Older leaders ignore that.
+// Before it, the step `paused` without a lease raises the group's revisions: its id is a revision in hex.
 // All of this is in the log, so it survives a change of the leader, and a copy of the disk has it too.
-import { type Failure, type Millis, type Span, under } from '@halley/model'
+import { type Millis, type Span, under } from '@halley/model'
 import { type Change, changeBytes, type Pair } from '../disk/journal.ts'
 import { format, isLocalDamage, LOST, unlessDamaged } from '../disk/layout.ts'
 import { CUT_DIGITS, CUT_STEPS, type CutStep } from '../group-messages.ts'
@@ -46,12 +46,6 @@ const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
 
 /** Leaves room below the highest counter of a context. */
 const HIGHEST_RAISE = 2 ** 48 - 2 ** 44
-
-export const NO_CUTS: Failure = {
-  code: 'OUTBOX_UNSUPPORTED',
-  message:
-    'a member of a group runs a version of Halley below protocol level 19, which cannot export, import or cancel sends. Update all nodes'
-}
 
 /** What snapshots need of the group's store, which reads snapshots itself. */
 interface State {

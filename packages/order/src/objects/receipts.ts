@@ -54,7 +54,7 @@ export interface IdentifiedRequest {
 /** Receipts that one entry removes. */
 const SWEEP_BATCH = 1_000
 
-/** Stands in a receipt for an answer that was not kept. A leader of an earlier version gives it to the client. */
+/** Stands in a receipt for an answer that was not kept. */
 const NOT_KEPT: ClientResponse = {
   ok: false,
   failure: { ...OUTCOME_UNKNOWN, details: { ...OUTCOME_UNKNOWN.details, answer: 'dropped' } }
@@ -139,7 +139,7 @@ export class Receipts {
       // If no member can read a page, new requests still have to run. A node's own session would otherwise fail for minutes.
       const { damage } = session
       if (damage !== undefined && (elapsedMs > 0 || (damage.isLocal && this.#retire()))) throw damage
-      // Only a retry can have a receipt from a leader of an earlier version.
+      // Only a retry can have a receipt from a release before sessions.
       if (elapsedMs === 0 && !session.hasReceipts) return undefined
     }
     const sinceFirstMs = elapsedMs >= RETRY_MS && parseNumbered(id) ? elapsedMs - RETRY_MS : elapsedMs

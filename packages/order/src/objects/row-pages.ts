@@ -70,7 +70,7 @@ export class RowPages {
 
   /** @throws Damaged */
   read(key: Key, asked: RowListing): RowsPage {
-    // The asker cannot name this span, because an older leader would refuse it.
+    // The wire format has no name for the span of an export, so the leader supplies it.
     const listing = asked.snapshot === 0 ? { ...asked, span: spanOfExport() } : asked
     const { span, limit, snapshot: wanted } = listing
     const store = this.#store

@@ -17,7 +17,6 @@ import {
   type Commit,
   type Dot,
   type Failure,
-  FORMS,
   isGetOrCall,
   type Key,
   type Millis,
@@ -45,7 +44,7 @@ import {
 import type { Placement } from '../groups/reconfiguration.ts'
 import type { IndexRequest } from '../indexes/format.ts'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
-import { type DeadKind, NO_DEAD_LETTERS, pageOfDeadLetters } from '../outbox/dead-letters.ts'
+import { type DeadKind, pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import type { Backlog } from '../outbox/format.ts'
 import { Inbox, recordedIn } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
@@ -55,7 +54,7 @@ import { type EntrySize, eventRoom, isWithin } from '../raft/entry-size.ts'
 import { allVoters, type MemberId, type Members, nodeOf } from '../raft/members.ts'
 import { isRoomQuery } from '../rooms/messages.ts'
 import { type RoomChanges, Rooms } from '../rooms/rooms.ts'
-import { ConsistentSnapshots, NO_CUTS, viewAt } from './consistent-snapshots.ts'
+import { ConsistentSnapshots, viewAt } from './consistent-snapshots.ts'
 import { EventAttachments, type Reading } from './event-attachments.ts'
 import { ANSWER } from './format.ts'
 import { stage, stagedFor } from './imports.ts'
@@ -198,7 +197,6 @@ export class Service {
       ...init,
       store: this.#store,
       isOver: () => this.#isOver,
-      lacksRequests: () => !this.#votersRead(FORMS.requests),
       isPaused: () => this.#cuts.isPaused,
       begin: (outboxEvent) => {
         const run = {
@@ -489,7 +487,6 @@ export class Service {
     if (sending === undefined) return this.#commit(run, request, commit)
     const bornBefore = base.siblings[0]?.born ?? ''
     const failure =
-      this.#outbox.formFailure(sending.sends) ??
       this.#outbox.pending.roomFailure(key, bornBefore, sending, run.outboxEvent !== undefined) ??
       this.#diskFailure([], false)
     // A tick has no client who would see this.
@@ -650,7 +647,6 @@ export class Service {
     const { view } = this.#store
     switch (query.kind) {
       case 'step':
-        if (!this.#votersRead(FORMS.cuts)) return NO_CUTS
         return { kind: 'count', count: Number(this.#cuts.advance(query)) }
       case 'sends':
         return {
@@ -682,19 +678,12 @@ export class Service {
         return failure ?? { kind: 'count', count: 0 }
       }
       case 'revive': {
-        // An older leader would change the Idempotency-Key, and tell the sender of a second failure.
-        if (!this.#votersRead(FORMS.deadLetters)) return NO_DEAD_LETTERS
         const count = this.#diskFailure([], false) ?? this.#outbox.revive(query, () => log.last.index + 1)
         return typeof count === 'number' ? { kind: 'count', count } : count
       }
       case 'discard':
         return { kind: 'count', count: this.#outbox.discard(query.serials) }
     }
-  }
-
-  #votersRead(form: number): boolean {
-    const { leader, placement } = this.#init
-    return allVoters(leader.members).every((member) => placement.versions.reads(nodeOf(member), form))
   }
 
   #serveRows(requester: Requester, query: RowQuery): void {

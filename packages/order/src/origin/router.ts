@@ -174,7 +174,7 @@ export class Router {
       ...(groupSet() === undefined || route.term === 0 ? [creationFacts().creator ?? self] : [])
     ]
     const ask = (candidates: readonly NodeId[]): NodeId[] => {
-      const nodes = [...new Set(candidates)].filter((node) => !placement.isOutdated(node))
+      const nodes = [...new Set(candidates)]
       for (const node of nodes) send(node, { type: 'find', group, epoch: route.epoch, creates, stray })
       return nodes
     }
@@ -504,7 +504,7 @@ const UNWRITABLE: Failure = {
 
 function unfounded(missing: readonly NodeId[]): Failure {
   const who = missing.length === 0 ? '' : `; ${missing.slice(0, 8).join(', ')} did not`
-  const message = `this cluster has no ordered objects yet, as far as this node can see, and most of its nodes have to agree to set them up${who}. Start or upgrade the others. If most nodes are gone for good, run "halley recover" once`
+  const message = `this cluster has no ordered objects yet, as far as this node can see, and most of its nodes have to agree to set them up${who}. Start the others. If most nodes are gone for good, run "halley recover" once`
   return { code: 'FOUNDER_UNREACHABLE', message }
 }
 

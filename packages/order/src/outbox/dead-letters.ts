@@ -2,7 +2,7 @@
 // time is over (docs/build/outbox.md). A send whose onAnswer has failed for good is kept with its answer.
 //
 // The leader keeps only an index in memory. If a method returns changes, the caller has to put them into the next entry of the log.
-import { type Failure, type Millis, under } from '@halley/model'
+import { type Millis, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { Readable } from '../objects/view.ts'
@@ -28,12 +28,6 @@ const LIMITS = { letters: 10_000, bytes: 32 * 1024 * 1024, share: 0.1 }
 
 /** Letters that one entry removes, and the least time between two searches for expired ones. */
 const SWEEP = { letters: 1_000, everyMs: 60_000 }
-
-export const NO_DEAD_LETTERS: Failure = {
-  code: 'OUTBOX_UNSUPPORTED',
-  message:
-    'a member of a group runs a version of Halley below protocol level 25, which keeps no failed sends. Update all nodes'
-}
 
 /** A request that fails is not kept: its workflow has got the error. */
 export type DeadKind = Exclude<Envelope['kind'], 'request'> | 'answer'

@@ -168,13 +168,6 @@ export class Outbox {
     return { changes: (aborted + sends.length) * SEND_OVERHEAD.changes, bytes }
   }
 
-  /** Why the group cannot store these sends, if so. */
-  formFailure(sends: readonly Pick<Send, 'kind'>[]): Failure | undefined {
-    return sends.some(({ kind }) => kind === 'request') && this.#parts.lacksRequests()
-      ? NO_REQUESTS
-      : undefined
-  }
-
   /** The term is over. The next leader repeats the requests that have no response yet. */
   close(): void {
     for (const { attempt } of this.pending.entries) attempt?.close()
@@ -183,10 +176,7 @@ export class Outbox {
   /** Takes over sends from an export, except those that wait here already. @throws Damaged */
   restore(sends: readonly SavedSend[], index: () => number): Failure | undefined {
     const { store } = this.#parts
-    const failure = this.pending.isOverfull
-      ? OVERFULL
-      : this.formFailure(sends.map(({ envelope }) => envelope))
-    if (failure !== undefined) return failure
+    if (this.pending.isOverfull) return OVERFULL
     // Loading may append an entry.
     const borns = sends.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
     const known = this.pending.idsFrom(sends)
@@ -736,12 +726,6 @@ const BROKEN_OFF = {
     'FETCH_FAILED',
     'the response broke off, because the run has moved to another node or was stopped'
   )
-}
-
-const NO_REQUESTS: Failure = {
-  code: 'OUTBOX_UNSUPPORTED',
-  message:
-    'a member of the group runs a version of Halley below protocol level 31, which has no fetch. Update all nodes'
 }
 
 function noDestination(origin: string, sender: string | undefined): Answer {

@@ -104,8 +104,6 @@ export interface OutboxParts {
   readonly now: () => Millis
   /** Runs an object's onMessage or onAnswer. */
   readonly begin: (event: OutboxEvent) => void
-  /** Whether a member of the group cannot read the requests of workflows. */
-  readonly lacksRequests: () => boolean
   /** Whether the group must deliver nothing now (objects/consistent-snapshots.ts). */
   readonly isPaused: () => boolean
   /** Whether the leader's term is over. */

@@ -76,7 +76,7 @@ export type RaftMessage = { readonly term: number } & (
   | { readonly type: 'unquiesce' }
 )
 
-/** A follower says that its disk is full. No snapshot has the index 0, so older leaders ignore this. */
+/** A follower says that its disk is full. No snapshot has the index 0. */
 export const FULL = { type: 'installed', index: 0, upTo: '' } as const
 
 export type MessageOf<Type extends RaftMessage['type']> = RaftMessage & { readonly type: Type }

@@ -1,14 +1,6 @@
 // What a gateway (any node at which clients have joined rooms) asks the leader of a group, and what it is answered. One stream carries all
 // rooms of the group to the gateway, in pages. docs/internals/rooms.md has the whole protocol.
-import type {
-  Broadcast,
-  EncodedValue,
-  Failure,
-  Key,
-  LeaveReason,
-  NodeId,
-  StoredConnection
-} from '@halley/model'
+import type { Broadcast, EncodedValue, Key, LeaveReason, NodeId, StoredConnection } from '@halley/model'
 
 /** The leader begins a new stream when it cannot continue the old one. Pages are numbered from 1. */
 export interface Cursor {
@@ -27,19 +19,6 @@ export const ROOM_QUERIES = ['listen', 'announce', 'connections'] as const
 
 export function isRoomQuery(query: { readonly kind: string }): query is RoomQuery {
   return (ROOM_QUERIES as readonly string[]).includes(query.kind)
-}
-
-/** Whether only nodes that know rooms can read the query. */
-export function needsRooms(query: {
-  readonly kind: string
-  readonly caller?: { readonly connection?: unknown }
-}): boolean {
-  return query.kind === 'request' ? query.caller?.connection !== undefined : isRoomQuery(query)
-}
-
-export const NO_ROOMS: Failure = {
-  code: 'ROOMS_UNSUPPORTED',
-  message: 'rooms need all nodes to run a version of Halley that has them. Update the others first'
 }
 
 export interface Announcement {

@@ -68,7 +68,7 @@ function readBound(from: Reader): string {
   throw new WireError('the bound is outside the rows')
 }
 
-/** In front of the key of a connection. No UTF-8 text has this byte, so rows look as they do to older nodes. */
+/** In front of the key of a connection. No UTF-8 text has this byte, so it begins the key of no row. */
 const CONNECTION_MARK = 0xff
 
 function writeRow(to: Writer, { key, value, connection }: ExportedRow<EncodedValue>): void {

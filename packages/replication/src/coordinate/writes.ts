@@ -10,21 +10,16 @@
 // object may have been deleted since.
 import {
   type Cancel,
-  CODE_BYTES,
   type Commit,
-  type Content,
   type Deadline,
   Deadlines,
   type Dot,
   earliest,
   type Failure,
-  FORMS,
-  hasLargeValue,
   type Key,
   type Millis,
   type NodeId,
-  type ObjectRecord,
-  VALUE_BYTES
+  type ObjectRecord
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
@@ -49,8 +44,6 @@ export interface WritesInit {
   readonly handoff: Handoff
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node reads a protocol level, or form (see model/peer-version.ts). */
-  readonly reads: (node: NodeId, form: number) => boolean
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
   readonly now: () => Millis
@@ -129,12 +122,9 @@ export class Writes {
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
     const { self, strict, isDown, handoff, replica, counts, emit } = this.#init
     const { key, base, edits, firstDot, local, quorum, visitor } = commit
-    const failure = this.#wasPausedTooLong(commit)
-      ? PAUSED_TOO_LONG
-      : this.#tooLargeForOlderNodes(commit, list)
-    if (failure !== undefined) {
+    if (this.#wasPausedTooLong(commit)) {
       this.#inFlight--
-      return emit({ type: 'uncommitted', turn, failure })
+      return emit({ type: 'uncommitted', turn, failure: PAUSED_TOO_LONG })
     }
     const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
     const quorumWrite = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom })
@@ -196,17 +186,6 @@ export class Writes {
   #wasPausedTooLong({ at, edits }: Commit): boolean {
     const { graceMs, wall } = this.#init
     return edits.length > 0 && wall() - at > graceMs / 4
-  }
-
-  /** The failure to answer with if the new version is too large for a node in the list that runs an earlier release. */
-  #tooLargeForOlderNodes({ edits }: Commit, list: PreferenceList): Failure | undefined {
-    for (const { content } of edits) {
-      if (content === undefined || !hasLargeValue({ siblings: [content] })) continue
-      const form = content.code === undefined ? FORMS.largeValues : FORMS.largeObjects
-      const olderNodes = list.filter((node) => !this.#init.reads(node, form))
-      if (olderNodes.length > 0) return tooLargeFor(content, olderNodes)
-    }
-    return undefined
   }
 
   #begin(write: Write, recipients: readonly Recipient[]): void {
@@ -324,17 +303,3 @@ const PAUSED_TOO_LONG: Failure = {
 }
 
 const IGNORED = { stored: () => {}, failed: () => {} }
-
-function tooLargeFor({ state, code }: Content, olderNodes: readonly NodeId[]): Failure {
-  const reason = `are allowed as long as nodes that may hold the object run an earlier version. Update ${olderNodes.join(', ')}`
-  if (state.length > VALUE_BYTES) {
-    const message = `the value takes ${state.length} bytes encoded; ${VALUE_BYTES} ${reason}`
-    return { code: 'VALUE_TOO_LARGE', message, details: { used: state.length, allowed: VALUE_BYTES } }
-  }
-  const used = Buffer.byteLength(code?.source ?? '')
-  return {
-    code: 'CODE_TOO_LARGE',
-    message: `the code has ${used} bytes; ${CODE_BYTES} ${reason}`,
-    details: { used, allowed: CODE_BYTES }
-  }
-}

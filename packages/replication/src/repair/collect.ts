@@ -107,7 +107,7 @@ function listKeys(
   })
 }
 
-/** Older nodes list a key without its byte order mark, and so out of order. Paging by such a list would skip objects. */
+/** Paging by a faulty list that is out of order would skip objects. */
 function isInOrder({ keys }: Page, after: Key | undefined): boolean {
   const positions = [...(after === undefined ? [] : [after]), ...keys.map(({ key }) => key)].map(positionOf)
   return positions.slice(1).every((position, at) => compareBits64(positions[at] as Bits64, position) <= 0)

@@ -9,7 +9,6 @@
 // renewal. When the table is full, a new subscription evicts one from the node that has the most, so no node can keep the others out. If
 // that node is the subscriber itself, it gets an answer but no subscription, and learns of changes when it asks again.
 import {
-  FORMS,
   type Key,
   type Message,
   type MessageId,
@@ -27,8 +26,6 @@ export interface SubscribersInit {
   readonly options?: PeerRules
   readonly replica: Replica
   readonly counts: ReplicationCounts
-  /** Whether the node supports a protocol level, or form (model/peer-version.ts). */
-  readonly reads: (node: NodeId, form: number) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
   readonly send: (to: NodeId, message: Message) => void
@@ -86,7 +83,7 @@ export class Subscribers {
   changed(key: Key, record: ObjectRecord, isOwn: boolean): void {
     const subscribers = this.#byKey.get(key)
     if (subscribers === undefined) return
-    const { now, wall, send, counts, reads } = this.#init
+    const { now, wall, send, counts } = this.#init
     const summary = summarize(record, wall())
     const bytes = record.siblings.reduce((sum, sibling) => sum + sentBytes(sibling), 0)
     // Any node may subscribe, but not every node may read the copy (replica/roles.ts).
@@ -97,7 +94,7 @@ export class Subscribers {
         this.#remove(key, node)
         continue
       }
-      const attachesCopy = mayAttach && now() - copiedAt >= MIN_COPY_INTERVAL_MS && reads(node, FORMS.copied)
+      const attachesCopy = mayAttach && now() - copiedAt >= MIN_COPY_INTERVAL_MS
       if (attachesCopy) subscription.copiedAt = now()
       counts.add('noticesSent')
       send(node, { type: 'present', id, key, ...summary, ...(attachesCopy ? { record } : {}) })

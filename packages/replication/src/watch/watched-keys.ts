@@ -9,8 +9,7 @@
 // The node that coordinated a change sends its copy along. If it covers every version that the homes report, watchers get it without a
 // quorum read.
 //
-// If a home is down, the next node of the preference list is asked, because writes go there meanwhile. A node of an earlier version
-// sends no notices, so its copy is read at each renewal.
+// If a home is down, the next node of the preference list is asked, because writes go there meanwhile.
 import {
   type Cancel,
   type CopySummary,
@@ -18,7 +17,6 @@ import {
   Deadlines,
   descends,
   EMPTY_VECTOR,
-  FORMS,
   join,
   type Key,
   type Message,
@@ -30,7 +28,7 @@ import {
 } from '@halley/model'
 import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { RemoteCopies, Rpcs } from '../rpc.ts'
+import type { Rpcs } from '../rpc.ts'
 import { isNewer, isSameSummary, type SeenVersions, summarize } from './copy-summary.ts'
 
 export interface WatchedKeysInit {
@@ -39,11 +37,8 @@ export interface WatchedKeysInit {
   readonly replica: Replica
   readonly preferences: PreferenceLists
   readonly rpcs: Rpcs
-  readonly remote: RemoteCopies
   readonly rpcDeadline: () => Millis
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node supports a protocol level, or form (model/peer-version.ts). */
-  readonly reads: (node: NodeId, form: number) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
   /** A home has reported a change. */
@@ -201,10 +196,9 @@ export class WatchedKeys {
   }
 
   #askNode(node: NodeId, key: Key): void {
-    const { self, replica, rpcs, remote, rpcDeadline, reads, wall } = this.#init
+    const { self, replica, rpcs, rpcDeadline, wall } = this.#init
     const onCopy = (record: ObjectRecord): void => this.#recordReport(node, key, summarize(record, wall()))
     if (node === self) return replica.read(key, { onCopy: ({ record }) => onCopy(record), refused: () => {} })
-    if (!reads(node, FORMS.watch)) return remote.read(node, key, rpcDeadline(), { onCopy, failed: () => {} })
     const forMs = 3 * this.#renewMs
     // The answer comes to `onReport`, like the notices.
     const caller = { background: true, answered: () => {}, unanswered: () => {} }

@@ -24,7 +24,7 @@ import { refusals } from './refusals.ts'
 import { residue } from './residue.ts'
 import { ring } from './ring.ts'
 import { full, room } from './room.ts'
-import { checked, oldHedge, withCopy } from './shortcuts.ts'
+import { checked, withCopy } from './shortcuts.ts'
 import { type Checker, readStory, type Violation } from './story.ts'
 import { strict } from './strict.ts'
 import { timers } from './timers.ts'
@@ -49,7 +49,6 @@ const CHECKERS: readonly Checker[] = [
   proofs,
   checked,
   withCopy,
-  oldHedge,
   budgets,
   room,
   full,

@@ -1,11 +1,10 @@
 // Checks the optimized gets of a simulated run (packages/node/src/request/plan.ts). The ways `checked` and `with-copy` save a round trip,
-// and must still read as many copies as an ordinary forwarded get. An `old-hedge` is a get that a node of version 0.1 sends to a second
-// coordinator, and must not run a handler.
-import type { Key, Reply, VersionVector } from '@halley/model'
+// and must still read as many copies as an ordinary forwarded get.
+import type { Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Violation } from './story.ts'
-import { knowsAll, nameOf } from './versions.ts'
+import { knowsAll } from './versions.ts'
 
 /** In a checked get, the answer from the coordinator's own copy reaches the client only if it covers the copy of the second home. */
 export const checked: Checker = ({ only }) => {
@@ -52,33 +51,4 @@ export const withCopy: Checker = ({ only }, plan) => {
       { check: 'with-copy', message: `${node} sends less of ${request.key} along than its disk has`, at }
     ]
   })
-}
-
-/** The hedge of an old node is not answered from a version with `onGet`, because the first coordinator runs that handler too. */
-export const oldHedge: Checker = ({ only, stores }, plan) => {
-  if (plan.world.presence.forms === undefined) return []
-  const active = new Set(
-    stores.flatMap(({ key, record }) =>
-      record.siblings
-        .filter(({ code }) => code?.handlers.includes('onGet'))
-        .map(({ dot }) => nameOf(key, dot))
-    )
-  )
-  /** The keys of hedges, by `origin id`. */
-  const hedges = new Map<string, Key>()
-  const violations: Violation[] = []
-  for (const event of only('sent')) {
-    const { node, to, message, at } = event
-    if (message.type === 'request' && message.via === 'old-hedge')
-      hedges.set(`${node} ${message.id}`, message.request.key)
-    if (message.type !== 'response' || !('replies' in message.response)) continue
-    const key = hedges.get(`${to} ${message.id}`)
-    if (key !== undefined && message.response.replies.some(({ dot }) => active.has(nameOf(key, dot))))
-      violations.push({
-        check: 'old-hedge',
-        message: `${node} runs onGet of ${key} for a hedge of ${to}`,
-        at
-      })
-  }
-  return violations
 }

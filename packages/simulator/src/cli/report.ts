@@ -103,8 +103,7 @@ export const WAYS = Object.keys({
   checked: true,
   'with-copy': true,
   forwarded: true,
-  'one-replica': true,
-  'old-hedge': true
+  'one-replica': true
 } satisfies Record<Way, true>)
 
 /**

@@ -1,7 +1,7 @@
 // Generates ("draws") the plan of a simulated run with owned keys and dishonest nodes. These runs have their own seeds.
 //
-// Up to N - 1 nodes lie or run an earlier version, so each key keeps an honest home. No disk is lost, because it might be that home's.
-import { createPrng, DEFAULT_QUORUM, FORMS, type NodeId, ownedKey, type Prng } from '@halley/model'
+// Up to N - 1 nodes lie, so each key keeps an honest home. No disk is lost, because it might be that home's.
+import { createPrng, DEFAULT_QUORUM, type NodeId, ownedKey, type Prng } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/node'
 import { drawFaults } from '../ordered/draw-faults.ts'
 import { drawWorld } from '../plan/draw/world.ts'
@@ -29,10 +29,8 @@ export function drawDishonestPlan(seed: string, fair: boolean): Plan {
   const count = 3 + prng.below(5)
   const nodes = Array.from({ length: count }, (_, at) => `n${at}`)
   const founders = prng.chance(0.6) ? count : 3 + prng.below(count - 2)
-  const [first, second] = [prng.pick(nodes), prng.pick(nodes)]
-  const older = first !== second && prng.chance(0.2) ? [second] : []
-  const liars = fair ? [] : [...new Set([first, second])].filter((node) => !older.includes(node))
-  const honest = nodes.filter((node) => !liars.includes(node) && !older.includes(node))
+  const liars = fair ? [] : [...new Set([prng.pick(nodes), prng.pick(nodes)])]
+  const honest = nodes.filter((node) => !liars.includes(node))
   const world = drawWorld(prng.fork('world'), { nodes: count, calm: fair, forgetAfterMs: 20_000 })
   const { storageBytes, ownerStorageBytes } = NODE_DEFAULTS
   const isOpen = prng.chance(0.5)
@@ -61,8 +59,7 @@ export function drawDishonestPlan(seed: string, fair: boolean): Plan {
         ownerStorageBytes,
         limitsCopies: isOpen,
         guardsCopies: isOpen
-      },
-      presence: { ...world.presence, forms: Object.fromEntries(older.map((node) => [node, FORMS.owned - 1])) }
+      }
     },
     keys,
     clients: [OWNER, 'writer', 'guest', 'banned'].map((name) =>

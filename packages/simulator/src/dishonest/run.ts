@@ -68,9 +68,7 @@ export function runDishonest(plan: Plan, world: World): Violation[] {
   trace.add('', { type: 'phase', name: 'last look' })
   const lastLookAt = agenda.now
   const isHonest = (node: NodeId): boolean => liesOf(plan, node).length === 0
-  const readers = plan.nodes.filter(
-    (node) => isHonest(node) && plan.world.presence.forms?.[node] === undefined
-  )
+  const readers = plan.nodes.filter(isHonest)
   for (const { key } of plan.keys)
     for (const node of readers)
       world.ask(node, 'reader', { op: 'get', key, everyHome: true }, { answered() {}, broken() {} })

@@ -9,7 +9,6 @@ import {
   createPrng,
   decodeMessage,
   encodeMessage,
-  FIRST_RELEASE,
   type GetRequest,
   type IndexMark,
   type Key,
@@ -44,7 +43,6 @@ import { Neighbours } from './network/neighbours.ts'
 import { Overlay, type OverlayOptions } from './network/overlay.ts'
 import { Presence, type PresenceOptions } from './network/presence.ts'
 import { Roles } from './network/roles.ts'
-import { oldHedgeOf } from './old-hedge.ts'
 import { NOTHING_OUTSIDE } from './outside.ts'
 import { type Handle, handleAtOnce, type OnRejected, Sandbox } from './sandbox.ts'
 import { MALFORMED, Trace } from './trace.ts'
@@ -359,8 +357,7 @@ export class World {
         // The client asks for the next state when the node is done with this input.
         return void this.agenda.after(0, () => this.#watchers.take(host.id, effect.id)?.shown(effect.seen))
       case 'message.send':
-        this.#send(host.id, effect.to, effect.message)
-        return this.#hedge(host.id, effect.to, effect.message)
+        return this.#send(host.id, effect.to, effect.message)
       case 'placement.find':
         return this.#locate(host, effect.key)
       case 'storage.load':
@@ -516,15 +513,6 @@ export class World {
       // A receiver drops a message that it cannot decode.
       this.trace.add(to, { type: 'dropped', from, message, why: `${MALFORMED}${(error as Error).message}` })
     }
-  }
-
-  /** In a ring, a host that is up may no longer be a member, so only xor placement has hedges. */
-  #hedge(from: NodeId, first: NodeId, message: Message): void {
-    const { presence, node } = this.#options
-    if (presence.forms?.[from] !== FIRST_RELEASE.forms || node.placement !== 'xor') return
-    const hedge = oldHedgeOf(message)
-    const second = [...this.hosts.values()].find(({ id, isUp }) => isUp && id !== from && id !== first)
-    if (hedge !== undefined && second !== undefined) this.#send(from, second.id, hedge)
   }
 
   #arrive(from: NodeId, to: NodeId, message: Message): void {

@@ -126,13 +126,6 @@ const REQUESTS: readonly Mutation[] = [
     replace: 'this.#forward(route, delivery.to, { context: {}, siblings: [] })'
   },
   {
-    way: 'old-hedge',
-    what: 'runs handlers for the hedge of an old node',
-    file: 'node/src/request/coordinator.ts',
-    find: "{ ...request, restriction: 'no-handlers' }",
-    replace: 'request'
-  },
-  {
     what: 'accepts a proof without verifying its signature',
     file: 'node/src/request/proofs.ts',
     find: 'this.#verifier?.isSigned(',

@@ -21,8 +21,7 @@ const MEASURED_MS = 15_000
  * @param spanMs the time in which faults begin
  */
 export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
-  // The first release does not tell its time.
-  if (drawn.world.presence.forms !== undefined || !prng.chance(JUMPING)) return drawn
+  if (!prng.chance(JUMPING)) return drawn
   const { world, nodes, founders, faults, clients, ...plan } = prng.chance(0.5) ? undisturbed(drawn) : drawn
   const node = prng.pick(nodes.slice(0, founders))
   const byMs = prng.pick([1, -1]) * (1 + prng.below(12)) * HOUR_MS

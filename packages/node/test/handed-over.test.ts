@@ -1,13 +1,7 @@
-// What a node answers to nodes of earlier versions, which do not know all that it could say.
+// What a coordinator answers to the node that has handed a request over.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  type ClientResponse,
-  EMPTY_RECORD,
-  encodeValue,
-  ownPeerVersion,
-  type PeerVersion
-} from '@halley/model'
+import { type ClientResponse, EMPTY_RECORD, encodeValue, OLDEST_PEER } from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import type { Input } from '../src/inputs.ts'
 import { Node } from '../src/node.ts'
@@ -15,8 +9,7 @@ import { NODE_DEFAULTS } from '../src/options.ts'
 
 const PLACE = { vector: [0, 0, 0], height: 1, error: 1 }
 
-/** The code that a node with this program is answered. */
-function answered(version?: PeerVersion): string | undefined {
+test('a node with a wrong clock answers CLOCK_OFF', () => {
   const node = new Node({
     ...{ self: 'A', actor: 'a'.repeat(16), boot: 4_096, secret: 'A' },
     options: { ...NODE_DEFAULTS, quorum: { n: 1, r: 1, w: 1 } }
@@ -38,7 +31,7 @@ function answered(version?: PeerVersion): string | undefined {
       if (message.type === 'response' && !message.response.ok) code = message.response.failure.code
     }
   }
-  for (const peer of ['B', 'C', 'D']) feed({ type: 'peer.connected', peer, ...(version && { version }) })
+  for (const peer of ['B', 'C', 'D']) feed({ type: 'peer.connected', peer, version: OLDEST_PEER })
   for (
     ;
     node.clockAhead(now, now) === 0;
@@ -52,15 +45,10 @@ function answered(version?: PeerVersion): string | undefined {
     from: 'B',
     message: { type: 'request', id: 1, request, caller: { id: 'B' } }
   })
-  return code
-}
-
-test('a node with a wrong clock answers CLOCK_OFF, or STORAGE_FAILED to a node of the first release', () => {
-  assert.equal(answered(ownPeerVersion('0.2.0')), 'CLOCK_OFF')
-  assert.equal(answered(), 'STORAGE_FAILED')
+  assert.equal(code, 'CLOCK_OFF')
 })
 
-test('a put is answered with the versions that are there, but not to a node of the first release', () => {
+test('a put is answered with the versions that are there', () => {
   const node = new Node({
     ...{ self: 'A', actor: 'a'.repeat(16), boot: 4_096, secret: 'A' },
     options: { ...NODE_DEFAULTS, quorum: { n: 1, r: 1, w: 1 } }
@@ -76,16 +64,12 @@ test('a put is answered with the versions that are there, but not to a node of t
         response = effect.message.response
     }
   }
-  const answerTo = (peer: string, version?: PeerVersion) => {
-    feed({ type: 'peer.connected', peer, ...(version && { version }) })
-    const request = { op: 'put', key: peer, value: encodeValue('y') } as const
-    feed({
-      ...{ type: 'message.received', from: peer },
-      message: { type: 'request', id: 1, request, caller: { id: peer } }
-    })
-    assert(response?.ok && response.op === 'put')
-    return response.concurrent?.length
-  }
-  assert.equal(answerTo('B', ownPeerVersion('0.2.0')), 2)
-  assert.equal(answerTo('C'), undefined)
+  const request = { op: 'put', key: 'k', value: encodeValue('y') } as const
+  feed({
+    type: 'message.received',
+    from: 'B',
+    message: { type: 'request', id: 1, request, caller: { id: 'B' } }
+  })
+  assert(response?.ok && response.op === 'put')
+  assert.equal(response.concurrent?.length, 2)
 })

@@ -1,0 +1,23 @@
+// What the driver does with a message that the network has no room for.
+import type { Failure, Message, NodeId } from '@halley/model'
+import type { Effect } from './effects.ts'
+import type { Input } from './inputs.ts'
+
+/**
+ * Replaces a message that cannot be sent with a failure, so that nobody waits for a timeout. If the message is an answer, the peer gets the
+ * failure. If it starts an RPC, this node does.
+ */
+export function undeliverable(
+  to: NodeId,
+  { type, id }: Message,
+  failure: Failure
+): (Effect & { type: 'message.send' }) | Input {
+  const message: Message =
+    type === 'response' || type === 'request'
+      ? { type: 'response', id, response: { ok: false, failure } }
+      : { type: 'failed', id, failure }
+  if (type === 'response' || type === 'record') return { type: 'message.send', to, message }
+  if (type === 'request' || type === 'write' || type === 'read')
+    return { type: 'message.received', from: to, message }
+  return { type: 'peer.lost', peer: to }
+}
