@@ -15,6 +15,7 @@ import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
+import type { TransportFactory } from './libp2p/transports.ts'
 import { Lanes } from './links/lanes.ts'
 import type { LinkEvents } from './links/links.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
@@ -81,6 +82,8 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
   readonly upnp?: boolean
   /** Whether to find nodes on the local network by multicast. */
   readonly mdns?: boolean
+  /** Transports besides the built-in ones. */
+  readonly transports?: readonly TransportFactory[]
   /** The cluster of the node. Default: that of nodes of the first release. */
   readonly cluster?: ClusterOptions
   /** Default: the node is a home, and lets every newcomer be one. */
@@ -117,6 +120,7 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
     agent: options.agent ?? 'halley',
     bootstrap: pinned,
     mdns: options.mdns === true,
+    transports: options.transports ?? [],
     tuning
   })
   reachability = new Reachability(host, dialBack, announce)

@@ -43,6 +43,7 @@ import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { channelCrypto } from './ciphers.ts'
 import { withLessOverhead } from './encrypter.ts'
 import { sendHeartbeats } from './heartbeats.ts'
+import { type TransportFactory, withBuiltIn } from './transports.ts'
 
 export type Host = Libp2p<{
   dht: KadDHT
@@ -71,6 +72,8 @@ export interface HostSettings {
   /** Those bootstrap addresses that end in a peer id. */
   readonly bootstrap: readonly string[]
   readonly mdns: boolean
+  /** Those that a program brings. */
+  readonly transports?: readonly TransportFactory[]
   readonly tuning: NetworkTuning
 }
 
@@ -122,7 +125,11 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       ...(settings.announced === undefined ? {} : { announceFilter: settings.announced })
     },
     ...(settings.gater === undefined ? {} : { connectionGater: settings.gater }),
-    transports: [withLastPorts(tcp(), settings.ports), relayedTransport(tuning.maxConnections)],
+    // libp2p dials with the first transport that accepts an address, and only Halley's own understands its relays.
+    transports: [
+      relayedTransport(tuning.maxConnections),
+      ...withBuiltIn(settings.transports ?? [], [tcp()]).map((one) => withLastPorts(one, settings.ports))
+    ],
     connectionEncrypters: [withLessOverhead(noise({ crypto: channelCrypto }))],
     // A relay that slows a stream down has to hold what its window allows, and libp2p ends a stream that holds more than 4 MB.
     streamMuxers: [

@@ -1,0 +1,55 @@
+// Combines the transports that a program brings with the built-in ones.
+import type { Transport } from '@libp2p/interface'
+import type { Libp2pInit } from 'libp2p'
+import { messageOf, NetworkError } from '../errors.ts'
+
+/** What `tcp()` or `memory()` returns. */
+export type TransportFactory = NonNullable<Libp2pInit['transports']>[number]
+
+/**
+ * All transports of a host. A program's own `tcp({ … })` replaces the built-in one, whereas libp2p would refuse two of a kind.
+ *
+ * libp2p calls the factories in order. Those of the program throw NetworkError BAD_OPTION if they yield no transport.
+ */
+export function withBuiltIn(
+  given: readonly TransportFactory[],
+  builtIn: readonly TransportFactory[]
+): TransportFactory[] {
+  const kinds = new Set<string>()
+  const checked =
+    (create: TransportFactory, at: number): TransportFactory =>
+    (components) => {
+      try {
+        const transport = transportOf(create, components)
+        const kind = transport[Symbol.toStringTag]
+        if (kinds.has(kind)) throw new Error(`the list has ${kind} twice`)
+        kinds.add(kind)
+        return transport
+      } catch (error) {
+        const message = `transports[${at}] cannot be used: ${messageOf(error)}`
+        throw new NetworkError('BAD_OPTION', message, { option: 'transports' }, error)
+      }
+    }
+  const unlessGiven =
+    (create: TransportFactory): TransportFactory =>
+    (components) => {
+      const transport = create(components)
+      return kinds.has(transport[Symbol.toStringTag]) ? disabled(transport) : transport
+    }
+  return [...given.map(checked), ...builtIn.map(unlessGiven)]
+}
+
+function transportOf(create: TransportFactory, components: Parameters<TransportFactory>[0]): Transport {
+  const transport = typeof create === 'function' ? create(components) : undefined
+  if (typeof transport?.dialFilter === 'function') return transport
+  throw new Error('it is not a factory of a libp2p transport, such as the result of memory()')
+}
+
+/** A factory has to return a transport, so one that was replaced gets another name and accepts no address. */
+function disabled(transport: Transport): Transport {
+  return Object.assign(transport, {
+    [Symbol.toStringTag]: `replaced ${transport[Symbol.toStringTag]}`,
+    listenFilter: () => [],
+    dialFilter: () => []
+  })
+}
