@@ -91,7 +91,11 @@ export class Client extends KeySpace {
     const common = { user, jwt, closed: closing.signal, cluster, timeoutMs }
     super({ ...common, connection, isOrdered: false })
     this.ordered = new KeySpace({ ...common, connection: hedging, isOrdered: true })
-    this.owned = new OwnedKeys(gatewaySource(connection, timeoutMs, closing.signal), { user, memory })
+    const sourceAt = (node: Transport) => gatewaySource(node, timeoutMs, closing.signal)
+    const distinct = hedging.connections.filter((_, at) => addresses.indexOf(addresses[at] as string) === at)
+    // Clients spread over the nodes.
+    distinct.push(...distinct.splice(0, hedging.preferred))
+    this.owned = new OwnedKeys(sourceAt(connection), { user, memory }, undefined, distinct.map(sourceAt))
     this.#instances = new Instances({ ...common, connection: hedging })
     this.#rooms = new Rooms(hedging, common)
     this.#connections = [connection, hedging]

@@ -575,3 +575,18 @@ test('a node checks the signature of a version once, however often it is read', 
   for (let at = 0; at < 20; at++) await reader.get(key)
   assert.equal(counted(front, 'ownedSignatures'), before + 1)
 })
+
+test('a client reads and watches through two gateways, and counts an address only once', async (t) => {
+  const second = await startGateway(honest.node, { host: '127.0.0.1', port: 0 })
+  t.after(() => second.stop())
+  const [key, owner] = [await newKey(), clientOf(t, ann)]
+  const reader = clientOf(t, undefined, { nodes: [gateway.url, second.url] })
+  const watch = reader.watch(key, { gateways: 2 })
+  assert.equal((await watch.next()).value?.found, false)
+  await owner.put(key, 'first')
+  assert.equal((await watch.next()).value?.value, 'first')
+  await watch.return()
+  assert.equal((await reader.get(key, { gateways: 2 })).value, 'first')
+  const twice = clientOf(t, undefined, { nodes: [gateway.url, `${gateway.url}/`] })
+  await assert.rejects(twice.get(key, { gateways: 2 }), { code: 'REQUEST_INVALID' })
+})

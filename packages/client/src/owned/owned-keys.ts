@@ -23,7 +23,6 @@ import {
   type Rules,
   rulesOf,
   type SignedEntry,
-  type SignedRules,
   slotOf,
   standingOf
 } from '@halley/model/entries'
@@ -35,6 +34,7 @@ import type { Sent } from '../types.ts'
 import { newId, type User } from '../user.ts'
 import { fromJson, toJson, type Value } from '../values.ts'
 import { Cipher, Signatures, sign, type UnsignedEntry } from './cryptography.ts'
+import { readFrom, type Shown, type Verified, watchAt } from './gateways.ts'
 import { History, type Memory, missingIn, type Seen } from './memory.ts'
 import { areRules, highestFloor, nextRules } from './rules.ts'
 import type { EntrySource } from './source.ts'
@@ -51,6 +51,8 @@ export interface OwnedWatchOptions {
   readonly secret?: string
   /** Aborts the request. A write may already have been applied. */
   readonly signal?: AbortSignal | undefined
+  /** For `get` and `watch`: merge the answers of this many of the client's `nodes`, so that one honest gateway among them is enough. Default: 1. */
+  readonly gateways?: number | undefined
 }
 
 export interface OwnedGetOptions extends OwnedWatchOptions {
@@ -58,7 +60,7 @@ export interface OwnedGetOptions extends OwnedWatchOptions {
   readonly everyHome?: boolean | undefined
 }
 
-export interface OwnedPutOptions extends OwnedWatchOptions {
+export interface OwnedPutOptions extends Omit<OwnedWatchOptions, 'gateways'> {
   /** Write the user's entry with this name, instead of the key's value. */
   readonly name?: string | undefined
 }
@@ -82,7 +84,7 @@ export interface OwnedResult<T = Value, E = Value> extends Partial<Omit<OwnedEnt
   readonly guests?: readonly Guest[]
   /** Entries that were left out, because they could not be decrypted or decoded. */
   readonly skipped: number
-  /** Entries of guests that were left out, because their signature or size is invalid. Usually that means that the gateway lies. */
+  /** Invalid entries of guests that were left out, and with `gateways` whole answers. Usually that means that a gateway lies. */
   readonly forged: number
   /** Entries of guests that this client has seen, and that the homes now lack or have older versions of. Nodes lie, or have lied before. */
   readonly missing: readonly Pick<OwnedEntry, 'author' | 'name' | 'seq'>[]
@@ -94,12 +96,6 @@ export interface OwnedChange<T = Value, E = Value> extends OwnedResult<T, E> {
 }
 
 export type OwnedWrite = Pick<OwnedEntry, 'name' | 'seq'>
-
-interface Verified {
-  readonly entries: readonly SignedEntry[]
-  readonly rules: SignedRules
-  readonly forged: number
-}
 
 type Accepted = Verified & Pick<OwnedResult, 'missing'> & { readonly stored: Verified['entries'] }
 
@@ -122,17 +118,21 @@ export function ownedKeys(node: { readonly owned: EntrySource }, options: OwnedK
 
 export class OwnedKeys {
   readonly #source: EntrySource
+  readonly #gateways: readonly EntrySource[]
   readonly #user: User | undefined
   readonly #history: History
   readonly #signatures: Pick<Signatures, 'isValid'>
   /** The last write of each key that has one in flight. Writes of a key take turns, so the last one that was called wins. */
   readonly #writes = new Map<string, Promise<unknown>>()
 
+  /** @param gateways one source for each node that the client knows */
   constructor(
     source: EntrySource,
     { user, memory }: OwnedKeysOptions,
-    signatures: Pick<Signatures, 'isValid'> = new Signatures()
+    signatures: Pick<Signatures, 'isValid'> = new Signatures(),
+    gateways: readonly EntrySource[] = [source]
   ) {
+    this.#gateways = gateways
     this.#source = source
     this.#user = user
     this.#history = new History(memory)
@@ -144,7 +144,7 @@ export class OwnedKeys {
    * @throws HalleyError SIGNATURE_INVALID, STEPPED_BACK, DECRYPTION_FAILED, …
    */
   async get<T = Value, E = Value>(key: string, options: OwnedGetOptions = {}): Promise<OwnedResult<T, E>> {
-    const cipher = await prepare(key, options, 'everyHome')
+    const cipher = await prepare(key, options, 'everyHome', 'gateways')
     return resultOf(key, await this.#read(key, options), cipher)
   }
 
@@ -153,15 +153,20 @@ export class OwnedKeys {
     key: string,
     options: OwnedWatchOptions = {}
   ): AsyncGenerator<OwnedChange<T, E>, void, void> {
-    const cipher = await prepare(key, options)
+    const cipher = await prepare(key, options, 'gateways')
     const { signal } = options
+    const needed = this.#needed(options)
+    const states =
+      needed === 1
+        ? this.#watchOne(key, this.#source, signal)
+        : watchAt(key, this.#gateways, needed, (one, done) => this.#watchOne(key, one, either(done, signal)))
     let last: OwnedResult<T, E> = { found: false, entries: [], rules: {}, skipped: 0, forged: 0, missing: [] }
-    for await (const { value = [], error } of this.#source.watch(key, { signal })) {
-      let failure = error
+    for await (const state of states) {
+      let failure = state instanceof Error ? state : undefined
       try {
         // A state may be behind merely because a write of this client has overtaken it. The read then finds a later one.
-        if (error === undefined)
-          last = await resultOf(key, await this.#accept(key, value, this.#history.of(key), options), cipher)
+        if (!(state instanceof Error))
+          last = await resultOf(key, await this.#accept(key, state, this.#history.of(key), options), cipher)
       } catch (thrown) {
         if (signal?.aborted) return
         if (!(thrown instanceof Error && 'code' in thrown)) throw thrown
@@ -276,7 +281,9 @@ export class OwnedKeys {
       const { entries, rules } = await this.#source.write(key, [signed], { signal }).then(
         // The node has accepted the entry, so a failed check is no refusal.
         (answer) =>
-          this.#accept(key, answer, seen, { signal }).catch((error) => Promise.reject(inDoubt(error))),
+          this.#verify(key, answer)
+            .then((verified) => this.#accept(key, verified, seen, { signal }))
+            .catch((error) => Promise.reject(inDoubt(error))),
         (error) => {
           refusal = error
           return error?.code === 'SUPERSEDED'
@@ -294,18 +301,35 @@ export class OwnedKeys {
     }
   }
 
-  async #read(key: string, { everyHome, signal }: OwnedGetOptions): Promise<Accepted> {
+  async #read(key: string, options: OwnedGetOptions): Promise<Accepted> {
+    const { everyHome, signal } = options
     // What is seen while the request is in flight may well be later than its answer.
     const seen = this.#history.of(key)
-    return this.#accept(key, await this.#source.read(key, { everyHome, signal }), seen, { everyHome, signal })
+    const needed = this.#needed(options)
+    const read = async (source: EntrySource, signal: AbortSignal | undefined) =>
+      this.#verify(key, await source.read(key, { everyHome, signal }))
+    const verified = await (needed === 1
+      ? read(this.#source, signal)
+      : readFrom(key, this.#gateways, needed, (one, done) => read(one, either(done, signal))))
+    return this.#accept(key, verified, seen, options)
+  }
+
+  async *#watchOne(key: string, source: EntrySource, signal: AbortSignal | undefined): AsyncIterable<Shown> {
+    for await (const { value = [], error } of source.watch(key, { signal }))
+      yield error ?? (await this.#verify(key, value).catch((thrown: Error) => thrown))
+  }
+
+  #needed({ gateways = 1 }: OwnedWatchOptions): number {
+    const known = this.#gateways.length
+    if (Number.isInteger(gateways) && gateways >= 1 && gateways <= known) return gateways
+    const message = `"gateways" has to be a whole number from 1 to ${known}, the number of different addresses in "nodes"`
+    throw new HalleyError('REQUEST_INVALID', message)
   }
 
   // Anybody can be a guest, also a gateway that shows an entry which no home has. So a missing entry of a guest does not fail the get.
-  async #accept(key: string, answer: unknown, seen: Seen, options: OwnedGetOptions): Promise<Accepted> {
-    const verified = await this.#verify(key, answer)
+  async #accept(key: string, verified: Verified, seen: Seen, options: OwnedGetOptions): Promise<Accepted> {
     const gaps = missingIn(key, verified.entries, seen)
-    if (gaps.length > 0 && !options.everyHome)
-      return this.#read(key, { signal: options.signal, everyHome: true })
+    if (gaps.length > 0 && !options.everyHome) return this.#read(key, { ...options, everyHome: true })
     if (gaps.some(({ standing }) => standing === 'member')) throw steppedBack()
     this.#history.add(key, verified.entries)
     const outdated = new Set(gaps.map(({ slot }) => slot))
@@ -432,6 +456,10 @@ async function decode(
     })
   }
   return fromJson(isGuest ? parseForeign(json) : JSON.parse(json))
+}
+
+function either(done: AbortSignal, signal: AbortSignal | undefined): AbortSignal {
+  return signal === undefined ? done : AbortSignal.any([done, signal])
 }
 
 function steppedBack(): HalleyError {

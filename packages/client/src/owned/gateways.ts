@@ -1,0 +1,118 @@
+// Reads an owned key through several gateways. A signature cannot show that a gateway withholds a later entry, but another gateway can.
+// Each answer is verified by itself, and only then merged with the others, so a dishonest gateway cannot spoil those of honest ones.
+import { latestEntries, rulesOf, type SignedEntry, type SignedRules, standingOf } from '@halley/model/entries'
+import { HalleyError } from '../errors.ts'
+import { States } from '../states.ts'
+
+/** An answer whose signatures and rules have been checked. */
+export interface Verified {
+  readonly entries: readonly SignedEntry[]
+  readonly rules: SignedRules
+  readonly forged: number
+}
+
+/** What one gateway shows, or why it shows nothing. */
+export type Shown = Verified | Error
+
+/** If the first gateways have not answered after this many milliseconds, the others are asked as well. */
+const HEDGE_MS = 1_000
+
+/** Asks gateways until `needed` have answered. @throws the error of a gateway, if too few are left */
+export function readFrom<Gateway>(
+  key: string,
+  gateways: readonly Gateway[],
+  needed: number,
+  read: (gateway: Gateway, done: AbortSignal) => Promise<Verified>
+): Promise<Verified> {
+  const { promise, resolve, reject } = Promise.withResolvers<Verified>()
+  const done = new AbortController()
+  const shown: Shown[] = []
+  const take = (one: Shown): void => {
+    shown.push(one)
+    const result = merged(key, shown, needed, gateways.length)
+    if (result instanceof Error) reject(result)
+    else if (result !== undefined) resolve(result)
+    else if (one instanceof Error) ask(gateways.length)
+  }
+  const unasked = [...gateways]
+  const ask = (count: number): void => {
+    if (done.signal.aborted) return
+    for (const gateway of unasked.splice(0, count)) read(gateway, done.signal).then(take, take)
+  }
+  const hedge = setTimeout(() => ask(gateways.length), HEDGE_MS)
+  ask(needed)
+  return promise.finally(() => {
+    clearTimeout(hedge)
+    done.abort()
+  })
+}
+
+/** Follows all gateways, and yields what they show together, or an error while fewer than `needed` show anything. */
+export function watchAt<Gateway>(
+  key: string,
+  gateways: readonly Gateway[],
+  needed: number,
+  watch: (gateway: Gateway, done: AbortSignal) => AsyncIterable<Shown>
+): AsyncIterable<Shown> {
+  const done = new AbortController()
+  const states = new States<Shown>(() => done.abort())
+  const shown = new Map<Gateway, Shown>()
+  let last = ''
+  const take = (gateway: Gateway, one: Shown): void => {
+    const result = merged(key, [...shown.set(gateway, one).values()], needed, gateways.length)
+    if (result === undefined) return
+    // Each gateway reports each change.
+    const text =
+      result instanceof Error ? result.message : `${result.entries.map(({ signature }) => signature)}`
+    if (`=${text}` !== last) states.show(result)
+    last = `=${text}`
+  }
+  let ended = 0
+  const follow = async (gateway: Gateway): Promise<void> => {
+    try {
+      for await (const one of watch(gateway, done.signal)) take(gateway, one)
+      // Only the caller's signal, or the end of the client, ends a watch without an error.
+      states.end()
+    } catch (error) {
+      if (++ended <= gateways.length - needed) return take(gateway, error as Error)
+      states.end({ error })
+      done.abort()
+    }
+  }
+  for (const gateway of gateways) void follow(gateway)
+  return states
+}
+
+/**
+ * Undefined while the gateways that have not answered could still make enough.
+ *
+ * The reader assumes that one of any `needed` gateways is honest. So a gateway that is caught forging counts as having answered, but one
+ * that fails does not: it may be the honest one.
+ */
+function merged(key: string, shown: readonly Shown[], needed: number, total: number): Shown | undefined {
+  const errors = shown.filter((one) => one instanceof Error)
+  const answers = shown.filter((one): one is Verified => !(one instanceof Error))
+  const failures = errors.filter(
+    (error) => !(error instanceof HalleyError && error.code === 'SIGNATURE_INVALID')
+  )
+  const forgeries = errors.length - failures.length
+  if (answers.length > 0 && answers.length + forgeries >= needed) return union(key, answers, forgeries)
+  return shown.length === total || total - failures.length < needed ? (failures[0] ?? errors[0]) : undefined
+}
+
+/** The latest entries that the latest rules permit. */
+function union(key: string, answers: readonly Verified[], forgeries: number): Verified {
+  const rules = rulesOf(answers.flatMap(({ entries }) => entries))
+  const permitted = answers.flatMap((answer) => {
+    // Only homes run the validator. An entry that they judged under an earlier one, or while its author was a writer, may be gone by now.
+    const rulesSeq = answer.entries.find(({ kind }) => kind === 'rules')?.seq ?? 0
+    const hasValidator = rulesSeq >= (rules.history?.validator ?? 0)
+    return answer.entries.filter((entry) => {
+      const standing = standingOf(key, rules, entry)
+      if (standing !== 'guest') return standing === 'member'
+      return hasValidator && standingOf(key, answer.rules, entry) === 'guest'
+    })
+  })
+  const forged = answers.reduce((sum, answer) => sum + answer.forged, forgeries)
+  return { entries: latestEntries(permitted), rules, forged }
+}
