@@ -55,6 +55,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/aso/run', 'packages/aso/src/workflows/run.ts'],
   ['@halley/model/arguments', 'packages/model/src/arguments.ts'],
   ['@halley/model/entries', 'packages/model/src/entries.ts'],
+  ['@halley/model/retries', 'packages/model/src/retries.ts'],
   ['@halley/model/sessions', 'packages/model/src/sessions.ts'],
   ['@halley/model/spelling', 'packages/model/src/spelling.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],

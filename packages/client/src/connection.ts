@@ -8,7 +8,9 @@
 // effect (packages/node/src/request/receipts.ts). Any other request whose answer is lost ends with TIMEOUT.
 //
 // The end of a connection is never a verdict on a request. If an attempt may have run, the error has `outcome: 'unknown'`.
+
 import { steadyMs } from '@halley/clock'
+import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
 import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
 import { checkText } from './limits.ts'
 import { type Channel, Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
@@ -82,16 +84,6 @@ interface Request extends RequestOptions, LinkRequestOptions {
   error: HalleyError | undefined
 }
 
-/** Transient errors that occur before any handler has changed anything. */
-const BEFORE_ANY_EFFECT = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF', 'JWT_KEYS_UNAVAILABLE'])
-/** Transient errors: a retry, at another node if there is one, may succeed. */
-const TRANSIENT = new Set([...BEFORE_ANY_EFFECT, 'TIMEOUT', 'WRITE_QUORUM_UNMET', 'STOPPING'])
-/** Refusals of a retry that say nothing about earlier attempts. */
-export const INCONCLUSIVE =
-  /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|JWT_|SIGN_IN_|BUDGET_EXCEEDED|TOO_MANY_INSTANCES)/
-
-/** Errors after which this very attempt may have taken effect. */
-const UNDECIDED = /^(TIMEOUT|STOPPING|WRITE_QUORUM_UNMET|INTERNAL)$/
 /** The node refuses the connection itself, before it reads any request. */
 const NEVER_OPENED = /^(ORIGIN|HOST)_FOREIGN$/
 
@@ -234,29 +226,27 @@ export class Connection implements Transport {
 
   #failed(link: Link<Request>, request: Request, reply: Reply): void {
     const error = errorOf(reply)
-    const { code, details } = error
+    const { code } = error
     if (request.idempotencyKey !== undefined && refusesHeader(error, 'idempotency-key')) {
       link.takesIds = false
       this.#waiting.add(request)
       return
     }
-    const isRefused = isRefusal(error)
+    const isRefused = causeOf(error) === 'load'
+    const isUndecided = effectOf(error) === 'unknown'
     const hasId = request.idempotencyKey !== undefined || request.isOwnId === true
-    // With an id, every retry would get the same answer in these two cases.
-    const isRemembered =
-      hasId && (code === 'WRITE_QUORUM_UNMET' || (code === 'TIMEOUT' && 'outcome' in details))
-    const isTransient = TRANSIENT.has(code) && !isRemembered
+    const isTransient = !isRefused && retryOf(error) === 'now' && !(hasId && isRemembered(error))
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isRefused || (isTransient && isSafeToRetry(request))) {
-      if (!isRefused && !(hasId && BEFORE_ANY_EFFECT.has(code))) request.mayHaveRun = true
+      if (!isRefused && (isUndecided || !hasId)) request.mayHaveRun = true
       this.#retry(request, error, retryAfterMs(error))
-    } else if (INCONCLUSIVE.test(code) || (code === 'PRECONDITION_FAILED' && !hasId)) {
+    } else if (isAboutCaller(error) || (code === 'PRECONDITION_FAILED' && !hasId)) {
       // Without the id, the condition may have been broken by an earlier attempt.
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
     } else {
       // Without the id, a node judges each attempt by itself.
       const isOpen = request.mayHaveRun && !(hasId && isVerdict(reply)) && code !== 'NOT_FOUND'
-      request.done((isOpen || UNDECIDED.test(code)) && mayAct(request.http, request) ? inDoubt(error) : reply)
+      request.done((isOpen || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply)
     }
   }
 
@@ -337,14 +327,10 @@ export class Connection implements Transport {
   }
 }
 
-/** Whether the request was refused before anything was done. A gateway that is stopping shows that with `retryAfterMs`. */
-export function isRefusal({ code, details }: HalleyError): boolean {
-  return (
-    code === 'BUSY' ||
-    code === 'CONNECTIONS_FULL' ||
-    code === 'JWT_KEYS_UNAVAILABLE' ||
-    (code === 'STOPPING' && details.retryAfterMs !== undefined)
-  )
+/** Whether the node has refused the caller, without looking for earlier attempts. */
+export function isAboutCaller(error: HalleyError): boolean {
+  const cause = causeOf(error)
+  return cause === 'credentials' || cause === 'budget'
 }
 
 /** Whether a node of an earlier version has refused the request because it does not know the header. */

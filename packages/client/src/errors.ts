@@ -5,61 +5,50 @@
 export const CLIENT_ERRORS = {
   ANSWER_INVALID: {
     means: 'the gateway has sent an answer that no node would send',
-    advice: 'Check that `nodes` names nodes of Halley, and that no proxy changes their answers.',
-    retry: false
+    advice: 'Check that `nodes` names nodes of Halley, and that no proxy changes their answers.'
   },
   CLASSES_ABSENT: {
     means: 'the node runs a version without classes',
-    advice: 'Update that node, or ask another one.',
-    retry: false
+    advice: 'Update that node, or ask another one.'
   },
   CRYPTO_MISSING: {
     means: 'the page may not use cryptography, or the browser has no Ed25519, so no user can sign',
-    advice: 'Serve the page over HTTPS, or from localhost. Update the browser: all have Ed25519 since 2025.',
-    retry: false
+    advice: 'Serve the page over HTTPS, or from localhost. Update the browser: all have Ed25519 since 2025.'
   },
   DECRYPTION_FAILED: {
     means:
       'the value of an owned key is [encrypted](../build/owned.md#private-values), and the `secret` is missing or wrong',
-    advice: 'Pass the secret that the value was put with.',
-    retry: false
+    advice: 'Pass the secret that the value was put with.'
   },
   JWT_UNAVAILABLE: {
     means: 'the function `jwt` has failed, so a watch is suspended until it works again',
-    advice: 'Let the user sign in again. While nobody is signed in, the function should return nothing.',
-    retry: true
+    advice: 'Let the user sign in again. While nobody is signed in, the function should return nothing.'
   },
   NODE_UNREACHABLE: {
     means: 'none of the nodes that the client knows answers; details: node',
-    advice: 'Check that the addresses in `nodes` are right, and that a node runs there.',
-    retry: true
+    advice: 'Check that the addresses in `nodes` are right, and that a node runs there.'
   },
   ORDERED_ABSENT: {
     means: 'the node runs a version without ordered objects',
-    advice: 'Update that node, or ask another one.',
-    retry: false
+    advice: 'Update that node, or ask another one.'
   },
   OWNED_ABSENT: {
     means: 'the node runs a version without owned keys',
-    advice: 'Update that node, or ask another one.',
-    retry: false
+    advice: 'Update that node, or ask another one.'
   },
   ROOMS_ABSENT: {
     means: 'all nodes that the client knows run a version without rooms',
-    advice: 'Update those nodes, or ask others.',
-    retry: false
+    advice: 'Update those nodes, or ask others.'
   },
   SECRET_INVALID: {
     means:
       'the text given to `createUser` is not the secret of a user, or a `secret` is not from `createSecret`',
-    advice: 'Keep the secret as it is, or make a new one.',
-    retry: false
+    advice: 'Keep the secret as it is, or make a new one.'
   },
   STEPPED_BACK: {
     means:
       'the nodes show an earlier state of an owned key than this client has seen: they lie, or have lost copies, or are cut off',
-    advice: 'Try again later, or ask another node. To accept the earlier state, call `owned.forget(key)`.',
-    retry: true
+    advice: 'Try again later, or ask another node. To accept the earlier state, call `owned.forget(key)`.'
   }
 } as const
 

@@ -7,16 +7,17 @@
 // The coordinator of an always-writable instance refuses a retry that might be a second effect. That refusal has an `outcome`, and is final.
 //
 // A call is hedged only once it is the first in the queue of its instance. Until then it follows the call in front of it (turns.ts).
+
 import { steadyMs } from '@halley/clock'
+import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
 import { elapsedOfRetry } from '@halley/model/sessions'
 import {
   backoffMs,
   Connection,
   clientClosed,
   type HttpRequest,
-  INCONCLUSIVE,
+  isAboutCaller,
   isForClass,
-  isRefusal,
   isVerdict,
   mayAct,
   QUERIES_PATH,
@@ -274,7 +275,7 @@ class Call {
   #ended(at: number, outcome: Reply | HalleyError, isFirst: boolean, hasFollowed: boolean): void {
     const { turn } = this.#terms
     if (outcome instanceof Error) {
-      const isLost = /^(TIMEOUT|NODE_UNREACHABLE|CONNECTIONS_FULL|STOPPING)$/.test(outcome.code)
+      const isLost = retryOf(outcome) === 'now'
       return isLost && !this.#nodes.isClosed ? this.#retry(at, outcome) : this.#giveUp(outcome)
     }
     const error = ownError(outcome)
@@ -298,15 +299,15 @@ class Call {
         this.#outdated.add(at)
         return this.#retry(at, outdated(isCall ? 'classes' : this.#isQuery ? 'indexes' : 'ordered objects'))
       }
-      // With `outcome`, a TIMEOUT is what every retry would get.
-      const isLate = error.code === 'TIMEOUT' && error.details.outcome === undefined
-      // So is this error of an always-writable instance, which has kept the change.
+      // An always-writable instance has kept the change.
       if (error.code === 'WRITE_QUORUM_UNMET') return this.#fail(inDoubt(error))
-      if (outcome.status === 503 || error.code === 'BUSY' || isLate) return this.#retry(at, error)
+      // With its id, the request may also be tried where another node lacks the fault of this one, which 503 says.
+      const mayPass = retryOf(error) === 'now' || outcome.status === 503
+      if (mayPass && !isRemembered(error)) return this.#retry(at, error)
       // Nodes do not record these failures, so another attempt may still succeed.
-      const isUnrecorded = INCONCLUSIVE.test(error.code) || outcome.status === 500 || outcome.status === 507
+      const isUnrecorded = isAboutCaller(error) || outcome.status === 500 || outcome.status === 507
       if (isUnrecorded && this.#isInDoubt) return this.#giveUp(error)
-      const isOpen = error.code === 'INTERNAL' || (this.#mayHaveArrived && !isVerdict(outcome))
+      const isOpen = effectOf(error) === 'unknown' || (this.#mayHaveArrived && !isVerdict(outcome))
       if (isOpen && mayAct(this.#http, this.#terms)) return this.#fail(inDoubt(error))
     }
     // Nor do they record a first get that changes nothing. A later attempt might take something that nobody would receive, so its answer
@@ -327,9 +328,9 @@ class Call {
     const count = nodes.connections.length
     if (nodes.preferred === at) nodes.preferred = (at + 1) % count
     if (this.#hasBegun) return this.#fail(error)
-    const { code, details } = error
-    this.#mayHaveRun ||= details.outcome !== undefined || !(UNTOUCHED.test(code) || isRefusal(error))
-    if (this.#reason === undefined || !UNINFORMATIVE.test(code) || this.#reason.code.endsWith('_ABSENT'))
+    // A newer node may have codes that this client does not know.
+    this.#mayHaveRun ||= effectOf(error) === 'unknown' || causeOf(error) === undefined
+    if (this.#reason === undefined || isAboutCluster(error) || causeOf(this.#reason) === 'version')
       this.#reason = error
     const queue = this.#terms.turn?.queue
     if (queue !== undefined) queue.failure = this.#reason
@@ -341,7 +342,7 @@ class Call {
     // All nodes are tried without delay, and then again with backoff.
     const rounds = ++this.#failures / count
     const pauseMs = Number.isInteger(rounds) ? backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)) : 0
-    this.#sendIn(Math.max(pauseMs, code === 'BUSY' ? retryAfterMs(error) : 0))
+    this.#sendIn(Math.max(pauseMs, error.code === 'BUSY' ? retryAfterMs(error) : 0))
   }
 
   /** Fails the request. A request that may still take effect must not look like one that was refused. */
@@ -350,8 +351,8 @@ class Call {
     if (this.#isQuery)
       return this.#fail(reason ?? new HalleyError('TIMEOUT', 'no node answered the query in time'))
     if (reason?.details.outcome !== undefined) return this.#fail(reason)
-    if (reason === undefined || UNINFORMATIVE.test(reason.code)) return this.#fail(unknownOutcome(this.#http))
-    const code = LEADERLESS.test(reason.code) ? reason.code : 'TIMEOUT'
+    if (reason === undefined || !isAboutCluster(reason)) return this.#fail(unknownOutcome(this.#http))
+    const code = causeOf(reason) === 'leader' ? reason.code : 'TIMEOUT'
     const message = `one attempt got no answer, and may still take effect; another one failed: ${reason.message}`
     this.#fail(new HalleyError(code, message, { ...reason.details, outcome: 'unknown' }))
   }
@@ -366,14 +367,11 @@ class Call {
   }
 }
 
-const LEADERLESS = /^(NO_MAJORITY|FOUNDER_UNREACHABLE)$/
-
-/** Failures before any effect. */
-const UNTOUCHED =
-  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|NO_REPLICA|READ_QUORUM_UNMET|CLASS_UNAVAILABLE|\w+_ABSENT)$/
-
-/** Failures that say nothing about the cluster. */
-const UNINFORMATIVE = /^(TIMEOUT|NODE_UNREACHABLE|STOPPING|\w+_ABSENT)$/
+/** Whether the error says more than that one node is gone or old. */
+function isAboutCluster(error: HalleyError): boolean {
+  const cause = causeOf(error)
+  return cause !== 'connection' && cause !== 'version'
+}
 
 /** The error in an answer, unless a method threw it: that is a result like any other, whatever its code. */
 function ownError(reply: Reply): HalleyError | undefined {
@@ -391,7 +389,7 @@ function unsent(failure: HalleyError | undefined): HalleyError {
 }
 
 function isLeaderless(reply: Reply): boolean {
-  return LEADERLESS.test(ownError(reply)?.code ?? '')
+  return reply.status >= 400 && causeOf(errorOf(reply)) === 'leader'
 }
 
 function outdated(what: 'classes' | 'indexes' | 'ordered objects'): HalleyError {

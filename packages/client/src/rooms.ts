@@ -1,5 +1,6 @@
 // Implements `client.room(…)`. The handle, which the library shares, keeps the peers and joins again. This file gives it connections: each
 // is one request at one node (packages/gateway/src/adapters/socket-rooms.ts), on the WebSocket that also carries the client's calls.
+
 import {
   type Peer,
   type RoomHandle,
@@ -10,6 +11,7 @@ import {
   roomHandle
 } from '@halley/aso/room'
 import { steadyMs } from '@halley/clock'
+import { retryOf } from '@halley/model/retries'
 import { Caller, type CallerInit } from './caller.ts'
 import { backoffMs, type Reply, sleep, type Transport } from './connection.ts'
 import { checked, decoded, errorOf, HalleyError, invalidAnswer, retryAfterMs } from './errors.ts'
@@ -32,9 +34,6 @@ const QUIET_MS = 3_000
 
 /** Pauses between joins stop growing after this many rounds, at about 1.6 s. */
 const BACKOFF_ROUNDS = 5
-
-/** Failures of this client or its node, after which a join may succeed. */
-const LOST = /^(TIMEOUT|NODE_UNREACHABLE|STOPPING|CONNECTIONS_FULL|ANSWER_INVALID|JWT_UNAVAILABLE)$/
 
 type Left = RoomUpdate & { readonly type: 'left' }
 
@@ -224,8 +223,9 @@ class Joined implements RoomLink {
       const message = 'the node runs a version of Halley without rooms; update it'
       return { type: 'left', reason: 'refused', error: new HalleyError('ROOMS_ABSENT', message) }
     }
-    const isLost =
-      details.reason === undefined ? LOST.test(code) || code === 'BUSY' : details.reason === 'lost'
+    // Another node may answer properly, and the application's function `jwt` may work again.
+    const mayPass = retryOf(error) === 'now' || code === 'ANSWER_INVALID' || code === 'JWT_UNAVAILABLE'
+    const isLost = details.reason === undefined ? mayPass : details.reason === 'lost'
     return { type: 'left', reason: isLost ? 'lost' : 'refused', error }
   }
 

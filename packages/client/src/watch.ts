@@ -2,6 +2,7 @@
 //
 // Each round of the loop is one request, for one user. The round ends when the node fails or sends nonsense, when the signature or the JWT
 // is too old, or when the user changes. The next round resumes from the last state, unless that was another user's.
+import { causeOf } from '@halley/model/retries'
 import { type HttpRequest, pause, type Reply, type RequestOptions } from './connection.ts'
 import { decoded, errorOf, HalleyError, invalidAnswer, knowsNoUndefined } from './errors.ts'
 import { identityOf, type Jwts, type Login } from './jwt.ts'
@@ -11,9 +12,6 @@ import type { Signed } from './user.ts'
 
 /** A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes. */
 const SIGNED_MS = 240_000
-
-/** After these errors a watch continues at another node. */
-const LOST = /^(TIMEOUT|STOPPING|NODE_UNREACHABLE|NO_MAJORITY|FOUNDER_UNREACHABLE)$/
 
 type WatchRequest = Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
 
@@ -173,7 +171,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
       if (code === 'JWT_INVALID') this.#refusals++
       this.#failures++
       this.#show(error)
-    } else if (!LOST.test(code)) throw error
+    } else if (!continuesElsewhere(error)) throw error
   }
 
   #take(reply: Reply): void {
@@ -209,4 +207,9 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     this.#isInterrupted = true
     this.states.show({ ...(this.#last?.state ?? this.#watched.initial), error })
   }
+}
+
+function continuesElsewhere({ code }: HalleyError): boolean {
+  const cause = causeOf({ code })
+  return cause === 'connection' || cause === 'leader'
 }

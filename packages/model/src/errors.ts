@@ -5,45 +5,37 @@ import type { FailureCode } from './failure.ts'
 export const MODEL_ERRORS = {
   KEY_INVALID: {
     means: 'the key is empty, too long, or has characters that keys may not have',
-    advice: 'The message says what is allowed.',
-    retry: false
+    advice: 'The message says what is allowed.'
   },
   VALUE_INVALID: {
     means:
       'the value has something that cannot be stored, or its JSON would be read differently than it is written',
     advice:
-      'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message says what is wrong, and where.',
-    retry: false
+      'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message says what is wrong, and where.'
   },
   QUORUM_INVALID: {
     means: 'N, R or W is out of bounds, or R or W is larger than N',
-    advice: 'The message says what is allowed.',
-    retry: false
+    advice: 'The message says what is allowed.'
   },
   CONTEXT_INVALID: {
     means: 'the context is not one that an answer for this key gave',
-    advice: 'Pass on the context of a get or put of the same key, unchanged.',
-    retry: false
+    advice: 'Pass on the context of a get or put of the same key, unchanged.'
   },
   DURATION_INVALID: {
     means: 'a duration cannot be read, or is too short or too long',
-    advice: 'Write milliseconds, or text such as `90s`, `15m`, `8h` or `30d`.',
-    retry: false
+    advice: 'Write milliseconds, or text such as `90s`, `15m`, `8h` or `30d`.'
   },
   RECORD_INVALID: {
     means: 'the bytes of a stored object cannot be read',
-    advice: 'The other copies replace it. If it happens again, check the disk of the node.',
-    retry: true
+    advice: 'The other copies replace it. If it happens again, check the disk of the node.'
   },
   MESSAGE_INVALID: {
     means: 'the bytes of a message from another node cannot be read',
-    advice: 'Run adjacent versions of Halley, and check who else is connected: `halley peers`.',
-    retry: false
+    advice: 'Run adjacent versions of Halley, and check who else is connected: `halley peers`.'
   },
   MEMBERSHIP_INVALID: {
     means: 'the stored list of the ring’s members cannot be read',
-    advice: 'The node learns it again from the other members.',
-    retry: false
+    advice: 'The node learns it again from the other members.'
   }
 } as const
 

@@ -1,403 +1,342 @@
 // Failures: why a request failed. A failure is sent between nodes and to clients. It has a stable code, a human-readable message, and the
 // numbers behind the message.
+import { retryOf } from './retries.ts'
 
 /**
- * The codes that a client may get. If a handler failed, it may also get a code of the sandbox. docs/reference/errors.md is generated from this table.
+ * The codes that a client may get. If a handler failed, it may also get a code of the sandbox. docs/reference/errors.md is generated from this table
+ * and that of retries.ts.
  */
 export const FAILURES = {
   // the network
   READ_QUORUM_UNMET: {
     means: 'fewer than R of the nodes that hold the object answered; details: need, got',
     advice:
-      '`halley peers` shows which nodes are down. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`. A get with `ownCopy` (`--own-copy`) reads the copy of the node that is asked, which may be stale.',
-    retry: true
+      '`halley peers` shows which nodes are down. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`. A get with `ownCopy` (`--own-copy`) reads the copy of the node that is asked, which may be stale.'
   },
   OWN_COPY_UNAVAILABLE: {
     means:
       'a get with `ownCopy` cannot be answered by this node; the object may exist all the same; details: reason (`absent`: the node has no live copy; `changes`: the get would change the object)',
-    advice: 'Ask another node, or get the object without `ownCopy` when enough nodes are up.',
-    retry: false
+    advice: 'Ask another node, or get the object without `ownCopy` when enough nodes are up.'
   },
   WRITE_QUORUM_UNMET: {
     means: 'fewer than W nodes made a durable copy; the write may still become visible; details: need, got',
     advice:
-      'Do as for READ_QUORUM_UNMET. Get the object before you repeat a write that must not happen twice.',
-    retry: true
+      'Do as for READ_QUORUM_UNMET. Get the object before you repeat a write that must not happen twice.'
   },
   NO_REPLICA: {
     means:
       'no node that may coordinate the request can be reached, or the nodes do not agree yet on which one does',
-    advice: 'Wait a few seconds. If it persists, `halley peers` shows which nodes are down.',
-    retry: true
+    advice: 'Wait a few seconds. If it persists, `halley peers` shows which nodes are down.'
   },
   TIMEOUT: {
     means:
       'no coordinator answered in time; a write may or may not have been made; details: allowed (milliseconds), tried. With the detail `outcome`: a retry was not carried out, because an earlier attempt may have been',
     advice:
-      'Get the object before you repeat a write that must not happen twice. If it happens often, look for the slow node.',
-    retry: true
+      'Get the object before you repeat a write that must not happen twice. If it happens often, look for the slow node.'
   },
   BUSY: {
     means:
       'the node, or the object, has as many requests or handlers in flight as are allowed; details: allowed, and sometimes retryAfterMs',
     advice:
-      'Wait as long as `retryAfterMs` says, or a second. If it persists, add nodes or spread the load over more objects.',
-    retry: true
+      'Wait as long as `retryAfterMs` says, or a second. If it persists, add nodes or spread the load over more objects.'
   },
   STOPPING: {
     means: 'the node is shutting down, or leaves the ring',
-    advice: 'Ask another node.',
-    retry: true
+    advice: 'Ask another node.'
   },
   STORAGE_FAILED: {
     means:
       'the disk of the responsible node does not read or write, or the node was away for a long time and does not know yet whether its copy is valid; details: reason, an error code of the disk',
-    advice: 'Check the free space and the health of the node’s disk.',
-    retry: true
+    advice: 'Check the free space and the health of the node’s disk.'
   },
   CLOCK_OFF: {
     means:
       'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to handle objects with lifetimes and timers; details: aheadMs',
-    advice: 'Set the clock of the node, preferably with NTP.',
-    retry: true
+    advice: 'Set the clock of the node, preferably with NTP.'
   },
   CLUSTER_MISMATCH: {
     means:
       'the node was refused by the cluster that it should be in, or has another quorum than most of its nodes, so others would not see what it writes',
-    advice: 'Do what the log of the node says, or ask another node.',
-    retry: true
+    advice: 'Do what the log of the node says, or ask another node.'
   },
   // classes
   CLASS_UNAVAILABLE: {
     means:
       'the node that has to run the instance cannot get the code of its class, or is below [protocol level](../operate/versions.md) 16, which brought classes',
-    advice: 'The message says which. `halley health` names the nodes that are down.',
-    retry: true
+    advice: 'The message says which. `halley health` names the nodes that are down.'
   },
   NOT_AN_INSTANCE: {
     means: 'an object that does not belong to the class is stored under the key `CLASS/ID`',
-    advice: 'Delete that object, or use another id.',
-    retry: false
+    advice: 'Delete that object, or use another id.'
   },
   METHOD_WRITES: {
     means: 'the watched method changes its instance, or a query function sends, sets a timer or writes',
-    advice: 'Watch a method that only reads. Make changes in a method of an instance.',
-    retry: false
+    advice: 'Watch a method that only reads. Make changes in a method of an instance.'
   },
   QUERY_MISPLACED: {
     means: 'a method or a handler has called `query` or `count`',
-    advice: 'Query in a query function, and pass the result to the method.',
-    retry: false
+    advice: 'Query in a query function, and pass the result to the method.'
   },
   TOO_MANY_INSTANCES: {
     means: 'a client with the right `call` creates instances too fast; details: retryAfterMs',
-    advice: 'Wait, or create the instances with a token that has the right `write`.',
-    retry: true
+    advice: 'Wait, or create the instances with a token that has the right `write`.'
   },
   // rooms
   NOT_A_ROOM: {
     means: 'the class does not extend `Room`, so its instances cannot be joined',
-    advice: 'Extend `Room` from `halley-dht/object`, and deploy the class again.',
-    retry: false
+    advice: 'Extend `Room` from `halley-dht/object`, and deploy the class again.'
   },
   ROOM_FULL: {
     means: 'the room has as many connections as its class allows',
-    advice: 'Join another instance, or raise `maxConnections` in `static roomOptions`.',
-    retry: false
+    advice: 'Join another instance, or raise `maxConnections` in `static roomOptions`.'
   },
   NOT_JOINED: {
     means: 'the connection has left its room, or was lost; a call that fails with this has not run',
-    advice: 'Make the call again when the status of the room is `joined`.',
-    retry: false
+    advice: 'Make the call again when the status of the room is `joined`.'
   },
   DISCONNECTED: {
     means: 'the class has ended the connection, or its instance was deleted',
-    advice: 'The message is the one that the class has given. The client does not join again by itself.',
-    retry: false
+    advice: 'The message is the one that the class has given. The client does not join again by itself.'
   },
   ROOMS_UNSUPPORTED: {
     means: 'a node of the cluster runs a version of Halley without rooms',
-    advice: 'Update that node. `halley peers` shows the versions.',
-    retry: false
+    advice: 'Update that node. `halley peers` shows the versions.'
   },
   // ordered objects
   NO_MAJORITY: {
     means:
       'the group of an ordered object has no leader with a majority that the node can reach; details: group, allowed (milliseconds), and `outcome` if the request may still take effect',
     advice:
-      'Retry with the same `Idempotency-Key`, at any node. `halley health` names the members that are down: start them, and the group continues by itself.',
-    retry: true
+      'Retry with the same `Idempotency-Key`, at any node. `halley health` names the members that are down: start them, and the group continues by itself.'
   },
   FOUNDER_UNREACHABLE: {
     means:
       'the cluster has no groups for ordered objects yet, and too few nodes are up or upgraded to create them',
-    advice: 'Start or upgrade the other nodes, and retry. `halley status` shows their versions.',
-    retry: true
+    advice: 'Start or upgrade the other nodes, and retry. `halley status` shows their versions.'
   },
   ORDERED_UNSUPPORTED: {
     means:
       'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica',
-    advice: 'The message names the alternative. Or keep the object among the always-writable ones.',
-    retry: false
+    advice: 'The message names the alternative. Or keep the object among the always-writable ones.'
   },
   ROWS_UNAVAILABLE: {
     means: 'a handler of an always-writable object uses `comet.rows`',
-    advice: 'Deploy it with `--ordered`, or as a class that is ordered.',
-    retry: false
+    advice: 'Deploy it with `--ordered`, or as a class that is ordered.'
   },
   ROW_TOO_LARGE: {
     means: 'the value of a row takes more than 64 KiB',
-    advice: 'Split it into several rows.',
-    retry: false
+    advice: 'Split it into several rows.'
   },
   ROWS_EXCEEDED: {
     means: 'a handler reads or writes more rows than one may',
-    advice: 'The message names the limit. Work a page at a time, and continue in another call or in a timer.',
-    retry: false
+    advice: 'The message names the limit. Work a page at a time, and continue in another call or in a timer.'
   },
   ROWS_FULL: {
     means: 'the rows of an object would take more than 1 GiB; details: used, allowed (bytes)',
-    advice: 'Delete rows, or spread them over several objects.',
-    retry: false
+    advice: 'Delete rows, or spread them over several objects.'
   },
   // indexes
   INDEX_UNKNOWN: {
     means: 'the class has no index of this name',
-    advice: 'The message names the indexes that it has.',
-    retry: false
+    advice: 'The message names the indexes that it has.'
   },
   INDEX_KEY_INVALID: {
     means:
       'the call would give the instance a state that an index cannot hold, such as a key that is too long or of another type, or too long a list; nothing was changed; details: index',
-    advice: 'The message names the field. Check the arguments in the method.',
-    retry: false
+    advice: 'The message names the field. Check the arguments in the method.'
   },
   INDEX_BUILDING: {
     means: 'some groups have not built the index yet; details: ready, groups',
-    advice: '`halley class status` shows how far the build is.',
-    retry: true
+    advice: '`halley class status` shows how far the build is.'
   },
   INDEX_UNSUPPORTED: {
     means: 'a member of a group runs a version of Halley that has no indexes',
-    advice: 'Update all nodes.',
-    retry: false
+    advice: 'Update all nodes.'
   },
   // messages and webhooks
   SEND_INVALID: {
     means: 'a handler gave `comet.send` or `comet.webhook` something that cannot be sent',
-    advice: 'Correct the handler: the message says what is allowed.',
-    retry: false
+    advice: 'Correct the handler: the message says what is allowed.'
   },
   OUTBOX_UNSUPPORTED: {
     means:
       'an always-writable object sent a message or a webhook, or was sent a message; or a node is too old to export, import, cancel or resend sends',
-    advice: 'Make the object or its class ordered, or update all nodes.',
-    retry: false
+    advice: 'Make the object or its class ordered, or update all nodes.'
   },
   OUTBOX_FULL: {
     means: 'too many messages and webhooks of the object, or of its group, wait; details: used, allowed',
-    advice: '`halley inspect KEY --ordered` shows what they wait for.',
-    retry: true
+    advice: '`halley inspect KEY --ordered` shows what they wait for.'
   },
   SENDS_EXCEEDED: {
     means:
       'the messages and webhooks that one request or tick has caused are used up; details: used, allowed',
-    advice: 'Look for a loop. Long work continues in a timer, whose tick has a new budget.',
-    retry: false
+    advice: 'Look for a loop. Long work continues in a timer, whose tick has a new budget.'
   },
   DESTINATION_UNKNOWN: {
     means:
       'a webhook or a `fetch` names a destination that the node does not have, or not for this class or workflow',
     advice:
-      'An operator names [destinations](../build/outbox.md#destinations) with `--webhooks`, at every node.',
-    retry: false
+      'An operator names [destinations](../build/outbox.md#destinations) with `--webhooks`, at every node.'
   },
   // the ring
   RING_ABSENT: {
     means: 'the node is in no ring',
-    advice: 'Nothing has to be left: just stop the node. A ring needs nodes started with `--placement ring`.',
-    retry: false
+    advice: 'Nothing has to be left: just stop the node. A ring needs nodes started with `--placement ring`.'
   },
   MEMBER_UNKNOWN: {
     means: 'the ring has no such member, or it has left already',
-    advice: '`halley ring` lists the members.',
-    retry: false
+    advice: '`halley ring` lists the members.'
   },
   LAST_MEMBER: {
     means:
       'no other member of the ring could take over the objects of this one, or its place in the groups of ordered objects',
-    advice: 'Let another node join first. Or stop this one, and remove it at another member.',
-    retry: false
+    advice: 'Let another node join first. Or stop this one, and remove it at another member.'
   },
   // the object
   REFUSED: {
     means:
       'a handler of the object said no, or the object does not show its source; details: handler, and for a deploy the owner who is not asked',
-    advice: 'Ask the author of the object what it accepts. `halley logs KEY` shows what its handlers logged.',
-    retry: false
+    advice: 'Ask the author of the object what it accepts. `halley logs KEY` shows what its handlers logged.'
   },
   NOT_FOUND: {
     means: 'there is no object under the key; for `source`, none with code',
-    advice: 'Check the key. To make the object, put it without `update`.',
-    retry: false
+    advice: 'Check the key. To make the object, put it without `update`.'
   },
   CONFLICT: {
     means: 'the context of a delete, or of a put to an ordered object, covers none of the current versions',
-    advice: 'Get the object, and use the context of that answer.',
-    retry: false
+    advice: 'Get the object, and use the context of that answer.'
   },
   PIN_MISMATCH: {
     means: 'the object has other code than the pin names, and no handler ran; details: pin, found',
-    advice: 'Look at the new code (`halley source KEY`), then use its hash as the pin.',
-    retry: false
+    advice: 'Look at the new code (`halley source KEY`), then use its hash as the pin.'
   },
   PRECONDITION_FAILED: {
     means: 'a condition of the put or delete does not hold, and nothing was written; details: found',
-    advice: 'Get the object, and decide with what it is now.',
-    retry: false
+    advice: 'Get the object, and decide with what it is now.'
   },
   CONDITIONS_UNSUPPORTED: {
     means:
       'the node that decides about the object runs [version](../operate/versions.md) 0.1.0, which knows neither conditions nor `set` and `deploy`, or is below protocol level 12 and was asked to keep a lifetime; nothing was written',
-    advice: 'Update that node.',
-    retry: false
+    advice: 'Update that node.'
   },
   SIBLINGS_FULL: {
     means: 'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
     advice:
-      'Get the object, and put one value with the context of that answer. If the versions have code, deploy it with an `onMerge`.',
-    retry: false
+      'Get the object, and put one value with the context of that answer. If the versions have code, deploy it with an `onMerge`.'
   },
   RECORD_FULL: {
     means:
       'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
     advice:
-      'Get the object, and put a smaller value with the context of that answer. If it has code, deploy code that keeps less. If that does not help, use a new key.',
-    retry: false
+      'Get the object, and put a smaller value with the context of that answer. If it has code, deploy code that keeps less. If that does not help, use a new key.'
   },
   CONTEXT_AHEAD: {
     means:
       'the context names versions that no reachable node knows, or it is so old that they have forgotten it',
-    advice: 'Try again. If it persists, get the object and use the new context.',
-    retry: true
+    advice: 'Try again. If it persists, get the object and use the new context.'
   },
   CHAIN_TIMEOUT: {
     means: 'a handler kept calling other nodes after its time limit',
-    advice: 'Make fewer calls in one event.',
-    retry: true
+    advice: 'Make fewer calls in one event.'
   },
   BUDGET_EXCEEDED: {
     means:
       'the handlers of the object, or of all objects of its owner, used their CPU or bytes for this minute; details: allowed, penalty, retryAfterMs',
     advice:
-      'Wait as long as `retryAfterMs` says. An operator can raise `--object-cpu`, `--object-bytes`, `--owner-cpu` and `--owner-bytes`.',
-    retry: true
+      'Wait as long as `retryAfterMs` says. An operator can raise `--object-cpu`, `--object-bytes`, `--owner-cpu` and `--owner-bytes`.'
   },
   STORAGE_EXCEEDED: {
     means:
       'the objects of one owner, or all, have reached their storage limit; details: used, allowed (bytes)',
-    advice: 'Delete objects. An operator can raise `--owner-storage` and `--storage`.',
-    retry: false
+    advice: 'Delete objects. An operator can raise `--owner-storage` and `--storage`.'
   },
   NO_REPLY: {
     means: 'a get with `wait` was taken by the object, which sent no reply in that time',
-    advice: 'Get again, or wait longer.',
-    retry: true
+    advice: 'Get again, or wait longer.'
   },
   // the input
   REQUEST_INVALID: {
     means: 'a part of the request is unknown, missing, or contradicts another one',
-    advice: 'The message names the part: correct it.',
-    retry: false
+    advice: 'The message names the part: correct it.'
   },
   IDEMPOTENCY_KEY_REUSED: {
     means: 'another request has used the same `Idempotency-Key`; nothing was done',
-    advice: 'Give each request a key of its own, and send a retry exactly as the first attempt.',
-    retry: false
+    advice: 'Give each request a key of its own, and send a retry exactly as the first attempt.'
   },
   PROOF_INVALID: {
     means:
       'the request names a user who did not sign it as it is, or signed it for another cluster, or used its id for another request',
     advice:
-      'Sign each request separately, and change nothing afterwards. The [client](../build/client.md#users) does that.',
-    retry: false
+      'Sign each request separately, and change nothing afterwards. The [client](../build/client.md#users) does that.'
   },
   PROOF_EXPIRED: {
     means: 'the user signed the request too long ago, or in the future; details: seconds, allowed',
-    advice: 'Set the clock of the client. It may differ by as many seconds as `allowed` says.',
-    retry: false
+    advice: 'Set the clock of the client. It may differ by as many seconds as `allowed` says.'
   },
   JWT_INVALID: {
     means: 'the JWT is malformed or too long, or has the wrong signature, issuer or audience; details: claim',
-    advice: 'The message says which. Compare the JWT with the [options of the node](../build/sign-in.md).',
-    retry: false
+    advice: 'The message says which. Compare the JWT with the [options of the node](../build/sign-in.md).'
   },
   JWT_EXPIRED: {
     means: 'the JWT has expired; details: seconds',
-    advice: 'Get a fresh one. The [client](../build/sign-in.md) does that if `jwt` is a function.',
-    retry: false
+    advice: 'Get a fresh one. The [client](../build/sign-in.md) does that if `jwt` is a function.'
   },
   JWT_KEYS_UNAVAILABLE: {
     means:
       'the node does not have the key of this JWT, and cannot reach the identity provider; nothing was done',
-    advice: 'Try again, or ask another node. The log of the node has the cause.',
-    retry: true
+    advice: 'Try again, or ask another node. The log of the node has the cause.'
   },
   SIGN_IN_UNSUPPORTED: {
     means:
       'the node has no identity provider, or a node runs a version that would not see the user; nothing was done',
     advice:
-      'Start the node with [`--jwt-keys`](../build/sign-in.md), or update the nodes that are below [protocol level](../operate/versions.md) 15 (23 for claims of more than 8 KiB).',
-    retry: false
+      'Start the node with [`--jwt-keys`](../build/sign-in.md), or update the nodes that are below [protocol level](../operate/versions.md) 15 (23 for claims of more than 8 KiB).'
   },
   CALLER_UNPROVEN: {
     means: 'a node passed on a request in the name of another node',
-    advice: 'No client causes this. Find the node that the message names.',
-    retry: false
+    advice: 'No client causes this. Find the node that the message names.'
   },
   TIMER_INVALID: {
     means: 'a handler set a timer that is not allowed, or too many; details: used, allowed',
-    advice: 'Correct the handler: the message says what is allowed.',
-    retry: false
+    advice: 'Correct the handler: the message says what is allowed.'
   },
   STATE_NOT_REPLICAS: {
     means: "`onTimer` of a timer with `on: 'replica'` changed the object; it may change only `local`",
-    advice: "Change `local`, or use a timer with `on: 'primary'`.",
-    retry: false
+    advice: "Change `local`, or use a timer with `on: 'primary'`."
   },
   SIGNATURE_INVALID: {
     means:
       'an entry of an [owned key](../build/owned.md) is malformed, or is not signed by its author for this key',
     advice:
-      'If a get or watch reports it, the node that the client asked has altered the entry: ask another one.',
-    retry: false
+      'If a get or watch reports it, the node that the client asked has altered the entry: ask another one.'
   },
   NOT_A_HOME: {
     means:
       'a node without a secret lists and shows its copies only to [their other homes](../operate/security.md#what-a-peer-gets)',
     advice:
-      'Give the cluster a secret, or start its nodes with `--allow-export` and the id of the node that was asked.',
-    retry: false
+      'Give the cluster a secret, or start its nodes with `--allow-export` and the id of the node that was asked.'
   },
   NOT_A_WRITER: {
     means: 'the rules of an owned key do not let this user write the entry, or no longer do',
     advice:
-      'Ask the owner to [share](../build/owned.md#sharing) the key. Guests can write only named entries.',
-    retry: false
+      'Ask the owner to [share](../build/owned.md#sharing) the key. Guests can write only named entries.'
   },
   SUPERSEDED: {
     means: 'an owned key already has an entry with the same author and name, and a higher `seq`',
-    advice: 'Get the key, and sign the entry again with a higher `seq`. The client does that by itself.',
-    retry: false
+    advice: 'Get the key, and sign the entry again with a higher `seq`. The client does that by itself.'
   },
   VALUE_TOO_LARGE: {
     means: 'a value, a payload or a reply is larger than the limit',
-    advice: 'Split it over several objects. The message has the limit.',
-    retry: false
+    advice: 'Split it over several objects. The message has the limit.'
   }
 } as const
 
 export type FailureCode = keyof typeof FAILURES
+
+/** Whether the same request may succeed later. A failure of a handler in the sandbox never counts as temporary here. */
+export function isTemporary(code: string): boolean {
+  return Object.hasOwn(FAILURES, code) && retryOf({ code }) !== 'no'
+}
 
 /**
  * A node that is not the coordinator, or not the only one, answers a get with this code if handlers would have to run or to change the

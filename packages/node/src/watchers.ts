@@ -20,9 +20,9 @@ import {
   Counts,
   type Deadline,
   Deadlines,
-  FAILURES,
   type Failure,
   type GetRequest,
+  isTemporary,
   type Key,
   type Millis,
   Quota,
@@ -221,7 +221,7 @@ export class Watchers {
     this.#now = now
     this.#gets.delete(id)
     const { watched, watcher, order, known } = get
-    const isOutage = !response.ok && isTemporary(response.failure)
+    const isOutage = !response.ok && isTemporary(response.failure.code)
     const ranNoHandler = response.ok && response.usage.instructions === 0
     watched.gets--
     if (isOutage) watched.failingSince ??= now
@@ -413,13 +413,8 @@ function isIdle({ resting, behind, gets }: Watched): boolean {
   return resting.size === 0 && behind.size === 0 && gets === 0
 }
 
-/** Whether the same get may succeed later, although the object has not changed. */
-function isTemporary({ code }: Failure): boolean {
-  return Object.hasOwn(FAILURES, code) && FAILURES[code as keyof typeof FAILURES].retry
-}
-
 function isFailing(response: ClientResponse): boolean {
-  return !response.ok && isTemporary(response.failure)
+  return !response.ok && isTemporary(response.failure.code)
 }
 
 /** Whether both show the same versions, or the same failure. */

@@ -5,144 +5,117 @@ import { type ClientResponse, CodedError, type Failure } from '@halley/model'
 export const LIBRARY_ERRORS = {
   FOLDER_UNUSABLE: {
     means: 'the data folder cannot be created',
-    advice: 'The message says why. Name another folder with `--data`.',
-    retry: false
+    advice: 'The message says why. Name another folder with `--data`.'
   },
   PLACEMENT_INVALID: {
     means:
       '`placement` is neither `xor` nor `ring`, or an option of rings is wrong or used without one, or a visitor is to run in a ring or on a folder with objects',
-    advice: 'The message says what is allowed.',
-    retry: false
+    advice: 'The message says what is allowed.'
   },
   PLACEMENT_MISMATCH: {
     means: 'the data folder belongs to a member of a ring, or to a ring with another number of partitions',
-    advice: 'Start the node with the placement that it had, or with another folder.',
-    retry: false
+    advice: 'Start the node with the placement that it had, or with another folder.'
   },
   NODE_LEFT: {
     means: 'the node of this data folder has left the ring',
-    advice: 'Start it with `--rejoin`, or with an empty folder.',
-    retry: false
+    advice: 'Start it with `--rejoin`, or with an empty folder.'
   },
   OPTION_UNKNOWN: {
     means: 'an option does not exist, and the node would run without the protection that it asks for',
-    advice: 'The message names the option to use.',
-    retry: false
+    advice: 'The message names the option to use.'
   },
   CLUSTER_INVALID: {
     means:
       'the name of the cluster is empty, too long or not printable, or a secret is empty or not a string',
-    advice: 'The message says what is allowed.',
-    retry: false
+    advice: 'The message says what is allowed.'
   },
   PROVIDER_INVALID: {
     means:
       'the keys, the issuer or the audience of the identity provider is missing, or the file is not a set of public keys',
-    advice: '[sign-in.md](../build/sign-in.md) has examples.',
-    retry: false
+    advice: '[sign-in.md](../build/sign-in.md) has examples.'
   },
   WEBHOOKS_INVALID: {
     means: 'a destination of webhooks is incomplete or wrong, or one of its credentials cannot be read',
-    advice: '[outbox.md](../build/outbox.md#destinations) has an example.',
-    retry: false
+    advice: '[outbox.md](../build/outbox.md#destinations) has an example.'
   },
   TUNING_INVALID: {
     means: 'an option in `tuning` is unknown or out of bounds',
-    advice: '[options.md](options.md#tuning) lists them.',
-    retry: false
+    advice: '[options.md](options.md#tuning) lists them.'
   },
   OPERATOR_KEY_INVALID: {
     means: 'a key is not an operator key',
-    advice: '`halley keygen FILE` makes one, and prints the public key.',
-    retry: false
+    advice: '`halley keygen FILE` makes one, and prints the public key.'
   },
   CLASS_UNKNOWN: {
     means: 'no class has this name, or it has no such version',
-    advice: '`halley class list` names the classes, and `halley deploy FILE` adds one.',
-    retry: false
+    advice: '`halley class list` names the classes, and `halley deploy FILE` adds one.'
   },
   NOT_OWNER: {
     means:
       'a class or the list of releases has an [owner](../build/deploying.md#owners), and the command lacks that key or a valid proof of it; details: owner',
-    advice: 'Name the key with `--owner-key`, or deploy your class under another name.',
-    retry: false
+    advice: 'Name the key with `--owner-key`, or deploy your class under another name.'
   },
   RELEASE_UNKNOWN: {
     means: 'there is no earlier release, or the cluster has lost a file of a page',
-    advice: '`halley rollback --list` shows the releases. `halley deploy` uploads what is missing.',
-    retry: false
+    advice: '`halley rollback --list` shows the releases. `halley deploy` uploads what is missing.'
   },
   METHOD_UNKNOWN: {
     means: 'the class has no public method of this name',
-    advice: '`halley class status NAME` lists its methods.',
-    retry: false
+    advice: '`halley class status NAME` lists its methods.'
   },
   ARGUMENTS_INVALID: {
     means: 'the arguments do not fit the parameters of the method, which did not run',
-    advice: 'The message names the argument.',
-    retry: false
+    advice: 'The message names the argument.'
   },
   METHOD_THREW: {
     means: 'a method threw an error without a `code`, and changed nothing; an error that has one keeps it',
-    advice: 'The message is that of the error. `halley logs CLASS/ID` shows where it was thrown.',
-    retry: false
+    advice: 'The message is that of the error. `halley logs CLASS/ID` shows where it was thrown.'
   },
   RUN_UNKNOWN: {
     means: 'the workflow has no run with this id: it was never started, or has expired',
-    advice: 'Check the id, and start the run before you signal it.',
-    retry: false
+    advice: 'Check the id, and start the run before you signal it.'
   },
   RUN_FORBIDDEN: {
     means: 'the workflow does not let this caller start, signal, follow or cancel the run',
-    advice: 'Export a function [`allow`](../build/workflows.md#who-may-do-what) from the workflow.',
-    retry: false
+    advice: 'Export a function [`allow`](../build/workflows.md#who-may-do-what) from the workflow.'
   },
   RUN_ENDED: {
     means: 'the run has completed or was cancelled, and takes no signals',
-    advice: 'Its status has the result.',
-    retry: false
+    advice: 'Its status has the result.'
   },
   RUN_CANCELLED: {
     means: 'the run was cancelled. Its current `await` throws this, and its result rejects with it',
-    advice: 'The message has the reason.',
-    retry: false
+    advice: 'The message has the reason.'
   },
   RUN_NOT_FAILED: {
     means: 'only a run that has failed can be resumed',
-    advice: 'Its status says what it is waiting for.',
-    retry: false
+    advice: 'Its status says what it is waiting for.'
   },
   WORKFLOW_THREW: {
     means:
       'a workflow threw an error without a `code`, so its run has failed; an error that has one keeps it',
-    advice: 'Deploy fixed code and [resume](../build/workflows.md#when-a-run-fails) the run, or cancel it.',
-    retry: false
+    advice: 'Deploy fixed code and [resume](../build/workflows.md#when-a-run-fails) the run, or cancel it.'
   },
   REPLAY_DIFFERS: {
     means: 'the code does not begin the steps that the journal of the run has; nothing was sent',
-    advice: 'Deploy code that repeats those steps and resume the run, or cancel it.',
-    retry: false
+    advice: 'Deploy code that repeats those steps and resume the run, or cancel it.'
   },
   JOURNAL_FULL: {
     means: 'the journal of a run has reached its limit, so the run has failed',
-    advice: 'Let a long loop call [`comet.restart`](../build/workflows.md#runs-without-end).',
-    retry: false
+    advice: 'Let a long loop call [`comet.restart`](../build/workflows.md#runs-without-end).'
   },
   SIGNALS_FULL: {
     means: 'too many signals wait for the run to receive them',
-    advice: 'Send it again when the run has caught up.',
-    retry: false
+    advice: 'Send it again when the run has caught up.'
   },
   STEPS_PENDING: {
     means: 'a run waits for too many steps at once, or too many runs wait for one',
-    advice: 'Begin the steps in portions, and await each portion.',
-    retry: false
+    advice: 'Begin the steps in portions, and await each portion.'
   },
   CODE_TOO_LARGE: {
     means: 'the code of the object is larger than the limit; details: used, allowed (bytes)',
     advice:
-      'Import smaller packages, or keep data out of the code. A class in a private cluster may have 4 MiB, and other code 1 MiB (`--max-code`).',
-    retry: false
+      'Import smaller packages, or keep data out of the code. A class in a private cluster may have 4 MiB, and other code 1 MiB (`--max-code`).'
   }
 } as const
 

@@ -23,77 +23,63 @@ export const SANDBOX_ERRORS = {
   INSTRUCTIONS_EXCEEDED: {
     means: 'a handler executed more bytecode instructions than it may; details: limit, used, allowed',
     advice:
-      'Do less in one event: the message names the handler and the counts. An operator can raise `--max-instructions`.',
-    retry: false
+      'Do less in one event: the message names the handler and the counts. An operator can raise `--max-instructions`.'
   },
   STEPS_EXCEEDED: {
     means: 'built-in functions did more work for a handler than they may; details: limit, used, allowed',
-    advice: 'Work on less data in one event.',
-    retry: false
+    advice: 'Work on less data in one event.'
   },
   MEMORY_EXCEEDED: {
     means: 'a handler needed more memory than it may; details: limit, used, allowed (bytes)',
     advice:
-      'Hold less at a time. The state and the arguments do not count. An operator can raise `--max-memory`.',
-    retry: false
+      'Hold less at a time. The state and the arguments do not count. An operator can raise `--max-memory`.'
   },
   STACK_EXCEEDED: {
     means: 'functions of the object called each other too deeply; details: limit, used, allowed (bytes)',
-    advice: 'Use a loop instead of the recursion.',
-    retry: false
+    advice: 'Use a loop instead of the recursion.'
   },
   STATE_TOO_LARGE: {
     means: 'the state, `local` or the reply is larger than the limit; details: limit, used, allowed (bytes)',
-    advice: 'Keep less, or spread it over several objects. An operator can raise `--max-state`.',
-    retry: false
+    advice: 'Keep less, or spread it over several objects. An operator can raise `--max-state`.'
   },
   HANDLER_THREW: {
     means:
       'a handler threw an error that it did not catch, or a class left a rejected promise unhandled; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and, if a put brings new code, `whose` handler it was: `stored` or `new`',
-    advice: 'Correct the object. `halley try FILE` runs the handler without a network.',
-    retry: false
+    advice: 'Correct the object. `halley try FILE` runs the handler without a network.'
   },
   CODE_INVALID: {
     means:
       'the code does not load: it is not a module whose default export is a plain object, or it is too large, or it cannot take over a value that is not an object; details: line, column',
-    advice: 'Correct the object. `halley try FILE` shows the same error.',
-    retry: false
+    advice: 'Correct the object. `halley try FILE` shows the same error.'
   },
   VALUE_INVALID: {
     means: 'a handler left or returned something that cannot be stored',
     advice:
-      'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message names the place.',
-    retry: false
+      'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message names the place.'
   },
   WALL_CLOCK_EXCEEDED: {
     means: 'a worker thread did not answer in time and was replaced',
-    advice: 'The machine is overloaded, or was paused.',
-    retry: true
+    advice: 'The machine is overloaded, or was paused.'
   },
   PROMISE_PENDING: {
     means: 'a handler waits for a promise that nothing will settle',
-    advice: 'Await only promises of `comet`.',
-    retry: false
+    advice: 'Await only promises of `comet`.'
   },
   CHAIN_LOST: {
     means: 'the worker thread of a handler that waited for an answer was lost',
-    advice: 'Try again.',
-    retry: true
+    advice: 'Try again.'
   },
   BUSY: {
     means: 'too many handlers wait for a worker thread',
-    advice: 'If it lasts and the machine has idle cores, raise `--workers`.',
-    retry: true
+    advice: 'If it lasts and the machine has idle cores, raise `--workers`.'
   },
   CLOSED: {
     means: 'the sandbox was closed',
-    advice: 'Ask another node: this one stops.',
-    retry: true
+    advice: 'Ask another node: this one stops.'
   },
   SANDBOX_FAULT: {
     means: 'the interpreter or a worker thread failed',
-    advice: 'Try again. If the same handler causes it again, please report it.',
-    retry: true
+    advice: 'Try again. If the same handler causes it again, please report it.'
   }
 } as const
 

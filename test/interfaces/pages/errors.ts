@@ -1,4 +1,5 @@
 // Generates docs/reference/errors.md from each package's table of error codes.
+
 import { SOURCE_ERRORS } from '../../../packages/aso/src/errors.ts'
 import { BITTORRENT_ERRORS } from '../../../packages/bittorrent/src/errors.ts'
 import { CLIENT_ERRORS } from '../../../packages/client/src/errors.ts'
@@ -7,6 +8,7 @@ import { STATUSES } from '../../../packages/gateway/src/errors/statuses.ts'
 import { LAB_ERRORS } from '../../../packages/lab/src/errors.ts'
 import { MODEL_ERRORS } from '../../../packages/model/src/errors.ts'
 import { FAILURES } from '../../../packages/model/src/failure.ts'
+import { type Effect, effectOf, RETRIES, retryOf } from '../../../packages/model/src/retries.ts'
 import { NETWORK_ERRORS } from '../../../packages/network/src/errors.ts'
 import { CALL_ERRORS } from '../../../packages/objects/src/errors.ts'
 import { LIBRARY_ERRORS } from '../../../packages/requests/src/errors.ts'
@@ -22,8 +24,8 @@ interface Explanation {
   readonly means: string
   /** What to do, in whole sentences. */
   readonly advice: string
-  /** Whether the same request may succeed later. */
-  readonly retry: boolean
+  /** Whether the same step may succeed later. For the codes of requests, packages/model/src/retries.ts says that. */
+  readonly retry?: boolean
 }
 
 type Table = Readonly<Record<string, Explanation>>
@@ -40,6 +42,13 @@ const NODE: readonly Table[] = [
   ...[NETWORK_ERRORS, STORAGE_ERRORS, REWRITE_ERRORS]
 ]
 
+const EFFECTS: Record<Effect, string> = {
+  none: 'none',
+  value: 'a plain write',
+  unknown: 'unknown',
+  done: 'it has run'
+}
+
 function isAnswered(code: string): code is keyof typeof STATUSES {
   return Object.hasOwn(STATUSES, code)
 }
@@ -54,8 +63,11 @@ export function errorsPage(codes: Iterable<string>): string {
     throw new Error(
       `no explanation of ${missing.join(', ')}: add it to the table of error codes of the package that throws it`
     )
+  const unknown = Object.keys(RETRIES).filter((code) => !explained.has(code))
+  if (unknown.length > 0)
+    throw new Error(`the table of retries has codes that do not exist: ${unknown.join(', ')}`)
   const answered = explain(REQUESTS).flatMap(([code, ...rest]) =>
-    isAnswered(code) ? [[name(code), String(STATUSES[code]), ...rest]] : []
+    isAnswered(code) ? [[name(code), String(STATUSES[code]), ...rest, EFFECTS[effectOf({ code })]]] : []
   )
   const others = (tables: readonly Table[]) =>
     table(
@@ -75,11 +87,15 @@ a code ends in its name, such as \`errors.md#NOT_FOUND\`.
 | library | a \`HalleyError\` with \`code\`, \`message\` and \`details\` |
 | command line | \`halley: message (CODE)\` on standard error, and exit code 1; with \`--json\` the same JSON as by HTTP. Wrong usage has exit code 2 and no code. |
 
-"Retry" says whether the same request may succeed later without a change.
+"Retry" says whether the same request may succeed without a change: \`now\`, within seconds or at another node, which the client and the
+command line try by themselves if that is [safe](../build/client.md#retries); \`later\`; or \`no\`.
+
+"Effect" says what the failed attempt may have done to the object. "A plain write" means that no handler has changed anything, but that a
+put or delete without one may still appear. With the detail \`outcome\`, the effect is unknown whatever the code.
 
 ## Requests
 
-${table(['code', 'HTTP:', 'what happened', 'what to do', 'retry'], answered)}
+${table(['code', 'HTTP:', 'what happened', 'what to do', 'retry', 'effect'], answered)}
 
 ## In handlers
 
@@ -123,7 +139,11 @@ function explain(tables: readonly Table[]): (readonly [code: string, ...rest: st
       code,
       either(reasons.map(({ means }) => sentence(means))),
       either(reasons.map(({ advice }) => advice)),
-      either(reasons.map(({ retry }) => (retry ? 'yes' : 'no')))
+      either(
+        reasons.map(({ retry }) =>
+          retry === undefined || code in RETRIES ? retryOf({ code }) : retry ? 'later' : 'no'
+        )
+      )
     ]
   })
 }

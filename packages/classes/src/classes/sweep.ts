@@ -4,7 +4,7 @@
 //
 // In an open network a node may list only its own groups and copies. The nodes then take turns: each visits what it can list, and notes in
 // the catalog what is still missing (record.ts). The sweep ends when nothing is.
-import { CodedError, FAILURES, type FailureCode, parseStub, RESERVED_PREFIX } from '@halley/model'
+import { CodedError, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
 import { HalleyError } from '@halley/requests'
 import { clientOf } from '../calls/calls.ts'
 import type { FailedUpgrade } from './api.ts'
@@ -72,7 +72,7 @@ export async function visit(
     await clientOf(parts, record).get(key, {}, terms)
     return undefined
   } catch (error) {
-    if (!(error instanceof CodedError) || FAILURES[error.code as FailureCode]?.retry) throw error
+    if (!(error instanceof CodedError) || isTemporary(error.code)) throw error
     return { id: key.slice(name.length + 1), code: error.code, message: shortened(error.message) }
   }
 }

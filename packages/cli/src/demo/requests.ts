@@ -1,18 +1,12 @@
 // The requests of `halley demo`. On a busy machine a node may miss a deadline or a quorum, so each request is retried after any
 // transient error. Other commands are more careful, but no object of the demo is harmed by a repeated request.
+
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import { FAILURES, type FailureCode, type Usage } from '@halley/model'
-import {
-  type ApiRequest,
-  ask,
-  CliError,
-  isMisaddressed,
-  isTransient,
-  objectPath,
-  type Reply
-} from '@halley/shell'
+import type { Usage } from '@halley/model'
+import { retryOf } from '@halley/model/retries'
+import { type ApiRequest, ask, CliError, isMisaddressed, objectPath, type Reply } from '@halley/shell'
 import type { Inspected } from '../commands/inspect.ts'
 import type { Child } from './child.ts'
 
@@ -22,9 +16,6 @@ const RETRY_PERIOD_MS = 60_000
 const PAUSE_MS = 100
 /** How long the demo waits for something that it can continue without. */
 const WAIT_MS = 20_000
-
-/** The sandbox's errors that say nothing about the handler. A starved worker thread gives the first. */
-const OF_WORKERS = new Set(['WALL_CLOCK_EXCEEDED', 'CHAIN_LOST', 'SANDBOX_FAULT'])
 
 /** @throws CliError as `ask`, if the error is permanent or has lasted a minute */
 export async function request({ http }: Node, apiRequest: ApiRequest): Promise<Reply['body']> {
@@ -47,7 +38,7 @@ function isRetryable(error: unknown): boolean {
   if (!(error instanceof CliError) || isMisaddressed(error)) return false
   // A handler passes on the error of its own call, such as a lookup that timed out.
   const code = String(error.details.thrown ?? error.code)
-  return isTransient(error) || OF_WORKERS.has(code) || FAILURES[code as FailureCode]?.retry === true
+  return retryOf({ code }) !== 'no'
 }
 
 /** Turns an error with this code into undefined. */

@@ -3,7 +3,9 @@
 //
 // Two loops run while the room is joined. One reads the log of the document (protocol.ts): it applies each broadcast that follows the
 // provider's position, and reads the log after any gap. The other sends local updates, one call at a time, and keeps each until it is stored.
+
 import type { RoomHandle } from '@halley/aso/room'
+import { retryOf } from '@halley/model/retries'
 import { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
 import type { Client } from '../client.ts'
@@ -37,9 +39,6 @@ export interface ProviderEvents {
 type Listener<Name extends keyof ProviderEvents> = (value: ProviderEvents[Name]) => void
 
 type Room = RoomHandle<YDocument>
-
-/** Failures that pass by themselves. */
-const TRANSIENT = /^(NOT_JOINED|TIMEOUT|NODE_UNREACHABLE|STOPPING|NO_MAJORITY|BUSY|UPLOAD_UNKNOWN)$/
 
 /** More unsent updates are merged, because merging many at once takes quadratic time. */
 const UNSENT = 100
@@ -244,7 +243,9 @@ export class HalleyProvider {
   /** Returns whether the class has refused. */
   #failed(error: unknown): boolean {
     const { code = '', details } = error as { code?: string; details?: { method?: string } }
-    if (TRANSIENT.test(code)) return false
+    // The next round joins the room again, or begins the upload again.
+    if (retryOf({ code, details }) === 'now' || code === 'NOT_JOINED' || code === 'UPLOAD_UNKNOWN')
+      return false
     this.#emit('error', error as Error)
     return details?.method !== undefined
   }

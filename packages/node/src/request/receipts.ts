@@ -29,13 +29,13 @@ import {
   digestOfRequest,
   FAILURES,
   type Failure,
-  type FailureCode,
   fingerprintOf,
   fingerprintsIn,
   idReused,
   isEmptyRecord,
   isGetOrCall,
   isReceipt,
+  isTemporary,
   type Millis,
   mayTakeEffect,
   type NodeId,
@@ -263,7 +263,7 @@ function isFinal(
     const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
     return hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
   }
-  return response.ok || FAILURES[code as FailureCode]?.retry === false
+  return response.ok || (code !== undefined && Object.hasOwn(FAILURES, code) && !isTemporary(code))
 }
 
 /**

@@ -15,10 +15,9 @@ import {
   type ClientRequest,
   type ClientResponse,
   digestOfRequest,
-  FAILURES,
   type Failure,
-  type FailureCode,
   idReused,
+  isTemporary,
   type Millis,
   NOT_THE_HANDLERS_FAULT,
   type Numbered,
@@ -266,7 +265,7 @@ function responseFor(caller: Caller, { response, capability }: Answer): ClientRe
 function isFinal(response: ClientResponse): boolean {
   if (response.ok) return true
   const { code } = response.failure
-  return FAILURES[code as FailureCode]?.retry !== true && !NOT_THE_HANDLERS_FAULT.has(code)
+  return !isTemporary(code) && !NOT_THE_HANDLERS_FAULT.has(code)
 }
 
 /** Such a value has no code, so no attempt at reading it has an effect. */

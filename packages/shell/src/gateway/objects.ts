@@ -1,12 +1,13 @@
 // Sends a command's request for one object, which may be always-writable or ordered. A request for an ordered object is retried, because it
 // carries an id that makes it idempotent.
+
 import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
+import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
 import type { KeysPage } from 'halley'
 import { CliError } from '../errors.ts'
 import type { ObjectOptions } from '../input/options.ts'
-import { type ApiRequest, ask, isMisaddressed, objectPath, type Reply } from './ask.ts'
-import { isFromMethod } from './classes.ts'
+import { type ApiRequest, ask, objectPath, type Reply } from './ask.ts'
 import { Retries } from './retries.ts'
 
 /** Long enough for a node to restart. The node itself has already waited for a leader. */
@@ -44,16 +45,14 @@ export async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRe
       throw error
     }
   }
-  const isWorthRetrying = ({ code, details }: CliError): boolean =>
-    // With `outcome`, a TIMEOUT is what every retry would get. A write without a quorum has run, and may yet spread.
-    code === 'NO_MAJORITY'
-      ? mayHaveRun
-      : !(code === 'TIMEOUT' && 'outcome' in details) && code !== 'WRITE_QUORUM_UNMET'
+  // The node has waited for a leader already, so only an open outcome is worth more time.
+  const isWorthRetrying = (error: CliError): boolean =>
+    causeOf(error) === 'leader' ? mayHaveRun : !isRemembered(error)
   try {
     return await new Retries(options, { err: () => {} }, RETRY_PERIOD_MS).run(attempt, isWorthRetrying)
   } catch (error) {
-    if (!mayHaveRun || !(error instanceof CliError) || isFromMethod(error)) throw error
-    if (!INCONCLUSIVE.test(error.code)) throw error
+    // A verdict on the request speaks for all attempts, and any other failure only for the last.
+    if (!mayHaveRun || !(error instanceof CliError) || causeOf(error) === undefined) throw error
     const message = isOutcomeUnknown(error)
       ? error.message
       : `an earlier attempt may have taken effect; the last one failed: ${error.message}`
@@ -61,14 +60,8 @@ export async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRe
   }
 }
 
-/** Failures of a retry that say nothing about earlier attempts. */
-const INCONCLUSIVE =
-  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|STOPPING|TIMEOUT|BUSY|CONNECTIONS_FULL|BUDGET_EXCEEDED|STORAGE_\w+|TOKEN_INVALID|RIGHT_MISSING|JWT_\w+|SIGN_IN_UNSUPPORTED)$/
-
 function isOutcomeUnknown(error: unknown): boolean {
-  if (!(error instanceof CliError)) return false
-  if (error.details.outcome !== undefined) return true
-  return !isMisaddressed(error) && /^(NODE_UNREACHABLE|STOPPING|TIMEOUT)$/.test(error.code)
+  return error instanceof CliError && effectOf(error) === 'unknown'
 }
 
 /** Neither request runs a handler, and a listing creates no groups. */

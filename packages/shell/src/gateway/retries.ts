@@ -1,31 +1,23 @@
 // Retries for long-running commands such as export and import, so that they survive a busy node, a restart, and a proxy that has lost its
 // node for a moment. Other commands retry only method calls, and requests for ordered objects (objects.ts).
+
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { causeOf, effectOf, retryOf } from '@halley/model/retries'
 import { CliError } from '../errors.ts'
 import { printableLine } from '../output/print.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { type ApiRequest, ask, contextOfAbsent, isMisaddressed, type Reply, type Target } from './ask.ts'
-import { isFromMethod } from './classes.ts'
-
-/** The node has refused the request before it ran. */
-const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL', 'READ_QUORUM_UNMET', 'JWT_KEYS_UNAVAILABLE'])
-
-/** The request may or may not have taken effect. */
-const UNSURE = new Set([
-  'NODE_UNREACHABLE',
-  'STOPPING',
-  'TIMEOUT',
-  'REQUEST_SLOW',
-  'NO_MAJORITY',
-  'NO_REPLICA',
-  'WRITE_QUORUM_UNMET'
-])
 
 /** Whether an idempotent request that failed like this may succeed later. */
 export function isTransient(error: unknown): error is CliError {
-  if (!(error instanceof CliError) || isFromMethod(error)) return false
-  return REFUSED.has(error.code) || UNSURE.has(error.code)
+  return error instanceof CliError && retryOf(error) === 'now'
+}
+
+/** Whether a node has answered that it has run no handler. A missing leader does not count: the node has waited for one already. */
+function isRefused(error: CliError): boolean {
+  const cause = causeOf(error)
+  return (cause === 'load' || cause === 'replicas') && effectOf(error) !== 'unknown'
 }
 
 /** A request is retried for this long after its first failure. */
@@ -68,10 +60,7 @@ export class Retries {
 
   /** Sends a request that may run a handler, so it is retried only if it was refused. @throws CliError as `ask` */
   askAtMostOnce(apiRequest: ApiRequest): Promise<Reply> {
-    return this.run(
-      () => ask(this.#target, apiRequest),
-      ({ code }) => REFUSED.has(code)
-    )
+    return this.run(() => ask(this.#target, apiRequest), isRefused)
   }
 
   /** Repeats the attempt until it succeeds, fails permanently, or the retry period ends. */

@@ -9,10 +9,9 @@ import {
   type EncodedValue,
   elapsedOfRetry,
   encodeValue,
-  FAILURES,
   type Failure,
-  type FailureCode,
   isOrdered,
+  isTemporary,
   type Key,
   type Millis,
   type NodeId,
@@ -272,5 +271,5 @@ function mayHaveRun({ code, details }: Failure): boolean {
 function isTransient(response: ClientResponse): boolean {
   if (response.ok || response.failure.code === 'NO_REPLY') return false
   const { code, details } = response.failure
-  return code === 'TIMEOUT' ? details?.outcome === undefined : FAILURES[code as FailureCode]?.retry === true
+  return code === 'TIMEOUT' ? details?.outcome === undefined : isTemporary(code)
 }
