@@ -81,16 +81,21 @@ test('any JSON text of settings is read as JSON.parse reads it, and any other te
   fc.assert(same, { seed: 1 })
 })
 
-test('a certificate is valid for its host, whatever the host and the year', () => {
+test('settings may be written as in JavaScript, which a parser of JSON with comments would refuse', () => {
+  const read = parseSettings("{ workers: 1_000, 'data': 'a' }", 'f').map(({ name, value }) => [name, value])
+  assert.deepEqual(Object.fromEntries(read), { workers: 1_000, data: 'a' })
+})
+
+test('a certificate is valid for its host, whatever the host and the year', async () => {
   const host = fc.oneof(fc.domain(), fc.ipV4(), fc.ipV6())
-  const valid = fc.property(host, fc.integer({ min: 2026, max: 2060 }), (host, year) => {
+  const valid = fc.asyncProperty(host, fc.integer({ min: 2026, max: 2060 }), async (host, year) => {
     const now = Date.UTC(year, 5)
-    const certificate = new X509Certificate(selfSigned('a', host, now).cert)
+    const certificate = new X509Certificate((await selfSigned('a', host, now)).cert)
     assert.ok(certificate.verify(certificate.publicKey))
     assert.ok(/^[\d.]+$|:/.test(host) ? certificate.checkIP(host) : certificate.checkHost(host))
     assert.ok(certificate.validFromDate.getTime() < now && certificate.validToDate.getTime() > now)
   })
-  fc.assert(valid, { seed: 1, numRuns: 40 })
+  await fc.assert(valid, { seed: 1, numRuns: 40 })
 })
 
 test('cluster init writes private files that name each other, and replaces none', async (t) => {

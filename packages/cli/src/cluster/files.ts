@@ -24,8 +24,11 @@ export interface ClusterPlan {
 }
 
 /** The text of each file, by its path in the cluster's folder. */
-export function clusterFiles(plan: ClusterPlan): Map<string, string> {
+export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, string>> {
   const { name, hosts, tls, classes, pagePort } = plan
+  const certificates = tls
+    ? await Promise.all(hosts.map((host, at) => selfSigned(`${name} node-${at + 1}`, host, plan.now)))
+    : []
   const nodes = hosts.map((host, at) => {
     const offset = hosts.slice(0, at).filter((other) => other === host).length
     const [port, peerPort] = [plan.port + offset, plan.peerPort + offset]
@@ -41,7 +44,7 @@ export function clusterFiles(plan: ClusterPlan): Map<string, string> {
         pagePort === undefined
           ? undefined
           : { at: `${http}:${pagePort + offset}`, origins: originsOf(`${url}:${pagePort + offset}`) },
-      certificate: tls ? selfSigned(`${name} ${folder}`, host, plan.now) : undefined
+      certificate: certificates[at]
     }
   })
   const [secret, operate, monitor, call] = [32, 24, 24, 24].map((bytes) => randomBytes(bytes).toString('hex'))

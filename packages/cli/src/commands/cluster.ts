@@ -118,7 +118,7 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
   }
   const name = `halley-${randomBytes(4).toString('hex')}`
   const schema = settingsSchema(withStartFlags(new Command()))
-  const files = clusterFiles({
+  const files = await clusterFiles({
     name,
     hosts,
     port,

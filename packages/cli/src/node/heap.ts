@@ -42,7 +42,7 @@ function setFlags(hasSwarms: boolean): void {
     setFlagsFromString('--external-memory-accounted-in-global-limit')
 }
 
-/** Both halves together. */
+/** The size at which V8's young generation stops growing, counting both of its semi-spaces. */
 const YOUNG_BYTES = 16 * 1_024 * 1_024
 
 // The requests that wait for a tracker's batch survive collections, so V8 would grow the young generation to 128 MB: more than a million

@@ -63,7 +63,7 @@ async function fileAnswer(
   file: PageFile,
   { headers }: Pick<PageRequest, 'headers'>
 ): Promise<Answer> {
-  const type = mediaTypeOf(file.path) ?? 'application/octet-stream'
+  const type = mediaTypeOf(file.path)
   const mayCompress = isCompressible(type) && file.bytes >= COMPRESSED_BYTES
   const encoding = mayCompress && headers.range === undefined ? encodingFor(headers) : 'identity'
   const etag = `"${tagOf(file)}${encoding === 'identity' ? '' : `-${encoding}`}"`

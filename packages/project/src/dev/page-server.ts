@@ -19,6 +19,10 @@ import { WebSocketServer } from 'ws'
 import { Saves } from '../trial/saved-code.ts'
 import { KEYS_PATH, type SignIn } from './sign-in.ts'
 
+/** The page may lie in the project's own folder, whose other files, such as settings and keys, must not be served. */
+const PAGE_FILE =
+  /^\.(html?|m?js|css|txt|md|csv|vtt|json|map|webmanifest|xml|wasm|pdf|zip|svg|png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|mp[34]|ogg|wav|webm|glb|gltf)$/
+
 const SCRIPT = /\.(?:m?[jt]s|[jt]sx)$/i
 
 /**
@@ -137,8 +141,7 @@ export class PageServer {
     if (source !== undefined) return { type: '.js', body: await this.#bundle(source) }
     const file = join(this.#site, path)
     const type = extname(file).toLowerCase()
-    if (mediaTypeOf(file) === undefined || !isFile(file))
-      return refusal(404, `there is no ${path} in ${this.#site}`)
+    if (!PAGE_FILE.test(type) || !isFile(file)) return refusal(404, `there is no ${path} in ${this.#site}`)
     this.#saves.watch(file)
     const script = reloader(this.#buildId)
     return { type, body: type === '.html' ? (await readText(file)) + script : await readFile(file) }
