@@ -1,4 +1,4 @@
-// `npm run bench`: runs suites, prints their results, keeps them in benchmarks/results, and regenerates docs/reference/performance.md.
+// `npm run bench`: runs suites, prints their results, keeps them in benchmarks/results, and regenerates the pages on performance.
 import { spawnSync } from 'node:child_process'
 import { cpus, totalmem } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
@@ -104,9 +104,9 @@ function help(): string {
   )
   return `npm run bench                                compares Halley with other systems: the suite ${USUAL}
 npm run bench -- SUITE[=INPUT]… [--short]    runs these suites in order
-npm run bench -- page                        only regenerates docs/reference/performance.md
+npm run bench -- page                        only regenerates the pages on performance
 
-Each result is kept in benchmarks/results, and docs/reference/performance.md is regenerated from it. --short runs a suite for seconds only, to see that it
+Each result is kept in benchmarks/results, and the pages on performance are regenerated from it. --short runs a suite for seconds only, to see that it
 works, and keeps no result. Measure on a machine that does nothing else.
 
 ${suites.join('\n')}

@@ -1,4 +1,4 @@
-// Regenerates the measured sections of docs/reference/performance.md, and its chart, from benchmarks/results. A section whose heading
+// Regenerates the measured sections of the manual's pages on performance, and their chart, from benchmarks/results. A section whose heading
 // belongs to no suite is hand-written, and is left unchanged.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,25 +11,35 @@ import { SUITES } from './suites.ts'
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url))
 
-/** The generated files, by their paths in the manual. */
-export const [PAGE, CHART] = ['reference/performance.md', 'images/calls.svg']
+/** The generated files, by their paths in the manual. A section whose heading is on no page yet is added to the first. */
+export const PAGES = ['objects', 'classes', 'clusters', 'applications'].map(
+  (name) => `reference/performance-${name}.md`
+)
+export const CHART = 'images/calls.svg'
 
-/** @param docs the folder that the page and its chart are written to; tests choose another one */
+/** @param docs the folder that the pages and the chart are written to; tests choose another one */
 export async function renewPage(docs = DOCS): Promise<void> {
-  const parts = new Map(
-    readFileSync(join(DOCS, PAGE), 'utf8')
-      .split(/\n+(?=## )/)
-      .map((part) => [part.split('\n', 1)[0], part.trimEnd()])
-  )
+  const pages = PAGES.map((path) => ({ path, sections: sectionsOf(path) }))
   for (const [name, { heading, load }] of Object.entries(SUITES)) {
     const written = heading === undefined ? undefined : readResult(name)
     if (written === undefined) continue
     const title = `## ${heading}`
-    parts.set(title, [title, (await load()).show(written.result), measured(name, written)].join('\n\n'))
+    const page = pages.find(({ sections }) => sections.has(title)) ?? pages[0]
+    page?.sections.set(
+      title,
+      [title, (await load()).show(written.result), measured(name, written)].join('\n\n')
+    )
   }
-  writeFileSync(join(docs, PAGE), `${[...parts.values()].join('\n\n')}\n`)
+  for (const { path, sections } of pages)
+    writeFileSync(join(docs, path), `${[...sections.values()].join('\n\n')}\n`)
   const { rows } = (readResult('counters') as Written).result as CountersResult
   writeFileSync(join(docs, CHART), drawCalls(rows))
+}
+
+/** The text of each section of a page, by its first line. */
+function sectionsOf(path: string): Map<string | undefined, string> {
+  const sections = readFileSync(join(DOCS, path), 'utf8').split(/\n+(?=## )/)
+  return new Map(sections.map((text) => [text.split('\n', 1)[0], text.trimEnd()]))
 }
 
 function measured(name: string, { at, machine }: Written): string {

@@ -18,7 +18,7 @@ export interface Entry {
   readonly input?: string
   /** Whether the result with this input is only a part of what the page shows. If so, it is printed but not saved. */
   isPart?(input: string | undefined): boolean
-  /** The heading of the suite's part of docs/reference/performance.md. Suites without one are not on the page. */
+  /** The heading of the suite's part of the pages on performance. Suites without one are not on the page. */
   readonly heading?: string
   load(): Promise<Suite>
 }

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../test/support/folder.ts'
-import { CHART, PAGE, renewPage } from '../src/page.ts'
+import { CHART, PAGES, renewPage } from '../src/page.ts'
 import { EXPERIMENTS, SUITES } from '../src/suites.ts'
 
 function run(...words: readonly string[]) {
@@ -41,9 +41,9 @@ test('suites that the lab has taken over name their experiments, which are there
 
 test('the page on performance and its chart agree with the results; npm run bench -- page renews them', async (t) => {
   const folder = temporaryFolder(t)
-  for (const path of [PAGE, CHART]) mkdirSync(join(folder, dirname(path)))
+  for (const path of [...PAGES, CHART]) mkdirSync(join(folder, dirname(path)), { recursive: true })
   await renewPage(folder)
-  for (const path of [PAGE, CHART]) {
+  for (const path of [...PAGES, CHART]) {
     const committed = readFileSync(join(import.meta.dirname, '../../docs', path), 'utf8')
     assert.equal(readFileSync(join(folder, path), 'utf8'), committed)
   }

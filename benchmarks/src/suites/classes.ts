@@ -155,8 +155,10 @@ export function show({ instances, bytesEach, cpuMs, rollout }: ClassesResult): s
           'disk of an instance at one node, with its state and the receipt of its first call',
           `${count(bytesEach)} bytes`
         ],
-        ['CPU of all nodes for a call', `${count(cpuMs.call)} ms`],
-        ['… as a multiple of an `onUpdate` that does the same', figure(cpuMs.call / cpuMs.update)],
+        [
+          'CPU for a call, as a multiple of an `onUpdate` that does the same',
+          figure(cpuMs.call / cpuMs.update)
+        ],
         ['time to upgrade all instances', `${count(rollout.seconds)} s`],
         ['instances that were left out', rollout.outdated],
         [`failed calls meanwhile, of ${count(rollout.calls)}`, rollout.failed],

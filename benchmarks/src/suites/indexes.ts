@@ -177,18 +177,16 @@ export function show({ instances, ms, cpuMs, build }: IndexesResult): string {
     figure(value / base)
   ]
   return [
-    `Three nodes with default flags hold the players of a leaderboard, with an index of their scores. A client asks the nodes in turn, with one request in flight, and each page begins at a random score. The CPU time is that of all nodes, with ${AT_ONCE} calls in flight to ${count(FEW)} instances.`,
+    `Three nodes with default flags hold the players of a leaderboard, with an index of their scores. A client asks the nodes in turn, with one request in flight, and each page begins at a random score.`,
     table(
       ['', 'measured', 'as a multiple'],
       [
         beside('a method that reads, median', ms.read, ms.read),
         beside(`a query function with a page of ${PAGE}, among ${count(FEW)} instances`, ms.few, ms.read),
-        beside(`… among ${count(instances)}`, ms.many, ms.read),
-        beside('CPU for a changing call, without an index', cpuMs.plain, cpuMs.plain),
-        beside('… that moves its entry in an index', cpuMs.changing, cpuMs.plain),
-        beside('… that leaves the fields of the index alone', cpuMs.leaving, cpuMs.plain)
+        beside(`… among ${count(instances)}`, ms.many, ms.read)
       ]
     ),
+    `A call that moves its entry in an index takes ${figure(cpuMs.changing / cpuMs.plain)} times the CPU of one without an index, and a call that leaves the indexed fields alone ${figure(cpuMs.leaving / cpuMs.plain)} times. That is the CPU of all nodes, with ${AT_ONCE} calls in flight to ${count(FEW)} instances.`,
     `A second index of the ${count(instances)} instances was built in ${count(build.seconds)} s, while the deploy upgraded them and ${LOAD} clients changed them. The p99 of those calls was ${count(build.p99Ms)} ms, and ${count(build.calmP99Ms)} ms before.`
   ].join('\n\n')
 }

@@ -176,11 +176,12 @@ export function show({ resumesMs, near, far, idle }: OrderedResult): string {
     table(
       ['', 'measured'],
       [
-        ['service resumes after a leader is killed, at worst', `${count(resumesMs.killed)} ms`],
-        ['after it is paused', `${count(resumesMs.paused)} ms`],
-        [`changes a second of one object with a handler, round trip ${RTT_MS.near} ms`, near.perSecond],
-        [`… ${RTT_MS.far} ms`, far.perSecond],
-        ['CPU of all nodes for one change', `${count(near.cpuMs)} ms`],
+        ['service resumes after a leader is paused, at worst', `${count(resumesMs.paused)} ms`],
+        ['… as a multiple of the time after it is killed', figure(resumesMs.paused / resumesMs.killed)],
+        [
+          `changes a second of one object at a round trip of ${RTT_MS.far} ms, as a share of those at ${RTT_MS.near} ms`,
+          percent(far.perSecond / near.perSecond)
+        ],
         [`median read through a follower, round trip ${RTT_MS.near} ms`, `${count(near.readMs)} ms`],
         [`… ${RTT_MS.far} ms`, `${count(far.readMs)} ms`],
         [
