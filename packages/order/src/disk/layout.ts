@@ -12,6 +12,7 @@
 import { type NodeId, Reader, readNode, WireError, Writer } from '@halley/model'
 import { type MemberId, NONCE_DIGITS } from '../raft/members.ts'
 import type { Checkpoint, Entry, Position } from '../raft/messages.ts'
+import { type Codec, type TypeOf, whole } from '../wire/codec.ts'
 import {
   readCheckpoint,
   readEntry,
@@ -81,18 +82,24 @@ export function format<T>(
   write: (to: Writer, value: T) => void,
   read: (from: Reader) => T
 ): Format<T> & { readonly write: typeof write; readonly read: typeof read } {
+  return { ...stored({ write, read }), write, read }
+}
+
+/** The format of a value that is stored by itself. It is still a codec, so that it can also be a part of a message. */
+export function stored<Declared extends Codec<unknown>>(
+  codec: Declared
+): Declared & Format<TypeOf<Declared>> {
   return {
-    write,
-    read,
+    ...codec,
     encode(value) {
-      write(writer.begin(), value)
+      codec.write(writer.begin(), value)
       return writer.copied()
     },
     decode(bytes) {
       try {
         if (bytes === undefined) throw new WireError('it is missing')
         const from = new Reader(bytes)
-        const value = read(from)
+        const value = codec.read(from, 'the value') as TypeOf<Declared>
         from.end()
         return value
       } catch (error) {
@@ -122,6 +129,9 @@ export function readGroupSet(from: Reader): GroupSet {
 }
 
 export const MAX_GROUPS = 1_024
+
+/** The number of a group. */
+export const GROUP = whole(0, MAX_GROUPS - 1)
 
 /** Beyond this number, a node checks its groups less often. Releases before 0.3.0 cannot open a folder with more. */
 export const FEW_GROUPS = 64

@@ -11,26 +11,23 @@
 // All of this is in the log, so it survives a change of the leader, and a copy of the disk has it too.
 import { type Millis, type Span, under } from '@halley/model'
 import { type Change, changeBytes, type Pair } from '../disk/journal.ts'
-import { format, isLocalDamage, LOST, unlessDamaged } from '../disk/layout.ts'
+import { isLocalDamage, LOST, stored, unlessDamaged } from '../disk/layout.ts'
 import { CUT_DIGITS, CUT_STEPS, type CutStep } from '../group-messages.ts'
 import { OUTBOX_KEYS } from '../outbox/format.ts'
 import { ENTRY_ROOM, type EntrySize, isWithin, sizeOf } from '../raft/entry-size.ts'
+import { oneOf, struct, type TypeOf, whole } from '../wire/codec.ts'
 import { KEYS } from './format.ts'
 import type { Readable } from './view.ts'
 
-interface Lease {
-  readonly step: CutStep['step']
-  /** By the group's age. */
-  readonly until: Millis
-}
-
-const LEASE = format<Lease>(
-  (to, { step, until }) => {
-    to.byte(CUT_STEPS.indexOf(step))
-    to.varint(until)
-  },
-  (from) => ({ step: from.oneOf('the step', CUT_STEPS), until: from.varint('the end') })
+const LEASE = stored(
+  struct({
+    step: oneOf(CUT_STEPS),
+    /** By the group's age. */
+    until: whole()
+  })
 )
+
+type Lease = TypeOf<typeof LEASE>
 
 /** The first letters of the keys that an export reads. */
 const PRESERVED = new Set<string>([KEYS.object, KEYS.code, KEYS.attached, ...Object.values(OUTBOX_KEYS)])

@@ -23,22 +23,30 @@ import {
   type Code,
   type Key,
   LARGE_RECORD_BYTES,
-  type Millis,
   readCode,
   readRecord,
   readResponse,
   type Sibling,
   sha256,
-  type Totals,
   textKey,
   WireError,
   writeCode,
   writeRecord,
   writeResponse
 } from '@halley/model'
-import { Damaged, type Format, format, isLocalDamage } from '../disk/layout.ts'
-import { readHash, writeHash } from '../wire/group-messages.ts'
-import { readOptional, writeList, writeOptional } from '../wire/raft.ts'
+import { Damaged, type Format, isLocalDamage, stored } from '../disk/layout.ts'
+import {
+  type Codec,
+  list,
+  orUndefined,
+  pair,
+  SHA_256,
+  struct,
+  type TypeOf,
+  text,
+  view,
+  whole
+} from '../wire/codec.ts'
 
 export const KEYS = {
   clocks: 'c',
@@ -70,28 +78,27 @@ export const MARK = new Uint8Array([1])
 /** A stored age or number of bytes above this counts as damaged, so that adding to it cannot overflow. */
 export const HIGHEST_SUM = 2 ** 47
 
-export const CLOCKS = format<{ readonly time: Millis; readonly age: Millis }>(
-  (to, { time, age }) => {
-    to.varint(time)
-    to.varint(age)
-  },
-  (from) => ({ time: from.varint('the time'), age: from.varint('the age', 0, HIGHEST_SUM) })
-)
+const SUM = whole(0, HIGHEST_SUM)
 
-export const OBJECT = format<{ readonly codeId: string | undefined; readonly version: Sibling }>(
-  (to, { codeId, version }) => {
-    writeOptional(to, codeId, writeHash)
+export const CLOCKS = stored(struct({ time: whole(), age: SUM }))
+
+const CODE_ID = orUndefined(SHA_256)
+
+/** The id of its code · a record with one version. Every call reads and writes an object, so this is written by hand. */
+export const OBJECT = stored<Codec<{ readonly codeId: string | undefined; readonly version: Sibling }>>({
+  write(to, { codeId, version }) {
+    CODE_ID.write(to, codeId)
     writeRecord(to, { context: { [version.dot.actor]: version.dot.counter }, siblings: [version] })
   },
-  (from) => {
-    const codeId = readOptional(from, readHash)
+  read(from) {
+    const codeId = CODE_ID.read(from, 'codeId')
     const [version] = readRecord(from).siblings
     if (version === undefined) throw new WireError('the record is empty')
     return { codeId, version }
   }
-)
+})
 
-export const CODE = format(writeCode, readCode)
+export const CODE = stored<Codec<Code>>({ write: writeCode, read: (from) => readCode(from) })
 
 /** The version that is stored under `KEYS.object`, with its code. @throws Damaged */
 export function readVersion(codes: { read(id: string): Code }, bytes: Uint8Array): Sibling {
@@ -99,21 +106,9 @@ export function readVersion(codes: { read(id: string): Code }, bytes: Uint8Array
   return codeId === undefined ? version : { ...version, code: codes.read(codeId) }
 }
 
-export const BYTES = format<number>(
-  (to, bytes) => to.varint(bytes),
-  (from) => from.varint('the bytes', 0, HIGHEST_SUM)
-)
+export const BYTES = stored(SUM)
 
-export const TOTALS = format<Totals>(
-  (to, { count, bytes }) => {
-    to.varint(count)
-    to.varint(bytes)
-  },
-  (from) => ({
-    count: from.varint('the count', 0, HIGHEST_SUM),
-    bytes: from.varint('the bytes', 0, HIGHEST_SUM)
-  })
-)
+export const TOTALS = stored(struct({ count: SUM, bytes: SUM }))
 
 /** A byte in front tells any value from a damaged one. */
 export const ATTACHMENT: Format<Uint8Array> = {
@@ -128,69 +123,36 @@ export const ATTACHMENT: Format<Uint8Array> = {
   }
 }
 
-export const RECEIPT_BYTES = format<Readonly<Record<'generation' | 'current' | 'previous', number>>>(
-  (to, { generation, current, previous }) => {
-    for (const number of [generation, current, previous]) to.varint(number)
-  },
-  (from) => ({
-    generation: from.varint('the generation', 0, HIGHEST_SUM),
-    current: from.varint('bytes', 0, HIGHEST_SUM),
-    previous: from.varint('bytes', 0, HIGHEST_SUM)
-  })
-)
+export const RECEIPT_BYTES = stored(struct({ generation: SUM, current: SUM, previous: SUM }))
 
 /** The name of a request or a session, as a part of a key. */
 export function hashedName(name: string): string {
   return Buffer.from(sha256(name), 'hex').toString('latin1', 0, 16)
 }
 
-export interface Answer {
-  readonly response: ClientResponse
-  /** For a get that waits for a later reply: the capability that the object has kept. */
-  readonly capability: string | undefined
-}
+const RESPONSE: Codec<ClientResponse> = { write: writeResponse, read: readResponse }
 
-export const ANSWER = format<Answer>(
-  (to, { response, capability }) => {
-    writeResponse(to, response)
-    writeOptional(to, capability, (_, text) => to.text(text))
-  },
-  (from) => ({
-    response: readResponse(from),
-    capability: readOptional(from, () => from.text('the capability', CAPABILITY_CHARACTERS))
+export const ANSWER = stored(
+  struct({
+    response: RESPONSE,
+    /** For a get that waits for a later reply: the capability that the object has kept. */
+    capability: orUndefined(text(CAPABILITY_CHARACTERS))
   })
 )
 
-export interface Receipt extends Answer {
-  /** Of the request, to notice another one with the same id. */
-  readonly digest: string
-}
+export type Answer = TypeOf<typeof ANSWER>
 
-export const RECEIPT = format<Receipt>(
-  (to, receipt) => {
-    writeHash(to, receipt.digest)
-    ANSWER.write(to, receipt)
-  },
-  (from) => ({ digest: readHash(from), ...ANSWER.read(from) })
+export const RECEIPT = stored(
+  struct({
+    /** Of the request, to notice another one with the same id. */
+    digest: SHA_256,
+    ...ANSWER.fields
+  })
 )
+
+export type Receipt = TypeOf<typeof RECEIPT>
 
 /** The mark of a session, and encoded answers with their numbers. */
-export const PAGE = format<{
-  readonly mark: number
-  readonly answers: readonly (readonly [number: number, answer: Uint8Array])[]
-}>(
-  (to, { mark, answers }) => {
-    to.varint(mark)
-    writeList(to, answers, (_, [number, answer]) => {
-      to.varint(number)
-      to.bytes(answer)
-    })
-  },
-  (from) => ({
-    mark: from.varint('the mark'),
-    answers: from.list('answers', LARGE_RECORD_BYTES, () => [
-      from.varint('the number'),
-      from.view('the answer', LARGE_RECORD_BYTES)
-    ])
-  })
+export const PAGE = stored(
+  struct({ mark: whole(), answers: list(pair(whole(), view(LARGE_RECORD_BYTES)), LARGE_RECORD_BYTES) })
 )

@@ -1,27 +1,15 @@
 // Numbers the entries of a group for revisions. An entry's position is its index, plus an offset once an import has raised the revisions
 // above those of its source. The index itself cannot jump while the group has several members.
 import type { Change } from '../disk/journal.ts'
-import { format, unlessDamaged } from '../disk/layout.ts'
+import { stored, unlessDamaged } from '../disk/layout.ts'
+import { struct, type TypeOf, whole } from '../wire/codec.ts'
 import { HIGHEST_SUM, KEYS } from './format.ts'
 import type { Readable } from './view.ts'
 
 /** The position that an entry had. */
-interface Anchor {
-  readonly epoch: number
-  readonly index: number
-  readonly position: number
-}
+const ANCHOR = stored(struct({ epoch: whole(), index: whole(), position: whole(0, HIGHEST_SUM) }))
 
-const ANCHOR = format<Anchor>(
-  (to, { epoch, index, position }) => {
-    for (const number of [epoch, index, position]) to.varint(number)
-  },
-  (from) => ({
-    epoch: from.varint('the epoch'),
-    index: from.varint('the index'),
-    position: from.varint('the position', 0, HIGHEST_SUM)
-  })
-)
+type Anchor = TypeOf<typeof ANCHOR>
 
 /** The anchor is written again after this many entries, so that a recovery knows roughly how far the positions had got. */
 const RENEWAL = 2 ** 20

@@ -515,10 +515,10 @@ function readListed(from: Reader): Listed {
 }
 
 /** A SHA-256: 32 bytes. */
-export function writeHash(to: Writer, hash: string): void {
+function writeHash(to: Writer, hash: string): void {
   to.hex(hash, 64)
 }
 
-export function readHash(from: Reader): string {
+function readHash(from: Reader): string {
   return from.hex(32)
 }
