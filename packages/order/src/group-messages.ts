@@ -14,7 +14,7 @@ import type {
 } from '@halley/model'
 import type { Pledge } from './disk/layout.ts'
 import type { Electorate } from './groups/electorate.ts'
-import type { Confirmation, IndexRequest, IndexResult } from './indexes/format.ts'
+import type { IndexRequest, IndexResult, TermCheck } from './indexes/format.ts'
 import type {
   Backlog,
   DeadLetter,
@@ -238,7 +238,9 @@ export type GroupMessageBody =
   | { readonly type: 'answer'; readonly origin: NodeId; readonly id: number; readonly result: Result }
   /** An operator has the node begin the message's epoch from the data that it has, as the only member. */
   | { readonly type: 'recover' }
-  | Confirmation
+  /** One round trip confirms all leaderships of a node (indexes/server.ts). `denied`: the groups whose checks have failed. */
+  | { readonly type: 'confirm'; readonly round: number; readonly checks: readonly TermCheck[] }
+  | { readonly type: 'confirmed'; readonly round: number; readonly denied: readonly number[] }
   /** These three decide who creates the groups (groups/creation.ts). */
   | { readonly type: 'claim'; readonly round: number }
   | ({ readonly type: 'pledge' } & Pledge & Electorate)

@@ -38,14 +38,7 @@ import {
   type Result
 } from '../group-messages.ts'
 import { ELECTORATE_NODES } from '../groups/electorate.ts'
-import {
-  readConfirmation,
-  readIndexRequest,
-  readIndexResult,
-  writeConfirmation,
-  writeIndexRequest,
-  writeIndexResult
-} from '../indexes/format.ts'
+import { GROUPS, INDEX_REQUEST, INDEX_RESULT, TERM_CHECKS } from '../indexes/format.ts'
 import {
   readBacklog,
   readDelivered,
@@ -56,15 +49,8 @@ import {
   writeDelivery,
   writeOutbox
 } from '../outbox/wire.ts'
-import { isRoomQuery, ROOM_QUERIES, ROOM_RESULTS } from '../rooms/messages.ts'
-import {
-  readConnectionTerms,
-  readRoomQuery,
-  readRoomResult,
-  writeConnectionTerms,
-  writeRoomQuery,
-  writeRoomResult
-} from '../rooms/wire.ts'
+import { CONNECTION_TERMS, isRoomQuery, ROOM_QUERIES, ROOM_RESULTS } from '../rooms/messages.ts'
+import type { Codec } from './codec.ts'
 import {
   readCut,
   readOutboxQuery,
@@ -195,8 +181,11 @@ function writeGroupMessage(to: Writer, message: GroupMessage): void {
     case 'recover':
       return
     case 'confirm':
+      to.varint(message.round)
+      return TERM_CHECKS.write(to, message.checks)
     case 'confirmed':
-      return writeConfirmation(to, message)
+      to.varint(message.round)
+      return GROUPS.write(to, message.denied)
     case 'claim':
     case 'release':
       return to.varint(message.round)
@@ -235,8 +224,9 @@ function readBody(from: Reader, type: GroupMessage['type']): GroupMessageBody {
     case 'recover':
       return { type }
     case 'confirm':
+      return { type, round: from.varint('the round'), checks: TERM_CHECKS.read(from, 'checks') }
     case 'confirmed':
-      return readConfirmation(from, type)
+      return { type, round: from.varint('the round'), denied: GROUPS.read(from, 'denied') }
     case 'claim':
     case 'release':
       return { type, round: from.varint('the round') }
@@ -308,7 +298,9 @@ const QUERIES = [
   ...DEAD_LETTER_QUERIES,
   'index',
   'as',
-  ...ROOM_QUERIES
+  'listen',
+  'announce',
+  'connections'
 ] as const
 
 /** Keys are written without the mark of ordered ones. A query that reads a consistent snapshot follows `at` and the snapshot's id, and the call of a room's connection follows `as` and that connection. */
@@ -319,7 +311,7 @@ function writeQuery(to: Writer, query: Query): void {
   }
   if (query.kind === 'request' && query.caller.connection !== undefined) {
     to.byte(QUERIES.indexOf('as'))
-    writeConnectionTerms(to, query.caller.connection)
+    CONNECTION_TERMS.write(to, query.caller.connection)
   }
   to.byte(QUERIES.indexOf(query.kind))
   switch (query.kind) {
@@ -340,9 +332,11 @@ function writeQuery(to: Writer, query: Query): void {
     case 'deliver':
       return writeDelivery(to, query)
     case 'index':
-      return writeIndexRequest(to, query)
+      return INDEX_REQUEST.write(to, query)
     default:
-      return isRoomQuery(query) ? writeRoomQuery(to, query) : writeOutboxQuery(to, query)
+      return isRoomQuery(query)
+        ? (ROOM_QUERIES[query.kind] as Codec<object>).write(to, query)
+        : writeOutboxQuery(to, query)
   }
 }
 
@@ -360,7 +354,7 @@ function readQuery(from: Reader, kind = from.oneOf('the query', QUERIES)): Query
       return { kind, request: { ...request, key: orderedKey(request.key) }, caller: readCaller(from).caller }
     }
     case 'as': {
-      const connection = readConnectionTerms(from)
+      const connection = CONNECTION_TERMS.read(from, kind)
       const query = from.oneOf('the query', QUERIES) === 'request' ? readQuery(from, 'request') : undefined
       if (query?.kind !== 'request' || query.request.op !== 'call')
         throw new WireError('a connection can only call')
@@ -369,11 +363,11 @@ function readQuery(from: Reader, kind = from.oneOf('the query', QUERIES)): Query
     case 'listen':
     case 'announce':
     case 'connections':
-      return readRoomQuery(from, kind)
+      return { kind, ...ROOM_QUERIES[kind].read(from, kind) } as Query
     case 'deliver':
       return { kind, ...readDelivery(from) }
     case 'index':
-      return readIndexRequest(from)
+      return { kind, ...INDEX_REQUEST.read(from, kind) }
     case 'watch':
       return { kind, key: orderedKey(readKey(from)), revision: from.varint('the revision') }
     case 'rows':
@@ -406,7 +400,9 @@ const RESULTS = [
   'received',
   'dead',
   'indexed',
-  ...ROOM_RESULTS
+  'heard',
+  'announced',
+  'connections'
 ] as const
 
 function writeResult(to: Writer, result: Result): void {
@@ -420,7 +416,7 @@ function writeResult(to: Writer, result: Result): void {
     case 'delivered':
       return writeDelivered(to, result)
     case 'indexed':
-      return writeIndexResult(to, result)
+      return INDEX_RESULT.write(to, result)
     case 'presence':
       to.varint(result.revision)
       return to.byte(Number(result.exists))
@@ -433,7 +429,7 @@ function writeResult(to: Writer, result: Result): void {
     case 'heard':
     case 'announced':
     case 'connections':
-      return writeRoomResult(to, result)
+      return (ROOM_RESULTS[result.kind] as Codec<object>).write(to, result)
     default:
       return writeOutboxResult(to, result)
   }
@@ -449,7 +445,7 @@ function readResult(from: Reader): Result {
     case 'delivered':
       return { kind, ...readDelivered(from) }
     case 'indexed':
-      return readIndexResult(from)
+      return { kind, ...INDEX_RESULT.read(from, kind) }
     case 'presence':
       return { kind, revision: from.varint('the revision'), exists: readBoolean(from, 'exists') }
     case 'rows':
@@ -457,7 +453,7 @@ function readResult(from: Reader): Result {
     case 'heard':
     case 'announced':
     case 'connections':
-      return readRoomResult(from, kind)
+      return { kind, ...ROOM_RESULTS[kind].read(from, kind) } as Result
     case 'page': {
       const objects = from.list('objects', PAGE_OBJECTS, readListed)
       return {

@@ -19,12 +19,16 @@ import {
   type Position,
   type RaftMessage
 } from '../raft/messages.ts'
+import { whole } from './codec.ts'
 
 /** Longest key of the state: an object's key, and what objects/format.ts puts in front of it. */
 const STATE_KEY_BYTES = KEY_BYTES + 64
 
 /** More entries or pairs than any message has. */
 const ITEMS = 10_000
+
+/** An index, a term or a round. */
+export const COUNTER = whole(0, HIGHEST)
 
 export function readCounter(from: Reader, name: string): number {
   return from.varint(name, 0, HIGHEST)
