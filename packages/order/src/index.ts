@@ -1,18 +1,7 @@
 // @halley/order: ordered (linearizable) objects, replicated by Raft. Start reading at order.ts.
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
 export { FEW_GROUPS, MAX_GROUPS } from './disk/layout.ts'
-export {
-  type GroupMessage,
-  type Listed,
-  type Listing,
-  type MemberState,
-  type OutboxQuery,
-  type OutboxResult,
-  PAGE_ROWS,
-  type Page,
-  type RowQuery,
-  type RowsPage
-} from './group-messages.ts'
+export type { GroupMessage, MemberState } from './group-messages.ts'
 export { assign } from './groups/assignment.ts'
 export type { CreationFacts } from './groups/creation.ts'
 export { type Electorate, nextElectorate } from './groups/electorate.ts'
@@ -54,6 +43,17 @@ export type {
 } from './outbox/parts.ts'
 export { answered } from './outbox/saved.ts'
 export type { OutboxInput } from './outbox/transport.ts'
+export type {
+  Listed,
+  Listing,
+  OutboxQuery,
+  OutboxResult,
+  Page,
+  RoomQuery,
+  RoomResult,
+  RowQuery,
+  RowsPage
+} from './questions.ts'
 export { failuresSurvived, nodeOf } from './raft/members.ts'
 export {
   ANNOUNCED,
@@ -61,8 +61,7 @@ export {
   type Cursor,
   type RoomEntry,
   type RoomPage,
-  type RoomPeers,
-  type RoomQuery,
-  type RoomResult
+  type RoomPeers
 } from './rooms/messages.ts'
 export { decodePacket, encodePackets } from './wire/group-messages.ts'
+export { PAGE_ROWS } from './wire/rows.ts'

@@ -36,18 +36,7 @@ import {
 import { type Condition, conditionOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
 import type { GroupSet } from './disk/layout.ts'
-import type {
-  GroupMessage,
-  GroupMessageOf,
-  Listing,
-  OutboxQuery,
-  OutboxResult,
-  Page,
-  Query,
-  Result,
-  RowQuery,
-  RowsPage
-} from './group-messages.ts'
+import type { GroupMessage, GroupMessageOf } from './group-messages.ts'
 import { Creation, type CreationFacts } from './groups/creation.ts'
 import type { Electorate } from './groups/electorate.ts'
 import { groupOf } from './groups/group-of.ts'
@@ -66,8 +55,20 @@ import { Watches } from './origin/watchers.ts'
 import type { DeadKind } from './outbox/dead-letters.ts'
 import type { Backlog } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
+import {
+  declarationOf,
+  type Listing,
+  type OutboxQuery,
+  type OutboxResult,
+  type Page,
+  type Query,
+  type Result,
+  type RoomQuery,
+  type RoomResult,
+  type RowQuery,
+  type RowsPage
+} from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
-import { isRoomResult, type RoomQuery, type RoomResult } from './rooms/messages.ts'
 import { decodePacket, encodePackets, whyUnreadable } from './wire/group-messages.ts'
 
 export type OrderEffect =
@@ -277,7 +278,13 @@ export class Order {
 
   room(group: number, query: RoomQuery, done: (result: RoomResult | Failure) => void): void {
     const groupOf = (groups: number): number => group % groups
-    this.#router.ask(query, groupOf, (outcome) => done(isRoomResult(outcome) ? outcome : failureOf(outcome)))
+    this.#router.ask(query, groupOf, (outcome) =>
+      done(
+        'kind' in outcome && outcome.kind === declarationOf(query.kind).result
+          ? (outcome as RoomResult)
+          : failureOf(outcome)
+      )
+    )
   }
 
   /** Reports the state of the groups. There are none if they were never created. */
@@ -425,7 +432,7 @@ export class Order {
   #isUnreadable(to: NodeId, message: GroupMessageOf<'ask' | 'answer'>): boolean {
     const { group, epoch, origin, id } = message
     const isAsk = message.type === 'ask'
-    if (to === this.#init.self && !(isAsk && IMPORTING.has(message.query.kind))) return false
+    if (to === this.#init.self && !(isAsk && declarationOf(message.query.kind).isImport)) return false
     const why = whyUnreadable(message)
     if (why === undefined) return false
     const failure: Failure = isAsk
@@ -470,7 +477,7 @@ export class Order {
       else this.#send(nodeOf(leader), message)
       return
     }
-    if (EXPORTING.has(query.kind) && !this.#mayList(index, from, origin))
+    if (declarationOf(query.kind).isExport && !this.#mayList(index, from, origin))
       return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
     if (query.kind === 'index')
       return this.#indexServer.ask(from, query, (other) => this.#mayList(other, from, origin), reply)
@@ -558,8 +565,6 @@ export class Order {
   }
 }
 
-const IMPORTING: ReadonlySet<Query['kind']> = new Set(['stage', 'resend', 'keep'])
-
 /** Answers to heartbeats that may wait for one node: those of all groups, twice. */
 const WAITING_MESSAGES = 128
 
@@ -598,17 +603,6 @@ const UNPROVEN: Failure = {
   code: 'CALLER_UNPROVEN',
   message: 'the request names another caller than the node that sent it'
 }
-
-/** The queries that show what a group stores, bypassing the handlers. */
-const EXPORTING: ReadonlySet<Query['kind']> = new Set([
-  'list',
-  'rows',
-  'sends',
-  'received',
-  'dead',
-  'index',
-  'connections'
-])
 
 const NOT_A_MEMBER: Failure = {
   code: 'NOT_A_HOME',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue } from '@halley/model'
-import type { OutboxResult } from '../src/group-messages.ts'
+import type { OutboxResult } from '../src/questions.ts'
 import { Cluster } from './cluster.ts'
 import { PUT, savedWebhook } from './odd-messages.ts'
 

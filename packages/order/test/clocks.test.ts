@@ -1,7 +1,7 @@
 // Promises that depend on a group's two clocks (objects/group-clock.ts), under wrong clocks and across a change of leader.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Page } from '../src/group-messages.ts'
+import type { Page } from '../src/questions.ts'
 import { Cluster, NODES } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 

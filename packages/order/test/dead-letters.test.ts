@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue, type Failure } from '@halley/model'
-import type { OutboxQuery, OutboxResult } from '../src/group-messages.ts'
 import type { OrderOptions } from '../src/options.ts'
 import type { SavedSend } from '../src/outbox/format.ts'
+import type { OutboxQuery, OutboxResult } from '../src/questions.ts'
 import { Cluster, NODES } from './cluster.ts'
 import { PUT, savedWebhook } from './odd-messages.ts'
 

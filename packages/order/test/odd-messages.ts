@@ -1,12 +1,12 @@
 // Messages for tests: real ones from a cluster at work, and the same with odd values in their fields.
 import { encodeValue, type Key, type NodeId, orderedKey, type Prng } from '@halley/model'
 import { type Change, numberKey } from '../src/disk/journal.ts'
-import type { GroupMessage, OutboxQuery } from '../src/group-messages.ts'
+import type { GroupMessage } from '../src/group-messages.ts'
 import type { IndexQuestion } from '../src/indexes/format.ts'
 import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
 import { type SavedSend, serialOf } from '../src/outbox/format.ts'
+import type { OutboxQuery, RoomQuery } from '../src/questions.ts'
 import { HIGHEST, HIGHEST_ADOPTED } from '../src/raft/messages.ts'
-import type { RoomQuery } from '../src/rooms/messages.ts'
 import { BORN, Cluster, NODES } from './cluster.ts'
 
 export const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue('v') } as const

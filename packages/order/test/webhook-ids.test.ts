@@ -1,7 +1,7 @@
 // A group that continues from a copy of its disks numbers its sends as it did before. A destination must not take a new one for a duplicate.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { OutboxResult } from '../src/group-messages.ts'
+import type { OutboxResult } from '../src/questions.ts'
 import { Cluster, NODES, SENDER } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 

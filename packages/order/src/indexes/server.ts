@@ -7,10 +7,11 @@
 // members, which with three voters is enough. For the other groups, the leader's node asks each node once. That changes nothing in the
 // groups, so those that are quiescent stay so. Requests that arrive together share the round.
 import type { Failure, Millis, NodeId } from '@halley/model'
-import type { GroupMessageOf, Result, Send } from '../group-messages.ts'
+import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
 import { POLL_MS, type Service } from '../objects/service.ts'
 import type { OrderOptions } from '../options.ts'
+import type { Result } from '../questions.ts'
 import type { Leader } from '../raft/leader.ts'
 import { allVoters, isMajority, type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
 import { EMPTY_ANSWER, type IndexRequest, type TermCheck } from './format.ts'

@@ -12,8 +12,8 @@
 import { type Millis, type Span, under } from '@halley/model'
 import { type Change, changeBytes, type Pair } from '../disk/journal.ts'
 import { isLocalDamage, LOST, stored, unlessDamaged } from '../disk/layout.ts'
-import { CUT_DIGITS, CUT_STEPS, type CutStep } from '../group-messages.ts'
 import { OUTBOX_KEYS } from '../outbox/format.ts'
+import { CUT_DIGITS, CUT_STEPS, type FieldsOf } from '../questions.ts'
 import { ENTRY_ROOM, type EntrySize, isWithin, sizeOf } from '../raft/entry-size.ts'
 import { oneOf, struct, type TypeOf, whole } from '../wire/codec.ts'
 import { KEYS } from './format.ts'
@@ -83,7 +83,7 @@ export class ConsistentSnapshots {
   }
 
   /** Returns whether the group had the snapshot before, or the group's revision if the step raises it. */
-  advance({ cut, step, leaseMs }: CutStep): boolean | number {
+  advance({ cut, step, leaseMs }: FieldsOf<'step'>): boolean | number {
     if (step === 'paused' && leaseMs === 0)
       return this.#store.raise(Math.min(Number.parseInt(cut, 16), HIGHEST_RAISE))
     const known = this.#leases.get(cut)

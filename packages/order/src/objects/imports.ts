@@ -16,7 +16,7 @@ import {
   sha256
 } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
-import type { RowPart } from '../group-messages.ts'
+import type { FieldsOf } from '../questions.ts'
 import { HIDDEN } from './format.ts'
 import type { Draft, Store } from './store.ts'
 
@@ -34,8 +34,7 @@ export function stagingToken(series: string, part: number): string {
 /** Appends the entry that stages a part, unless it is a retry. @throws Damaged */
 export function stage(
   store: Store,
-  key: Key,
-  { after: previous, token, rows }: RowPart
+  { key, after: previous, token, rows }: FieldsOf<'stage'>
 ): Failure | undefined {
   const hidden = hiddenKey(key)
   // An import may be the repair of a damaged object.

@@ -10,7 +10,6 @@ import {
   bareKey,
   ChangedAttachments,
   exportedRow,
-  type Key,
   type Millis,
   NO_ATTACHMENTS,
   ROWS_TABLE,
@@ -20,7 +19,7 @@ import {
   textKey
 } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'
-import type { RowListing, RowsPage } from '../group-messages.ts'
+import type { FieldsOf, RowsPage } from '../questions.ts'
 import { attachmentsIn } from './attached.ts'
 import { viewAt } from './consistent-snapshots.ts'
 import { versionIn } from './sources.ts'
@@ -69,13 +68,13 @@ export class RowPages {
   }
 
   /** @throws Damaged */
-  read(key: Key, asked: RowListing): RowsPage {
+  read(asked: FieldsOf<'rows'>): RowsPage {
     // The wire format has no name for the span of an export, so the leader supplies it.
     const listing = asked.snapshot === 0 ? { ...asked, span: spanOfExport() } : asked
-    const { span, limit, snapshot: wanted } = listing
+    const { key, span, limit, snapshot: wanted } = listing
     const store = this.#store
     const earlier = viewAt(store.view, listing.cut)
-    if (earlier !== undefined) return this.#readAt(earlier, key, listing)
+    if (earlier !== undefined) return this.#readAt(earlier, listing)
     const current = store.load(key)
     const kept = [...this.#snapshots].find(
       ({ version }) => version.dot.counter === wanted && version.born === current?.born
@@ -92,7 +91,7 @@ export class RowPages {
     return found
   }
 
-  #readAt(view: Readable, key: Key, { span, limit }: RowListing): RowsPage {
+  #readAt(view: Readable, { key, span, limit }: FieldsOf<'rows'>): RowsPage {
     const version = versionIn(view, textKey(bareKey(key)))
     const rows = version === undefined ? NO_ATTACHMENTS : attachmentsIn(view, version.born)
     const page = pageOfRows(rows, span, limit)

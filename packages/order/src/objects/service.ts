@@ -21,7 +21,6 @@ import {
   type Key,
   type Millis,
   mayTakeEffect,
-  NO_TOTALS,
   type NodeId,
   type ObjectRecord,
   OUT_OF_TURN,
@@ -32,32 +31,22 @@ import {
 } from '@halley/model'
 import type { Change, Journal } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
-import {
-  isOutboxQuery,
-  type OutboxQuery,
-  type OutboxResult,
-  type Query,
-  type Result,
-  type RowQuery,
-  type RowsPage
-} from '../group-messages.ts'
 import type { Placement } from '../groups/reconfiguration.ts'
-import type { IndexRequest } from '../indexes/format.ts'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
-import { type DeadKind, pageOfDeadLetters } from '../outbox/dead-letters.ts'
+import type { DeadKind } from '../outbox/dead-letters.ts'
 import type { Backlog } from '../outbox/format.ts'
-import { Inbox, recordedIn } from '../outbox/inbox.ts'
+import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import type { OutboxEvent, OutboxParts } from '../outbox/parts.ts'
-import { pageOfSends } from '../outbox/saved.ts'
+import { isRoomQuery, type Query, type Result } from '../questions.ts'
 import { type EntrySize, eventRoom, isWithin } from '../raft/entry-size.ts'
 import { allVoters, type MemberId, type Members, nodeOf } from '../raft/members.ts'
-import { isRoomQuery } from '../rooms/messages.ts'
 import { type RoomChanges, Rooms } from '../rooms/rooms.ts'
-import { ConsistentSnapshots, viewAt } from './consistent-snapshots.ts'
+import { ConsistentSnapshots } from './consistent-snapshots.ts'
 import { EventAttachments, type Reading } from './event-attachments.ts'
 import { ANSWER } from './format.ts'
-import { stage, stagedFor } from './imports.ts'
+import { stagedFor } from './imports.ts'
+import { answerOperator, type OperatorKind, type OperatorParts } from './operators.ts'
 import { type IdentifiedRequest, identify, isNotKept, NO_ROOM, Receipts } from './receipts.ts'
 import { RowPages } from './row-pages.ts'
 import { type Draft, Store, type StoreInit } from './store.ts'
@@ -154,6 +143,7 @@ export class Service {
   readonly #store: Store
   readonly #receipts: Receipts
   readonly #rowPages: RowPages
+  readonly #operatorParts: OperatorParts
   readonly #cuts: ConsistentSnapshots
   readonly #timers: Timers
   readonly #outbox: Outbox
@@ -211,6 +201,15 @@ export class Service {
     }
     this.#outbox = new Outbox(parts)
     this.#inbox = new Inbox(parts)
+    this.#operatorParts = {
+      ...init,
+      store: this.#store,
+      cuts: this.#cuts,
+      outbox: this.#outbox,
+      rowPages: this.#rowPages,
+      nextIndex: () => init.log.last.index + 1,
+      diskFailure: () => this.#diskFailure([], false)
+    }
     this.rooms = new Rooms({
       ...init,
       store: this.#store,
@@ -275,7 +274,7 @@ export class Service {
     return this.#store.view.read(key)
   }
 
-  ask(query: Exclude<Query, IndexRequest>, reply: (result: Result) => void): void {
+  ask(query: Exclude<Query, Query<'index'>>, reply: (result: Result) => void): void {
     if (!this.isServing) return reply({ kind: 'elsewhere', mayHaveRun: false })
     const requester = { reply, isLogged: false }
     this.#askers.add(requester)
@@ -289,9 +288,7 @@ export class Service {
       this.#admit(requester, request, caller)
     } else if (query.kind === 'deliver')
       this.#inbox.receive(query, (delivered) => this.#confirm(requester, { kind: 'delivered', ...delivered }))
-    else if (query.kind === 'list') this.#confirm(requester, { kind: 'page', ...this.#store.list(query) })
-    else if (isOutboxQuery(query)) this.#serveOutbox(requester, query)
-    else this.#serveRows(requester, query)
+    else this.#serveOperator(requester, query)
   }
 
   tick(): void {
@@ -635,65 +632,10 @@ export class Service {
     leader.afterCommit(release)
   }
 
-  #serveOutbox(requester: Requester, query: OutboxQuery): void {
-    const result = this.#readOrRetire(() => this.#outboxResult(query))
+  #serveOperator(requester: Requester, query: Query<OperatorKind>): void {
+    const result = this.#readOrRetire(() => answerOperator(query, this.#operatorParts))
     if ('code' in result) this.#fail(requester, result)
     else this.#confirm(requester, result)
-  }
-
-  /** @throws Damaged */
-  #outboxResult(query: OutboxQuery): OutboxResult | Failure {
-    const { log } = this.#init
-    const { view } = this.#store
-    switch (query.kind) {
-      case 'step':
-        return { kind: 'count', count: Number(this.#cuts.advance(query)) }
-      case 'sends':
-        return {
-          kind: 'sends',
-          ...pageOfSends(viewAt(view, query.cut) ?? view, this.#init, query.afterSerial)
-        }
-      case 'received':
-        return {
-          kind: 'received',
-          ...recordedIn(viewAt(view, query.cut) ?? view, query.key, query.senders, this.#init.groups)
-        }
-      case 'resend':
-        return (
-          this.#diskFailure([], false) ??
-          this.#outbox.restore(query.sends, () => log.last.index + 1) ?? { kind: 'count', count: 0 }
-        )
-      case 'cancel': {
-        const entries = this.#outbox.cancellable(query)
-        this.#outbox.cancel(entries, 'an operator has cancelled it; it may have arrived before')
-        return { kind: 'count', count: entries.length }
-      }
-      case 'dead': {
-        const page = pageOfDeadLetters(viewAt(view, query.cut) ?? view, query.withContent, query.afterSerial)
-        return { kind: 'dead', ...page }
-      }
-      case 'keep': {
-        const failure = this.#diskFailure([], false)
-        if (failure === undefined) this.#outbox.restoreDead(query.letters, () => log.last.index + 1)
-        return failure ?? { kind: 'count', count: 0 }
-      }
-      case 'revive': {
-        const count = this.#diskFailure([], false) ?? this.#outbox.revive(query, () => log.last.index + 1)
-        return typeof count === 'number' ? { kind: 'count', count } : count
-      }
-      case 'discard':
-        return { kind: 'count', count: this.#outbox.discard(query.serials) }
-    }
-  }
-
-  #serveRows(requester: Requester, query: RowQuery): void {
-    const page = this.#readOrRetire(() =>
-      query.kind === 'rows'
-        ? this.#rowPages.read(query.key, query)
-        : (stage(this.#store, query.key, query) ?? STAGED)
-    )
-    if ('code' in page) this.#fail(requester, page)
-    else this.#confirm(requester, { kind: 'rows', ...page })
   }
 
   #readOrRetire<T>(read: () => T): T | Failure {
@@ -771,8 +713,6 @@ const MAIL_BYTES = 256 * 1024
 
 /** Attempts that may wait for an earlier attempt at the same request. */
 const WAITING_ATTEMPTS = 16
-
-const STAGED: RowsPage = { revision: 0, totals: NO_TOTALS, rows: [], isLast: true }
 
 /** Calls of one instance keep their order in its mailbox, so a successor can queue at once, and join the same batch. */
 function isAheadOf({ hasBegun, identified }: Run, { op, key }: ClientRequest): boolean {

@@ -31,8 +31,8 @@ import {
 } from '@halley/model'
 import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
-import type { Listed, Listing, ObjectRevision, Page } from '../group-messages.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
+import type { Listed, Listing, Page, ResultFields } from '../questions.ts'
 import { type EntrySize, sizeOf } from '../raft/entry-size.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
@@ -164,7 +164,7 @@ export class Store {
     return { context, siblings: version === undefined ? [] : [version] }
   }
 
-  revisionOf(version: Sibling | undefined): ObjectRevision {
+  revisionOf(version: Sibling | undefined): ResultFields<'watch'> {
     const revision = version?.dot.counter ?? revisionAt(this.#positions.of(this.#lastIndex), false)
     return { revision, exists: version !== undefined }
   }

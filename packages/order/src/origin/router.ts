@@ -16,11 +16,12 @@ import {
   OUTCOME_UNKNOWN
 } from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
-import type { GroupMessageOf, GroupStatus, Query, Result, Send } from '../group-messages.ts'
+import type { GroupMessageOf, GroupStatus, Send } from '../group-messages.ts'
 import type { CreationFacts } from '../groups/creation.ts'
 import type { Placement } from '../groups/reconfiguration.ts'
 import { POLL_MS } from '../objects/service.ts'
 import type { OrderOptions } from '../options.ts'
+import { declarationOf, type Query, type Result } from '../questions.ts'
 import {
   allVoters,
   isMajority,
@@ -541,5 +542,5 @@ function isEmit(query: Query): boolean {
 function isRead(query: Query): boolean {
   return query.kind === 'request'
     ? !mayTakeEffect(query.request)
-    : ['watch', 'list', 'rows', 'index'].includes(query.kind)
+    : query.kind === 'watch' || declarationOf(query.kind).isExport === true
 }

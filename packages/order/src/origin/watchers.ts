@@ -1,7 +1,7 @@
 // The ordered keys that clients of this node watch. For each, a long poll waits at the group's leader and returns when the object changes.
 // That is only a hint: the watchers then read the object as any client does (packages/node/src/watchers.ts).
 import type { Key, VersionVector } from '@halley/model'
-import type { ObjectRevision, Query } from '../group-messages.ts'
+import type { Query, ResultOf } from '../questions.ts'
 import type { Outcome } from './router.ts'
 
 export interface WatchesInit {
@@ -20,7 +20,7 @@ interface SeenRevision {
 
 interface WatchedKey {
   /** `unreachable`: the last poll failed. Reading the object then tells the watchers why. */
-  known: ObjectRevision | 'unreachable' | undefined
+  known: ResultOf<'watch'> | 'unreachable' | undefined
   cancel: () => void
 }
 

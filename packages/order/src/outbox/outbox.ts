@@ -45,8 +45,8 @@ import {
 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
-import type { OutboxQuery } from '../group-messages.ts'
 import { groupOf } from '../groups/group-of.ts'
+import type { FieldsOf } from '../questions.ts'
 import type { EntrySize } from '../raft/entry-size.ts'
 import { DeadLetters, KEPT_AT_ONCE } from './dead-letters.ts'
 import { Exchange } from './exchange.ts'
@@ -213,7 +213,7 @@ export class Outbox {
    * One stays if its failure still waits for onAnswer, which must not hear of the success first.
    * @throws Damaged
    */
-  revive({ serials, withNewIds }: OutboxQuery & { kind: 'revive' }, index: () => number): number | Failure {
+  revive({ serials, withNewIds }: FieldsOf<'revive'>, index: () => number): number | Failure {
     const { pending, dead } = this
     const { store } = this.#parts
     if (pending.isOverfull) return OVERFULL
@@ -269,7 +269,7 @@ export class Outbox {
    * What an operator's query cancels. An answer is given up only if its onAnswer has failed. The query may be repeated, so it never
    * matches the answers that it has caused itself. @throws Damaged
    */
-  cancellable({ key, id, withMessages }: OutboxQuery & { kind: 'cancel' }): Entry[] {
+  cancellable({ key, id, withMessages }: FieldsOf<'cancel'>): Entry[] {
     const { pending } = this
     return pending.of(key).filter((entry) => {
       const { kind, isAnswered, attempts } = entry.envelope

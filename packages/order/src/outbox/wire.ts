@@ -1,99 +1,104 @@
-// The parts of group messages (wire/group-messages.ts) that concern messages and webhooks, as bytes.
+// The parts of group messages (../questions.ts) that concern messages and webhooks.
+import type { OutboxSummary } from '@halley/model'
+import { GROUP } from '../disk/layout.ts'
 import {
-  bareKey,
-  type OutboxSummary,
-  orderedKey,
-  type Reader,
-  readKey,
-  type SendSummary,
-  type Writer
-} from '@halley/model'
-import { MAX_GROUPS } from '../disk/layout.ts'
-import { readBoolean, readOptional, writeList, writeOptional } from '../wire/raft.ts'
+  BOOLEAN,
+  type Codec,
+  KEY,
+  list,
+  mapped,
+  merged,
+  ORDERED_KEY,
+  optional,
+  orUndefined,
+  struct,
+  text,
+  whole
+} from '../wire/codec.ts'
 import {
+  ANSWER,
   type Backlog,
+  CONTENT,
+  DEAD_BODY,
+  DEAD_HEAD,
+  type DeadLetter,
+  type DeadLettersPage,
   type Delivered,
   type Delivery,
+  ENVELOPE,
+  FLOOR,
+  ID,
   LETTERS,
+  PAGE_SENDS,
+  RECEIVED,
+  type Recorded,
   readAddress,
-  readAnswer,
   readError,
   readLetter,
-  readSerial,
+  type SavedSend,
+  type SendsPage,
   SHOWN,
   writeAddress,
-  writeAnswer,
   writeError,
-  writeLetter,
-  writeSerial
+  writeLetter
 } from './format.ts'
 
-export function writeDelivery(to: Writer, { key, group, floor, letters }: Delivery): void {
-  to.text(bareKey(key))
-  to.varint(group)
-  writeSerial(to, floor)
-  writeList(to, letters, writeLetter)
-}
+export const SERIAL = FLOOR
+export const SEND_ID = ID
+const ERROR = { write: writeError, read: readError }
 
-export function readDelivery(from: Reader): Delivery {
-  return {
-    key: orderedKey(readKey(from)),
-    group: from.varint('the group', 0, MAX_GROUPS - 1),
-    floor: readSerial(from),
-    letters: from.list('letters', LETTERS, readLetter)
-  }
-}
+export const DELIVERY: Codec<Delivery> = struct({
+  key: ORDERED_KEY,
+  group: GROUP,
+  floor: SERIAL,
+  letters: list({ write: writeLetter, read: readLetter }, LETTERS)
+})
 
-export function writeDelivered(to: Writer, { answers, obstacle }: Delivered): void {
-  writeList(to, answers, writeAnswer)
-  writeOptional(to, obstacle, writeError)
-}
+export const DELIVERED: Codec<Delivered> = struct({
+  answers: list(ANSWER, LETTERS),
+  obstacle: optional(ERROR)
+})
 
-export function readDelivered(from: Reader): Delivered {
-  return { answers: from.list('answers', LETTERS, readAnswer), obstacle: readOptional(from, readError) }
-}
+export const SAVED_SEND: Codec<SavedSend> = merged(
+  struct({ id: ID, envelope: ENVELOPE }),
+  merged(CONTENT, struct({ answer: optional(ANSWER) }))
+)
 
-export function writeBacklog(to: Writer, { sends, oldest, oldestMs }: Backlog): void {
-  to.varint(sends)
-  to.text(oldest)
-  to.varint(oldestMs)
-}
+export const DEAD_LETTER: Codec<DeadLetter> = merged(DEAD_HEAD, DEAD_BODY)
 
-export function readBacklog(from: Reader): Backlog {
-  return { sends: from.varint('the sends'), oldest: readKey(from), oldestMs: from.varint('the age') }
-}
+export const SENDS_PAGE: Codec<SendsPage> = struct({
+  sends: list(merged(struct({ serial: SERIAL }), SAVED_SEND), PAGE_SENDS),
+  damaged: whole(),
+  hasReceived: BOOLEAN,
+  next: optional(SERIAL)
+})
 
-export function writeOutbox(to: Writer, { size, waiting, failed }: OutboxSummary): void {
-  to.varint(size)
-  writeList(to, waiting, writeSummary)
-  writeList(to, failed, writeSummary)
-}
+export const DEAD_LETTERS_PAGE: Codec<DeadLettersPage> = struct({
+  letters: list(merged(struct({ serial: SERIAL }), DEAD_LETTER), PAGE_SENDS),
+  next: optional(SERIAL)
+})
 
-export function readOutbox(from: Reader): OutboxSummary {
-  return {
-    size: from.varint('the size'),
-    waiting: from.list('sends', SHOWN, readSummary),
-    failed: from.list('sends', SHOWN, readSummary)
-  }
-}
+export const RECORDED: Codec<Recorded> = struct({
+  received: RECEIVED,
+  floor: mapped(
+    orUndefined(SERIAL),
+    (floor: string) => floor || undefined,
+    (floor) => floor ?? ''
+  )
+})
 
-function writeSummary(to: Writer, summary: SendSummary): void {
-  to.text(summary.id)
-  writeAddress(to, summary)
-  to.varint(summary.sentAt)
-  to.varint(summary.attempts)
-  to.byte(Number(summary.isAnswered))
-  writeOptional(to, summary.error, writeError)
-}
+export const BACKLOG: Codec<Backlog> = struct({ sends: whole(), oldest: KEY, oldestMs: whole() })
 
-function readSummary(from: Reader): SendSummary {
-  const summary = {
-    id: from.text('the id', 64),
-    ...readAddress(from),
-    sentAt: from.varint('sentAt'),
-    attempts: from.varint('the attempts'),
-    isAnswered: readBoolean(from, 'answered')
-  }
-  const error = readOptional(from, readError)
-  return error === undefined ? summary : { ...summary, error }
-}
+const SUMMARIES = list(
+  merged(
+    merged(struct({ id: text(64) }), { write: writeAddress, read: readAddress }),
+    struct({ sentAt: whole(), attempts: whole(), isAnswered: BOOLEAN, error: optional(ERROR) })
+  ),
+  SHOWN
+)
+
+export const OUTBOX_SUMMARY: Codec<OutboxSummary> = struct({
+  size: whole(),
+  waiting: SUMMARIES,
+  failed: SUMMARIES
+})

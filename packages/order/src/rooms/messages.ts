@@ -11,10 +11,8 @@ import {
 import {
   BOOLEAN,
   bytes,
-  type CaseOf,
   checked,
   list,
-  NODE,
   ORDERED_KEY,
   oneOf,
   optional,
@@ -138,29 +136,3 @@ export const LISTED_CONNECTION = struct({
   message: MESSAGE,
   presence: orUndefined(SMALL_VALUE)
 })
-
-// ── questions ──
-
-export const ROOM_QUERIES = {
-  listen: struct({ gateway: NODE, ...CURSOR.fields }),
-  announce: struct({ gateway: NODE, ...ANNOUNCEMENT.fields }),
-  connections: struct({ key: ORDERED_KEY })
-}
-
-export type RoomQuery = CaseOf<'kind', typeof ROOM_QUERIES>
-
-export function isRoomQuery(query: { readonly kind: string }): query is RoomQuery {
-  return query.kind in ROOM_QUERIES
-}
-
-export const ROOM_RESULTS = {
-  heard: ROOM_PAGE,
-  announced: struct({}),
-  connections: struct({ size: whole(), connections: list(LISTED_CONNECTION, LISTED_CONNECTIONS) })
-}
-
-export type RoomResult = CaseOf<'kind', typeof ROOM_RESULTS>
-
-export function isRoomResult(result: object): result is RoomResult {
-  return 'kind' in result && String(result.kind) in ROOM_RESULTS
-}

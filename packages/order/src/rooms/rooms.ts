@@ -41,14 +41,8 @@ import {
 import { unlessDamaged } from '../disk/layout.ts'
 import { KEYS, roomKey } from '../objects/format.ts'
 import { isPassing, type OutboxParts } from '../outbox/parts.ts'
-import {
-  type Announcement,
-  type Cursor,
-  LEASE_MS,
-  LISTED_CONNECTIONS,
-  type RoomQuery,
-  type RoomResult
-} from './messages.ts'
+import type { RoomQuery, RoomResult } from '../questions.ts'
+import { type Announcement, type Cursor, LEASE_MS, LISTED_CONNECTIONS } from './messages.ts'
 import { Stream } from './stream.ts'
 
 export interface RoomsInit

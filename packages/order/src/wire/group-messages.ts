@@ -3,62 +3,28 @@
 //
 // ../order.ts defines member, group set and epoch.
 import {
-  bareKey,
-  type ClientResponse,
-  KEY_BYTES,
   LARGE_RECORD_BYTES,
   ModelError,
   type NodeId,
-  orderedKey,
   REPLICAS,
   Reader,
-  readCaller,
-  readKey,
   readNode,
-  readRecord,
-  readRequest,
-  readResponse,
   WireError,
-  Writer,
-  writeCaller,
-  writeRecord,
-  writeRequest,
-  writeResponse
+  Writer
 } from '@halley/model'
 import { type GroupSet, MAX_GROUPS, PLEDGE, readGroupSet, writeGroupSet } from '../disk/layout.ts'
 import {
-  DEAD_LETTER_QUERIES,
   type GroupMessage,
   type GroupMessageBody,
   type GroupStatus,
-  type Listed,
-  MEMBER_STATES,
-  OUTBOX_QUERIES,
-  type Query,
-  type Result
+  MEMBER_STATES
 } from '../group-messages.ts'
 import { ELECTORATE_NODES } from '../groups/electorate.ts'
-import { GROUPS, INDEX_REQUEST, INDEX_RESULT, TERM_CHECKS } from '../indexes/format.ts'
-import {
-  readBacklog,
-  readDelivered,
-  readDelivery,
-  readOutbox,
-  writeBacklog,
-  writeDelivered,
-  writeDelivery,
-  writeOutbox
-} from '../outbox/wire.ts'
-import { CONNECTION_TERMS, isRoomQuery, ROOM_QUERIES, ROOM_RESULTS } from '../rooms/messages.ts'
-import type { Codec } from './codec.ts'
-import {
-  readCut,
-  readOutboxQuery,
-  readOutboxResult,
-  writeCut,
-  writeOutboxQuery,
-  writeOutboxResult
-} from './operators.ts'
+import { GROUPS, TERM_CHECKS } from '../indexes/format.ts'
+import { BACKLOG } from '../outbox/wire.ts'
+import { RESULTS } from '../questions.ts'
+import { union } from './codec.ts'
+import { QUERY } from './queries.ts'
 import {
   readBoolean,
   readCounter,
@@ -74,16 +40,12 @@ import {
   writePosition,
   writeRaftMessage
 } from './raft.ts'
-import { readRowQuery, readRowsPage, writeRowQuery, writeRowsPage } from './rows.ts'
 
 export interface Packet {
   /** Undefined if the sender does not know that the groups were created. */
   readonly groupSet: GroupSet | undefined
   readonly messages: readonly GroupMessage[]
 }
-
-/** The maximum number of objects on a page. */
-const PAGE_OBJECTS = 1_000
 
 /** A packet is closed at this size, so that it stays on the connection's lane for small messages. */
 const PACKET_BYTES = 16 * 1024
@@ -134,6 +96,8 @@ export function whyUnreadable(message: GroupMessage): string | undefined {
   }
 }
 
+const RESULT = union('kind', RESULTS)
+
 const TYPES = [
   'raft',
   'vacant',
@@ -177,7 +141,7 @@ function writeGroupMessage(to: Writer, message: GroupMessage): void {
     case 'answer':
       to.text(message.origin)
       to.varint(message.id)
-      return message.type === 'ask' ? writeQuery(to, message.query) : writeResult(to, message.result)
+      return message.type === 'ask' ? QUERY.write(to, message.query) : RESULT.write(to, message.result)
     case 'recover':
       return
     case 'confirm':
@@ -218,9 +182,9 @@ function readBody(from: Reader, type: GroupMessage['type']): GroupMessageBody {
     case 'found':
       return { type, status: readOptional(from, readGroupStatus) }
     case 'ask':
-      return { type, origin: readNode(from), id: from.varint('the id'), query: readQuery(from) }
+      return { type, origin: readNode(from), id: from.varint('the id'), query: QUERY.read(from, 'query') }
     case 'answer':
-      return { type, origin: readNode(from), id: from.varint('the id'), result: readResult(from) }
+      return { type, origin: readNode(from), id: from.varint('the id'), result: RESULT.read(from, 'result') }
     case 'recover':
       return { type }
     case 'confirm':
@@ -266,7 +230,7 @@ function writeGroupStatus(to: Writer, { member, term, last, members, leader, lea
     to.byte(Number(isServing))
     to.byte(Number(isFresh))
     writeList(to, states, (_, state) => to.byte(MEMBER_STATES.indexOf(state)))
-    writeOptional(to, backlog, writeBacklog)
+    writeOptional(to, backlog, BACKLOG.write)
   })
 }
 
@@ -281,240 +245,7 @@ function readGroupStatus(from: Reader): GroupStatus {
       isServing: readBoolean(from, 'serving'),
       isFresh: readBoolean(from, 'fresh'),
       states: from.list('states', 2 * REPLICAS, () => from.oneOf('the state', MEMBER_STATES)),
-      backlog: readOptional(from, readBacklog)
+      backlog: readOptional(from, () => BACKLOG.read(from, 'backlog'))
     }))
   }
-}
-
-const QUERIES = [
-  'request',
-  'watch',
-  'list',
-  'rows',
-  'stage',
-  'deliver',
-  ...OUTBOX_QUERIES,
-  'at',
-  ...DEAD_LETTER_QUERIES,
-  'index',
-  'as',
-  'listen',
-  'announce',
-  'connections'
-] as const
-
-/** Keys are written without the mark of ordered ones. A query that reads a consistent snapshot follows `at` and the snapshot's id, and the call of a room's connection follows `as` and that connection. */
-function writeQuery(to: Writer, query: Query): void {
-  if (query.kind !== 'step' && 'cut' in query && query.cut !== undefined) {
-    to.byte(QUERIES.indexOf('at'))
-    writeCut(to, query.cut)
-  }
-  if (query.kind === 'request' && query.caller.connection !== undefined) {
-    to.byte(QUERIES.indexOf('as'))
-    CONNECTION_TERMS.write(to, query.caller.connection)
-  }
-  to.byte(QUERIES.indexOf(query.kind))
-  switch (query.kind) {
-    case 'request':
-      writeRequest(to, { request: { ...query.request, key: bareKey(query.request.key) } })
-      return writeCaller(to, query.caller, false)
-    case 'watch':
-      to.text(bareKey(query.key))
-      return to.varint(query.revision)
-    case 'list':
-      to.text(query.prefix)
-      to.text(query.after)
-      to.varint(query.limit)
-      return to.byte(Number(query.withRecords))
-    case 'rows':
-    case 'stage':
-      return writeRowQuery(to, query)
-    case 'deliver':
-      return writeDelivery(to, query)
-    case 'index':
-      return INDEX_REQUEST.write(to, query)
-    default:
-      return isRoomQuery(query)
-        ? (ROOM_QUERIES[query.kind] as Codec<object>).write(to, query)
-        : writeOutboxQuery(to, query)
-  }
-}
-
-const AT_CUT: readonly string[] = ['list', 'rows', 'sends', 'received', 'dead']
-
-function readQuery(from: Reader, kind = from.oneOf('the query', QUERIES)): Query {
-  switch (kind) {
-    case 'at': {
-      const [cut, inner] = [readCut(from), from.oneOf('the query', QUERIES)]
-      if (!AT_CUT.includes(inner)) throw new WireError('this query cannot read a cut')
-      return Object.assign(readQuery(from, inner), { cut })
-    }
-    case 'request': {
-      const { request } = readRequest(from)
-      return { kind, request: { ...request, key: orderedKey(request.key) }, caller: readCaller(from).caller }
-    }
-    case 'as': {
-      const connection = CONNECTION_TERMS.read(from, kind)
-      const query = from.oneOf('the query', QUERIES) === 'request' ? readQuery(from, 'request') : undefined
-      if (query?.kind !== 'request' || query.request.op !== 'call')
-        throw new WireError('a connection can only call')
-      return { ...query, caller: { ...query.caller, connection } }
-    }
-    case 'listen':
-    case 'announce':
-    case 'connections':
-      return { kind, ...ROOM_QUERIES[kind].read(from, kind) } as Query
-    case 'deliver':
-      return { kind, ...readDelivery(from) }
-    case 'index':
-      return { kind, ...INDEX_REQUEST.read(from, kind) }
-    case 'watch':
-      return { kind, key: orderedKey(readKey(from)), revision: from.varint('the revision') }
-    case 'rows':
-    case 'stage':
-      return readRowQuery(from, kind)
-    case 'list': {
-      const [prefix, after] = [from.utf8('the prefix', KEY_BYTES), from.utf8('after', KEY_BYTES)]
-      return {
-        kind,
-        prefix,
-        after,
-        limit: from.varint('the limit', 1, PAGE_OBJECTS),
-        withRecords: readBoolean(from, 'records')
-      }
-    }
-    default:
-      return readOutboxQuery(from, kind)
-  }
-}
-
-const RESULTS = [
-  'elsewhere',
-  'response',
-  'presence',
-  'page',
-  'rows',
-  'delivered',
-  'count',
-  'sends',
-  'received',
-  'dead',
-  'indexed',
-  'heard',
-  'announced',
-  'connections'
-] as const
-
-function writeResult(to: Writer, result: Result): void {
-  to.byte(RESULTS.indexOf(result.kind))
-  switch (result.kind) {
-    case 'elsewhere':
-      return to.byte(Number(result.mayHaveRun))
-    case 'response':
-      writeResponseWithOutbox(to, result.response)
-      return to.byte(Number(result.isRecorded))
-    case 'delivered':
-      return writeDelivered(to, result)
-    case 'indexed':
-      return INDEX_RESULT.write(to, result)
-    case 'presence':
-      to.varint(result.revision)
-      return to.byte(Number(result.exists))
-    case 'page':
-      writeList(to, result.objects, writeListed)
-      writeList(to, result.unread, writeText)
-      return writeOptional(to, result.next, writeText)
-    case 'rows':
-      return writeRowsPage(to, result)
-    case 'heard':
-    case 'announced':
-    case 'connections':
-      return (ROOM_RESULTS[result.kind] as Codec<object>).write(to, result)
-    default:
-      return writeOutboxResult(to, result)
-  }
-}
-
-function readResult(from: Reader): Result {
-  const kind = from.oneOf('the result', RESULTS)
-  switch (kind) {
-    case 'elsewhere':
-      return { kind, mayHaveRun: readBoolean(from, 'the outcome') }
-    case 'response':
-      return { kind, response: readResponseWithOutbox(from), isRecorded: readBoolean(from, 'recorded') }
-    case 'delivered':
-      return { kind, ...readDelivered(from) }
-    case 'indexed':
-      return { kind, ...INDEX_RESULT.read(from, kind) }
-    case 'presence':
-      return { kind, revision: from.varint('the revision'), exists: readBoolean(from, 'exists') }
-    case 'rows':
-      return { kind, ...readRowsPage(from) }
-    case 'heard':
-    case 'announced':
-    case 'connections':
-      return { kind, ...ROOM_RESULTS[kind].read(from, kind) } as Result
-    case 'page': {
-      const objects = from.list('objects', PAGE_OBJECTS, readListed)
-      return {
-        kind,
-        objects,
-        unread: from.list('keys', PAGE_OBJECTS, readKey),
-        next: readOptional(from, readKey)
-      }
-    }
-    default:
-      return readOutboxResult(from, kind)
-  }
-}
-
-/** Only the inspection of an ordered object has an outbox. */
-function writeResponseWithOutbox(to: Writer, response: ClientResponse): void {
-  writeResponse(to, response)
-  if (response.ok && response.op === 'inspect') writeOptional(to, response.outbox, writeOutbox)
-}
-
-function readResponseWithOutbox(from: Reader): ClientResponse {
-  const response = readResponse(from)
-  if (!response.ok || response.op !== 'inspect') return response
-  const outbox = readOptional(from, readOutbox)
-  return outbox === undefined ? response : { ...response, outbox }
-}
-
-const [RECORD, ROWS] = [1, 2]
-
-function writeListed(
-  to: Writer,
-  { key, revision, stateBytes, writtenAt, codeHash, record, hasRows }: Listed
-): void {
-  to.text(key)
-  for (const number of [revision, stateBytes, writtenAt]) to.varint(number)
-  writeOptional(to, codeHash, writeHash)
-  to.byte((record ? RECORD : 0) | (hasRows ? ROWS : 0))
-  if (record) writeRecord(to, record)
-}
-
-function readListed(from: Reader): Listed {
-  const listed = {
-    key: readKey(from),
-    revision: from.varint('the revision'),
-    stateBytes: from.varint('the bytes'),
-    writtenAt: from.varint('writtenAt'),
-    codeHash: readOptional(from, readHash)
-  }
-  const flags = from.flags('the object', RECORD | ROWS)
-  return {
-    ...listed,
-    record: flags & RECORD ? readRecord(from) : undefined,
-    ...(flags & ROWS ? { hasRows: true } : {})
-  }
-}
-
-/** A SHA-256: 32 bytes. */
-function writeHash(to: Writer, hash: string): void {
-  to.hex(hash, 64)
-}
-
-function readHash(from: Reader): string {
-  return from.hex(32)
 }

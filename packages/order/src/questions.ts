@@ -1,0 +1,280 @@
+// The questions that a node can ask the leader of a group, and their results. Each is declared here once. Its types, its bytes, its route
+// and who may ask it all follow from that. docs/internals/raft.md says how to add one.
+import { KEY_BYTES } from '@halley/model'
+import { GROUP } from './disk/layout.ts'
+import { INDEX_REQUEST, INDEX_RESULT } from './indexes/format.ts'
+import { PAGE_SENDS } from './outbox/format.ts'
+import {
+  DEAD_LETTER,
+  DEAD_LETTERS_PAGE,
+  DELIVERED,
+  DELIVERY,
+  RECORDED,
+  SAVED_SEND,
+  SEND_ID,
+  SENDS_PAGE,
+  SERIAL
+} from './outbox/wire.ts'
+import { ANNOUNCEMENT, CURSOR, LISTED_CONNECTION, LISTED_CONNECTIONS, ROOM_PAGE } from './rooms/messages.ts'
+import {
+  BOOLEAN,
+  type CaseOf,
+  type Codec,
+  FLAG,
+  flagged,
+  hex,
+  KEY,
+  list,
+  merged,
+  NODE,
+  ORDERED_KEY,
+  oneOf,
+  optional,
+  orUndefined,
+  RECORD,
+  SHA_256,
+  struct,
+  type TypeOf,
+  utf8,
+  whole
+} from './wire/codec.ts'
+import { REQUEST, RESPONSE } from './wire/requests.ts'
+import { PAGE_ROWS, ROW_SPAN, ROWS } from './wire/rows.ts'
+
+interface Declaration {
+  /** The first byte of the question. The tags in `PREFIXES` are taken too. */
+  readonly tag: number
+  readonly fields: Codec<object>
+  readonly result: keyof typeof RESULTS
+  /** The protocol level that has added the question. It is refused until all members read that level. */
+  readonly since?: number
+  /** It changes nothing, and shows what the group stores, bypassing the handlers. Only members and exporters may ask it. */
+  readonly isExport?: true
+  /** The leader stores its content as it is, so the reader's limits are checked even if the question does not leave its node. */
+  readonly isImport?: true
+  /** With a field `cut`, it reads that consistent snapshot (objects/consistent-snapshots.ts), if the group has it. */
+  readonly readsCut?: true
+}
+
+/** The tags of what may precede a question: the id of a consistent snapshot, or the connection of a room that makes a call. */
+export const PREFIXES = { cut: 11, connection: 17 }
+
+/** The id of a consistent snapshot has this many hex digits. */
+export const CUT_DIGITS = 16
+
+export const CUT = hex(CUT_DIGITS)
+
+export const CUT_STEPS = ['importing', 'paused', 'marked', 'kept'] as const
+
+/** A day. */
+const LONGEST_LEASE_MS = 86_400_000
+
+/** The most objects on a page. */
+const PAGE_OBJECTS = 1_000
+
+/** Names the rows that an import has staged so far (objects/imports.ts). */
+const TOKEN = hex(16)
+
+const SERIALS = list(SERIAL, PAGE_SENDS)
+
+export const QUESTIONS = {
+  // ── from the nodes of clients ──
+
+  request: { tag: 0, fields: REQUEST, result: 'response' },
+  /** A long poll. It is answered when the object's revision is not this one (0: no object), or after some seconds. */
+  watch: { tag: 1, fields: struct({ key: ORDERED_KEY, revision: whole() }), result: 'presence' },
+  index: { tag: 16, fields: INDEX_REQUEST, result: 'indexed', isExport: true },
+
+  // ── from the leaders of other groups (outbox/inbox.ts) ──
+
+  deliver: { tag: 5, fields: DELIVERY, result: 'delivered' },
+
+  // ── about rooms (rooms/rooms.ts) ──
+
+  /** A long poll for the page after the cursor. It also renews the lease of the gateway's connections. */
+  listen: { tag: 18, fields: struct({ gateway: NODE, ...CURSOR.fields }), result: 'heard' },
+  announce: { tag: 19, fields: struct({ gateway: NODE, ...ANNOUNCEMENT.fields }), result: 'announced' },
+  connections: { tag: 20, fields: struct({ key: ORDERED_KEY }), result: 'connections', isExport: true },
+
+  // ── from operators (objects/operators.ts) ──
+
+  /** The group's objects whose keys have a prefix and come after a key. These keys are as clients see them. */
+  list: {
+    tag: 2,
+    fields: struct({
+      prefix: utf8(KEY_BYTES),
+      after: utf8(KEY_BYTES),
+      limit: whole(1, PAGE_OBJECTS),
+      withRecords: BOOLEAN
+    }),
+    result: 'page',
+    isExport: true,
+    readsCut: true
+  },
+  /** The rows of an object. `snapshot` is the revision to read; 0 begins a snapshot, with the connections. Default: the current rows. */
+  rows: {
+    tag: 3,
+    fields: struct({
+      key: ORDERED_KEY,
+      span: ROW_SPAN,
+      limit: whole(1, PAGE_ROWS),
+      snapshot: optional(whole())
+    }),
+    result: 'rows',
+    isExport: true,
+    readsCut: true
+  },
+  /** Imports a part of an object's rows. `after` is the token of the part before, if there is one. */
+  stage: {
+    tag: 4,
+    fields: struct({ key: ORDERED_KEY, after: orUndefined(TOKEN), token: TOKEN, rows: ROWS }),
+    result: 'rows',
+    isImport: true
+  },
+  /** Takes a consistent snapshot to a step, and renews its lease. The count is 1 if the group had the snapshot before. */
+  step: {
+    tag: 6,
+    fields: struct({ cut: CUT, step: oneOf(CUT_STEPS), leaseMs: whole(0, LONGEST_LEASE_MS) }),
+    result: 'count'
+  },
+  /** The messages and webhooks that wait in the outbox. */
+  sends: {
+    tag: 7,
+    fields: struct({ afterSerial: optional(SERIAL) }),
+    result: 'sends',
+    isExport: true,
+    readsCut: true
+  },
+  /** The answers that an object has given to the messages from one group. */
+  received: {
+    tag: 8,
+    fields: struct({ key: ORDERED_KEY, senders: GROUP }),
+    result: 'received',
+    isExport: true,
+    readsCut: true
+  },
+  /** Imports sends. */
+  resend: {
+    tag: 9,
+    fields: struct({ sends: list(SAVED_SEND, PAGE_SENDS) }),
+    result: 'count',
+    isImport: true
+  },
+  /** Cancels one send of an object, or all. `withMessages`: also messages that have no answer, and so may have taken effect. */
+  cancel: {
+    tag: 10,
+    fields: struct({ key: ORDERED_KEY, id: optional(SEND_ID), withMessages: BOOLEAN }),
+    result: 'count'
+  },
+  /** The dead letters: sends that have failed for good (outbox/dead-letters.ts). */
+  dead: {
+    tag: 12,
+    fields: struct({ afterSerial: optional(SERIAL), withContent: BOOLEAN }),
+    result: 'dead',
+    isExport: true,
+    readsCut: true
+  },
+  /** Imports dead letters. */
+  keep: {
+    tag: 13,
+    fields: struct({ letters: list(DEAD_LETTER, PAGE_SENDS) }),
+    result: 'count',
+    isImport: true
+  },
+  /** Puts dead letters back into the outbox. */
+  revive: { tag: 14, fields: struct({ serials: SERIALS, withNewIds: BOOLEAN }), result: 'count' },
+  /** Deletes dead letters. */
+  discard: { tag: 15, fields: struct({ serials: SERIALS }), result: 'count' }
+} as const satisfies Record<string, Declaration>
+
+/** An object on a page. `hasRows` comes with `record`, and says that the object has rows or connections as well. */
+const LISTED = merged(
+  struct({
+    key: KEY,
+    revision: whole(),
+    stateBytes: whole(),
+    writtenAt: whole(),
+    codeHash: optional(SHA_256)
+  }),
+  flagged({ record: optional(RECORD), hasRows: FLAG })
+)
+
+/** The position of a result is its tag, so a new one goes last. */
+export const RESULTS = {
+  /** The node does not lead the group, or no longer does. `mayHaveRun`: a later leader may still commit the request. */
+  elsewhere: struct({ mayHaveRun: BOOLEAN }),
+  /** Any question may get a response that has failed. `isRecorded`: the request has a receipt, so every attempt gets this response. */
+  response: struct({ response: RESPONSE, isRecorded: BOOLEAN }),
+  /** The revision of an object, or that of its group if it does not exist. */
+  presence: struct({ revision: whole(), exists: BOOLEAN }),
+  page: struct({
+    objects: list(LISTED, PAGE_OBJECTS),
+    /** The keys of objects that are damaged. */
+    unread: list(KEY, PAGE_OBJECTS),
+    /** Present if the page ends before the listing does: the last key that it covers. */
+    next: optional(KEY)
+  }),
+  rows: struct({
+    /** 0 if there is no object. */
+    revision: whole(),
+    totals: struct({ count: whole(), bytes: whole() }),
+    rows: ROWS,
+    isLast: BOOLEAN,
+    /** On the last page of a snapshot. */
+    record: optional(RECORD)
+  }),
+  delivered: DELIVERED,
+  count: struct({ count: whole() }),
+  sends: SENDS_PAGE,
+  received: RECORDED,
+  dead: DEAD_LETTERS_PAGE,
+  indexed: INDEX_RESULT,
+  heard: ROOM_PAGE,
+  announced: struct({}),
+  connections: struct({ size: whole(), connections: list(LISTED_CONNECTION, LISTED_CONNECTIONS) })
+}
+
+// ── what follows from the declarations ──
+
+type Declared = typeof QUESTIONS
+
+export type QuestionKind = keyof Declared
+
+export function declarationOf(kind: QuestionKind): Declaration {
+  return QUESTIONS[kind]
+}
+
+export type FieldsOf<Kind extends QuestionKind> = TypeOf<Declared[Kind]['fields']> &
+  (Declared[Kind] extends { readsCut: true } ? { readonly cut?: string | undefined } : unknown)
+
+/** A question as it reaches the leader. */
+export type Query<Kind extends QuestionKind = QuestionKind> = {
+  [One in Kind]: { readonly kind: One } & FieldsOf<One>
+}[Kind]
+
+export type Result = CaseOf<'kind', typeof RESULTS>
+
+/** The result of a question that has not failed. */
+export type ResultOf<Kind extends QuestionKind> = Extract<Result, { readonly kind: Declared[Kind]['result'] }>
+
+export type ResultFields<Kind extends QuestionKind> = TypeOf<(typeof RESULTS)[Declared[Kind]['result']]>
+
+export type Listed = TypeOf<typeof LISTED>
+export type Listing = FieldsOf<'list'>
+export type Page = ResultFields<'list'>
+export type RowsPage = ResultFields<'rows'>
+
+const ROOM_KINDS = ['listen', 'announce', 'connections'] as const
+
+export type RoomQuery = Query<(typeof ROOM_KINDS)[number]>
+export type RoomResult = ResultOf<RoomQuery['kind']>
+
+export function isRoomQuery(query: Query): query is RoomQuery {
+  return (ROOM_KINDS as readonly string[]).includes(query.kind)
+}
+
+export type RowQuery = Query<'rows' | 'stage'>
+export type OutboxQuery = Query<
+  'step' | 'sends' | 'received' | 'resend' | 'cancel' | 'dead' | 'keep' | 'revive' | 'discard'
+>
+export type OutboxResult = ResultOf<OutboxQuery['kind']>

@@ -1,0 +1,44 @@
+// A client's request on its way to a leader, and the response, as bytes. Every call takes this way, so both are written by hand.
+import {
+  bareKey,
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  orderedKey,
+  readCaller,
+  readRequest,
+  readResponse,
+  writeCaller,
+  writeRequest,
+  writeResponse
+} from '@halley/model'
+import { OUTBOX_SUMMARY } from '../outbox/wire.ts'
+import { type Codec, orUndefined } from './codec.ts'
+
+/** request, whose key lacks the mark of ordered ones · caller */
+export const REQUEST: Codec<{ readonly request: ClientRequest; readonly caller: Caller }> = {
+  write(to, { request, caller }) {
+    writeRequest(to, { request: { ...request, key: bareKey(request.key) } })
+    writeCaller(to, caller, false)
+  },
+  read(from) {
+    const { request } = readRequest(from)
+    return { request: { ...request, key: orderedKey(request.key) }, caller: readCaller(from).caller }
+  }
+}
+
+const OUTBOX = orUndefined(OUTBOX_SUMMARY)
+
+/** response · for an inspection: the object's outbox, if it has one */
+export const RESPONSE: Codec<ClientResponse> = {
+  write(to, response) {
+    writeResponse(to, response)
+    if (response.ok && response.op === 'inspect') OUTBOX.write(to, response.outbox)
+  },
+  read(from) {
+    const response = readResponse(from)
+    if (!response.ok || response.op !== 'inspect') return response
+    const outbox = OUTBOX.read(from, 'outbox')
+    return outbox === undefined ? response : { ...response, outbox }
+  }
+}
