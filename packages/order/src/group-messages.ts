@@ -1,72 +1,91 @@
-// The messages that nodes exchange about Raft groups. Each concerns one group. Those for the same node travel together in one packet.
-import type { NodeId } from '@halley/model'
-import type { Pledge } from './disk/layout.ts'
-import type { Electorate } from './groups/electorate.ts'
-import type { TermCheck } from './indexes/format.ts'
-import type { Backlog } from './outbox/format.ts'
-import type { Query, Result } from './questions.ts'
-import type { MemberId, Members } from './raft/members.ts'
-import type { Position, RaftMessage } from './raft/messages.ts'
+// The messages that nodes exchange about Raft groups. Each concerns one group. Those for the same node travel together in one packet
+// (wire/group-messages.ts).
+import { type NodeId, REPLICAS } from '@halley/model'
+import { PLEDGE } from './disk/layout.ts'
+import { ELECTORATE_NODES } from './groups/electorate.ts'
+import { GROUPS, TERM_CHECKS } from './indexes/format.ts'
+import { BACKLOG } from './outbox/wire.ts'
+import { RESULTS } from './questions.ts'
+import { COUNTER } from './raft/entries.ts'
+import { MEMBER_ID, MEMBERS } from './raft/members.ts'
+import { POSITION, RAFT_MESSAGE } from './raft/messages.ts'
+import {
+  BOOLEAN,
+  type CaseOf,
+  list,
+  NODE,
+  oneOf,
+  optional,
+  struct,
+  type TypeOf,
+  union,
+  whole
+} from './wire/codec.ts'
+import { QUERY } from './wire/queries.ts'
 
 /** `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer has the member. */
-export const MEMBER_STATES = ['current', 'behind', 'silent', 'lost'] as const
+const MEMBER_STATE = oneOf(['current', 'behind', 'silent', 'lost'])
 
-export type MemberState = (typeof MEMBER_STATES)[number]
+export type MemberState = TypeOf<typeof MEMBER_STATE>
+
+const LEADER_STATUS = struct({
+  /** Whether the leader takes requests. */
+  isServing: BOOLEAN,
+  /** False just after the group was quiescent: the states may be as old as that lasted. */
+  isFresh: BOOLEAN,
+  /** The state of each voter, in the order of `allVoters`. */
+  states: list(MEMBER_STATE, 2 * REPLICAS),
+  backlog: optional(BACKLOG)
+})
 
 /** What a node that has data of a group knows about it. */
-export interface GroupStatus {
+const GROUP_STATUS = struct({
   /** Absent: the node has given up its membership, and keeps the data only for a recovery. */
-  readonly member?: MemberId | undefined
-  readonly term: number
-  readonly last: Position
-  readonly members: Members
+  member: optional(MEMBER_ID),
+  term: COUNTER,
+  last: POSITION,
+  members: MEMBERS,
   /** The leader, if the node has heard from it lately. */
-  readonly leader?: NodeId | undefined
-  /** From the leader itself. */
-  readonly leading?: LeaderStatus | undefined
-}
+  leader: optional(NODE),
+  /** Only from the leader itself. */
+  leading: optional(LEADER_STATUS)
+})
 
-export interface LeaderStatus {
-  /** Whether it takes requests. */
-  readonly isServing: boolean
-  /** Of each voter, in the order of `allVoters`. */
-  readonly states: readonly MemberState[]
-  /** False just after the group was quiescent: the states may be as old as that lasted. */
-  readonly isFresh: boolean
-  readonly backlog?: Backlog | undefined
-}
+export type GroupStatus = TypeOf<typeof GROUP_STATUS>
 
-export type GroupMessageBody =
-  | { readonly type: 'raft'; readonly from: MemberId; readonly to: MemberId; readonly rpc: RaftMessage }
+const MEMBER_IN_TERM = struct({ member: MEMBER_ID, term: COUNTER })
+
+/** The fields of each type of message. The position of a type is its tag, so a new one goes last. */
+export const GROUP_MESSAGES = {
+  raft: struct({ from: MEMBER_ID, to: MEMBER_ID, rpc: RAFT_MESSAGE }),
   /** Answers a Raft message for a member that the node does not have. */
-  | { readonly type: 'vacant'; readonly member: MemberId }
+  vacant: struct({ member: MEMBER_ID }),
   /** A leader wants the node to become a member. Answered by `joined`, once the node has stored its member id. */
-  | { readonly type: 'invite'; readonly term: number }
-  | { readonly type: 'joined'; readonly member: MemberId }
+  invite: struct({ term: COUNTER }),
+  joined: struct({ member: MEMBER_ID }),
   /** A leader says that the member is not needed. */
-  | { readonly type: 'dismiss'; readonly member: MemberId; readonly term: number }
+  dismiss: MEMBER_IN_TERM,
   /**
    * Who leads the group? Answered by `found`. `creates`: a client waits, so the groups should be created if there are none. `stray`:
    * the sender has a member that hears from no leader.
    */
-  | {
-      readonly type: 'find'
-      readonly creates: boolean
-      readonly stray?: { readonly member: MemberId; readonly term: number } | undefined
-    }
-  | { readonly type: 'found'; readonly status?: GroupStatus | undefined }
-  /** A follower passes these two on, for an origin that cannot reach the leader itself. */
-  | { readonly type: 'ask'; readonly origin: NodeId; readonly id: number; readonly query: Query }
-  | { readonly type: 'answer'; readonly origin: NodeId; readonly id: number; readonly result: Result }
+  find: struct({ creates: BOOLEAN, stray: optional(MEMBER_IN_TERM) }),
+  found: struct({ status: optional(GROUP_STATUS) }),
+  /** A question to the leader, and its answer (questions.ts). A follower passes both on, for an origin that cannot reach the leader itself. */
+  ask: struct({ origin: NODE, id: whole(), query: QUERY }),
+  answer: struct({ origin: NODE, id: whole(), result: union('kind', RESULTS) }),
   /** An operator has the node begin the message's epoch from the data that it has, as the only member. */
-  | { readonly type: 'recover' }
+  recover: struct({}),
+  /** `claim`, `pledge` and `release` decide who creates the groups (groups/creation.ts). A pledge carries its sender's electorate. */
+  claim: struct({ round: whole() }),
+  pledge: struct({ ...PLEDGE.fields, nodes: list(NODE, ELECTORATE_NODES), mayHaveForgotten: BOOLEAN }),
+  release: struct({ round: whole() }),
   /** One round trip confirms all leaderships of a node (indexes/server.ts). `denied`: the groups whose checks have failed. */
-  | { readonly type: 'confirm'; readonly round: number; readonly checks: readonly TermCheck[] }
-  | { readonly type: 'confirmed'; readonly round: number; readonly denied: readonly number[] }
-  /** These three decide who creates the groups (groups/creation.ts). */
-  | { readonly type: 'claim'; readonly round: number }
-  | ({ readonly type: 'pledge' } & Pledge & Electorate)
-  | { readonly type: 'release'; readonly round: number }
+  confirm: struct({ round: whole(), checks: TERM_CHECKS }),
+  confirmed: struct({ round: whole(), denied: GROUPS })
+}
+
+export type GroupMessageBody = CaseOf<'type', typeof GROUP_MESSAGES>
 
 /** @property epoch counts the forced recoveries of the group. A later epoch ends all members of earlier ones. */
 export type GroupMessage = GroupMessageBody & { readonly group: number; readonly epoch: number }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, type Prng } from '@halley/model'
 import { type Change, Journal, keyNumber, numberKey } from '../src/disk/journal.ts'
-import { CHECKPOINT, groupKeys } from '../src/disk/layout.ts'
+import { groupKeys, LOG_START } from '../src/disk/layout.ts'
 import { View } from '../src/objects/view.ts'
 import { Log } from '../src/raft/log.ts'
 import { NO_MEMBERS } from '../src/raft/members.ts'
@@ -16,7 +16,7 @@ const ALL = { after: '', before: '\x80' }
 
 function emptyLog(): { disk: MapDisk; journal: Journal; log: Log } {
   const disk = new MapDisk()
-  disk.apply([[KEYS.checkpoint, CHECKPOINT.encode({ checkpoint: START, base: START })]])
+  disk.apply([[KEYS.checkpoint, LOG_START.encode({ checkpoint: START, base: START })]])
   const journal = new Journal(disk)
   return { disk, journal, log: new Log(journal, KEYS, LIMITS) }
 }

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict'
 import { createPrng } from '@halley/model'
 import { Journal } from '../src/disk/journal.ts'
-import { CHECKPOINT, ENTRY, groupKeys, VOTE } from '../src/disk/layout.ts'
+import { ENTRY, groupKeys, LOG_START, VOTE } from '../src/disk/layout.ts'
 import { ORDER_DEFAULTS } from '../src/options.ts'
+import type { Entry } from '../src/raft/entries.ts'
 import type { Leader } from '../src/raft/leader.ts'
 import { Log } from '../src/raft/log.ts'
 import type { MemberId } from '../src/raft/members.ts'
-import type { Entry, MessageOf, RaftMessage } from '../src/raft/messages.ts'
+import type { MessageOf, RaftMessage } from '../src/raft/messages.ts'
 import { Raft } from '../src/raft/raft.ts'
 import { MapDisk } from './cluster.ts'
 
@@ -46,7 +47,7 @@ export class Member {
     this.#broken = broken
     this.disk.apply([
       [KEYS.vote, VOTE.encode({ term, votedFor: undefined })],
-      [KEYS.checkpoint, CHECKPOINT.encode({ checkpoint: start, base: start })]
+      [KEYS.checkpoint, LOG_START.encode({ checkpoint: start, base: start })]
     ])
     this.raft = this.#start()
     for (const entry of entriesOf(log)) this.raft.log.append(entry)

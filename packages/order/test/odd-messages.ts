@@ -6,7 +6,8 @@ import type { IndexQuestion } from '../src/indexes/format.ts'
 import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
 import { type SavedSend, serialOf } from '../src/outbox/format.ts'
 import type { OutboxQuery, RoomQuery } from '../src/questions.ts'
-import { HIGHEST, HIGHEST_ADOPTED } from '../src/raft/messages.ts'
+import { HIGHEST } from '../src/raft/entries.ts'
+import { HIGHEST_ADOPTED } from '../src/raft/messages.ts'
 import { BORN, Cluster, NODES } from './cluster.ts'
 
 export const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue('v') } as const

@@ -9,22 +9,11 @@
 //   G group d key         the state (objects/format.ts)
 //
 // A group's number is one byte. From group 256 on, the keys begin with H and two bytes.
-import { type NodeId, Reader, readNode, WireError, Writer } from '@halley/model'
-import { type MemberId, NONCE_DIGITS } from '../raft/members.ts'
-import type { Checkpoint, Entry, Position } from '../raft/messages.ts'
-import { type Codec, type TypeOf, whole } from '../wire/codec.ts'
-import {
-  readCheckpoint,
-  readEntry,
-  readMember,
-  readOptional,
-  readPosition,
-  writeCheckpoint,
-  writeEntry,
-  writeMember,
-  writeOptional,
-  writePosition
-} from '../wire/raft.ts'
+import { Reader, WireError, Writer } from '@halley/model'
+import { LOG_ENTRY } from '../raft/entries.ts'
+import { MEMBER_ID } from '../raft/members.ts'
+import { CHECKPOINT, POSITION } from '../raft/messages.ts'
+import { type Codec, ID, NODE, optional, orUndefined, struct, type TypeOf, whole } from '../wire/codec.ts'
 
 export const GROUP_SET_KEY = 'F'
 export const PLEDGE_KEY = 'P'
@@ -113,21 +102,6 @@ export function stored<Declared extends Codec<unknown>>(
   }
 }
 
-/** The record of the creation of a cluster's groups. Its id tells them apart from the groups of any other creation. */
-export interface GroupSet {
-  readonly id: string
-  readonly groups: number
-}
-
-export function writeGroupSet(to: Writer, { id, groups }: GroupSet): void {
-  to.hex(id, NONCE_DIGITS)
-  to.varint(groups)
-}
-
-export function readGroupSet(from: Reader): GroupSet {
-  return { id: from.actor(), groups: from.varint('the groups', 1, MAX_GROUPS) }
-}
-
 export const MAX_GROUPS = 1_024
 
 /** The number of a group. */
@@ -136,44 +110,21 @@ export const GROUP = whole(0, MAX_GROUPS - 1)
 /** Beyond this number, a node checks its groups less often. Releases before 0.3.0 cannot open a folder with more. */
 export const FEW_GROUPS = 64
 
-export const GROUP_SET = format(writeGroupSet, readGroupSet)
+/** The record of the creation of a cluster's groups. Its id tells them apart from the groups of any other creation. */
+export const GROUP_SET = stored(struct({ id: ID, groups: whole(1, MAX_GROUPS) }))
 
-export interface Pledge {
-  readonly candidate: NodeId
-  readonly round: number
-}
+export type GroupSet = TypeOf<typeof GROUP_SET>
 
-export const PLEDGE = format<Pledge>(
-  (to, { candidate, round }) => {
-    to.text(candidate)
-    to.varint(round)
-  },
-  (from) => ({ candidate: readNode(from), round: from.varint('the round') })
-)
+export const PLEDGE = stored(struct({ candidate: NODE, round: whole() }))
+
+export type Pledge = TypeOf<typeof PLEDGE>
 
 /** Without a member, the node keeps the group's data only for a recovery. */
-export const MEMBER = format<{ readonly epoch: number; readonly member?: MemberId | undefined }>(
-  (to, { epoch, member }) => {
-    to.varint(epoch)
-    writeOptional(to, member, writeMember)
-  },
-  (from) => ({ epoch: from.varint('the epoch'), member: readOptional(from, readMember) })
-)
+export const MEMBER = stored(struct({ epoch: whole(), member: optional(MEMBER_ID) }))
 
-export const VOTE = format<{ readonly term: number; readonly votedFor: MemberId | undefined }>(
-  (to, { term, votedFor }) => {
-    to.varint(term)
-    writeOptional(to, votedFor, writeMember)
-  },
-  (from) => ({ term: from.varint('the term'), votedFor: readOptional(from, readMember) })
-)
+export const VOTE = stored(struct({ term: whole(), votedFor: orUndefined(MEMBER_ID) }))
 
-export const CHECKPOINT = format<{ readonly checkpoint: Checkpoint; readonly base: Position }>(
-  (to, { checkpoint, base }) => {
-    writeCheckpoint(to, checkpoint)
-    writePosition(to, base)
-  },
-  (from) => ({ checkpoint: readCheckpoint(from), base: readPosition(from) })
-)
+/** The checkpoint, and the position after which the log begins. */
+export const LOG_START = stored(struct({ checkpoint: CHECKPOINT, base: POSITION }))
 
-export const ENTRY = format<Entry>(writeEntry, readEntry)
+export const ENTRY = stored(LOG_ENTRY)

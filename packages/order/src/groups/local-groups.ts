@@ -12,12 +12,12 @@
 import { LruMap, type Millis, type NodeId, StorageShares, sha256, under } from '@halley/model'
 import { type Change, type Disk, Journal } from '../disk/journal.ts'
 import {
-  CHECKPOINT,
   FEW_GROUPS,
   GROUP_SET,
   GROUP_SET_KEY,
   type GroupSet,
   groupKeys,
+  LOG_START,
   MAX_GROUPS,
   MEMBER,
   unlessDamaged,
@@ -453,7 +453,7 @@ export class LocalGroups {
     const keys = groupKeys(index)
     this.journal.write([
       [keys.vote, VOTE.encode({ term, votedFor: undefined })],
-      [keys.checkpoint, CHECKPOINT.encode({ checkpoint, base: checkpoint })],
+      [keys.checkpoint, LOG_START.encode({ checkpoint, base: checkpoint })],
       [keys.member, MEMBER.encode({ epoch, member })]
     ])
   }

@@ -14,6 +14,7 @@ import {
   parseIndexDefinition
 } from '@halley/model'
 import { GROUP, MAX_GROUPS, stored } from '../disk/layout.ts'
+import { COUNTER } from '../raft/entries.ts'
 import {
   BOOLEAN,
   checked,
@@ -34,7 +35,6 @@ import {
   view,
   whole
 } from '../wire/codec.ts'
-import { COUNTER } from '../wire/raft.ts'
 
 export const INDEX_KEYS = { head: 'X', content: 'Y' } as const
 export const [ENTRIES, FAILURES, TOTALS] = ['e', 'f', 't']

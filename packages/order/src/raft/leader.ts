@@ -16,10 +16,10 @@
 // (as in CockroachDB). It quiesces once all followers have answered a heartbeat that says so. Any request unquiesces it.
 import type { Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
-import { emptyEntry } from '../wire/raft.ts'
+import { type Entry, emptyEntry } from './entries.ts'
 import type { Log } from './log.ts'
 import { allVoters, isMajority, isVoter, type MemberId, type Members, reachedByMajority } from './members.ts'
-import { type Checkpoint, type Entry, FULL, type MessageOf, type Pace, type RaftMessage } from './messages.ts'
+import { type Checkpoint, FULL, type MessageOf, type Pace, type RaftMessage } from './messages.ts'
 
 export interface RaftTimes {
   /** Milliseconds between the heartbeats of a group's leader. */

@@ -20,11 +20,11 @@ import {
   type Pair,
   type Ticket
 } from '../disk/journal.ts'
-import { CHECKPOINT, Damaged, ENTRY, type GroupKeys, unlessDamaged } from '../disk/layout.ts'
-import { entryBytes } from '../wire/raft.ts'
+import { Damaged, ENTRY, type GroupKeys, LOG_START, unlessDamaged } from '../disk/layout.ts'
+import { type Entry, entryBytes } from './entries.ts'
 import { ENTRY_LIMITS, isWithin } from './entry-size.ts'
 import type { Members } from './members.ts'
-import type { Checkpoint, Entry, Position } from './messages.ts'
+import type { Checkpoint, Position } from './messages.ts'
 
 export interface LogLimits {
   /** Applied entries that a group keeps for a member that lags. One that lags further gets a snapshot. */
@@ -81,7 +81,7 @@ export class Log {
     this.#journal = journal
     this.#keys = keys
     this.#limits = limits
-    const { checkpoint, base } = CHECKPOINT.decode(journal.disk.read(keys.checkpoint))
+    const { checkpoint, base } = LOG_START.decode(journal.disk.read(keys.checkpoint))
     this.#checkpoint = checkpoint
     this.#base = base
     this.#last = base
@@ -311,7 +311,7 @@ export class Log {
   }
 
   #storeCheckpoint(checkpoint: Checkpoint, base: Position): Ticket {
-    return this.#journal.write([[this.#keys.checkpoint, CHECKPOINT.encode({ checkpoint, base })]])
+    return this.#journal.write([[this.#keys.checkpoint, LOG_START.encode({ checkpoint, base })]])
   }
 
   #adopt(checkpoint: Checkpoint, base: Position): void {

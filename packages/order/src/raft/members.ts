@@ -3,7 +3,8 @@
 // A member is more than a node: its id also has a random number that is stored with the group's log. Raft assumes that a member
 // remembers its votes and entries. A node that has lost its disk has lost that number too, so it cannot act as the member it was. It joins
 // again as a new member.
-import type { NodeId } from '@halley/model'
+import { type NodeId, REPLICAS, readNode } from '@halley/model'
+import { type Codec, FLAG, flagged, list, optional, type TypeOf } from '../wire/codec.ts'
 
 /** 16 hexadecimal digits, followed by the id of the node. */
 export type MemberId = string
@@ -14,13 +15,26 @@ export function nodeOf(member: MemberId): NodeId {
   return member.slice(NONCE_DIGITS)
 }
 
-export interface Members {
-  readonly voters: readonly MemberId[]
-  /** During joint consensus: the voters before the change. Each decision then needs a majority of both sets. */
-  readonly outgoing?: readonly MemberId[]
-  /** The group was just created or recovered. It serves no requests until it has grown to its size. */
-  readonly isForming?: true
+/** nonce (8 bytes) · node */
+export const MEMBER_ID: Codec<MemberId> = {
+  write(to, member) {
+    to.hex(member.slice(0, NONCE_DIGITS), NONCE_DIGITS)
+    to.text(nodeOf(member))
+  },
+  read: (from) => from.actor() + readNode(from)
 }
+
+const VOTERS = list(MEMBER_ID, REPLICAS)
+
+export const MEMBERS = flagged({
+  voters: VOTERS,
+  /** During joint consensus: the voters before the change. Each decision then needs a majority of both sets. */
+  outgoing: optional(VOTERS),
+  /** The group was just created or recovered. It serves no requests until it has grown to its size. */
+  isForming: FLAG
+})
+
+export type Members = TypeOf<typeof MEMBERS>
 
 export const NO_MEMBERS: Members = { voters: [] }
 

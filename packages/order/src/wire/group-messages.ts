@@ -1,45 +1,11 @@
-// Wire encoding of the messages about Raft groups. They travel in the body of the message `ordered`. Fields are written in the order
-// in which ../group-messages.ts lists and explains them.
+// Packs the messages about Raft groups (../group-messages.ts) into packets, which travel in the body of the message `ordered`.
 //
 // ../order.ts defines member, group set and epoch.
-import {
-  LARGE_RECORD_BYTES,
-  ModelError,
-  type NodeId,
-  REPLICAS,
-  Reader,
-  readNode,
-  WireError,
-  Writer
-} from '@halley/model'
-import { type GroupSet, MAX_GROUPS, PLEDGE, readGroupSet, writeGroupSet } from '../disk/layout.ts'
-import {
-  type GroupMessage,
-  type GroupMessageBody,
-  type GroupStatus,
-  MEMBER_STATES
-} from '../group-messages.ts'
-import { ELECTORATE_NODES } from '../groups/electorate.ts'
-import { GROUPS, TERM_CHECKS } from '../indexes/format.ts'
-import { BACKLOG } from '../outbox/wire.ts'
-import { RESULTS } from '../questions.ts'
-import { union } from './codec.ts'
-import { QUERY } from './queries.ts'
-import {
-  readBoolean,
-  readCounter,
-  readMember,
-  readMembers,
-  readOptional,
-  readPosition,
-  readRaftMessage,
-  writeList,
-  writeMember,
-  writeMembers,
-  writeOptional,
-  writePosition,
-  writeRaftMessage
-} from './raft.ts'
+import { LARGE_RECORD_BYTES, ModelError, Reader, WireError, Writer } from '@halley/model'
+import { GROUP, GROUP_SET, type GroupSet } from '../disk/layout.ts'
+import { GROUP_MESSAGES, type GroupMessage } from '../group-messages.ts'
+import { COUNTER } from '../raft/entries.ts'
+import { type Codec, orUndefined } from './codec.ts'
 
 export interface Packet {
   /** Undefined if the sender does not know that the groups were created. */
@@ -50,13 +16,15 @@ export interface Packet {
 /** A packet is closed at this size, so that it stays on the connection's lane for small messages. */
 const PACKET_BYTES = 16 * 1024
 
+const PACKET_HEAD = orUndefined<GroupSet>(GROUP_SET)
+
 const writer = new Writer()
 
 /** optional group set · messages up to the end, each: type (1 byte) · group · epoch · its fields */
 export function encodePackets({ groupSet, messages }: Packet): Uint8Array[] {
   const packets: Uint8Array[] = []
   for (let at = 0; at < messages.length; ) {
-    writeOptional(writer.begin(), groupSet, writeGroupSet)
+    PACKET_HEAD.write(writer.begin(), groupSet)
     do writeGroupMessage(writer, messages[at++] as GroupMessage)
     while (at < messages.length && writer.length < PACKET_BYTES)
     packets.push(writer.shared())
@@ -68,7 +36,7 @@ export function encodePackets({ groupSet, messages }: Packet): Uint8Array[] {
 export function decodePacket(bytes: Uint8Array): Packet | undefined {
   try {
     const from = new Reader(bytes)
-    const groupSet = readOptional(from, readGroupSet)
+    const groupSet = PACKET_HEAD.read(from, 'groupSet')
     const messages: GroupMessage[] = []
     while (from.at < bytes.length) {
       if (from.at > PACKET_BYTES) throw new WireError('the packet has too many messages')
@@ -96,156 +64,18 @@ export function whyUnreadable(message: GroupMessage): string | undefined {
   }
 }
 
-const RESULT = union('kind', RESULTS)
-
-const TYPES = [
-  'raft',
-  'vacant',
-  'invite',
-  'joined',
-  'dismiss',
-  'find',
-  'found',
-  'ask',
-  'answer',
-  'recover',
-  'claim',
-  'pledge',
-  'release',
-  'confirm',
-  'confirmed'
-] as const
+const TYPES = Object.keys(GROUP_MESSAGES) as GroupMessage['type'][]
 
 function writeGroupMessage(to: Writer, message: GroupMessage): void {
+  const fields: Codec<object> = GROUP_MESSAGES[message.type]
   to.byte(TYPES.indexOf(message.type))
   to.varint(message.group)
   to.varint(message.epoch)
-  switch (message.type) {
-    case 'raft':
-      writeMember(to, message.from)
-      writeMember(to, message.to)
-      return writeRaftMessage(to, message.rpc)
-    case 'vacant':
-    case 'joined':
-      return writeMember(to, message.member)
-    case 'invite':
-      return to.varint(message.term)
-    case 'dismiss':
-      return writeMemberInTerm(to, message)
-    case 'find':
-      to.byte(Number(message.creates))
-      return writeOptional(to, message.stray, writeMemberInTerm)
-    case 'found':
-      return writeOptional(to, message.status, writeGroupStatus)
-    case 'ask':
-    case 'answer':
-      to.text(message.origin)
-      to.varint(message.id)
-      return message.type === 'ask' ? QUERY.write(to, message.query) : RESULT.write(to, message.result)
-    case 'recover':
-      return
-    case 'confirm':
-      to.varint(message.round)
-      return TERM_CHECKS.write(to, message.checks)
-    case 'confirmed':
-      to.varint(message.round)
-      return GROUPS.write(to, message.denied)
-    case 'claim':
-    case 'release':
-      return to.varint(message.round)
-    case 'pledge':
-      PLEDGE.write(to, message)
-      writeList(to, message.nodes, writeText)
-      return to.byte(Number(message.mayHaveForgotten))
-  }
+  fields.write(to, message)
 }
 
 function readGroupMessage(from: Reader): GroupMessage {
-  const type = from.oneOf('the type', TYPES)
-  const [group, epoch] = [from.varint('the group', 0, MAX_GROUPS - 1), readCounter(from, 'the epoch')]
-  return { group, epoch, ...readBody(from, type) }
-}
-
-function readBody(from: Reader, type: GroupMessage['type']): GroupMessageBody {
-  switch (type) {
-    case 'raft':
-      return { type, from: readMember(from), to: readMember(from), rpc: readRaftMessage(from) }
-    case 'vacant':
-    case 'joined':
-      return { type, member: readMember(from) }
-    case 'invite':
-      return { type, term: readCounter(from, 'the term') }
-    case 'dismiss':
-      return { type, ...readMemberInTerm(from) }
-    case 'find':
-      return { type, creates: readBoolean(from, 'creates'), stray: readOptional(from, readMemberInTerm) }
-    case 'found':
-      return { type, status: readOptional(from, readGroupStatus) }
-    case 'ask':
-      return { type, origin: readNode(from), id: from.varint('the id'), query: QUERY.read(from, 'query') }
-    case 'answer':
-      return { type, origin: readNode(from), id: from.varint('the id'), result: RESULT.read(from, 'result') }
-    case 'recover':
-      return { type }
-    case 'confirm':
-      return { type, round: from.varint('the round'), checks: TERM_CHECKS.read(from, 'checks') }
-    case 'confirmed':
-      return { type, round: from.varint('the round'), denied: GROUPS.read(from, 'denied') }
-    case 'claim':
-    case 'release':
-      return { type, round: from.varint('the round') }
-    case 'pledge':
-      return {
-        type,
-        ...PLEDGE.read(from),
-        nodes: from.list('the nodes', ELECTORATE_NODES, () => readNode(from)),
-        mayHaveForgotten: readBoolean(from, 'forgotten')
-      }
-  }
-}
-
-function writeMemberInTerm(
-  to: Writer,
-  { member, term }: { readonly member: string; readonly term: number }
-): void {
-  writeMember(to, member)
-  to.varint(term)
-}
-
-function readMemberInTerm(from: Reader): { readonly member: string; readonly term: number } {
-  return { member: readMember(from), term: readCounter(from, 'the term') }
-}
-
-function writeText(to: Writer, text: string | NodeId): void {
-  to.text(text)
-}
-
-function writeGroupStatus(to: Writer, { member, term, last, members, leader, leading }: GroupStatus): void {
-  writeOptional(to, member, writeMember)
-  to.varint(term)
-  writePosition(to, last)
-  writeMembers(to, members)
-  writeOptional(to, leader, writeText)
-  writeOptional(to, leading, (_, { isServing, isFresh, states, backlog }) => {
-    to.byte(Number(isServing))
-    to.byte(Number(isFresh))
-    writeList(to, states, (_, state) => to.byte(MEMBER_STATES.indexOf(state)))
-    writeOptional(to, backlog, BACKLOG.write)
-  })
-}
-
-function readGroupStatus(from: Reader): GroupStatus {
-  return {
-    member: readOptional(from, readMember),
-    term: readCounter(from, 'the term'),
-    last: readPosition(from),
-    members: readMembers(from),
-    leader: readOptional(from, readNode),
-    leading: readOptional(from, () => ({
-      isServing: readBoolean(from, 'serving'),
-      isFresh: readBoolean(from, 'fresh'),
-      states: from.list('states', 2 * REPLICAS, () => from.oneOf('the state', MEMBER_STATES)),
-      backlog: readOptional(from, () => BACKLOG.read(from, 'backlog'))
-    }))
-  }
+  const type = from.oneOf('type', TYPES)
+  const [group, epoch] = [GROUP.read(from, 'group'), COUNTER.read(from, 'epoch')]
+  return { type, group, epoch, ...GROUP_MESSAGES[type].read(from, type) } as GroupMessage
 }
