@@ -150,8 +150,6 @@ export const RECEIPT = stored(
   })
 )
 
-export type Receipt = TypeOf<typeof RECEIPT>
-
 /** The mark of a session, and encoded answers with their numbers. */
 export const PAGE = stored(
   struct({ mark: whole(), answers: list(pair(whole(), view(LARGE_RECORD_BYTES)), LARGE_RECORD_BYTES) })

@@ -206,11 +206,11 @@ export function readError(from: Reader): SendError {
   return { code: from.text('the code', CODE_CHARACTERS), message: from.text('the error', ERROR_CHARACTERS) }
 }
 
-export function writeSerial(to: Writer, serial: Serial): void {
+function writeSerial(to: Writer, serial: Serial): void {
   to.hex(serial, SERIAL_DIGITS)
 }
 
-export function readSerial(from: Reader): Serial {
+function readSerial(from: Reader): Serial {
   return from.hex(SERIAL_DIGITS / 2)
 }
 
@@ -256,14 +256,14 @@ export function readLetter(from: Reader): Letter {
   }
 }
 
-export function writeAnswer(to: Writer, { status, value, error, hasSent = false }: Answer): void {
+function writeAnswer(to: Writer, { status, value, error, hasSent = false }: Answer): void {
   writeOptional(to, status, (_, number) => to.varint(number))
   writeOptional(to, value, writeBytes)
   writeOptional(to, error, writeError)
   to.byte(Number(hasSent))
 }
 
-export function readAnswer(from: Reader): Answer {
+function readAnswer(from: Reader): Answer {
   return {
     status: readOptional(from, () => from.varint('the status')),
     value: readOptional(from, readBytes),
