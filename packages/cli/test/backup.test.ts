@@ -4,7 +4,6 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
-import { FORMS } from '@halley/model'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
@@ -122,7 +121,7 @@ test('revisions are raised only if they have to be, and older nodes fail an impo
   const load = async ({ node, url }: typeof source, hasOlderPeer: boolean, ...args: string[]) => {
     const proxy = await startProxy(t, url)
     const status = JSON.stringify({
-      programs: { forms: FORMS.raised, readByAll: FORMS.raised - 1, others: [{ forms: FORMS.raised - 1 }] }
+      programs: { forms: 35, readByAll: 20, others: [{ forms: 20 }] }
     })
     proxy.handle = (path, response, pass) =>
       hasOlderPeer && path === '/v1/status'

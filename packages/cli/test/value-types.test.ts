@@ -5,12 +5,10 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { createClient, createUser } from '@halley/client'
 import { startGateway } from '@halley/gateway'
-import { FORMS } from '@halley/model'
 import { classCode } from '../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { eventually, LIMIT_MS } from '../../../test/support/wait.ts'
 import { Nodes } from '../../halley/test/ordered-nodes.ts'
-import { peersLack } from '../../membership/test/older-peers.ts'
 import { captured } from './captured.ts'
 
 const BOARD = `export default class Board {
@@ -142,25 +140,6 @@ test('dates, maps and sets outside a node', async (t) => {
       { key: 'a', value: [new Date(5)] }
     ])
     await target.stop()
-  })
-
-  await t.test('beside an older node they are refused without effect, and all else works', async (t) => {
-    peersLack(t, FORMS.valueTypes)
-    const refusal = {
-      code: 'VALUE_INVALID',
-      message: /runs a version of Halley before 0.3.0; nothing was done/
-    }
-    await assert.rejects(node.put('new', { value: new Date(0) }), refusal)
-    await assert.rejects(node.classes.call('notes', 'mixed', 'add', [new Set()]), refusal)
-    await assert.rejects(node.classes.call('board', 'mixed', 'fill', [1]), refusal)
-    for (const method of ['answer', 'row', 'send'])
-      await assert.rejects(node.classes.call('notes', 'mixed', method, []), refusal)
-    await assert.rejects(node.ordered.import('new', [{ value: new Set() }]), refusal)
-    await assert.rejects(
-      node.ordered.import('new', [{ value: {} }], { rows: [{ key: 'a', value: new Set() }] }),
-      refusal
-    )
-    assert.equal((await node.classes.call('notes', 'mixed', 'add', [])).value, 1)
   })
 
   await t.test('a downgrade names the objects that have them, and needs --force', async () => {

@@ -5,14 +5,13 @@ import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { startGateway } from '@halley/gateway'
-import { createPrng, FORMS, parseNumbered } from '@halley/model'
+import { createPrng, parseNumbered } from '@halley/model'
 import { type Classes, HalleyError, type HalleyNode } from 'halley'
 import { WebSocket, WebSocketServer } from 'ws'
 import { classCode, MERGING } from '../../../test/support/class-code.ts'
-import { eventually, LIMIT_MS, until } from '../../../test/support/wait.ts'
+import { LIMIT_MS, until } from '../../../test/support/wait.ts'
 import { IdentityProvider, inSeconds } from '../../halley/test/identity-provider.ts'
 import { Nodes } from '../../halley/test/ordered-nodes.ts'
-import { peersLack } from '../../membership/test/older-peers.ts'
 import { type ClientOptions, createClient, createUser, type Remote } from '../src/index.ts'
 
 const source = (members = '') => `export default class Log {
@@ -254,12 +253,6 @@ test('the order of calls', async (t) => {
     await client.object<Log>('merging', 'first').add()
     await client.object<Log>('merging', 'first').add()
     assert.deepEqual(numbers(), [])
-
-    peersLack(t, FORMS.sessions)
-    await eventually(async () => {
-      await client.object<Log>('ordered', 'first').add()
-      assert.deepEqual(numbers(), [], 'a node of an earlier version ends the numbering')
-    })
   })
 
   await t.test('over HTTP, a call is refused unless the one that it names has run', async (t) => {

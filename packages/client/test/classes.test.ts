@@ -5,13 +5,11 @@ import { randomUUID } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { type TestContext, test } from 'node:test'
 import { type Gateway, startGateway } from '@halley/gateway'
-import { FORMS } from '@halley/model'
 import { classCode, MERGING } from '../../../test/support/class-code.ts'
 import { eventually, LIMIT_MS, until } from '../../../test/support/wait.ts'
 import { ask, bearer, fileOf, JSON_BODY } from '../../gateway/test/served.ts'
 import { IdentityProvider, ISSUER } from '../../halley/test/identity-provider.ts'
 import { Nodes } from '../../halley/test/ordered-nodes.ts'
-import { peersLack } from '../../membership/test/older-peers.ts'
 import { type ClientOptions, createClient, createUser, type HalleyError, type Watched } from '../src/index.ts'
 import { prove } from '../src/user.ts'
 import { type Proxy as FaultyProxy, startProxy } from './proxy.ts'
@@ -415,26 +413,6 @@ test('classes', async (t) => {
     await writeFile(tokens, TOKENS)
     await gateways.get('a')?.reload()
     await assert.rejects(second.next(), { code: 'TOKEN_INVALID' })
-  })
-
-  await t.test('while a node knows no undefined arguments, they arrive as they did before', async (t) => {
-    const relay = `export default class Relay {
-      static senders = { take: ['relay'] }
-      pass() { comet.send('relay/b').take(undefined, 1) }
-      take(...args) { this.taken = args.map(String).join() }
-      read() { return this.taken }
-    }`
-    await curl('PUT /relay', 'operator', await classCode(relay))
-    peersLack(t, FORMS.undefinedArguments)
-    for (const options of [{}, { user: await createUser() }]) {
-      const counter = connect(t, options).object<Counter>('ordered', 'mixed')
-      assert.equal(await counter.kinds(undefined, 1, undefined), 'null,1')
-      assert.deepEqual((await counter.kinds.watch(undefined, 1).next()).value, { value: 'null,1' })
-    }
-    await eventually(async () => assert.equal((await curl('POST /relay/a/pass', 'writer')).status, 200))
-    await eventually(async () =>
-      assert.equal((await curl('POST /relay/b/read', 'writer')).json.value, 'null,1')
-    )
   })
 
   await t.test('calls and watches outlive the leader and their gateway, and a restart', async (t) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { GroupMember, GroupView } from '@halley/node'
-import { judgeGroups, loweredRevisions } from '../src/health/groups.ts'
+import { judgeGroups } from '../src/health/groups.ts'
 
 /** `A b C`: capitals are current, and the others silent. */
 function members(text: string): GroupMember[] {
@@ -32,18 +32,6 @@ test('a node may be stopped only if every group keeps its majority', () => {
     'the former members count during a change'
   )
   assert.equal(mayStop('A B C', { state: 'electing' }), false)
-})
-
-test('a member of an older version is a danger only after revisions were raised', () => {
-  const groups: GroupView[] = [{ group: 0, state: 'serving', members: members('A B C'), revision: 5, era: 0 }]
-  const warning = (older: string, areRaised: boolean) =>
-    loweredRevisions(
-      groups,
-      (node) => node === older,
-      () => areRaised
-    )
-  assert.match(warning('B', true) ?? '', /breaks fencing tokens \(update: B\)/)
-  assert.deepEqual([warning('B', false), warning('X', true)], [undefined, undefined])
 })
 
 test('the summary names the worst state, and who is missing', () => {

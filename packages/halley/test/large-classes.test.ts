@@ -1,7 +1,7 @@
 // The largest code and the largest state of a class pass through all layers of real nodes: the log, receipts, watches, exports and disks.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CLASS_BYTES, DEPLOYED_CLASS_BYTES, FORMS } from '@halley/model'
+import { CLASS_BYTES, DEPLOYED_CLASS_BYTES } from '@halley/model'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { findOversized, type HalleyNode, NodeClasses } from '../src/index.ts'
@@ -72,13 +72,9 @@ test('a class of 4 MiB with a state of 1 MiB works on three nodes, and survives 
   )
 })
 
-test('a class above 1 MiB is refused while an older node or a stranger could have to run it', async () => {
+test('a class above 1 MiB is refused while a stranger could have to run it', async () => {
   const code = await atlasCode(CLASS_BYTES + 3)
   const deploy = (parts: object) =>
     new NodeClasses({ cache: { read: () => undefined }, ...parts } as never).api.deploy('atlas', { code })
-  await assert.rejects(deploy({ isPrivate: true, readByAll: () => FORMS.largeClasses - 1 }), {
-    code: 'CODE_TOO_LARGE',
-    message: /1048576 are allowed until all nodes run this version/
-  })
   await assert.rejects(deploy({ isPrivate: false }), { code: 'CODE_TOO_LARGE', message: /without a secret/ })
 })

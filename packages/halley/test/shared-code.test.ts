@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
-import { decodeMessage, FORMS, HIGHEST_OBJECT_LIMITS, keyBytes, sha256 } from '@halley/model'
+import { decodeMessage, HIGHEST_OBJECT_LIMITS, keyBytes, sha256 } from '@halley/model'
 import { openLmdbStorage, SHARED_CODE_MARK, type Storage } from '@halley/storage'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
@@ -134,21 +134,6 @@ test('a damaged source is replaced from the other homes', async (t) => {
   assert.equal((await member(2).client.get('a')).value, 0)
   for (const at of ALL) member(at).meetNeighbours()
   await until(() => ['a', 'b'].every((key) => codeOnDisk(member(2).storage, key) === LARGE))
-})
-
-test('while a peer runs an earlier version, a disk keeps the code in its copies', async (t) => {
-  const { member } = await three(t)
-  const { client, driver, storage } = member(0)
-  const meet = (forms: number): void =>
-    driver.feed({ type: 'peer.connected', peer: 'node-1', version: { version: '0.2.0', forms } })
-  meet(FORMS.codeByHash - 1)
-  await client.put('k', { code: LARGE })
-  await client.put('k', { value: 1 })
-  assert.deepEqual(sourcesIn(storage), [])
-  meet(FORMS.codeByHash)
-  await client.put('k', { value: 1 })
-  assert.deepEqual(sourcesIn(storage), [sha256(LARGE)])
-  assert.equal((await client.get('k')).value, 2)
 })
 
 test('a backup has the code, and a downgrade puts it back into each copy', async (t) => {

@@ -2,13 +2,6 @@
 import type { TestContext } from 'node:test'
 import type { Millis, NodeId, PeerVersion } from '@halley/model'
 import { Peers } from '../src/peers/peers.ts'
-import { PeerVersions } from '../src/peers/versions.ts'
-
-/** Until the test ends, each node believes that its peers read only the forms before this one. */
-export function peersLack(t: TestContext, form: number): void {
-  t.mock.method(PeerVersions.prototype, 'of', () => ({ version: '0.2.0', forms: form - 1 }))
-  t.mock.method(PeerVersions.prototype, 'readByAll', () => form - 1)
-}
 
 /** In its next handshakes the node seems to announce this version. Returns a function that ends this. */
 export function announces(t: TestContext, node: NodeId, version: PeerVersion): () => void {

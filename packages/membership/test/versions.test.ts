@@ -1,10 +1,10 @@
-// Which forms may be used between which nodes.
+// Which protocol level a node may use, as its peers come and go.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FORMS, FORMS_OF_0_3_0, OWN_FORMS } from '@halley/model'
+import { OLDEST_PEER, OWN_FORMS } from '@halley/model'
 import { PeerVersions, type PeerVersionsInit, type StoredVersions } from '../src/peers/versions.ts'
 
-const OLD = { version: '0.2.0', forms: 20 }
+const OLD = OLDEST_PEER
 const NEW = { version: '0.4.0', forms: OWN_FORMS }
 
 const MINUTE = 60_000
@@ -27,7 +27,7 @@ for (const cluster of ['ring', 'private overlay', 'open overlay'] as const)
 
     it('a single node reads all that it writes', () => {
       const versions = started(cluster)
-      assert.deepEqual([versions.readByAll(), versions.reads('self', OWN_FORMS)], [OWN_FORMS, true])
+      assert.equal(versions.readByAll(), OWN_FORMS)
     })
 
     it('the level rises with the last upgrade, and falls with the first downgrade', () => {
@@ -44,12 +44,7 @@ for (const cluster of ['ring', 'private overlay', 'open overlay'] as const)
         versions.met(node, version)
         return versions.readByAll()
       })
-      assert.deepEqual(levels, [20, 20, 20, OWN_FORMS, 20])
-      assert.deepEqual(versions.lacking(FORMS.workflows), ['a'])
-      assert.deepEqual(
-        [versions.reads('a', 20), versions.reads('a', 21), versions.reads('b', 21)],
-        [true, false, true]
-      )
+      assert.deepEqual(levels, [OLD.forms, OLD.forms, OLD.forms, OWN_FORMS, OLD.forms])
     })
   })
 
@@ -66,12 +61,9 @@ describe('versions in a ring', () => {
     }
   })
 
-  it('a member that was never met counts as 0.3.0, but gets no optional form before its handshake', () => {
-    const versions = ringOf(['a'])
-    assert.deepEqual([versions.readByAll(), versions.of('a')], [FORMS_OF_0_3_0, undefined])
-    assert.deepEqual([versions.reads('a', FORMS.workflows), versions.reads('a', FORMS.traced)], [true, false])
-    versions.met('a', NEW)
-    assert.equal(versions.reads('a', FORMS.traced), true)
+  it('a member that was never met counts as the oldest release that may join, and so does one that was older', () => {
+    assert.equal(ringOf(['a']).readByAll(), OLD.forms)
+    assert.equal(ringOf(['a'], new Map([['a', { version: '0.2.0', forms: 20 }]])).readByAll(), OLD.forms)
   })
 
   it('a node counts from when it joins until it is removed', () => {
@@ -79,7 +71,7 @@ describe('versions in a ring', () => {
     versions.met('a', OLD)
     assert.equal(versions.readByAll(), OWN_FORMS)
     versions.ringChanged(['self', 'a'])
-    assert.deepEqual([versions.readByAll(), [...versions.stored]], [20, [['a', OLD]]])
+    assert.deepEqual([versions.readByAll(), [...versions.stored]], [OLD.forms, [['a', OLD]]])
     versions.ringChanged(['self'])
     assert.deepEqual([versions.readByAll(), [...versions.stored]], [OWN_FORMS, []])
   })
@@ -101,7 +93,7 @@ describe('versions in the overlay', () => {
     for (const versions of [started('private overlay', before.stored), before]) {
       assert.equal(versions.deadline()?.at, MINUTE)
       versions.tick(MINUTE - 1)
-      assert.equal(versions.readByAll(), 20)
+      assert.equal(versions.readByAll(), OLD.forms)
       versions.tick(MINUTE)
       assert.deepEqual(
         [versions.readByAll(), versions.stored.size, versions.deadline()],
@@ -114,14 +106,14 @@ describe('versions in the overlay', () => {
     const versions = started('private overlay', new Map([['a', OLD]]))
     versions.met('a', OLD)
     versions.tick(MINUTE)
-    assert.equal(versions.readByAll(), 20)
+    assert.equal(versions.readByAll(), OLD.forms)
   })
 
   it('a stranger in an open network counts only while it is connected, and is never stored', () => {
     const versions = started('open overlay')
     versions.met('a', OLD)
-    assert.deepEqual([versions.readByAll(), versions.stored.size], [20, 0])
+    assert.deepEqual([versions.readByAll(), versions.stored.size], [OLD.forms, 0])
     versions.lost('a', 0)
-    assert.deepEqual([versions.readByAll(), versions.reads('a', 21)], [OWN_FORMS, false])
+    assert.equal(versions.readByAll(), OWN_FORMS)
   })
 })

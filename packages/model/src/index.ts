@@ -79,7 +79,6 @@ export { readKey, readNode } from './wire/parts.ts'
 export { Reader, WireError } from './wire/reader.ts'
 export { readRecord, writeRecord } from './wire/record.ts'
 export {
-  CONDITIONAL_PIN,
   readCaller,
   readRequest,
   restoreRequest,

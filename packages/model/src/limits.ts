@@ -20,7 +20,7 @@ export const VALUE_BYTES = 100 * KiB
 
 /**
  * Largest encoded value of an object without code, in bytes: 1 MiB of bytes or text, as in Dynamo, and the five bytes in which CBOR encodes
- * their length. Nodes of earlier versions allow only VALUE_BYTES (FORMS.largeValues).
+ * their length.
  */
 export const PLAIN_VALUE_BYTES = 1024 * KiB + 5
 
@@ -124,9 +124,6 @@ export const JWT_CHARACTERS = 32 * KiB
 /** The largest claims of a user, encoded, and the longest name: an issuer's URL, and a subject of at most 255 characters. */
 export const CLAIMS_BYTES = 32 * KiB
 export const USER_BYTES = KiB
-
-/** The largest claims that nodes without the form `largeClaims` read. */
-export const SMALL_CLAIMS_BYTES = 8 * KiB
 
 /** Longest signature of code, in characters. A public key and an Ed25519 signature take 130 in base64url. */
 export const SIGNATURE_CHARACTERS = 160

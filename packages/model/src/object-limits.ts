@@ -101,7 +101,7 @@ export function limitsByAuthor(given: Partial<ObjectLimits>): {
   return { limits: { ...OBJECT_LIMITS, ...set }, deployedLimits: { ...HIGHEST_OBJECT_LIMITS, ...set } }
 }
 
-/** Whether the code is larger than earlier versions allow. */
+/** Whether the code is above the default limit. */
 export function isLargeCode(source: string): boolean {
   // A character takes at most three bytes.
   return (
@@ -109,7 +109,7 @@ export function isLargeCode(source: string): boolean {
   )
 }
 
-/** Whether only nodes that read FORMS.largeObjects can have an object with this code and state. */
+/** Whether an object has code, and its code or its state is above the default limits. */
 export function isLargeObject(source: string | undefined, state: Uint8Array | undefined): boolean {
   return source !== undefined && ((state?.length ?? 0) > VALUE_BYTES || isLargeCode(source))
 }

@@ -7,7 +7,6 @@ import {
   type ClientRequest,
   type ClientResponse,
   CONDITION_CONTEXTS,
-  CONDITIONAL_PIN,
   type Conditions,
   capabilityOf,
   codeTooLarge,
@@ -19,7 +18,6 @@ import {
   encodeContext,
   encodeValue,
   type FailedResponse,
-  type Failure,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
   type InstanceTerms,
@@ -180,7 +178,7 @@ export class Client {
         this.#node.now()
       )
       return {
-        // A put with `over` always has conditions, even if they are empty, so that an older node refuses it (model/src/wire/request.ts).
+        // A put with `over` always has conditions, even if they are empty, because only such a request can carry `over` (model/src/wire/request.ts).
         conditions: {},
         ...put,
         ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),
@@ -410,7 +408,7 @@ export class Client {
     const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
     if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
       throw errorOf({ ...failure, details: { ...failure.details, outcome: 'unknown' } })
-    throw errorOf(isFromOlderCoordinator(failure) ? CONDITIONS_UNSUPPORTED : failure)
+    throw errorOf(failure)
   }
 
   #capability(waitMs: Millis): string {
@@ -448,17 +446,6 @@ function checkedId(id: string): string {
   if (/^[!-~]+$/.test(id) && id.length <= REQUEST_ID_CHARACTERS) return id
   const message = `a requestId has 1 to ${REQUEST_ID_CHARACTERS} printable ASCII characters, without spaces`
   throw new HalleyError('REQUEST_INVALID', message)
-}
-
-// An older coordinator does not support conditions, `set` or `deploy`. It decodes such a request as one with a pin that no code matches.
-function isFromOlderCoordinator({ code, details }: Failure): boolean {
-  return code === 'PIN_MISMATCH' && details?.pin === CONDITIONAL_PIN
-}
-
-const CONDITIONS_UNSUPPORTED: Failure = {
-  code: 'CONDITIONS_UNSUPPORTED',
-  message:
-    'the node that decides about the object runs Halley 0.1.0, which knows neither conditions nor "set" and "deploy"; nothing was written. Update that node'
 }
 
 function checkOwnCopy({ key, payload }: GetRequest, wait: GetOptions['wait']): void {

@@ -10,7 +10,6 @@ import {
   type EncodedValue,
   EXCHANGE_BYTES,
   encodeValue,
-  FORMS,
   HTTP_METHOD,
   type InstanceTerms,
   instanceKey,
@@ -20,25 +19,15 @@ import {
   type Source,
   sourceOf,
   TokenBucket,
-  type Value,
-  withoutUndefined
+  type Value
 } from '@halley/model'
 import type { ClassResult } from '@halley/node'
 import type { Change, Client } from '@halley/requests'
-import {
-  abortable,
-  checked,
-  encodeCall,
-  errorOf,
-  HalleyError,
-  isOutOfTurn,
-  methodError
-} from '@halley/requests'
+import { abortable, checked, encodeCall, HalleyError, isOutOfTurn, methodError } from '@halley/requests'
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import type { Catalog, Records } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
-import { RUNS_PAUSED } from '../workflows/events.ts'
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
@@ -71,7 +60,7 @@ export class Calls {
     connection?: ConnectionTerms
   ): Promise<CallResult> => {
     // The caller may change the arguments while the call waits for the catalog.
-    const payload = this.#payloadOf(method, args, options)
+    const payload = this.#payloadOf(method, args)
     const key = checked(() => instanceKey(name, id))
     const { client, terms, isWorkflow, methods } = this.#route(name, key, await this.#catalog.find(name))
     const { steady, tally } = this.#parts
@@ -107,9 +96,7 @@ export class Calls {
 
   readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
     // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
-    const payload = new Promise<Value>((resolve) =>
-      resolve(decodeBoxed(this.#payloadOf(method, args, options)))
-    )
+    const payload = new Promise<Value>((resolve) => resolve(decodeBoxed(this.#payloadOf(method, args))))
     payload.catch(() => 'the watch may never be read')
     return abortable(
       (signal) => this.#results(name, id, method, payload, { ...options, signal }),
@@ -175,29 +162,16 @@ export class Calls {
     }
   }
 
-  #payloadOf(
-    method: string,
-    args: readonly (Value | undefined)[],
-    { proof }: Pick<WatchOptions, 'proof'>
-  ): EncodedValue {
+  #payloadOf(method: string, args: readonly (Value | undefined)[]): EncodedValue {
     if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
     if (!Array.isArray(args))
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
-    const isTooNew = args.includes(undefined) && this.#parts.readByAll() < FORMS.undefinedArguments
-    if (isTooNew && proof !== undefined)
-      throw new HalleyError(
-        'REQUEST_INVALID',
-        'a signed call cannot have "undefined" arguments until all nodes are upgraded'
-      )
-    if (method === HTTP_METHOD && this.#parts.readByAll() >= FORMS.requests)
-      return encodeCall(method, markUndefined(args), EXCHANGE_BYTES)
-    return encodeCall(method, isTooNew ? withoutUndefined(args) : markUndefined(args))
+    return encodeCall(method, markUndefined(args), method === HTTP_METHOD ? EXCHANGE_BYTES : undefined)
   }
 
   /** The client for the class's kind of object, and the version that the instance should have. */
   #route(name: string, key: string, found: ClassRecord | undefined) {
     const record = usable(name, found, this.#catalog.records)
-    if (record.isWorkflow && this.#parts.readByAll() < FORMS.workflows) throw errorOf(RUNS_PAUSED)
     return {
       client: clientOf(this.#parts, record),
       terms: targetOf(record, key),

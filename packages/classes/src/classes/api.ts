@@ -38,7 +38,7 @@ export interface Classes extends IndexReader, RoomCommands {
   runs(name: string, options?: RunsOptions): Promise<RunsPage>
   /** Counts the runs of a workflow by their state. */
   countRuns(name: string): Promise<RunCounts>
-  /** Whether all nodes keep answers by session. The gateway then lets clients number their calls. */
+  /** Whether leaders keep answers by session, as they have since 0.3.0. The gateway then lets clients number their calls. */
   hasSessions?(): boolean
   /**
    * Calls a method. `node.object` is the typed form.

@@ -9,7 +9,6 @@ import {
   DEPLOYED_CLASS_BYTES,
   decodeValue,
   encodeValue,
-  FORMS,
   isWorkflow,
   parseClassName,
   parseIndexDefinitions,
@@ -42,7 +41,6 @@ import { changesOf, type Version } from './changes.ts'
 import { NOTHING_TRIED, tryUpgrade } from './dry-run.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
-import { codeRefusal } from './newer-globals.ts'
 import { openWarnings, partialMark } from './open-network.ts'
 import { checkOwner, newOwner } from './owners.ts'
 import { type ClassParts, type GivenClassParts, withDefaults } from './parts.ts'
@@ -104,7 +102,7 @@ export class NodeClasses {
       instances: (name, options) => this.#instances(name, options),
       runs: async (name, options) => listRuns(this.api, await this.#workflow(name), options),
       countRuns: async (name) => countRuns(this.api, await this.#workflow(name)),
-      hasSessions: () => parts.readByAll() >= FORMS.sessions,
+      hasSessions: () => true,
       callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
       watchQuery: this.#queries.watch,
       fetch: httpCalls(this.catalog, call),
@@ -220,10 +218,9 @@ export class NodeClasses {
     if (typeof source !== 'string' || !source.isWellFormed())
       throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
     this.#checkSize(Buffer.byteLength(source))
-    if (isWorkflow(source)) this.#checkWorkflows()
-    const { self, wall, evaluate, isPrivate, readByAll } = this.#parts
-    const tooNew = codeRefusal(readByAll(), [source])
-    if (tooNew !== undefined) throw errorOf(tooNew)
+    const { self, wall, evaluate, isPrivate } = this.#parts
+    if (isWorkflow(source) && !isPrivate)
+      throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
     const outcome = await evaluate({
       ...(isPrivate && { isDeployed: true }),
       ...{ key: name, source, hash: sha256(source), event: 'get', caller: { id: self } },
@@ -247,25 +244,12 @@ export class NodeClasses {
     )
   }
 
-  #checkWorkflows(): void {
-    const { isPrivate, readByAll } = this.#parts
-    if (!isPrivate)
-      throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
-    if (readByAll() < FORMS.workflows)
-      throw new HalleyError('CODE_INVALID', 'workflows cannot be deployed until all nodes run this version')
-  }
-
   #checkSize(used: number): void {
-    const { isPrivate, readByAll } = this.#parts
-    const hasOlderNodes = readByAll() < FORMS.largeClasses
-    const allowed = isPrivate && !hasOlderNodes ? DEPLOYED_CLASS_BYTES : CLASS_BYTES
+    const allowed = this.#parts.isPrivate ? DEPLOYED_CLASS_BYTES : CLASS_BYTES
     if (used <= allowed) return
-    const condition = isPrivate ? ' until all nodes run this version' : ' in a cluster without a secret'
-    const message = `the class takes ${used} bytes with all that it imports; at most ${allowed} are allowed`
-    throw new HalleyError('CODE_TOO_LARGE', used > DEPLOYED_CLASS_BYTES ? message : message + condition, {
-      used,
-      allowed
-    })
+    const condition = used > DEPLOYED_CLASS_BYTES ? '' : ' in a cluster without a secret'
+    const message = `the class takes ${used} bytes with all that it imports; at most ${allowed} are allowed${condition}`
+    throw new HalleyError('CODE_TOO_LARGE', message, { used, allowed })
   }
 
   async #rollback(name: string, version?: number, ownership?: Ownership): Promise<ClassView> {

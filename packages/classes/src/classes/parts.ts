@@ -3,7 +3,6 @@
 import {
   type Caller,
   type Failure,
-  FORMS,
   type GetRequest,
   type MethodRun,
   type ObjectLimits,
@@ -69,12 +68,7 @@ export interface GivenClassParts {
 }
 
 export function withDefaults(given: GivenClassParts): ClassParts {
-  const { readByAll = () => OWN_FORMS } = given
-  const hasOlderMember = given.rooms?.hasOlderMember
-  return {
-    ...given,
-    readByAll: () => Math.min(readByAll(), hasOlderMember?.() ? FORMS.rooms - 1 : OWN_FORMS)
-  }
+  return { ...given, readByAll: given.readByAll ?? (() => OWN_FORMS) }
 }
 
 /** What query functions need, which run at the client's node without passing its cores. */
@@ -99,7 +93,7 @@ export interface RoomServices {
   readonly groups: () => number | undefined
   /** Absent in a node without an identity provider. */
   readonly signIn?: SignIn | undefined
-  /** @deprecated Lowers `readByAll` below the level of rooms. Give that instead. */
+  /** @deprecated Ignored: every member of a cluster has rooms. */
   readonly hasOlderMember?: () => boolean
   /** Random bytes, for the id of a connection. */
   readonly random: (length: number) => Uint8Array

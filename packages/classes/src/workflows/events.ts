@@ -1,7 +1,7 @@
 // Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same
 // event for ever. An event that fails through the author's code therefore runs once more, with the failure in its state, and records that the
 // run has failed (sandbox/src/guest/run.js).
-import { decodeBoxed, encodeValue, type Failure, FORMS, NO_USAGE, PLAIN_VALUE_BYTES } from '@halley/model'
+import { decodeBoxed, encodeValue, type Failure, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 
 type Outcomes = (Outcome | Waiting)[]
@@ -9,19 +9,10 @@ type Outcomes = (Outcome | Waiting)[]
 const OF_THE_CODE =
   /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
 
-/** A member of an earlier version would refuse the calls of a run. The event is repeated, like any that is not its handler's fault. */
-export const RUNS_PAUSED: Failure = {
-  code: 'CLASS_UNAVAILABLE',
-  message: 'workflows pause until all nodes run a version that has them; "halley health" names the older ones'
-}
-
-/** @param readByAll the latest form that all members read */
 export function evaluateRun(
   asked: Invocation,
-  readByAll: number,
   evaluate: (invocation: Invocation) => Outcomes | Promise<Outcomes>
 ): Outcomes | Promise<Outcomes> {
-  if (readByAll < FORMS.workflows) return [{ ok: false, failure: RUNS_PAUSED, usage: NO_USAGE }]
   const caller = { ...asked.caller, isVisitor: asked.isVisitor }
   const invocation = asked.isVisitor ? { ...asked, caller } : asked
   const recorded = (outcomes: Outcomes): Outcomes | Promise<Outcomes> => {

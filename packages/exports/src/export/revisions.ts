@@ -3,7 +3,7 @@
 // necessary, because a cluster with raised revisions cannot be downgraded safely.
 import { randomUUID } from 'node:crypto'
 import { wallMs } from '@halley/clock'
-import { decodeContext, FORMS, orderedKey, REVISIONS_PER_MS } from '@halley/model'
+import { decodeContext, OLDEST_PEER, orderedKey, REVISIONS_PER_MS } from '@halley/model'
 import { CliError, isTransient, type Retries } from '@halley/shell'
 import type { GroupView, Status } from 'halley'
 
@@ -56,7 +56,7 @@ export async function raiseRevisions(
   const lowest = here?.lowest ?? 0
   if (lowest >= reached) return 'higher'
   const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
-  if (programs === undefined || programs.readByAll < FORMS.raised)
+  if (programs === undefined || programs.readByAll < OLDEST_PEER.forms)
     return lowest < revision ? 'lower' : 'unknown'
   await retries.ask({ method: 'POST', path: '/v1/cuts', body: { leaseMs: 0, above: reached + MARGIN } })
   return 'higher'

@@ -57,7 +57,6 @@ export interface Resent {
   readonly skipped: number
 }
 
-/** All of these throw OUTBOX_UNSUPPORTED if a node is too old. */
 export interface FailedSends {
   list(listing?: FailedListing): Promise<FailedPage>
   /** Puts them back into their outboxes. The sender's onAnswer learns of a success, but not of a second failure. */

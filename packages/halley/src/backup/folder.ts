@@ -1,10 +1,10 @@
 // Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads or downgrades such folders without starting a node.
 
-import { needsNewerGlobals } from '@halley/classes'
 import { wallMs } from '@halley/clock'
 import {
   CLASS_BYTES,
   classNameOf,
+  hasIntl,
   hasLargeValue,
   hasValueTypes,
   isLargeObject,
@@ -20,7 +20,6 @@ import {
 import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/node'
 import { type ExportedObject, type ExportPage, exported, HalleyError, publicError } from '@halley/requests'
 import type { Change, Entry, Storage } from '@halley/storage'
-import { recordHasTypes } from '../driver/cluster/value-types.ts'
 import { readCopy, writeCopy } from '../driver/disk/disk.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
 import { diskSources } from '../driver/disk/sources.ts'
@@ -296,6 +295,20 @@ export async function findRooms(folder: string): Promise<string[]> {
   const names = new Set<string>()
   for await (const name of found) names.add(name)
   return [...names]
+}
+
+function recordHasTypes(record: ObjectRecord | undefined): boolean {
+  return record?.siblings.some(({ state }) => hasValueTypes(state)) === true
+}
+
+/** The comment by which a bundle asks for `crypto.subtle`, or for `Request` and `Response` (model/src/bundle.ts). */
+const ASKS_FOR_GLOBALS = /^\/\/ halley globals: .*\b(?:subtle|http)\b/m
+
+/** Methods such as `localeCompare` do not count: they ran before 0.3.0 too, though without locales. */
+function needsNewerGlobals(source: string | undefined): boolean {
+  return (
+    source !== undefined && (ASKS_FOR_GLOBALS.test(source) || (hasIntl(source) && /\bIntl\b/.test(source)))
+  )
 }
 
 /** A downgrade writes this much at a time. */

@@ -23,7 +23,7 @@ export interface OrderedImportParts extends ImportParts {
   readonly hasGroups: () => Promise<boolean>
   readonly importCatalog: Arrivals['importCatalog']
   /** Resolves to the reason if the revisions cannot be raised. */
-  readonly raise: (() => Promise<string | undefined>) | undefined
+  readonly raise: (() => Promise<void>) | undefined
 }
 
 export async function importAlwaysWritable(
@@ -57,8 +57,8 @@ export async function importOrdered(
   const isLast = versions.length > 0
   const raise = isLast && options.keepRevisions !== true ? parts.raise : undefined
   if (key === CATALOG_KEY) {
-    const flaw = await raise?.()
-    return { ...(await parts.importCatalog(versions.at(-1)?.value ?? null, options)), ...(flaw && { flaw }) }
+    await raise?.()
+    return parts.importCatalog(versions.at(-1)?.value ?? null, options)
   }
   // The put checks the condition too, but only after the other steps.
   const hasOtherSteps = raise !== undefined || part !== undefined
@@ -68,9 +68,9 @@ export async function importOrdered(
   }
   if (part?.rows !== undefined) await parts.importing(() => stageRows(rows, fullKey, part))
   else if (part !== undefined && raise !== undefined) await confirmRows(rows, fullKey, part.token)
-  const flaw = await raise?.()
+  await raise?.()
   const store = () => client.restore(key, versions, options, part?.token)
-  return { ...(await parts.importing(store, fullKey, versions)), ...(flaw && { flaw }) }
+  return parts.importing(store, fullKey, versions)
 }
 
 /** Resolves to the result of an import that stores nothing. */

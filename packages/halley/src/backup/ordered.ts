@@ -5,7 +5,7 @@ import { wallMs } from '@halley/clock'
 import { isPlainObject, ModelError } from '@halley/model'
 import { groupOf } from '@halley/node'
 import type { ExportPage } from '@halley/requests'
-import { checked, HalleyError } from '@halley/requests'
+import { checked } from '@halley/requests'
 import { exportSends, FIRST_SENDS, flawOf, type Outboxes, type SendsCursor } from './outbox.ts'
 import { type AskOutbox, askFor, isCutId, raiseRevisions, takeCut } from './snapshot.ts'
 
@@ -47,8 +47,8 @@ export async function exportOrdered(
   const groups = await groupCount()
   if (groups === 0 && given === undefined) return NOTHING
   const lease = async (id: string | undefined, leaseMs: number): Promise<string | undefined> => {
-    const cut = await unlessTooOld(takeCut(outbox, groupCount, { id, leaseMs }))
-    return cut?.isIntact ? cut.id : undefined
+    const cut = await takeCut(outbox, groupCount, { id, leaseMs })
+    return cut.isIntact ? cut.id : undefined
   }
   let cursor = given ?? { cut: await lease(undefined, LEASE.ms), renewedAt: wallMs() }
   if (cursor.cut !== undefined && Math.abs(wallMs() - cursor.renewedAt) > LEASE.renewMs)
@@ -67,15 +67,12 @@ export async function exportOrdered(
   const outboxes: Outboxes = {
     groups,
     sends: (group, after) => askFor('sends', outbox(group, { kind: 'sends', afterSerial: after, cut })),
-    dead: async (group, afterSerial) =>
-      (await unlessTooOld(
-        askFor('dead', outbox(group, { kind: 'dead', afterSerial, withContent: true, cut }))
-      )) ?? { letters: [] },
+    dead: (group, afterSerial) =>
+      askFor('dead', outbox(group, { kind: 'dead', afterSerial, withContent: true, cut })),
     received: (key, senders) =>
       askFor('received', outbox(groupOf(key, groups), { kind: 'received', key, senders, cut }))
   }
-  const found = await unlessTooOld(exportSends(outboxes, cursor.sends))
-  if (found === undefined) return { ...NOTHING, flaw: TOO_OLD }
+  const found = await exportSends(outboxes, cursor.sends)
   const page = { ...NOTHING, ...(found.sends.length > 0 && { sends: found.sends }) }
   if (found.next.group < groups) return { ...page, next: next({ sends: found.next }) }
   // A snapshot that is lost never returns. So if all groups still have it, all pages have read it.
@@ -85,19 +82,6 @@ export async function exportOrdered(
 }
 
 const NOTHING: ExportPage = { objects: [], unread: [], silent: [] }
-
-const TOO_OLD =
-  'the messages and webhooks that wait are missing, because some nodes are below protocol level 19'
-
-/** Undefined if a member of a group runs a version without snapshots. */
-async function unlessTooOld<T>(work: Promise<T>): Promise<T | undefined> {
-  try {
-    return await work
-  } catch (error) {
-    if (error instanceof HalleyError && error.code === 'OUTBOX_UNSUPPORTED') return undefined
-    throw error
-  }
-}
 
 function readCursor(text: string): Cursor {
   try {

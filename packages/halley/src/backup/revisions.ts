@@ -6,7 +6,7 @@ import { REVISIONS_PER_MS } from '@halley/model'
 
 export interface RaiseParts {
   readonly wall: () => number
-  /** Whether all nodes keep raised revisions. As a leader, an older one would go back to the low ones. */
+  /** Ignored, because every member of a cluster keeps raised revisions. The released type requires it. */
   readonly mayRaise: () => boolean
 }
 
@@ -16,17 +16,13 @@ const MARGIN = 2 ** 40
 /** One raise serves the objects that are imported within this time. */
 const VALID_MS = 10_000
 
-const NOT_RAISED =
-  'revisions may be lower than at the source, because some nodes run a version before 0.3.0. Update all nodes, and import again'
-
-/** Returns a function that raises them if that is due. It resolves to the reason if they cannot be raised. */
+/** Returns a function that raises them if that is due. */
 export function revisionRaiser(
-  { wall, mayRaise }: RaiseParts,
+  { wall }: RaiseParts,
   raise: (above: number) => Promise<unknown>
-): () => Promise<string | undefined> {
+): () => Promise<void> {
   let last: { readonly at: number; readonly done: Promise<unknown> } | undefined
   return async () => {
-    if (!mayRaise()) return NOT_RAISED
     const at = wall()
     if (last === undefined || Math.abs(at - last.at) > VALID_MS) {
       const done = raise(Math.ceil(at * REVISIONS_PER_MS) + MARGIN).catch((error) => {
@@ -36,6 +32,5 @@ export function revisionRaiser(
       last = { at, done }
     }
     await last.done
-    return undefined
   }
 }

@@ -94,7 +94,7 @@ export async function withRaisedRevision(ask: AskOutbox, view: GroupView): Promi
 
 /**
  * @param groupCount is 0 if the groups have not been created
- * @throws HalleyError NO_MAJORITY, REQUEST_INVALID; OUTBOX_UNSUPPORTED if a member of a group is too old
+ * @throws HalleyError NO_MAJORITY, REQUEST_INVALID
  */
 export async function takeCut(
   ask: AskOutbox,

@@ -12,7 +12,6 @@ import {
   decodeMessage,
   encodeMessage,
   encodeMessageInPieces,
-  FORMS,
   type GetRequest,
   type Key,
   LruMap,
@@ -45,7 +44,6 @@ import { refusalLog } from '../health/refused-entries.ts'
 import { isWaitedFor, RequestTracer } from '../health/request-tracer.ts'
 import { isBatched, RequestQueue } from './call-queue.ts'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './clock.ts'
-import { requestRefusal } from './cluster/value-types.ts'
 import { storeDebts } from './disk/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './disk/disk.ts'
 import { feedIndex } from './disk/disk-index.ts'
@@ -115,9 +113,8 @@ export class Driver {
   readonly events: NetworkEvents = {
     onFrame: (from, frame) => this.#receive(from, frame),
     onConnected: (peer, agent) => {
-      const version = parsePeerVersion(agent)
-      this.#peerChanged({ type: 'peer.connected', peer, version })
-      if (version.forms >= FORMS.classes) this.#announceTo(peer)
+      this.#peerChanged({ type: 'peer.connected', peer, version: parsePeerVersion(agent) })
+      this.#announceTo(peer)
     },
     onDisconnected: (peer) => this.#peerChanged({ type: 'peer.lost', peer, isDisconnected: true }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
@@ -139,10 +136,7 @@ export class Driver {
   /** @param first inputs that the node gets before all others */
   start(network: Network, ...first: readonly Input[]): void {
     this.#network = network
-    const sources = diskSources(this.#init.storage)
-    // Until all members can store code by its hash, the disk keeps its old format, so that this node can still be rolled back.
-    sources.mayBegin = () => this.#init.node.peers.versions.readByAll() >= FORMS.codeByHash
-    void sources.checkAll()
+    void diskSources(this.#init.storage).checkAll()
     this.#inputs.prepend([...first, ...startupInputs(this.#init)])
     this.feed({ type: 'placement.changed' })
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))
@@ -158,8 +152,6 @@ export class Driver {
     onWaiting?: () => void
   ): Promise<ClientResponse> {
     if (this.#stopped) return Promise.resolve(STOPPING)
-    const failure = requestRefusal(this.#init.node.peers.versions, request)
-    if (failure !== undefined) return Promise.resolve({ ok: false, failure })
     const since = steadyNow()
     const isTraced = name !== undefined && this.#tracer.begins(name)
     return new Promise((resolve) => {
@@ -213,9 +205,7 @@ export class Driver {
 
   /** Tells the connected peers which revision of the catalog of classes this node has. */
   announce(): void {
-    const { versions } = this.#init.node.peers
-    for (const { id, connected } of this.#network?.peers() ?? [])
-      if (connected && versions.reads(id, FORMS.classes)) this.#announceTo(id)
+    for (const { id, connected } of this.#network?.peers() ?? []) if (connected) this.#announceTo(id)
   }
 
   /** Sends a message of which the cores know nothing. */
@@ -223,12 +213,11 @@ export class Driver {
     this.#network?.send(peer, encodeMessage(message))
   }
 
-  /** The members of the ring or the nodes that this one knows, and whether each is up and reads inquiries about classes. */
+  /** The members of the ring or the nodes that this one knows, and whether each is up. */
   others(): Map<NodeId, boolean> {
     const { node } = this.#init
     const ids = node.membership?.joined ?? this.#network?.peers().map(({ id }) => id) ?? []
-    const answers = (id: NodeId): boolean => !node.isDown(id) && node.peers.versions.reads(id, FORMS.activity)
-    return new Map(ids.filter((id) => id !== this.#network?.self).map((id) => [id, answers(id)]))
+    return new Map(ids.filter((id) => id !== this.#network?.self).map((id) => [id, !node.isDown(id)]))
   }
 
   #announceTo(peer: NodeId): void {
@@ -476,8 +465,7 @@ export class Driver {
     // RPCs to nodes that are gone or hostile are never answered.
     if (this.#pendingRpcs.size >= MAX_TRACKED_RPCS) this.#pendingRpcs.clear()
     if (isWaitedFor(message)) this.#pendingRpcs.set(message.id, { type: message.type, at: steadyMs() })
-    const { versions } = this.#init.node.peers
-    const traceMessage = this.#tracer.sent(to, message, request, () => versions.reads(to, FORMS.traced))
+    const traceMessage = this.#tracer.sent(to, message, request)
     this.#init.counters.add('messagesSent', traceMessage === undefined ? 1 : 2)
     if (traceMessage !== undefined) network.send(to, encodeMessage(traceMessage))
     if (network.send(to, ...encodeMessageInPieces(message))) return

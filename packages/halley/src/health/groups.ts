@@ -62,34 +62,6 @@ export function judgeGroups(
   }
 }
 
-/** The warning if an import has raised the revisions, and a member runs a version that does not know of that. */
-export function loweredRevisions(
-  groups: readonly GroupView[],
-  isOlder: (node: string) => boolean,
-  areRaised: () => boolean
-): string | undefined {
-  const older = new Set(groups.flatMap(({ members }) => members.map(({ node }) => node)).filter(isOlder))
-  if (older.size === 0 || !areRaised()) return undefined
-  return `an import has raised the revisions, and a version before 0.3.0 hands out lower ones as a leader, which breaks fencing tokens${named('update', [...older])}`
-}
-
-/** The warning if there are workflows, and a member runs a version without them. */
-export function pausedRuns(older: readonly string[]): string[] {
-  if (older.length === 0) return []
-  return [
-    `all runs of workflows pause, because a version before 0.3.0 cannot run them${named('update', older)}`
-  ]
-}
-
-/** The warning if classes need globals that a member lacks, as after its downgrade. Finding the classes reads their sources. */
-export function missingGlobals(older: readonly string[], findClasses: () => readonly string[]): string[] {
-  const classes = older.length === 0 ? [] : findClasses()
-  if (classes.length === 0) return []
-  return [
-    `a version before 0.3.0 lacks Intl, locales, crypto.subtle and onRequest, so calls that it runs fail or give other results${named('classes', classes)}${named('update', older)}`
-  ]
-}
-
 /** No node can tell whether another one will return, so the operator has to. */
 const LOST_REMEDY =
   'Bring the missing nodes back, and the groups continue by themselves. Only if their data is gone for good, see "halley recover", which can lose acknowledged writes'

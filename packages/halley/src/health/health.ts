@@ -2,7 +2,7 @@
 // asks.
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
-import { bareKey, FORMS, FORMS_OF_0_3_0, type Millis, type Quorum } from '@halley/model'
+import { bareKey, type Millis, type Quorum } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { GroupView, Node } from '@halley/node'
 import type { Counters } from '@halley/requests'
@@ -20,7 +20,7 @@ import {
   type Snapshot,
   type UntimedEvent
 } from './event-monitor.ts'
-import { judgeGroups, loweredRevisions, missingGlobals, pausedRuns } from './groups.ts'
+import { judgeGroups } from './groups.ts'
 import { GroupsMonitor } from './groups-monitor.ts'
 import { Refusals } from './refusals.ts'
 
@@ -44,10 +44,6 @@ interface MonitoredNode {
   readonly copies: Copies
   /** Fetches the state of the Raft groups of ordered objects. */
   readonly groups: () => Promise<readonly GroupView[]>
-  /** Whether an import has raised the revisions. This reads the logs of all groups. */
-  readonly hasRaisedRevisions: () => boolean
-  readonly hasWorkflows?: () => boolean
-  readonly classesWithNewerGlobals: () => readonly string[]
   readonly groupsInBackground: () => Promise<readonly GroupView[]>
 }
 
@@ -145,17 +141,11 @@ export class Health {
     const [copies, groups] = await Promise.all([monitored.copies.check(), this.#pollGroups(monitored.groups)])
     const verdict = groups.length === 0 ? undefined : judgeGroups(groups, (id) => node.isDown(id), quorum.n)
     const snapshot = this.#snapshotOf(monitored)
-    const lowering = loweredRevisions(
-      groups,
-      (id) => !node.peers.versions.reads(id, FORMS.raised),
-      monitored.hasRaisedRevisions
-    )
     const text = copiesText(copies)
     const reasons = [
       isFullyReplicated(copies) ? undefined : text,
       quorumShortage(snapshot) ?? quorumShortageWithoutOne(snapshot),
       verdict?.beforeStop,
-      lowering,
       this.#isDraining ? 'this node is about to stop' : undefined,
       snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
       diskRefusal(snapshot)
@@ -175,9 +165,6 @@ export class Health {
       warnings: [
         ...warnings,
         ...(verdict?.warning === undefined ? [] : [verdict.warning]),
-        ...(lowering === undefined ? [] : [lowering]),
-        ...(monitored.hasWorkflows?.() ? pausedRuns(node.peers.versions.lacking(FORMS.workflows)) : []),
-        ...missingGlobals(node.peers.versions.lacking(FORMS_OF_0_3_0), monitored.classesWithNewerGlobals),
         ...this.#otherWarnings()
       ]
     }

@@ -2,8 +2,7 @@
 // state machines.
 //
 // A node whose disk refuses writes sends a notice whenever it is asked to compare copies, as happens in every count of copies (copies.ts).
-// The notice is a `failed` message with the id 0. No RPC has that id, so older versions ignore it. They do not send it either, so their
-// refusals are known only to the nodes whose writes they have refused.
+// The notice is a `failed` message with the id 0. No RPC has that id.
 import { type Failure, LruMap, type Message, type Millis, type NodeId } from '@halley/model'
 import type { RefusingNode } from '../api/api.ts'
 import type { DiskHealth } from './disk-health.ts'

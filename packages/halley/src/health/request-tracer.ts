@@ -131,17 +131,11 @@ export class RequestTracer {
    * A message is sent.
    *
    * @param request the traced request that it belongs to, if there is one
-   * @param readsTraces whether the other node reads that message
    * @returns the message that has to go before it, if any
    */
-  sent(
-    to: NodeId,
-    message: Message,
-    request: string | undefined,
-    readsTraces: () => boolean
-  ): Message | undefined {
+  sent(to: NodeId, message: Message, request: string | undefined): Message | undefined {
     if (this.#receivedRpcs.size > 0) this.#answered(to, message)
-    if (request === undefined || !isWaitedFor(message) || !readsTraces()) return undefined
+    if (request === undefined || !isWaitedFor(message)) return undefined
     this.#sentRpcs.set(nameOf(to, message), request)
     return { type: 'traced', id: message.id, request }
   }

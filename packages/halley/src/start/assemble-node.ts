@@ -3,12 +3,11 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import type { ClassParts } from '@halley/classes'
-import { ClassActivity, classesWithNewerGlobals, NodeClasses, releasesOf } from '@halley/classes'
+import { ClassActivity, NodeClasses, releasesOf } from '@halley/classes'
 import { every, steadyMs, wallMs } from '@halley/clock'
 import {
   actorOfStart,
   deployedSandboxLimits,
-  FORMS,
   FRAME_BYTES,
   formatPeerVersion,
   type Key,
@@ -19,7 +18,7 @@ import {
   showDuration
 } from '@halley/model'
 import { createLibp2pNetwork, type Identity, type Libp2pNetworkOptions, type Network } from '@halley/network'
-import { groupsOnDisk, type Input, Node, type NodeOptions, Proofs, type RowQuery } from '@halley/node'
+import { type Input, Node, type NodeOptions, Proofs } from '@halley/node'
 import { Client, Logs, Operators, publicError } from '@halley/requests'
 import type { Sandbox } from '@halley/sandbox'
 import type { HalleyNode } from '../api/api.ts'
@@ -31,7 +30,6 @@ import { GetCache } from '../driver/caches/get-cache.ts'
 import { clusterOptions, creationFactsOf } from '../driver/cluster/cluster.ts'
 import { handoverFailed, Neighbours, onProbation, PROBATION_ENDED } from '../driver/cluster/overlay.ts'
 import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
-import { importHasTypes, typesRefusal } from '../driver/cluster/value-types.ts'
 import type { AddressBook } from '../driver/disk/address-book.ts'
 import { epochOf, readUptime } from '../driver/disk/disk.ts'
 import type { ElectorateFile } from '../driver/disk/electorate-file.ts'
@@ -94,10 +92,6 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       quorum: settings.quorum,
       copies: new Copies(requests, health.refusals, feed),
       groups: () => requests.survey('order.survey', feed),
-      hasRaisedRevisions: () => groupsOnDisk([orderDisk(storage)])?.isRaised === true,
-      hasWorkflows: () =>
-        classes.catalog.records.values().some(({ isWorkflow, state }) => isWorkflow && state !== 'removed'),
-      classesWithNewerGlobals: () => classesWithNewerGlobals(classes.catalog.records, classParts.cache.read),
       groupsInBackground: () => requests.surveyInBackground(feed)
     })
   )
@@ -218,7 +212,6 @@ function createClients(
   assembled: Promise<HalleyNode>,
   stopping: AbortSignal
 ) {
-  const { versions } = node.peers
   const deployedLimits = trust.isPrivate ? settings.deployedLimits : undefined
   const instanceLimits = (key: Key) => classes().catalog.classOf(key) && deployedLimits
   const clientWith = (mark?: (key: Key) => Key): Client =>
@@ -233,24 +226,17 @@ function createClients(
       instanceLimits
     )
   const client = clientWith()
-  const refusalOf = (query: Parameters<typeof importHasTypes>[0]) =>
-    typesRefusal(versions, () => importHasTypes(query))
-  // Beside an older node there are no rooms, and it could not read their connections.
-  const readable = (query: RowQuery): RowQuery =>
-    query.kind === 'stage' && versions.readByAll() < FORMS.rooms
-      ? { ...query, rows: query.rows.filter(({ connection }) => !connection) }
-      : query
   const { api: ordered, ...scans } = orderedObjects({
     clientWith,
     survey: (type) => requests.survey(type, feed),
     page: (group, listing) => requests.list(group, listing, feed),
-    rows: async (query) => refusalOf(query) ?? requests.rows(readable(query), feed),
-    outbox: async (group, query) => refusalOf(query) ?? requests.outbox(group, query, feed),
+    rows: (query) => requests.rows(query, feed),
+    outbox: (group, query) => requests.outbox(group, query, feed),
     logs,
     importCatalog: (...entry) => classes().arrivals.importCatalog(...entry),
     admit: (...entry) => classes().arrivals.admit(...entry),
     importing: (...step) => classes().arrivals.importing(...step),
-    raising: { wall: wallMs, mayRaise: () => versions.readByAll() >= FORMS.raised },
+    raising: { wall: wallMs, mayRaise: () => true },
     recovered: () => classes().arrivals.recovered(),
     groups: () => node.groups
   })
@@ -276,7 +262,7 @@ function createClients(
     },
     isPrivate: trust.isPrivate === true,
     ...(!trust.isPrivate && { open: { limits: settings.limits, exporters: trust.exporters } }),
-    readByAll: () => versions.readByAll(),
+    readByAll: () => node.peers.versions.readByAll(),
     rooms: {
       ask: (group, query) => requests.room(group, query, feed),
       groups: () => node.groups,

@@ -45,9 +45,7 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   if (isWiped) await markForgetful(storage)
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
   const storedRing = membership.read()
-  const versionsFile = new VersionsFile(storage, storedRing, () => counters.add('addressBookFailures'))
-  // After any other write, a start that fails would leave a folder that no longer shows which release it came from.
-  await versionsFile.update(versionsFile.initial)
+  const versionsFile = new VersionsFile(storage, () => counters.add('addressBookFailures'))
   // Copies of always-writable objects, and memberships of the Raft groups of ordered objects.
   const countHeld = (): number => storage.count('record') + membersOn(orderDisk(storage))
   const heldCount = countHeld()

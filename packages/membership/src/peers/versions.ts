@@ -1,5 +1,5 @@
-// The one answer to "can the others read this?". Newer versions of Halley add formats of messages and records, numbered as protocol levels
-// called forms (model/src/peer-version.ts). Before a node sends such a format it asks `reads`, and before it stores one, `readByAll`.
+// The one answer to "can the others read this?". A release that adds formats of messages or records has a new protocol
+// level (model/src/peer-version.ts). A node uses these formats only once `readByAll` has reached that level.
 //
 // A node counts with the level that it announced last, so a downgrade lowers it. The members' levels are stored, so neither their being
 // down nor a restart of this node changes an answer. These are the members:
@@ -9,11 +9,10 @@
 //   open overlay      the connected nodes. Nothing is stored, so a stranger has no influence once it is gone
 import {
   type Deadline,
-  FORMS,
-  FORMS_OF_0_3_0,
   LruMap,
   type Millis,
   type NodeId,
+  OLDEST_PEER,
   OWN_FORMS,
   type PeerVersion
 } from '@halley/model'
@@ -33,21 +32,6 @@ const NODES = 8_192
 /** How long a lost node remains a member of a private overlay. */
 const ABSENT_MS = 60_000
 
-/** These forms have a substitute that every version reads. So nothing is lost by using them only after a peer's handshake. */
-const OPTIONAL_FORMS: ReadonlySet<number> = new Set([
-  FORMS.clockOff,
-  FORMS.traced,
-  FORMS.clusterMismatch,
-  FORMS.watch,
-  FORMS.written,
-  FORMS.copied,
-  FORMS.withCopy,
-  FORMS.checked,
-  FORMS.full,
-  FORMS.after,
-  FORMS.activity
-])
-
 export class PeerVersions {
   readonly #init: PeerVersionsInit
   readonly #met = new LruMap<NodeId, PeerVersion>(NODES)
@@ -64,20 +48,9 @@ export class PeerVersions {
     this.#members.delete(init.self)
   }
 
-  /** Whether the node reads the form. */
-  reads(node: NodeId, form: number): boolean {
-    if (node === this.#init.self) return true
-    return formsOf(this.of(node)) >= form && (!OPTIONAL_FORMS.has(form) || this.hasMet(node))
-  }
-
-  /** The latest form that this node and all other members read. */
+  /** The highest protocol level that this node and all other members have. */
   readByAll(): number {
     return this.#summarize().readByAll
-  }
-
-  /** The members that keep `readByAll` below the form. */
-  lacking(form: number): NodeId[] {
-    return this.members.filter((node) => formsOf(this.of(node)) < form)
   }
 
   /** The other members. */
@@ -146,18 +119,11 @@ export class PeerVersions {
     const stored = new Map<NodeId, PeerVersion>()
     let readByAll = OWN_FORMS
     for (const [node, version] of this.#members) {
-      readByAll = Math.min(readByAll, formsOf(version))
+      // An older node is refused, so a member that returns has at least this level. One that was never met may have no more.
+      readByAll = Math.min(readByAll, Math.max(version?.forms ?? 0, OLDEST_PEER.forms))
       if (version !== undefined && this.#init.cluster !== 'open overlay') stored.set(node, version)
     }
     this.#summary = { readByAll, stored }
     return this.#summary
   }
-}
-
-/**
- * A node that was never met counts as 0.3.0, the last release that stored no levels. With a lower guess, a member that is down would pause
- * the workflows at a new node, and at one that has just been upgraded from 0.3.0.
- */
-function formsOf(version: PeerVersion | undefined): number {
-  return version?.forms ?? FORMS_OF_0_3_0
 }

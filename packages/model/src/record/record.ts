@@ -74,7 +74,7 @@ export interface ObjectRecord {
   readonly siblings: readonly Sibling[]
 }
 
-/** Whether only newer releases of Halley can read the record (FORMS.largeValues): it has a value or code above the default limits of handlers. */
+/** Whether the record has a value or code above the default limits of handlers. */
 export function hasLargeValue({ siblings }: { readonly siblings: readonly Content[] }): boolean {
   for (const { state, code } of siblings)
     if (state.length > VALUE_BYTES || isLargeObject(code?.source, state)) return true

@@ -72,7 +72,7 @@ export function decoderOf(options: object): ResultDecoder {
   return (options as { readonly [DECODER]?: ResultDecoder })[DECODER] ?? decodeResult
 }
 
-/** Whether a value has a Date, a Map or a Set, which earlier releases cannot decode (FORMS.valueTypes). It reads only the heads of items. */
+/** Whether a value has a Date, a Map or a Set, which releases before 0.3.0 cannot decode. It reads only the heads of items. */
 export function hasValueTypes(bytes: EncodedValue | undefined): boolean {
   if (bytes === undefined) return false
   for (let at = 0; at < bytes.length; ) {

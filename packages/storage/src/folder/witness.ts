@@ -91,7 +91,7 @@ function hasRoomForCount(changes: readonly Change[]): boolean {
 }
 
 /** The count in the database. Releases before 0.3.0 leave it as it is. A damaged one is 0: it cannot show that the database is current. */
-export function witnessCount(storage: Storage): number {
+function witnessCount(storage: Storage): number {
   try {
     return Number(Buffer.from(storage.read('meta', KEY) ?? []).toString())
   } catch (error) {

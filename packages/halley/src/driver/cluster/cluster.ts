@@ -17,7 +17,7 @@ import { hasOrder } from '../disk/order-disk.ts'
 
 const KEY = new TextEncoder().encode('cluster')
 
-/** A peer counts as a node once it has answered this read. Every version answers it, and the cores never use the id 0 for a read. */
+/** A peer counts as a node once it has answered this read. The cores never use the id 0 for a read. */
 const PROBE = {
   request: encodeMessage({ type: 'read', id: 0, key: 'probe' }),
   answer: encodeMessage({ type: 'record', id: 0, record: EMPTY_RECORD }),

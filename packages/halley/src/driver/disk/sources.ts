@@ -27,8 +27,6 @@ const [SOURCE, USE, CHECK] = ['code ', 'code-use ', 'code-check ']
 const NOTHING = new Uint8Array(0)
 
 class DiskSources implements StoredSources {
-  /** Whether the first source may be stored by its hash. From then on, earlier versions refuse the database. */
-  mayBegin = (): boolean => true
   readonly #storage: Storage
   /** Only sources that are durable. */
   readonly #cache = new SourceCache()
@@ -78,10 +76,7 @@ class DiskSources implements StoredSources {
     used: () => readonly string[],
     batch: (stored: ObjectRecord) => readonly Change[]
   ): Promise<void> {
-    const stored = withoutSources(
-      record,
-      ({ source }) => source.length >= SHARED_CODE_CHARACTERS && (this.#hasSharedCode || this.mayBegin())
-    )
+    const stored = withoutSources(record, ({ source }) => source.length >= SHARED_CODE_CHARACTERS)
     const [before, after] = [this.#hasSharedCode ? used() : [], omittedSources(stored)]
     // A copy whose source is damaged counts as a new use, so that its repair stores the source again.
     const added = after.filter((hash) => !before.includes(hash) || this.read(hash) === undefined)

@@ -12,7 +12,7 @@ import {
   codeLimits,
   decodeBoxed,
   EXCHANGE_BYTES,
-  FORMS,
+  type Failure,
   hasRunHandlers,
   isEarlierClass,
   isPlainObject,
@@ -59,7 +59,6 @@ import type {
 } from '@halley/sandbox'
 import { UNDEFINED } from '@halley/sandbox/values'
 import type { GetCache } from '../caches/get-cache.ts'
-import { outcomeHasTypes, type TypesCheck, typesRefusal } from '../cluster/value-types.ts'
 import { cacheOf } from './cached.ts'
 import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
 import { HeldLog } from './held-log.ts'
@@ -85,8 +84,8 @@ export interface NodeFacts {
   readonly resumesInline?: boolean | undefined
   /** The latest form that all members read. Default: this node's own. */
   readonly readByAll?: (() => number) | undefined
-  /** Refuses dates, maps and sets while a member cannot decode them. Default: all can. */
-  readonly checkTypes?: TypesCheck | undefined
+  /** @deprecated Ignored: every member of a cluster decodes dates, maps and sets. */
+  readonly checkTypes?: ((hasTypes: () => boolean) => Failure | undefined) | undefined
 }
 
 /** The same for translating an outcome, whose lines a batch may hold back. */
@@ -143,8 +142,7 @@ export function run(
     whereabouts,
     recollections: getCache,
     dropsCache: parts.dropsCache,
-    readByAll: () => node.peers.versions.readByAll(),
-    checkTypes: (hasTypes: () => boolean) => typesRefusal(node.peers.versions, hasTypes)
+    readByAll: () => node.peers.versions.readByAll()
   }
   const found = evaluateJob(sandbox, asked, later, facts)
   return found instanceof Promise ? found.then(answer) : answer(found)
@@ -203,9 +201,7 @@ export function evaluateJob(
 ): JobOutcomes | Promise<JobOutcomes> {
   if ('chain' in asked) return resume(sandbox, asked, node).then((outcome) => [outcome])
   const outcomes = isWorkflow(asked.source)
-    ? evaluateRun(asked, node.readByAll?.() ?? Infinity, (one) =>
-        evaluateBatch(sandbox, [one], { ...node, recollections: undefined })
-      )
+    ? evaluateRun(asked, (one) => evaluateBatch(sandbox, [one], { ...node, recollections: undefined }))
     : evaluateBatch(sandbox, batchOf(asked, behind ?? []), node)
   return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
 }
@@ -324,14 +320,13 @@ function translateOutcome(
   const { key, event, hash, signature } = invocation
   const privileged = node.operators?.hasSigned(hash, signature) === true
   if (outcome.ok && outcome.chain !== undefined) {
-    const suspended = unlessTooNew(toWaiting(outcome, privileged), node)
+    const suspended = toWaiting(outcome, privileged)
     if ('chain' in suspended) return suspended
     sandbox.drop(outcome.chain)
     return logRefusal(invocation, node, suspended)
   }
-  const encoded = withRows(outcomeOf(withMarks(outcome, node, invocation), invocation), rows)
-  if (willBeRerun(invocation, encoded) || invocation.isTrial) return encoded
-  const translated = unlessTooNew(encoded, node)
+  const translated = withRows(outcomeOf(withMarks(outcome, invocation), invocation), rows)
+  if (willBeRerun(invocation, translated) || invocation.isTrial) return translated
   // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
     return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })
@@ -346,24 +341,15 @@ function translateOutcome(
   return result
 }
 
-function unlessTooNew<T extends Outcome | Waiting>(outcome: T, { checkTypes }: OutcomeFacts): T | Outcome {
-  const failure = checkTypes?.(() => outcome.ok && outcomeHasTypes(outcome))
-  return failure === undefined ? outcome : { ok: false, failure, usage: outcome.usage }
-}
-
-/** Marks the undefined arguments of messages. Any member may have to deliver one, so they stay null until all know the mark. */
-function withMarks(
-  outcome: Finished | Stored | Failed,
-  { readByAll }: OutcomeFacts,
-  { source }: Invocation
-): Finished | Stored | Failed {
+/** Marks the undefined arguments of messages. */
+function withMarks(outcome: Finished | Stored | Failed, { source }: Invocation): Finished | Stored | Failed {
   if (!outcome.ok || !outcome.actions.some(({ type }) => type === 'send')) return outcome
   const marked = (action: Action): Action => {
     if (action.type !== 'send') return action
     const absent = action.undefinedAt?.length && isEarlierClass(source) ? [] : action.undefinedAt
     const args = markUndefined(action.args.map((arg, index) => (absent?.includes(index) ? undefined : arg)))
     const isSame = args.every((arg, index) => arg === action.args[index])
-    return isSame || (readByAll?.() ?? Infinity) < FORMS.undefinedArguments ? action : { ...action, args }
+    return isSame ? action : { ...action, args }
   }
   return { ...outcome, actions: outcome.actions.map(marked) }
 }
