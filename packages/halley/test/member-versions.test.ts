@@ -1,4 +1,4 @@
-// What a restarted node knows about the versions of members that are down.
+// What a node knows about the versions of members, also of those that are down, and which versions it refuses.
 import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,6 +8,8 @@ import { openLmdbStorage } from '@halley/storage'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { announces } from '../../membership/test/older-peers.ts'
+import { Recorder } from '../../network/test/recorder.ts'
+import { startNode } from '../../network/test/world.ts'
 import { downgradeFolder, findOversized } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
@@ -94,7 +96,7 @@ for (const placement of ['ring', 'xor'] as const)
     assert.equal(level(), OLDEST_PEER.forms)
 
     // A ring waits for a member until the operator removes it.
-    if (placement === 'ring') await nodes.at('a').leave(older)
+    if (placement === 'ring') await eventually(() => nodes.at('a').leave(older))
     else await nodes.start('c')
     await until(
       () => nodes.all.every((one) => one.status().programs.readByAll === OWN_FORMS),
@@ -114,4 +116,23 @@ test('a folder names the classes and objects whose globals a release before 0.3.
   await nodes.at('a').put('sorted', { code: sorts })
   await nodes.stop()
   assert.deepEqual((await findOversized(nodes.folderOf('a'))).newerGlobals, ['Shop', 'tag'])
+})
+
+test('a node of 0.2.0 is refused, and the log and the health name the release to install first', async (t) => {
+  await using nodes = new Nodes({})
+  await nodes.start('a')
+  const node = nodes.at('a')
+  const old = await startNode(new Recorder(), {
+    agent: 'halley/0.2.0 forms/20',
+    bootstrap: node.addresses(),
+    joinTimeoutMs: 100
+  })
+  t.after(() => old.stop())
+  await until(() => nodes.logged('a', 'node-refused'), 'the refusal')
+  const { warnings } = await node.health()
+  assert.match(
+    warnings.join('\n'),
+    new RegExp(`${old.self} .* runs Halley 0.2.0, .* install 0.3.0 there first`)
+  )
+  assert.deepEqual([node.status().peers, node.status().programs.readByAll], [0, OWN_FORMS])
 })

@@ -84,7 +84,7 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
   readonly mdns?: boolean
   /** Transports besides the built-in ones. */
   readonly transports?: readonly TransportFactory[]
-  /** The cluster of the node. Default: that of nodes of the first release. */
+  /** The cluster of the node. Default: one that all networks without this option share. */
   readonly cluster?: ClusterOptions
   /** Default: the node is a home, and lets every newcomer be one. */
   readonly role?: RoleOptions
@@ -381,6 +381,10 @@ class Libp2pNetwork implements Network {
 
   cluster(): ClusterView {
     return this.#gate.view()
+  }
+
+  outdatedPeers(): string[] {
+    return this.#gate.outdatedPeers()
   }
 
   reach(): ReachView {

@@ -6,11 +6,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { freePort } from '../../../test/support/program.ts'
 import { until } from '../../../test/support/wait.ts'
 import type { ClusterOptions, StoredCluster } from '../src/cluster/greeting.ts'
+import { createIdentity } from '../src/identity.ts'
 import { askNearestBy } from '../src/overlay/kad-dht.ts'
 import type { Network } from '../src/port.ts'
 import { HALLEY_PROTOCOL } from '../src/protocol.ts'
 import { bytes, Recorder } from './recorder.ts'
-import { plainHost, startNode, stopAll, type Tuning } from './world.ts'
+import { addressOf, plainHost, startHost, startNode, stopAll, type Tuning } from './world.ts'
 
 after(stopAll)
 
@@ -161,6 +162,58 @@ describe('a cluster', () => {
       assert.deepEqual([a.recorder.misfit, b.recorder.misfit], [undefined, undefined])
       assert.ok(a.recorder.clashes.some(({ clash, peer }) => clash === 'quorum' && peer === odd.network.self))
     }
+  })
+})
+
+describe('an outdated node', () => {
+  const whyOutdated = (agent: string) => (agent === 'new' ? undefined : `it runs ${agent}`)
+  const startNew = (seeds: readonly Started[] = [], tuning: Tuning = {}) =>
+    start(seeds, { whyOutdated }, { agent: 'new', ...tuning })
+
+  for (const dialler of ['old', 'new'])
+    it(`is refused if the ${dialler} node dials, and neither counts the other`, async () => {
+      const first = await (dialler === 'old' ? startNew() : start([], {}, { agent: 'old' }))
+      const second = await (dialler === 'old'
+        ? start([first], {}, { agent: 'old', joinTimeoutMs: 100 })
+        : startNew([first]))
+      const [old, current] = dialler === 'old' ? [second, first] : [first, second]
+      await current.recorder.until('the refusal', () => current.recorder.clashes.length > 0)
+      const reason = new RegExp(`^refused the node ${old.network.self} at /ip4/127.0.0.1.*: it runs old$`)
+      assert.match(current.network.outdatedPeers?.().join() ?? '', reason)
+      assert.equal(
+        current.recorder.misfit !== undefined,
+        dialler === 'new',
+        'only a joining node stands back'
+      )
+      for (const { network, recorder } of [old, current]) {
+        assert.equal(recorder.connected.size, 0)
+        assert.deepEqual(await network.closest('key', 3), [network.self])
+      }
+      assert.notEqual(idOf(old), idOf(current))
+    })
+
+  it('is admitted once it has been upgraded', async () => {
+    const { privateKey } = await createIdentity()
+    const same = { privateKey, listen: [`/ip4/127.0.0.1/tcp/${await freePort()}`] }
+    const old = await start([], {}, { ...same, agent: 'old' })
+    const current = await startNew([old])
+    await current.recorder.until('the refusal', () => current.recorder.misfit !== undefined)
+    await old.network.stop()
+    await connected(current, await startNew([], same))
+    assert.deepEqual([current.recorder.misfit, current.network.outdatedPeers?.()], [undefined, []])
+  })
+
+  it('without a handshake is refused too, unlike a libp2p peer that is no Halley node', async (t) => {
+    const current = await startNew()
+    const [first, stranger] = [await startHost(t), await startHost(t)]
+    await first.handle(HALLEY_PROTOCOL, () => {})
+    const connection = await first.dial(addressOf(current.network))
+    await until(() => connection.status !== 'open', 'the connection is closed')
+    await stranger.services.ping.ping(addressOf(current.network))
+    assert.deepEqual(
+      current.recorder.clashes.map(({ peer, clash }) => [peer, clash]),
+      [[first.peerId.toString(), 'version']]
+    )
   })
 })
 

@@ -110,16 +110,3 @@ test('a small frame is written before the rest of a large one, which arrives who
   const whole = Buffer.concat(large.map(({ bytes }) => bytes))
   assert.equal(Buffer.compare(whole, encodeFrames([Buffer.concat([head, rest])]).subarray()), 0)
 })
-
-test('a peer of an earlier version gets large frames on its only stream', async () => {
-  const connection = new PaperConnection([HALLEY_PROTOCOL])
-  const { lanes, recorder } = lanesOver(connection)
-  const frame = new Uint8Array(100_000).fill(1)
-  lanes.send(PEER, frame)
-  for (let turns = 0; turns < 20; turns++) await connection.drain()
-  lanes.send(PEER, frame)
-  for (let turns = 0; turns < 20; turns++) await connection.drain()
-  const whole = Buffer.concat(connection.written.map(({ bytes }) => bytes))
-  assert.equal(Buffer.compare(whole, encodeFrames([frame, frame]).subarray()), 0)
-  assert.equal(recorder.lost, 0)
-})

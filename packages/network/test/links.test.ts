@@ -85,10 +85,7 @@ async function paperLinks(weWin: boolean, lane?: ConstructorParameters<typeof Li
 
 describe('two streams at once', () => {
   it('a winner for large frames has no listener before it is read, since libp2p would give its bytes to that one', async () => {
-    const { opening, accept, send, recorder } = await paperLinks(true, {
-      protocol: 'large',
-      onUnsupported() {}
-    })
+    const { opening, accept, send, recorder } = await paperLinks(true, 'large')
     send('one')
     // Large frames wait for one more turn.
     await tick()

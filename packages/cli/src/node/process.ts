@@ -174,6 +174,7 @@ function announce(
           ? `no bootstrap node has ${cluster?.misfit === undefined ? 'answered' : 'admitted this one'} yet; this node keeps trying`
           : undefined
       ],
+      ['cluster', cluster?.misfit && `this node leaves all requests to others: ${cluster.misfit}`],
       ['alone', alone && Math.max(r, w) > 1 ? aloneAdvice(r, w) : undefined]
     ]),
     'Other nodes join with --bootstrap and an address above; Ctrl-C stops this node.'

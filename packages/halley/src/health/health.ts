@@ -33,7 +33,7 @@ const CHECK_MS = 2_000
 const PROBED_WITHIN_MS = 60_000
 const DRAIN_MS = 10_000
 
-/** The maximum number of keys in a warning. */
+/** The maximum number of keys in a warning, and of warnings about outdated peers. */
 const MAX_NAMED = 3
 
 interface MonitoredNode {
@@ -96,7 +96,8 @@ export class Health {
   /** The warnings that do not come from the checks. */
   #otherWarnings(): string[] {
     const problem = this.provider?.problem
-    return [...this.#lossWarnings(), ...(problem === undefined ? [] : [problem])]
+    const outdated = this.#monitored?.network.outdatedPeers?.().slice(0, MAX_NAMED) ?? []
+    return [...this.#lossWarnings(), ...outdated, ...(problem === undefined ? [] : [problem])]
   }
 
   #lossWarnings(): string[] {

@@ -12,7 +12,8 @@
 // Admission only opens the streams. A peer influences this node's cluster id and settings only after it has answered the probe, a test read
 // that shows that it stores objects (`enrol`, ../peers/probe.ts, votes.ts).
 //
-// Nodes of the first release have no handshake. They are admitted unless this node requires a secret.
+// No greeting is sent before identify has told the peer's version. A Halley node that is too old is refused without one, so it cannot take
+// this node for a member. A libp2p peer without the handshake is admitted as a stranger, unless this node requires a secret.
 //
 // When this node's cluster id changes, it repeats the handshake with its peers. So the nodes of a new cluster converge on one id, in
 // whatever order they start. It does the same when its role changes (roles.ts).
@@ -43,11 +44,14 @@ import {
   type ClusterOptions,
   compareGreetings,
   explainMismatch,
+  explainOutdated,
   FIRST_RELEASE_CLUSTER_ID,
   type Greeting,
+  type GreetingMismatch,
   hasOutdatedId,
   isSameCluster,
   type MismatchKind,
+  type MismatchText,
   readGreeting,
   type StoredCluster,
   showQuorum
@@ -61,7 +65,7 @@ export interface GateEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 
   onRole(connection: Connection): void
 }
 
-/** A network without cluster options behaves like one of the first release. */
+/** Networks without cluster options are all in one cluster. */
 const ANY_CLUSTER: ClusterOptions = {
   kept: { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true },
   placement: 'any',
@@ -102,14 +106,12 @@ interface PeerState {
   readonly speaksHalley: PromiseWithResolvers<boolean>
   /** Whether the peer is admitted. */
   verdict?: boolean
-  /** The peer's greeting. Undefined if it runs the first release, or has not sent one yet. */
+  /** The peer's greeting. Undefined if it has not sent one. */
   greeting?: Greeting
   /** Whether the peer has proved that it knows the secret. */
   knowsSecret: boolean
   /** Whether a handshake has begun, which shows that the peer supports it and it can be repeated. */
   hasHandshake: boolean
-  /** Whether it is a node of the first release. */
-  isFirstRelease: boolean
   /** Whether it has answered the probe (peers/probe.ts). */
   isParticipant: boolean
   isVisitor: boolean
@@ -126,8 +128,8 @@ export class Gate {
   readonly #role: OwnRole
   readonly #keys: readonly Uint8Array[]
   readonly #peerStates = new WeakMap<Connection, PeerState>()
-  /** When each mismatch last occurred. */
-  readonly #mismatchTimes = new Map<string, number>()
+  /** The recent mismatches by peer and kind, and when each last occurred. */
+  readonly #mismatches = new Map<string, ClusterClash & { readonly at: number }>()
   /** The peers that were found at bootstrap addresses, by address. */
   readonly #bootstrapPeers = new Map<string, NodeId>()
   #stored: StoredCluster
@@ -191,12 +193,15 @@ export class Gate {
   /**
    * Resolves to whether the peer is admitted, when that is decided. Rejects if the handshake was interrupted; the caller should then retry.
    * @param protocols those that the peer speaks
+   * @param agent its agent string
    */
-  async admits(connection: Connection, protocols: readonly string[]): Promise<boolean> {
+  async admits(connection: Connection, protocols: readonly string[], agent: string): Promise<boolean> {
     const peerState = this.#stateOf(connection)
-    peerState.speaksHalley.resolve(protocols.includes(HALLEY_PROTOCOL))
-    if (!protocols.includes(HANDSHAKE_PROTOCOL))
-      this.#decideFirstRelease(connection, protocols.includes(HALLEY_PROTOCOL))
+    const speaksHalley = protocols.includes(HALLEY_PROTOCOL)
+    const outdated = speaksHalley ? this.#options.whyOutdated?.(agent) : undefined
+    peerState.speaksHalley.resolve(speaksHalley)
+    if (outdated !== undefined) this.#refuseOutdated(connection, outdated)
+    else if (!protocols.includes(HANDSHAKE_PROTOCOL)) this.#decideStranger(connection)
     else {
       // The dialler starts the handshake. If that handshake fails at this end only, this node starts another.
       const isListener = connection.direction === 'inbound'
@@ -220,6 +225,7 @@ export class Gate {
     peerState.isParticipant = true
     this.#hasParticipant = true
     this.#refusal = undefined
+    this.#mismatches.delete(`${connection.remotePeer} version`)
     const { greeting } = peerState
     if (greeting !== undefined) this.#agreeOnId(connection, greeting)
     this.#checkExclusion()
@@ -262,8 +268,8 @@ export class Gate {
     const { name, secretOptional = false } = this.#options
     const admitted = this.#connections().filter(([, { verdict }]) => verdict === true)
     const withoutSecret = new Set(
-      admitted.flatMap(([{ remotePeer }, { knowsSecret, greeting, isFirstRelease }]) =>
-        knowsSecret || (greeting === undefined && !isFirstRelease) ? [] : [remotePeer.toString()]
+      admitted.flatMap(([{ remotePeer }, { knowsSecret, greeting }]) =>
+        knowsSecret || greeting === undefined ? [] : [remotePeer.toString()]
       )
     )
     return {
@@ -274,6 +280,12 @@ export class Gate {
         : { secret: secretOptional ? 'optional' : 'required', withoutSecret: withoutSecret.size }),
       ...(this.#exclusionReason === undefined ? {} : { misfit: this.#exclusionReason })
     }
+  }
+
+  /** Why peers were lately refused as too old, unless they have been upgraded since. */
+  outdatedPeers(): string[] {
+    this.#forgetOldMismatches()
+    return [...this.#mismatches.values()].flatMap(({ clash, reason }) => (clash === 'version' ? reason : []))
   }
 
   stop(): void {
@@ -300,6 +312,8 @@ export class Gate {
       peerState.hasHandshake = true
       const peer = connection.remotePeer.toString()
       const exchange = new Exchange(stream)
+      const speaksHalley = await peerState.speaksHalley.promise
+      if (peerState.verdict === false) return
       const before = this.#stored
       const own = this.#greeting(connection)
       const ownText = exchange.send(own)
@@ -318,7 +332,7 @@ export class Gate {
       const isOwnCluster = isSameCluster(own, other)
       // A peer that is not a Halley node is admitted like one without a greeting. This node neither adopts its id nor waits for one from
       // it.
-      if (!isOwnCluster && !(await peerState.speaksHalley.promise)) return peerState.decide(true)
+      if (!isOwnCluster && !speaksHalley) return peerState.decide(true)
       // A concurrent handshake has changed this node's cluster. That also started a new handshake on this connection, which will decide.
       if (this.#stored !== before) return
       peerState.greeting = other
@@ -331,7 +345,8 @@ export class Gate {
       if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState)
       else if (peerState.isParticipant) this.#agreeOnId(connection, other)
       this.#checkExclusion()
-      if (own.quorum?.join() !== other.quorum?.join()) this.#reportMismatch(connection, 'quorum', own, other)
+      if (own.quorum?.join() !== other.quorum?.join())
+        this.#reportMismatch(connection, 'quorum', explainMismatch('quorum', own, other, nameOf(connection)))
     } finally {
       clearTimeout(late)
       // If that fails, the stream is gone already.
@@ -379,31 +394,44 @@ export class Gate {
     return isKnown
   }
 
-  #decideFirstRelease(connection: Connection, isHalley: boolean): void {
-    const peerState = this.#stateOf(connection)
-    if (peerState.verdict !== undefined) return
-    peerState.isFirstRelease = isHalley
-    const own = this.#greeting(connection)
-    if (isHalley) this.#role.greeted(own)
-    if (own.secret !== 'required') peerState.decide(true)
-    else if (isHalley) this.#refuse(connection, 0, 'secret', own, undefined)
-    else this.#disconnect(connection, 0)
+  /** Decides about a peer that has no handshake, and so cannot prove a secret. */
+  #decideStranger(connection: Connection): void {
+    if (this.#greeting(connection).secret === 'required') this.#disconnect(connection, 0)
+    else this.#stateOf(connection).decide(true)
+  }
+
+  #refuseOutdated(connection: Connection, why: string): void {
+    this.#noteRefusal(
+      connection,
+      this.#reportMismatch(connection, 'version', explainOutdated(why, nameOf(connection)))
+    )
+    // A node of 0.1.0 redials as soon as the connection ends, so it ends only after the delay.
+    this.#disconnect(connection, 1)
   }
 
   #refuse(
     connection: Connection,
     side: 0 | 1,
-    clash: MismatchKind,
+    clash: GreetingMismatch,
     own: Greeting,
-    other: Greeting | undefined
+    other: Greeting
   ): void {
-    const mismatch = this.#reportMismatch(connection, clash, own, other)
-    // A refusal counts as the verdict of this node's cluster only if it comes from a trusted peer that this node dialled. Dialling alone is
-    // not enough: an attacker can get itself dialled through the overlay.
-    const isOurs = own.isFree || (other !== undefined && isSameCluster(own, other))
-    const isFromTrustedPeer = connection.direction === 'outbound' && this.#isTrusted(mismatch.peer)
-    if (isOurs && isFromTrustedPeer && !this.#hasParticipant) this.#refusal = mismatch
+    const mismatch = this.#reportMismatch(
+      connection,
+      clash,
+      explainMismatch(clash, own, other, nameOf(connection))
+    )
+    if (own.isFree || isSameCluster(own, other)) this.#noteRefusal(connection, mismatch)
     this.#disconnect(connection, side)
+  }
+
+  /**
+   * A refusal counts as the verdict of this node's cluster only if it concerns a trusted peer that this node dialled. Dialling alone is not
+   * enough: an attacker can get itself dialled through the overlay.
+   */
+  #noteRefusal({ direction }: Connection, mismatch: ClusterClash): void {
+    if (direction !== 'outbound' || !this.#isTrusted(mismatch.peer) || this.#hasParticipant) return
+    this.#refusal = mismatch
     this.#checkExclusion()
   }
 
@@ -429,14 +457,7 @@ export class Gate {
   #foundCluster(): void {
     clearInterval(this.#founding)
     if (this.#stored.id !== undefined || this.#stopped) return
-    // Nodes of the first release have no id that this node could adopt.
-    const isFirstRelease = this.#connections().some((one) => one[1].isFirstRelease)
-    this.#store({
-      ...this.#stored,
-      ...(isFirstRelease
-        ? { id: FIRST_RELEASE_CLUSTER_ID }
-        : { id: randomBytes(8).toString('hex'), maker: this.#self })
-    })
+    this.#store({ ...this.#stored, id: randomBytes(8).toString('hex'), maker: this.#self })
   }
 
   /**
@@ -491,28 +512,22 @@ export class Gate {
 
   // ── reports to operators ──
 
-  #reportMismatch(
-    connection: Connection,
-    clash: MismatchKind,
-    own: Greeting,
-    other: Greeting | undefined
-  ): ClusterClash {
-    const { remotePeer, remoteAddr, direction } = connection
-    const peer = remotePeer.toString()
-    // An inbound peer's port is ephemeral, so it is omitted. For a relayed peer, only the relay's address is known.
-    const rest = direction === 'outbound' ? /\/p2p\/.*/ : /\/(tcp|p2p-circuit)\/.*/
-    const at = remoteAddr.toString().replace(rest, '')
-    const mismatch = { peer, clash, ...explainMismatch(clash, own, other, `${peer} at ${at}`) }
-    const name = `${peer} ${clash}`
-    const now = steadyMs()
-    for (const [old, last] of this.#mismatchTimes)
-      if (now - last > REPORT_AGAIN_MS) this.#mismatchTimes.delete(old)
-    const isKnown = this.#mismatchTimes.has(name)
-    if (isKnown || this.#mismatchTimes.size < MAX_MISMATCHES) {
-      this.#mismatchTimes.set(name, now)
+  #reportMismatch({ remotePeer }: Connection, clash: MismatchKind, text: MismatchText): ClusterClash {
+    const mismatch = { peer: remotePeer.toString(), clash, ...text }
+    const name = `${mismatch.peer} ${clash}`
+    this.#forgetOldMismatches()
+    const isKnown = this.#mismatches.has(name)
+    if (isKnown || this.#mismatches.size < MAX_MISMATCHES) {
+      this.#mismatches.set(name, { ...mismatch, at: steadyMs() })
       if (!isKnown && !this.#stopped) this.#events.onMismatch(mismatch)
     }
     return mismatch
+  }
+
+  #forgetOldMismatches(): void {
+    const now = steadyMs()
+    for (const [name, { at }] of this.#mismatches)
+      if (now - at > REPORT_AGAIN_MS) this.#mismatches.delete(name)
   }
 
   /**
@@ -568,7 +583,6 @@ export class Gate {
       speaksHalley: Promise.withResolvers(),
       knowsSecret: false,
       hasHandshake: false,
-      isFirstRelease: false,
       isParticipant: false,
       isVisitor: false,
       seesVisitor: false
@@ -581,4 +595,11 @@ export class Gate {
     })
     return peerState
   }
+}
+
+/** The peer's id and address, for operators. */
+function nameOf({ remotePeer, remoteAddr, direction }: Connection): string {
+  // An inbound peer's port is ephemeral, so it is omitted. For a relayed peer, only the relay's address is known.
+  const rest = direction === 'outbound' ? /\/p2p\/.*/ : /\/(tcp|p2p-circuit)\/.*/
+  return `${remotePeer} at ${remoteAddr.toString().replace(rest, '')}`
 }

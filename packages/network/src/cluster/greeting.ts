@@ -32,7 +32,7 @@ export type QuorumSettings = readonly [n: number, r: number, w: number, strict?:
 export interface ProbeFrames {
   readonly request: Uint8Array
   readonly answer: Uint8Array
-  /** Whether a frame answers the request. Nodes of earlier versions answer in their own way. */
+  /** Whether a frame answers the request. */
   readonly isAnswer: (frame: Uint8Array) => boolean
 }
 
@@ -50,6 +50,8 @@ export interface ClusterOptions {
   readonly quorum?: QuorumSettings
   /** What a peer has to answer before it counts as a node. Default: it is enough to speak the protocol. */
   readonly probe?: ProbeFrames
+  /** Why a node with this agent string is too old to be admitted, or undefined. Default: none is. */
+  readonly whyOutdated?: (agent: string) => string | undefined
   /** Nodes that this one knew at its last stop. */
   readonly known: ReadonlySet<string>
   /** Whether the node has no objects. */
@@ -82,14 +84,17 @@ export interface Greeting {
   readonly nonce: string
 }
 
-/** The kind of a cluster mismatch. */
-export type MismatchKind = 'cluster' | 'name' | 'placement' | 'secret' | 'quorum'
+/** The ways in which two greetings can disagree. */
+export type GreetingMismatch = 'cluster' | 'name' | 'placement' | 'secret' | 'quorum'
+
+/** The kind of a cluster mismatch. `version`: the peer is too old to be greeted. */
+export type MismatchKind = GreetingMismatch | 'version'
 
 export type Comparison =
   /** The same cluster. With `adoptsId`, this node adopts the peer's id. */
   | { readonly is: 'one'; readonly adoptsId: boolean }
   | { readonly is: 'waiting' }
-  | { readonly is: 'refused'; readonly clash: MismatchKind }
+  | { readonly is: 'refused'; readonly clash: GreetingMismatch }
 
 export function compareGreetings(own: Greeting, other: Greeting): Comparison {
   const isOne = isSameCluster(own, other)
@@ -143,14 +148,13 @@ export interface MismatchText {
  * @param peer the id and the address of the other node
  */
 export function explainMismatch(
-  clash: MismatchKind,
+  clash: GreetingMismatch,
   own: Greeting,
-  other: Greeting | undefined,
+  other: Greeting,
   peer: string
 ): MismatchText {
-  const its = other ?? FIRST_RELEASE
   const explained = (reason: string, remedy: string): MismatchText => ({
-    message: `${reason}. That node is of ${clusterOf(its)}, this one of ${clusterOf(own)}`,
+    message: `${reason}. That node is of ${clusterOf(other)}, this one of ${clusterOf(own)}`,
     remedy,
     reason
   })
@@ -168,35 +172,34 @@ export function explainMismatch(
       )
     case 'placement':
       return explained(
-        `${refused}: it has the placement ${its.placement}, and this node ${own.placement}`,
+        `${refused}: it has the placement ${other.placement}, and this node ${own.placement}`,
         'Start all nodes of a cluster with the same --placement, and the same number of partitions'
       )
     case 'secret':
       return explained(
-        `${refused}: ${secretMismatch(own, its, other === undefined)}`,
+        `${refused}: ${secretMismatch(own, other)}`,
         'Start all nodes of a cluster with the same --secret-file'
       )
     case 'quorum':
       return explained(
-        `the node ${peer} has the quorum ${showQuorum(its.quorum)}, and this node ${showQuorum(own.quorum)}`,
+        `the node ${peer} has the quorum ${showQuorum(other.quorum)}, and this node ${showQuorum(own.quorum)}`,
         'Start all nodes of a cluster with the same --n, --r, --w and --strict. Until then, the nodes with the rarer quorum leave requests to the others'
       )
   }
 }
 
-function secretMismatch(own: Greeting, other: Greeting, isFirstRelease: boolean): string {
-  if (isFirstRelease) return 'its version is 0.1, which knows no secrets'
+/** @param peer the id and the address of the other node */
+export function explainOutdated(why: string, peer: string): MismatchText {
+  const reason = `refused the node ${peer}: ${why}`
+  const remedy =
+    'Upgrade a running cluster one release at a time, or stop all its nodes and upgrade them together'
+  return { message: reason, remedy, reason }
+}
+
+function secretMismatch(own: Greeting, other: Greeting): string {
   if (own.secret === undefined) return 'it requires a secret, and this node has none'
   if (other.secret === undefined) return 'it has no secret, and this node requires one'
   return 'it has another secret'
-}
-
-const FIRST_RELEASE: Greeting = {
-  id: FIRST_RELEASE_CLUSTER_ID,
-  former: [],
-  isFree: false,
-  placement: 'unknown',
-  nonce: ''
 }
 
 /** A cluster as operators see it. */

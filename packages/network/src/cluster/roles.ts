@@ -4,7 +4,7 @@
 // A node that holds nothing greets as a newcomer, until the first answer decides: beside an established network it is a visitor, and
 // otherwise a home. Both ends read that from the same two greetings, so a visitor is never a home for a moment.
 //
-// Version 0.3.0 and earlier ones ignore roles. But a visitor also advertises no address, and no version makes such a node a home.
+// Version 0.3.0 ignores roles. But a visitor also advertises no address, and no version makes such a node a home.
 import type { NodeId } from '../port.ts'
 import type { Greeting } from './greeting.ts'
 
@@ -61,8 +61,8 @@ export class OwnRole {
     }
   }
 
-  /** A node of the cluster has answered. One of the first release sends no greeting. */
-  greeted(own: RoleClaim, answer: RoleClaim = {}): void {
+  /** A node of the cluster has answered. */
+  greeted(own: RoleClaim, answer: RoleClaim): void {
     this.#wasToldEstablished ||= answer.isEstablished === true
     if (!this.#isDecided) this.set(isVisitorBy(own, answer))
   }

@@ -168,7 +168,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       identify: identify({ ...few, runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs }),
       // Tells the peers when the addresses of this node have changed. By default a second push is dropped while the first is in flight.
       push: identifyPush({ ...few, runOnSelfUpdate: false, debounce: PUSH_MS }),
-      // kad-dht pings, and so do the heartbeats of older nodes. If one found the only stream in use, its node would close the connection.
+      // kad-dht pings, and so do the heartbeats of other libp2p programs. If one found the only stream in use, its node would close the connection.
       ping: ping(few),
       // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,

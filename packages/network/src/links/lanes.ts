@@ -1,8 +1,6 @@
 // Avoids head-of-line blocking with two links (send queues, see link.ts) to each peer over the same connection: one for large messages, or
 // frames, and one for all others. A large frame is written in pieces, and only when no small frame waits. So the small ones do not wait
 // until it has been sent, and may overtake it.
-//
-// Nodes of earlier versions have one link. It carries all their frames.
 import type { Connection, Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import type { NodeId } from '../port.ts'
@@ -14,26 +12,18 @@ import { Links } from './links.ts'
 export class Lanes {
   readonly #small: Links
   readonly #large: Links
-  /** Connected peers of earlier versions. */
-  readonly #singleLinkPeers = new Set<NodeId>()
 
   /** The parameters are those of Links. */
   constructor(...init: ConstructorParameters<typeof Links>) {
     const [libp2p, tuning, events, onDialFailed, passed] = init
     this.#small = new Links(libp2p, tuning, events, onDialFailed, passed)
-    this.#large = new Links(libp2p, tuning, events, onDialFailed, passed, {
-      protocol: LARGE_PROTOCOL,
-      onUnsupported: (peer, frames) => {
-        this.#singleLinkPeers.add(peer)
-        for (const frame of frames) this.#small.send(peer, frame)
-      }
-    })
+    this.#large = new Links(libp2p, tuning, events, onDialFailed, passed, LARGE_PROTOCOL)
   }
 
   /** @param rest the end of a large frame, in memory that other frames share. Returns false if too many bytes wait for the peer. */
   send(to: NodeId, frame: Uint8Array, rest?: Uint8Array): boolean {
     const whole: Frame = rest === undefined ? frame : new Uint8ArrayList(frame, rest)
-    const isLarge = whole.byteLength > PIECE_BYTES && !this.#singleLinkPeers.has(to)
+    const isLarge = whole.byteLength > PIECE_BYTES
     return (isLarge ? this.#large : this.#small).send(to, whole)
   }
 
@@ -53,9 +43,8 @@ export class Lanes {
     for (const links of [this.#small, this.#large]) links.leave(connection)
   }
 
-  /** The peer is connected, or has a new address: the next frame may open a stream at once. It may run another version, too. */
+  /** The peer is connected, or has a new address: the next frame may open a stream at once. */
   endBackoff(peer: NodeId): void {
-    this.#singleLinkPeers.delete(peer)
     for (const links of [this.#small, this.#large]) links.endBackoff(peer)
   }
 

@@ -120,16 +120,10 @@ export class Link {
 
   /** Drops all waiting frames, and reports them as undeliverable. */
   giveUp(reason: NetworkError): void {
-    const frames = this.takeAll().length
-    if (frames > 0) this.#owner.onUndeliverable(this.peer, frames, reason)
-  }
-
-  /** Empties the queue. */
-  takeAll(): Frame[] {
-    const frames = this.#queue
+    const frames = this.#queue.length
     this.#queue = []
     this.#queuedBytes = 0
-    return frames
+    if (frames > 0) this.#owner.onUndeliverable(this.peer, frames, reason)
   }
 
   /**

@@ -40,13 +40,6 @@ interface Backoff {
   reason: NetworkError
 }
 
-/** The protocol of the streams, if there are several links to each peer (lanes.ts). */
-export interface Lane {
-  readonly protocol: string
-  /** Gets the waiting frames if the peer does not speak the protocol. */
-  readonly onUnsupported: (peer: NodeId, frames: readonly Frame[]) => void
-}
-
 export class Links implements LinkOwner {
   readonly self: NodeId
   readonly isLowPriority: boolean
@@ -58,7 +51,7 @@ export class Links implements LinkOwner {
   readonly #events: LinkEvents
   readonly #onDialFailed: (peer: NodeId) => void
   readonly #admitted: (connection: Connection) => Promise<void>
-  readonly #lane: Lane | undefined
+  readonly #protocol: string
   readonly #links = new Map<NodeId, Link>()
   readonly #backoffs = new Map<NodeId, Backoff>()
   /** Peers to which a stream is being opened. */
@@ -69,7 +62,7 @@ export class Links implements LinkOwner {
 
   /**
    * @param passed resolves when the peer of a connection is admitted, and rejects if it is refused
-   * @param lane present for the low-priority links of large frames. Without it, the streams speak HALLEY_PROTOCOL.
+   * @param protocol that of the streams. The links of large frames have their own, and a low priority (lanes.ts).
    */
   constructor(
     libp2p: Libp2p,
@@ -77,10 +70,10 @@ export class Links implements LinkOwner {
     events: LinkEvents,
     onDialFailed: (peer: NodeId) => void,
     passed: (connection: Connection) => Promise<void>,
-    lane?: Lane
+    protocol: string = HALLEY_PROTOCOL
   ) {
-    this.isLowPriority = lane !== undefined
-    this.#lane = lane
+    this.isLowPriority = protocol !== HALLEY_PROTOCOL
+    this.#protocol = protocol
     this.self = libp2p.peerId.toString()
     this.maxFrameBytes = tuning.maxFrameBytes
     this.maxQueuedBytes = tuning.maxQueuedBytes
@@ -131,8 +124,6 @@ export class Links implements LinkOwner {
     this.#opening.add(link.peer)
     this.#open(link)
       .catch((error: unknown) => {
-        if (this.#lane !== undefined && isUnsupportedProtocol(error))
-          return this.#lane.onUnsupported(link.peer, link.takeAll())
         const reason = openingError(link.peer, error)
         this.#backOff(link.peer, reason)
         link.giveUp(reason)
@@ -181,7 +172,7 @@ export class Links implements LinkOwner {
   async #open(link: Link): Promise<void> {
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
     const peer = peerIdFromString(link.peer)
-    const protocol = this.#lane?.protocol ?? HALLEY_PROTOCOL
+    const protocol = this.#protocol
     // Without any connection there is no overlay to search, and libp2p would wait for one until the signal aborts.
     if (this.#libp2p.getPeers().length === 0 && !(await this.#libp2p.peerStore.has(peer))) {
       throw new Error('no address is known, and there is nobody to ask')
@@ -249,12 +240,8 @@ export class Links implements LinkOwner {
   }
 }
 
-function isUnsupportedProtocol(error: unknown): boolean {
-  return error instanceof Error && error.name === 'UnsupportedProtocolError'
-}
-
 function openingError(peer: NodeId, error: unknown): NetworkError {
-  return isUnsupportedProtocol(error)
+  return error instanceof Error && error.name === 'UnsupportedProtocolError'
     ? new NetworkError('PROTOCOL_UNSUPPORTED', `${peer} does not speak ${HALLEY_PROTOCOL}`, { peer }, error)
     : new NetworkError('UNREACHABLE', `cannot reach ${peer}: ${messageOf(error)}`, { peer }, error)
 }

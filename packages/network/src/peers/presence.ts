@@ -177,7 +177,7 @@ export class Presence {
     if (identified === undefined) return
     const { protocols, agentVersion = '' } = identified
     const listenAddrs = usable(identified.listenAddrs)
-    if (!(await this.#retry(connection, () => this.#gate.admits(connection, protocols)))) {
+    if (!(await this.#retry(connection, () => this.#gate.admits(connection, protocols, agentVersion)))) {
       // Stop advertising a peer that now belongs to another cluster.
       await this.#routingTable.remove(remotePeer)
       return

@@ -75,7 +75,7 @@ export class Moves {
   /** A peer is connected. */
   onAdmitted(connection: Connection): void {
     if (!this.#toNotify.delete(connection.remotePeer.toString())) return
-    // A peer of an earlier version finds out by itself.
+    // A peer that misses the notice finds out by itself.
     connection
       .newStream(MOVED_PROTOCOL, { signal: AbortSignal.timeout(NOTIFY_TIMEOUT_MS) })
       .then((stream) => stream.close())

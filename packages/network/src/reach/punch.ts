@@ -65,7 +65,7 @@ export class Punch {
       })
       return await this.#punch(stream, relayed, true)
     } catch {
-      // The peer is busy or of an earlier version, or the relayed connection is gone.
+      // The peer is busy, or the relayed connection is gone.
       return false
     }
   }

@@ -1,6 +1,13 @@
 // The node's cluster settings: the operator's options, and the stored cluster id. packages/network/src/cluster decides who belongs to the
 // cluster.
-import { decodeMessage, EMPTY_RECORD, encodeMessage, type Membership, ModelError } from '@halley/model'
+import {
+  decodeMessage,
+  EMPTY_RECORD,
+  encodeMessage,
+  type Membership,
+  ModelError,
+  whyOutdated
+} from '@halley/model'
 import {
   CLUSTER_NAME_CHARACTERS,
   FIRST_RELEASE_CLUSTER_ID,
@@ -84,6 +91,7 @@ export async function clusterOptions({
     isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
     known: others,
     probe: PROBE,
+    whyOutdated,
     placement: chosen.placement === 'ring' ? `ring ${chosen.partitions}` : chosen.placement,
     quorum: chosen.strict ? ([n, r, w, 'strict'] as const) : ([n, r, w] as const),
     ...clusterSettings(options)
