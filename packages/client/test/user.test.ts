@@ -229,21 +229,6 @@ test('a signature is good for some minutes', async (t) => {
 })
 
 const create = clusters()
-test('a node that cannot read proofs gets the request without the user', async (t) => {
-  const { client, node } = create(t, {}).member(0)
-  const user = await createUser()
-  const code = 'export default { onPut({ user }) { this.user = user ?? "nobody" } }'
-  const usersOf = async (keys: string) => {
-    const users = [...keys].map(async (key) => {
-      await client.put(key, { code, proof: await prove(user, { op: 'put', key, code }) })
-      return ((await client.get(key)).value as { user: string }).user
-    })
-    return new Set(await Promise.all(users))
-  }
-  assert.deepEqual(await usersOf('abcdefgh'), new Set([user.id]))
-  for (const other of ['node-1', 'node-2']) node.peers.versions.met(other, { version: '0.2.0', forms: 4 })
-  assert.deepEqual([...(await usersOf('ijklmnop'))].sort(), [user.id, 'nobody'].sort())
-})
 
 test('a node that lies about a user is found out by the coordinator', async (t) => {
   const { hub } = create(t, {})

@@ -1,4 +1,4 @@
-// Objects without code may have values of 1 MiB. Handlers may not, and nodes of earlier versions cannot read them.
+// Objects without code may have values of 1 MiB. Handlers may not.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { PLAIN_VALUE_BYTES, RECORD_SIBLINGS, VALUE_BYTES } from '@halley/model'

@@ -26,7 +26,7 @@ test('a node with a full disk tells every node that counts, as long as it is ful
   assert.deepEqual(refusals.after(20, NOBODY), [])
 })
 
-test('an older node is named from a refused write until it stores again or lacks nothing', () => {
+test('a node without a notice is named from a refused write until it stores again or lacks nothing', () => {
   let now = 0
   const refusals = new Refusals(HEALTHY, () => now)
   refusals.received('B', refusal('STORAGE_FAILED', 'DISK_FULL'))
