@@ -1,5 +1,4 @@
-// Classes in a cluster that has nodes of two versions. Instances work and upgrade. But a call of an always-writable one is refused if a node
-// without classes coordinates it, and then has no effect.
+// Classes in a cluster that has nodes of two versions. Their instances work, and are upgraded.
 import { counterCode, MERGING } from '../support/class-code.ts'
 import { until } from '../support/wait.ts'
 import type { Network } from './network.ts'
@@ -16,11 +15,8 @@ export class Classes {
     this.#network = network
   }
 
-  /**
-   * Deploys a new version through a node, and calls all instances through the first.
-   * @param isMixed whether some nodes run a version without classes
-   */
-  async deploy(at: number, isMixed: boolean): Promise<void> {
+  /** Deploys a new version through a node, and calls all instances through the first. */
+  async deploy(at: number): Promise<void> {
     const network = this.#network
     this.#edition++
     for (const [name, members] of [
@@ -28,16 +24,14 @@ export class Classes {
       ['merging', MERGING]
     ] as const) {
       await network.succeed(at, 'PUT', `classes/${name}`, await counterCode(this.#edition, members))
-      for (const id of IDS) await this.#add(`${name}/${id}`, isMixed && name === 'merging')
-      if (!isMixed || name === 'ordered') await this.#checkSwept(name)
+      for (const id of IDS) await this.#add(`${name}/${id}`)
+      await this.#checkSwept(name)
     }
   }
 
-  async #add(key: string, mayBeRefused: boolean): Promise<void> {
+  async #add(key: string): Promise<void> {
     const network = this.#network
-    const refusal = mayBeRefused ? 'CLASS_UNAVAILABLE' : undefined
-    const { value, error } = await network.succeed(0, 'POST', `classes/${key}/add`, [], refusal)
-    if (error !== undefined) return
+    const { value } = await network.succeed(0, 'POST', `classes/${key}/add`, [])
     const count = (this.#counts.get(key) ?? 0) + 1
     this.#counts.set(key, count)
     network.expect(`the count of ${key}`, value, count)

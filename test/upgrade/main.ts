@@ -1,12 +1,12 @@
-// npm run upgrade [COMMIT …]: tests rolling upgrades. It replaces five nodes of each earlier version with current ones and back, one at a
-// time and under load, and checks that nothing was lost. Then one folder is opened by both versions in turn, and the archive and the topics
-// serve what the earlier version has stored.
+// npm run upgrade [COMMIT …]: tests upgrades from earlier releases. Five nodes of the last release are replaced with current ones and back,
+// one at a time and under load, and nothing may be lost. Nodes of the releases before it must be refused, and are upgraded all at once
+// (outdated.ts). For every release, one folder is opened by both versions in turn, and the archive and the topics serve what it has stored.
 //
 //   --placement ring|xor    only this one
 //   --one-way               the five nodes are not rolled back
 //
-// If the earlier version has ordered objects, classes and workflows, these are in use throughout. Without classes, they are set up during
-// the upgrade. Every second node is killed, and the others are stopped cleanly.
+// Ordered objects, classes and workflows are in use throughout a rolling upgrade. Every second node is killed, and the others are stopped
+// cleanly.
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -22,8 +22,8 @@ import { downgradeIndex } from './indexes.ts'
 import { Ledger } from './ledger.ts'
 import { load } from './load.ts'
 import { Network } from './network.ts'
-import { MEMBERS, OrderedObjects } from './ordered.ts'
-import { isModern, releasedLauncher } from './released.ts'
+import { skipReleases } from './outdated.ts'
+import { hasClasses, isModern, releasedLauncher } from './released.ts'
 import { Runs } from './runs.ts'
 import { downgradeSession } from './sessions.ts'
 
@@ -36,48 +36,39 @@ const CALM_MS = 3_000
 /** A program that starts nodes, by the name of its version. */
 type Version = readonly [name: string, launcher: string]
 
-async function upgrade(
+const CURRENT: Version = ['current', LAUNCHER]
+
+/** Returns whether nothing was lost. */
+async function roll(
   processes: Processes,
   placement: string,
   released: Version,
   isOneWay: boolean
 ): Promise<boolean> {
-  const current: Version = ['current', LAUNCHER]
   const network = await Network.start(processes, placement, released[1])
   const clients = new Clients(network.urls)
-  const ordered = new OrderedObjects(network)
   const classes = new Classes(network)
   const ledger = new Ledger(network)
-  const runs = isModern(released[1]) ? new Runs(network) : undefined
-  const hasClasses = (await network.ask(0, 'GET', 'classes')).error === undefined
-  if (hasClasses) await classes.deploy(0, false)
+  const runs = new Runs(network)
+  await classes.deploy(0)
   const begin = (step: string): void => {
     clients.begin(step)
     say(`${placement}: ${step}`)
   }
-  for (const [version, launcher] of isOneWay ? [current] : [current, released]) {
+  for (const [version, launcher] of isOneWay ? [CURRENT] : [CURRENT, released]) {
     let over = false
     begin(`none is ${version}`)
     const working = load(clients, [`a-${version}`, `b-${version}`], () => over)
-    const booking = hasClasses && ledger.work(() => over).catch((error) => network.faults.push(`${error}`))
-    const running = runs?.work(() => over).catch((error) => network.faults.push(`${error}`))
+    const booking = ledger.work(() => over).catch((error) => network.faults.push(`${error}`))
+    const running = runs.work(() => over).catch((error) => network.faults.push(`${error}`))
     await setTimeout(CALM_MS)
     for (const [at, name] of network.names.entries()) {
       const how = at % 2 === 0 ? 'stop' : 'kill'
       begin(`${name} becomes ${version} (${how})`)
-      if (hasClasses) await network.mayStop(at)
+      await network.mayStop(at)
       await network.replace(name, launcher, how)
-      if (hasClasses) {
-        await classes.deploy(at, false)
-        await network.expectAllUnderstood()
-      } else if (launcher === LAUNCHER) {
-        await ordered.upgraded(at)
-        if (at >= MEMBERS - 1) await classes.deploy(at, at < network.names.length - 1)
-      }
-    }
-    if (launcher === LAUNCHER && !hasClasses) {
-      begin('one is rolled back, and upgraded again')
-      await ordered.rollBack(released[1], launcher)
+      await classes.deploy(at)
+      await network.expectAllUnderstood()
     }
     begin(`all are ${version}`)
     await setTimeout(CALM_MS)
@@ -88,18 +79,39 @@ async function upgrade(
   }
   clients.end()
   await network.end()
-  const faults = [...network.faults, ...(await exchangeFolder(processes, placement, [current, released]))]
-  if (hasClasses) faults.push(...(await downgradeSession(processes, `session-${placement}`, released[1])))
-  if (hasClasses) faults.push(...(await downgradeIndex(processes, `index-${placement}`, released[1])))
+  const { faults } = network
   const total = totalOf(clients.tallies)
   say(`\n${released[0]}, placement ${placement}`)
   for (const line of table([...clients.tallies, total])) say(line)
-  if (hasClasses) say(`  ${ledger.count} calls of an ordered instance, each with a row and a message`)
-  if (runs) say(`  ${runs.count} runs of a workflow, each with two calls, a sleep and a race`)
+  say(`  ${ledger.count} calls of an ordered instance, each with a row and a message`)
+  say(`  ${runs.count} runs of a workflow, each with two calls, a sleep and a race`)
   for (const [remark, times] of [...clients.remarks].sort((a, b) => b[1] - a[1])) say(`  ${times} ${remark}`)
   for (const [loss, seen] of [...clients.losses].slice(0, 20)) say(`LOST ${loss}; ${seen.join(', ')}`)
   for (const fault of faults) say(`FAULT ${fault}`)
   return total.lost === 0 && total.unanswered === 0 && faults.length === 0
+}
+
+/** Returns whether all was well. */
+async function upgrade(
+  processes: Processes,
+  placement: string,
+  released: Version,
+  isOneWay: boolean
+): Promise<boolean> {
+  const [commit, launcher] = released
+  let isGood = true
+  if (isModern(launcher)) isGood = await roll(processes, placement, released, isOneWay)
+  else {
+    await skipReleases(processes, placement, launcher)
+    say(`${commit}, placement ${placement}: its nodes are refused, and their folders open`)
+  }
+  const faults = await exchangeFolder(processes, placement, [CURRENT, released])
+  if (hasClasses(launcher)) {
+    faults.push(...(await downgradeSession(processes, `session-${placement}`, launcher)))
+    faults.push(...(await downgradeIndex(processes, `index-${placement}`, launcher)))
+  }
+  for (const fault of faults) say(`FAULT ${fault}`)
+  return isGood && faults.length === 0
 }
 
 function totalOf(tallies: readonly Tally[]): Tally {

@@ -93,29 +93,23 @@ export class Network {
 
   async expectAllUnderstood(): Promise<void> {
     for (const [at, name] of NAMES.entries())
-      this.expect(`the number of messages that ${name} could not read`, await this.unread(at), 0)
+      this.expect(`the number of messages that ${name} could not read`, await this.#unread(at), 0)
   }
 
   /** How many messages of its peers a node could not read. */
-  async unread(at: number): Promise<number | undefined> {
+  async #unread(at: number): Promise<number | undefined> {
     return (await this.ask(at, 'GET', 'status')).counters?.malformedMessages
   }
 
   /**
-   * Retries a request under one id until it succeeds, or fails with the code `refusal`.
+   * Retries a request under one id until it succeeds.
    * @param at the position of a node; with `any`, each attempt goes to the next one
    */
-  succeed(
-    at: number | 'any',
-    method: string,
-    path: string,
-    body?: object | string,
-    refusal?: string
-  ): Promise<Body> {
+  succeed(at: number | 'any', method: string, path: string, body?: object | string): Promise<Body> {
     const id = crypto.randomUUID()
     return eventually(async () => {
       const answer = await this.ask(at === 'any' ? this.#turn++ % NAMES.length : at, method, path, body, id)
-      if (answer.error === undefined || answer.error.code === refusal) return answer
+      if (answer.error === undefined) return answer
       throw new Error(`${method} ${path}: ${JSON.stringify(answer.error)}`)
     })
   }

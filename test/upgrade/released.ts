@@ -33,6 +33,10 @@ export function isModern(launcher: string): boolean {
   return version.localeCompare('0.3.0', 'en', { numeric: true }) >= 0
 }
 
+export function hasClasses(launcher: string): boolean {
+  return existsSync(join(launcher, '../../../gateway/src/routes/classes.ts'))
+}
+
 /** Does what the manual asks for before an earlier version starts on a node's folder. */
 export async function prepareFolder(processes: Processes, name: string, launcher: string): Promise<void> {
   const folder = processes.folderOf(name)
