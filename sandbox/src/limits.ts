@@ -3,6 +3,7 @@
 //
 // A limit either belongs to an invocation (`Limits`: a caller may set it for the whole sandbox or for one call) or to the sandbox as a
 // whole (`SANDBOX_LIMITS`). Exceeding a limit ends the invocation with a typed error and leaves nothing behind.
+import { HIGHEST_OBJECT_LIMITS, sandboxLimits } from '@halley/model'
 
 export interface Limits {
   /** Bytecode instructions of a handler and everything it awaits. Comet's limit: 100,000. Beyond it: INSTRUCTIONS_EXCEEDED. */
@@ -164,6 +165,26 @@ const SMALL_MODULE_BYTES = 262_144
 export function extraFor(inputBytes: number, moduleBytes: number): number {
   const ofModule = moduleBytes > SMALL_MODULE_BYTES ? moduleBytes : 0
   return INPUT.extraPerByte * Math.max(0, inputBytes - INPUT.smallBytes) + ofModule
+}
+
+/**
+ * The limits of code that has the standard streams (web/globals.ts). They are higher, so that code which has fitted with the streams of
+ * release 0.3.0 still does. A write takes ten times the instructions, a read 1.8 times the steps, and a chunk that waits 1.6 times the
+ * memory. Each queue also keeps a slot for up to 16,384 chunks that have left it, which is less than a byte per instruction.
+ *
+ * None rises above the default of deployed code, because a coordinator cannot wait much longer.
+ */
+export function withRoomForStreams(limits: RunLimits): RunLimits {
+  const { instructions, steps, memoryBytes } = limits
+  const highest = sandboxLimits(HIGHEST_OBJECT_LIMITS)
+  const raised = (name: keyof typeof highest, to: number) =>
+    Math.max(limits[name], Math.min(to, highest[name]))
+  return {
+    ...limits,
+    instructions: raised('instructions', 12 * instructions),
+    steps: raised('steps', 2 * steps),
+    memoryBytes: raised('memoryBytes', 2 * memoryBytes + Math.min(instructions, 1_000_000))
+  }
 }
 
 /** The limits of `comet.rows`. What a handler writes becomes one entry of a log, which has to fit into a message. */

@@ -1,6 +1,7 @@
 // The globals of HTTP and of streams. Node.js is the reference: each body must give the same in both, or throw the same kind of error.
 import assert from 'node:assert/strict'
 import { after, it } from 'node:test'
+import { RULES, withRules } from '@halley/model'
 import { createSandbox } from '../src/index.ts'
 import { event, reply } from './support.ts'
 
@@ -75,15 +76,18 @@ const program = (body: string) => `${HELPERS}
 const CODE = `// halley globals: events encoding url streams blob http
 export default { onGet: ({ payload }) => [${BODIES.map((body) => `async () => { ${program(body)} }`)}][payload]() }`
 
+const UNDER_ALL_RULES = Object.values(RULES).map((rules) => withRules(CODE, rules))
+
 const AsyncFunction = (async () => {}).constructor as FunctionConstructor
 
 for (const [index, body] of BODIES.entries())
   it(body.slice(0, 100), async () => {
-    const own = await reply(sandbox, '', {
-      code: CODE,
-      event: event('get', { caller: { id: 'a', payload: index } })
-    })
-    assert.equal(own, await new AsyncFunction(program(body))())
+    const expected = await new AsyncFunction(program(body))()
+    for (const code of UNDER_ALL_RULES)
+      assert.equal(
+        await reply(sandbox, '', { code, event: event('get', { caller: { id: 'a', payload: index } }) }),
+        expected
+      )
   })
 
 it('code that does not ask for them has none', async () => {

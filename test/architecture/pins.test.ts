@@ -22,6 +22,7 @@ const PINNED: Readonly<Record<string, readonly string[]>> = {
   '@libp2p/yamux': [`${NETWORK}/libraries.test.ts`],
   'udx-native': [`${NETWORK}/udp-socket.test.ts`],
   lmdb: [`${STORAGE}/lmdb-internals.test.ts`, `${STORAGE}/full.test.ts`, `${STORAGE}/exclusive.test.ts`],
+  'web-streams-polyfill': ['sandbox/test/http.test.ts', 'sandbox/test/streams.test.ts'],
   'prom-client': ['packages/gateway/test/health.test.ts']
 }
 

@@ -10,6 +10,7 @@
 //
 // This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
@@ -168,6 +169,12 @@ async function withGuestScripts({ path }) {
   }
 }
 
+/** The same for the library of streams. @param {{ path: string }} module */
+async function withStreamsLibrary({ path }) {
+  const text = await readFile(createRequire(path).resolve('web-streams-polyfill'), 'utf8')
+  return { contents: `export const readStreamsLibrary = () => ${JSON.stringify(text)}` }
+}
+
 /** @param {import('esbuild').PluginBuild} bundler */
 function inBrowser(bundler) {
   bundler.onResolve({ filter: /^(node:|\.\/)/ }, ({ path, importer }) => {
@@ -176,6 +183,7 @@ function inBrowser(bundler) {
     return file === undefined ? undefined : { path: join(SOURCES, 'worker/node', file) }
   })
   bundler.onLoad({ filter: /[\\/]guest[\\/]scripts\.ts$/ }, withGuestScripts)
+  bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)
   // The simulated network needs little of the library, whose other parts have sockets and disks.
   const library = join(ROOT, 'packages/halley/src')
   bundler.onLoad({ filter: /[\\/]halley[\\/]src[\\/]index\.ts$/ }, () => ({

@@ -100,3 +100,15 @@ test('a class that had localeCompare without Intl keeps its order until it is de
     /localeCompare .* now follow en-US/
   )
 })
+
+test('a class keeps the DOMException of its release until it is deployed again', async () => {
+  const code = await codeOf("number() { return new DOMException('late', 'TimeoutError').code ?? null }")
+  const thrower = network.nodes[0]!.object<{ number(): number | null }>('thrower', 'a')
+  await classes.deploy('thrower', { code: code.replace(/^\/\/ halley rules: .*\n/m, '') })
+  assert.equal(await thrower.number(), null)
+  assert.match(
+    String((await classes.deploy('thrower', { code })).warnings),
+    /DOMException now follow the standard/
+  )
+  assert.equal(await thrower.number(), 23)
+})

@@ -1,6 +1,6 @@
-// `Blob`, `File` and `FormData`. They need streams.js.
+// `Blob`, `File` and `FormData`. They need streams.
 'use strict'
-;() => {
+;({ streams }) => {
   /** Where http.js, too, finds the bytes of a blob. */
   const BYTES = Symbol.for('halley.bytes')
 
@@ -44,7 +44,7 @@
       return new TextDecoder().decode(this[BYTES])
     }
     stream() {
-      return ReadableStream.from(this.size === 0 ? [] : [this[BYTES].slice()])
+      return streams.ofBytes(this[BYTES].slice())
     }
   }
 

@@ -1,17 +1,20 @@
 // `structuredClone`.
 'use strict'
-;({ failure }) => {
+;({ failure, DOMException }) => {
   const ERRORS = { __proto__: null, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError }
   const refuse = (what) => {
     throw failure('DataCloneError', what + ' cannot be cloned')
   }
+  const attached = (buffer) => (DOMException && buffer.detached ? refuse('a detached ArrayBuffer') : buffer)
   const shell = (value, copies) => {
     if (Array.isArray(value)) return new Array(value.length)
     if (value instanceof Date) return new Date(value.getTime())
     if (value instanceof RegExp) return new RegExp(value.source, value.flags)
     if (value instanceof Map) return new Map()
     if (value instanceof Set) return new Set()
-    if (value instanceof ArrayBuffer) return value.slice(0)
+    if (value instanceof ArrayBuffer) return attached(value).slice(0)
+    if (DOMException && value instanceof DOMException)
+      return Object.defineProperty(failure(value.name, value.message), 'stack', { value: value.stack })
     if (value instanceof Error)
       return Object.defineProperty(new (ERRORS[value.name] ?? Error)(value.message), 'stack', {
         value: value.stack
@@ -57,7 +60,7 @@
       if (!moved.every((buffer) => buffer instanceof ArrayBuffer))
         throw failure('DataCloneError', 'only an ArrayBuffer can be transferred')
       const copy = clone(value, new Map())
-      for (const buffer of moved) buffer.transfer(0)
+      for (const buffer of moved) attached(buffer).transfer(0)
       return copy
     }
   }

@@ -47,7 +47,10 @@
       const part = parts.shift()
       if (part instanceof Uint8Array) controller.enqueue(part)
       else if ('error' in part) controller.error(part.error)
-      else controller.close()
+      else {
+        controller.close()
+        controller.byobRequest?.respond(0)
+      }
     }
     const add = (part) => {
       parts.push(part)
@@ -57,7 +60,7 @@
       parts.length = 0
       add({ error })
     }
-    return { stream: new ReadableStream({ pull, cancel: stop }, { highWaterMark: 0 }), add, fail }
+    return { stream: new ReadableStream({ type: 'bytes', pull, cancel: stop }), add, fail }
   }
 
   async function fetch(input, init) {

@@ -1,8 +1,7 @@
 // `Headers`, `Request` and `Response`, for a workflow's `fetch` and for a class that answers HTTP. They need blob.js and events.js.
 'use strict'
-;({ host }) => {
+;({ host, streams }) => {
   const BYTES = Symbol.for('halley.bytes')
-  const QUEUE = Symbol.for('halley.queue')
   const PARSED = Symbol.for('halley.parsed')
   const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/
 
@@ -123,7 +122,7 @@
       return [encode(`${body}`), 'application/x-www-form-urlencoded;charset=UTF-8']
     if (ArrayBuffer.isView(body) || body instanceof ArrayBuffer) return [joined([body])]
     if (body instanceof ReadableStream) {
-      if (body.locked || body[QUEUE].isDisturbed) throw new TypeError('the stream has been read already')
+      if (body.locked || streams.isDisturbed(body)) throw new TypeError('the stream has been read already')
       return [body]
     }
     return body[Symbol.asyncIterator]
@@ -165,13 +164,13 @@
     get body() {
       const content = this.#content
       if (content instanceof Uint8Array) {
-        this.#content = ReadableStream.from(this.#isUsed || content.length === 0 ? [] : [content])
+        this.#content = streams.ofBytes(this.#isUsed ? new Uint8Array() : content)
         if (this.#isUsed) this.#content.getReader()
       }
       return this.#content
     }
     get bodyUsed() {
-      return this.#isUsed || this.#content?.[QUEUE]?.isDisturbed === true
+      return this.#isUsed || (this.#content instanceof ReadableStream && streams.isDisturbed(this.#content))
     }
     async bytes() {
       const content = take(this, false)

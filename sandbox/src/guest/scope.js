@@ -1,10 +1,10 @@
 // The small things that code expects of a worker's global scope, and two functions of V8 that the interpreter lacks.
 'use strict'
-;({ isLoading }) => {
+;({ isLoading, DOMException: StandardException }) => {
   const hide = (object, name, value) =>
     Object.defineProperty(object, name, { value, writable: true, configurable: true })
 
-  /** The names of the errors that the other scripts throw, which are ordinary errors. */
+  /** Under the first rules, the other scripts throw ordinary errors with these names. */
   const NAMES =
     /^(?:Abort|Data|DataClone|InvalidAccess|InvalidCharacter|NotSupported|Operation|QuotaExceeded|Syntax|TypeMismatch)Error$/
 
@@ -36,7 +36,7 @@
 
   return {
     self: globalThis,
-    DOMException,
+    DOMException: StandardException ?? DOMException,
     // As in Cloudflare's workers, this is the time of the event.
     performance: { timeOrigin: 0, now: () => (isLoading() ? 0 : Date.now()) },
     queueMicrotask(task) {

@@ -1,6 +1,7 @@
-// `ReadableStream`, `WritableStream`, `TransformStream` and the streams of text. Sizes are counted in chunks, and there are no BYOB readers.
+// The streams of release 0.3.0 (../web/globals.ts says which code has them). Sizes are counted in chunks, and there are no BYOB readers.
+// Journals depend on the order of the promise jobs here, so that must never change.
 'use strict'
-;() => {
+;(services) => {
   const ignore = () => undefined
 
   /** A promise with its resolvers. Its rejection does not fail the event if nobody waits for it. */
@@ -140,7 +141,6 @@
     }
   }
 
-  /** Where http.js, too, finds the queue of a stream. */
   const QUEUE = Symbol.for('halley.queue')
 
   class ReadableStreamDefaultReader {
@@ -425,43 +425,16 @@
     }
   }
 
-  /** A stream that passes on what `convert` makes of each chunk, and of the end, unless that is empty. */
-  const converting = (convert) => {
-    const pass = (controller, result) => result.length > 0 && controller.enqueue(result)
-    return {
-      transform: (chunk, controller) => pass(controller, convert(chunk, true)),
-      flush: (controller) => pass(controller, convert(undefined, false))
-    }
-  }
-
-  class TextDecoderStream extends TransformStream {
-    constructor(label, options) {
-      const decoder = new TextDecoder(label, options)
-      super(converting((chunk, stream) => decoder.decode(chunk, { stream })))
-      this.encoding = decoder.encoding
-    }
-  }
-
-  class TextEncoderStream extends TransformStream {
-    encoding = 'utf-8'
-    constructor() {
-      let half = ''
-      const encode = (chunk, hasMore) => {
-        const text = hasMore ? `${half}${chunk}` : half
-        half = hasMore && /[\ud800-\udbff]/.test(text.slice(-1)) ? text.slice(-1) : ''
-        return new TextEncoder().encode(text.slice(0, text.length - half.length))
-      }
-      super(converting(encode))
-    }
+  services.streams = {
+    isDisturbed: (stream) => stream[QUEUE]?.isDisturbed === true,
+    ofBytes: (bytes) => globalThis.ReadableStream.from(bytes.length === 0 ? [] : [bytes])
   }
 
   const globals = {
     ReadableStream,
     ReadableStreamDefaultReader,
     WritableStream,
-    TransformStream,
-    TextDecoderStream,
-    TextEncoderStream
+    TransformStream
   }
   for (const [value, Class] of Object.entries(globals))
     Object.defineProperty(Class.prototype, Symbol.toStringTag, { value, configurable: true })

@@ -1,7 +1,7 @@
 // `crypto.subtle` and `CryptoKey`. The host computes at once (../web/subtle.ts), so each promise is settled when it is returned, and awaiting
 // it does not leave the event. A key's material stays in the heap: bytes for a secret key, and a JWK for one of a pair.
 'use strict'
-;({ host, random, failure }) => {
+;({ host, random, failure, DOMException }) => {
   const SIGNING = ['sign', 'verify']
   const DERIVING = ['deriveBits', 'deriveKey']
   const CIPHERING = ['encrypt', 'decrypt', 'wrapKey', 'unwrapKey']
@@ -17,6 +17,16 @@
   }
   const SECRET = ['HMAC', 'PBKDF2', 'HKDF', 'AES-GCM']
   const HASHES = ['SHA-1', 'SHA-256', 'SHA-384', 'SHA-512']
+  const FORMATS = ['raw', 'spki', 'pkcs8', 'jwk']
+  const AES_BITS = [128, 192, 256]
+
+  /** Under the first rules, which lack the standard DOMException, some errors keep the wrong classes that they had there. */
+  const isStandard = DOMException !== undefined
+
+  const needOneOf = (known, given) => {
+    if (isStandard && !known.includes(`${given}`))
+      throw new TypeError(`${`${given}`.slice(0, 40)} is not one of ${known.join(', ')}`)
+  }
 
   const unsupported = (what) => failure('NotSupportedError', 'crypto.subtle has no ' + what + ' in Halley')
 
@@ -46,8 +56,9 @@
   }
 
   const ask = (operation, request) => {
-    const { value, error, message } = host('subtle', operation, request)
+    const { value, error, message, isOfLibrary } = host('subtle', operation, request)
     if (error === undefined) return value
+    if (isStandard && isOfLibrary) throw failure('OperationError', message)
     throw error === 'TypeError' ? new TypeError(message) : failure(error, message)
   }
   const bufferOf = (operation, request) => ask(operation, request).slice().buffer
@@ -65,11 +76,13 @@
   const createKey = (type, algorithm, material, extractable, given) => {
     const usages = [...new Set(given)]
     const allowed = { secret: USAGES[algorithm.name], public: ['verify'], private: ['sign'] }[type]
-    if (usages.some((usage) => !allowed.includes(usage)) || (usages.length === 0 && type !== 'public'))
+    if (usages.some((usage) => !allowed.includes(usage)) || (usages.length === 0 && type !== 'public')) {
+      for (const usage of usages) needOneOf([...SIGNING, ...DERIVING, ...CIPHERING], usage)
       throw failure(
         'SyntaxError',
         'a ' + type + ' key of ' + algorithm.name + ' is for: ' + allowed.join(', ')
       )
+    }
     const key = Object.assign(Object.create(CryptoKey.prototype), {
       type,
       extractable: Boolean(extractable),
@@ -104,7 +117,7 @@
       throw failure('DataError', 'a JWK of ' + name + ' needs kty: "oct" and k')
     const bytes = format === 'raw' ? bytesOf(data) : ask('fromBase64', { text: data.k })
     const length = 8 * bytes.length
-    if (name === 'HMAC' ? length === 0 : name === 'AES-GCM' && ![128, 192, 256].includes(length))
+    if (name === 'HMAC' ? length === 0 : name === 'AES-GCM' && !AES_BITS.includes(length))
       throw failure('DataError', 'a key of ' + name + ' cannot have ' + length + ' bits')
     const details = isDerived
       ? {}
@@ -145,6 +158,7 @@
   }
 
   const importKey = (format, data, algorithm, extractable, usages) => {
+    needOneOf(FORMATS, format)
     const name = nameOf(algorithm, Object.keys(USAGES))
     if (format === 'jwk' && Object(data) !== data) throw new TypeError('a JWK must be an object')
     const key = (SECRET.includes(name) ? importSecret : importOfPair)(
@@ -194,9 +208,13 @@
 
   /** The bits of a new secret key. For HMAC the default is a block of its hash. */
   const lengthOf = (algorithm) => {
-    if (nameOf(algorithm, ['HMAC', 'AES-GCM']) !== 'HMAC' || algorithm.length !== undefined)
-      return integer(algorithm.length, 'length')
-    return /384|512/.test(hashOf(algorithm)) ? 1024 : 512
+    const name = nameOf(algorithm, ['HMAC', 'AES-GCM'])
+    if (name === 'HMAC' && algorithm.length === undefined)
+      return /384|512/.test(hashOf(algorithm)) ? 1024 : 512
+    const length = integer(algorithm.length, 'length')
+    if (isStandard && (name === 'HMAC' ? length === 0 : !AES_BITS.includes(8 * Math.ceil(length / 8))))
+      throw failure('OperationError', `a key of ${name} cannot have ${length} bits`)
+    return length
   }
 
   const subtle = {
@@ -204,6 +222,7 @@
       bufferOf('digest', { hash: nameOf(algorithm, HASHES), data: bytesOf(data) }),
     importKey: async (...given) => importKey(...given),
     async exportKey(format, key) {
+      needOneOf(FORMATS, format)
       const material = materialOf(key)
       if (!key.extractable) throw failure('InvalidAccessError', 'this key is not extractable')
       const isSecret = key.type === 'secret'

@@ -410,6 +410,7 @@ export class Machine {
     const interpreter = this.#interpreter
     const strictness = strictnessOf({ program, self, journal })
     this.#journal = journal
+    if (program.hasStandardStreams) meter.makeRoomForStreams()
     if (program.isRun && limits.isDeployed) rows.maxBytes = RUN_ROW_BYTES.written
     host.rows = (operands) => rows.call(interpreter, meter, operands, strictness)
     host.journal = {

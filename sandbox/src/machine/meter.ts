@@ -16,7 +16,8 @@ import {
   INPUT,
   type Limits,
   ROW_LIMITS,
-  type RunLimits
+  type RunLimits,
+  withRoomForStreams
 } from '../limits.ts'
 import { type Budget, explain, formatNumber, HANDLER_NAMES } from './exhaustion.ts'
 import { tooDeep } from './failures.ts'
@@ -109,7 +110,7 @@ export class InvocationMeter {
   moduleBytes = 0
   readonly #instance: Instance
   readonly #collectAt: number
-  readonly #limits: RunLimits
+  #limits: RunLimits
   #phase: Phase = 'before'
   // The allocator's bytes in the program's image.
   #base = 0
@@ -151,6 +152,12 @@ export class InvocationMeter {
     this.#overheads = overheads
     this.#used = before
     this.#peak = before.memory
+  }
+
+  /** Call once, before the handler runs. An attempt or a short run keeps its limits, because it runs again if it exceeds them. */
+  makeRoomForStreams(): void {
+    if (!this.#instance.host.attempted && !this.#limits.isShort)
+      this.#limits = withRoomForStreams(this.#limits)
   }
 
   /**

@@ -7,13 +7,13 @@ import { isWorkflow } from '@halley/model'
 import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
-import { installersFor } from '../web/globals.ts'
+import { globalsFor } from '../web/globals.ts'
 import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from './exhaustion.ts'
 import { invalidValue } from './failures.ts'
 import { isOrdinary } from './footprint.ts'
 import { hostFunctions } from './host-functions.ts'
 import type { HeapImage, Images } from './image.ts'
-import { ClockForbidden, type Instance, InterpreterFault } from './instance.ts'
+import { AttemptEnded, ClockForbidden, type Instance, InterpreterFault } from './instance.ts'
 import {
   call,
   evaluateModule,
@@ -43,6 +43,7 @@ export interface Program {
   readonly isClass: boolean
   /** Whether it is a workflow. */
   readonly isRun: boolean
+  readonly hasStandardStreams: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
   readonly used: {
@@ -57,12 +58,15 @@ export interface Program {
 export function loadProgram(interpreter: Interpreter, images: Images, code: string, limits: Limits): Program {
   const { instance } = interpreter
   const { meters } = instance
+  const { installers, hasStandardStreams } = globalsFor(code)
+  // Compiling them takes 20 ms, for which the caller's thread must not be held.
+  if (hasStandardStreams && instance.host.attempted) throw new AttemptEnded()
   images.restore(images.base)
   instance.host.journal = undefined
   // Each load pays for its formatters, as each event does.
   instance.host.compute = hostFunctions(interpreter)
   guardLocales(interpreter, code)
-  provideGlobals(interpreter, code)
+  provideGlobals(interpreter, installers)
   // What the sandbox has installed does not count as the module's memory.
   const floor = meters.memory.value
   meters.memoryPeak.value = floor
@@ -84,7 +88,14 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   disarm(instance)
   const described = describeProgram(interpreter, images, adopted, head, code)
   const isRun = isWorkflow(code)
-  return { number: next++, ...described, isRun, used, sourceBytes: Buffer.byteLength(code) }
+  return {
+    number: next++,
+    ...described,
+    isRun,
+    hasStandardStreams,
+    used,
+    sourceBytes: Buffer.byteLength(code)
+  }
 }
 
 let next = 1
@@ -97,9 +108,9 @@ function guardLocales(interpreter: Interpreter, code: string): void {
   if (COMPARES_IN_LOCALE.test(code)) call(interpreter, bootstrap.guardComparison, undefinedValue, [])
 }
 
-function provideGlobals(interpreter: Interpreter, code: string): void {
+function provideGlobals(interpreter: Interpreter, installers: readonly string[]): void {
   const { bootstrap, undefinedValue } = interpreter
-  for (const installer of installersFor(code)) {
+  for (const installer of installers) {
     const result = call(interpreter, bootstrap.provide, undefinedValue, [evaluateOwn(interpreter, installer)])
     if (thrownBy(interpreter, result) !== 0) throw new InterpreterFault('a web global could not be installed')
   }

@@ -13,8 +13,12 @@
 //   isPure()                       whether the event is a merge or a validation
 //   isLoading()                    whether the module's top level runs
 //
+// exception.js replaces `failure` and adds `DOMException`, and the streams add `streams`, for the scripts after them.
+//
 // Unlike the bootstrap, these scripts have no more rights than the object's own code, and need not guard against replaced built-ins.
+import { declaredRules, isWorkflow, RULES } from '@halley/model'
 import { guestScript } from '../guest/scripts.ts'
+import { readStreamsLibrary } from './streams-library.ts'
 
 const GROUPS = [
   [/\bconsole\b/, 'console'],
@@ -36,11 +40,44 @@ const ON_REQUEST = [
 ]
 const REQUEST = /^\/\/ halley globals: (.*)$/m
 
-/** The scripts that install the globals which the code mentions or asks for. */
-export function installersFor(code: string): string[] {
+/** The groups that throw a `DOMException`, or make it a global. */
+const WITH_EXCEPTIONS = ['base64', 'clone', 'random', 'subtle', 'scope', 'events']
+
+/** The names without which code cannot tell the two kinds of streams apart: it can only pass a body on, iterate it or cancel it. */
+const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|tee)\b/
+
+export interface Globals {
+  /** The scripts that define them, in order. */
+  readonly installers: readonly string[]
+  readonly hasStandardStreams: boolean
+}
+
+/** The globals that the code mentions or asks for, under the rules that it declares (packages/model/src/rules.ts). */
+export function globalsFor(code: string): Globals {
   const mentioned = GROUPS.filter(([names]) => names.test(code)).map(([, script]) => script)
   const requested = REQUEST.exec(code)?.[1]?.split(' ') ?? []
-  return [...new Set([...mentioned, ...ON_REQUEST.filter((script) => requested.includes(script))])].map(
-    guestScript
-  )
+  const groups = [...new Set([...mentioned, ...ON_REQUEST.filter((script) => requested.includes(script))])]
+  const isStandard = declaredRules(code) >= RULES.standards
+  if (isStandard && groups.some((group) => WITH_EXCEPTIONS.includes(group))) groups.unshift('exception')
+  // The standard streams are a large library, so code that cannot tell the difference keeps the small ones. A workflow never does, because
+  // its runs may be resumed with code that mentions other names.
+  const hasStandardStreams =
+    isStandard && groups.includes('streams') && (isWorkflow(code) || STREAM_NAMES.test(code))
+  const installers = groups.flatMap((group) => {
+    if (group !== 'streams') return guestScript(group)
+    const streams = hasStandardStreams
+      ? [libraryInstaller(), guestScript('standard-streams')]
+      : [guestScript('streams')]
+    return [...streams, guestScript('text-streams')]
+  })
+  return { installers: installers.map(withSharedServices), hasStandardStreams }
+}
+
+function libraryInstaller(): string {
+  return `() => { const module = {}, exports = {};\n${readStreamsLibrary()}\nreturn exports }`
+}
+
+function withSharedServices(installer: string): string {
+  const script = installer.replace(/^'use strict'\n;/m, '')
+  return `'use strict';(own) => (${script}\n)(globalThis[Symbol.for('halley.services')] ??= own)`
 }

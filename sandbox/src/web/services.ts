@@ -17,7 +17,7 @@ export interface Services {
 /** For the exception of an invalid input, whose stack the host records. */
 export const FAILURE_STEPS = 5_000
 
-/** The result, or else the error as `{ error, message }`, for the script to throw. */
+/** The result, or else the error as `{ error, message, isOfLibrary }`, for the script to throw. */
 export function settled(compute: () => Value, { spend }: Services): Value {
   try {
     return compute()
@@ -25,10 +25,12 @@ export function settled(compute: () => Value, { spend }: Services): Value {
     // The steps have run out.
     if (thrown instanceof WebAssembly.RuntimeError) throw thrown
     spend(FAILURE_STEPS)
-    const { name, message } = thrown as Error
+    const { name, message, code } = thrown as Error & { code?: unknown }
     return {
       error: name === 'Error' ? 'OperationError' : name,
-      message: message.slice(0, 256).toWellFormed()
+      message: message.slice(0, 256).toWellFormed(),
+      // Node.js gives its errors a code in text. Their classes are not those of the web's standards.
+      isOfLibrary: typeof code === 'string'
     }
   }
 }

@@ -2,6 +2,7 @@
 //
 //   // halley bundle of class Seats       the header (packages/model/src/bundle.ts)
 //   var Seats=class{…};export{…};         the code, with its names but without spaces
+//   // halley rules: 2                    the revision of the sandbox's rules, if it has the next line (packages/model/src/rules.ts)
 //   // halley globals: intl               the globals that it asks the sandbox for, if any
 //   // halley warning: …                  what a deploy reports, if anything
 //   //# sourceMappingURL=data:…           the places in the author's files, for errors
@@ -12,7 +13,15 @@
 import { realpath } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { basename, dirname, resolve } from 'node:path'
-import { type BundleWarning, bundleHeader, globalsLine, limitsLine, warningLines } from '@halley/model'
+import {
+  type BundleWarning,
+  bundleHeader,
+  globalsLine,
+  LATEST_RULES,
+  limitsLine,
+  warningLines,
+  withRules
+} from '@halley/model'
 import { type BuildFailure, build, type Loader, type Message, type PluginBuild, transform } from 'esbuild'
 import MagicString from 'magic-string'
 import { ADAPTER } from '../classes/adapter.ts'
@@ -130,7 +139,8 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     sourcemap: 'external'
   })
   const groups = groupsIn(program)
-  return { className, code: code + globalsLine(isWorkflow ? workflowGroups(groups) : groups), map }
+  const asking = code + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
+  return { className, code: isWorkflow ? asking : withRules(asking, LATEST_RULES), map }
 }
 
 /** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */

@@ -21,7 +21,7 @@ const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegEx
  * releases could not make: those with the runtime of a workflow, and those with `http`. Each names a symbol.
  */
 const WEB =
-  /^(?:fetch|Request|Response|Headers|FormData|Blob|File|(?:Readable|Writable|Transform|Text(?:En|De)coder)Stream)$/
+  /^(?:fetch|Request|Response|Headers|FormData|Blob|File|(?:Readable|Writable|Transform|Text(?:En|De)coder)Stream|(?:ByteLength|Count)QueuingStrategy)$/
 const WEB_GROUPS = ['events', 'encoding', 'url', 'streams', 'blob', 'http', 'fetch']
 
 function webGroups(names: ReadonlySet<string>): string[] {

@@ -6,6 +6,7 @@ import { withCurrentUpgrade } from '@halley/aso/construction'
 import {
   type ClassFields,
   classFieldsOf,
+  declaredRules,
   decodeValue,
   encodeValue,
   hasIntl,
@@ -13,6 +14,7 @@ import {
   orderedKey,
   PLAIN_VALUE_BYTES,
   planUpgrade,
+  RULES,
   sha256,
   TRIAL_PAYLOAD,
   type UpgradePlan,
@@ -68,9 +70,24 @@ function bundlerWarnings(former: string | undefined, code: string): string[] {
   const isFromEarlierRelease = former?.includes(TRIAL_PAYLOAD) === false
   const applying = warningsIn(code).filter(({ kind }) => kind === 'warning' || isFromEarlierRelease)
   return without(
-    [...applying.map(({ message }) => message), ...localeWarnings(former ?? '', code)],
+    [
+      ...applying.map(({ message }) => message),
+      ...localeWarnings(former ?? '', code),
+      ...streamWarnings(former ?? '', code)
+    ],
     warningsIn(former ?? '').map(({ message }) => message)
   )
+}
+
+/** The standard refuses some calls that the first rules allow. Only code that makes streams or exceptions itself is likely to have them. */
+function streamWarnings(former: string, code: string): string[] {
+  const isRevised = declaredRules(former) < RULES.standards && declaredRules(code) >= RULES.standards
+  return isRevised &&
+    /\b(?:new|extends) (?:(?:Readable|Writable|Transform)Stream|DOMException)\b/.test(former)
+    ? [
+        'streams and DOMException now follow the standard, as in Node.js; check code that has only ever run in Halley'
+      ]
+    : []
 }
 
 /** Code that an earlier release bundled has these methods without Intl. */
