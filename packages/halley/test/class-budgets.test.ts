@@ -70,6 +70,13 @@ test('in an open network, the readers of an instance do not block its writers', 
   assert.equal(await counter.add(), 1)
 })
 
+test('a node that a proxy may expose is not private, unless it has a secret', () => {
+  const listen = ['/ip4/127.0.0.1/tcp/4002/ws']
+  assert.equal(isPrivate({ listen }, []), false)
+  assert.equal(isPrivate({ bootstrap: ['/ip4/127.0.0.1/tcp/443/tls/ws/p2p/12D3Koo\n'] }, []), false)
+  assert.equal(isPrivate({ listen, secrets: ['b'.repeat(64)] }, []), true)
+})
+
 test('a node that may dial strangers is not private', () => {
   assert.equal(isPrivate({ bootstrap: ['/ip4/127.0.0.1/tcp/4001'] }, ['/ip6/::1/tcp/4001']), true)
   for (const options of [{ bootstrap: PUBLIC }, { listen: ['/ip4/0.0.0.0/tcp/0'] }, { mdns: true }])

@@ -60,13 +60,13 @@ export const NODE_OPTIONS = {
     flag: '--listen <multiaddr>',
     type: 'list',
     default: 'port 0 on loopback',
-    text: 'TCP address for other nodes; port 0 reuses the port of the last start, or takes a free one'
+    text: 'address for other nodes, such as `/ip4/0.0.0.0/tcp/4001`, or with `/ws` at the end for WebSocket; port 0 reuses the port of the last start, or takes a free one'
   },
   announce: {
     flag: '--announce <multiaddr>',
     type: 'list',
     default: 'the addresses of `listen`',
-    text: 'address at which other nodes reach this one, if it is behind NAT or in a container'
+    text: 'address at which other nodes reach this one, if it is behind NAT or a proxy, or in a container'
   },
   bootstrap: {
     flag: '--bootstrap <multiaddr>',

@@ -1,11 +1,8 @@
-// Validates multiaddrs before libp2p uses them: those from operators, so that a typo gives one clear message, and those from peers.
-import type { PeerId } from '@libp2p/interface'
+// Validates multiaddrs before libp2p uses them: those from operators, so that a mistake gives one clear message, and those from peers.
+import type { PeerId, Transport } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { messageOf, NetworkError } from './errors.ts'
-
-/** The first component of an address that TCP can use. */
-const HOSTS = new Set(['ip4', 'ip6', 'dns', 'dns4', 'dns6', 'dnsaddr'])
 
 /** @throws NetworkError BAD_MULTIADDR */
 export function parseAddress(address: string): Multiaddr {
@@ -15,11 +12,9 @@ export function parseAddress(address: string): Multiaddr {
   } catch (error) {
     throw badAddress(address, messageOf(error), error)
   }
-  const [host, transport] = parsed.getComponents()
-  if (host === undefined || !HOSTS.has(host.name))
-    throw badAddress(address, 'it must begin with /ip4, /ip6 or /dns')
-  if (host.name !== 'dnsaddr' && transport?.name !== 'tcp')
-    throw badAddress(address, 'it must name a /tcp port')
+  const names = namesIn(parsed)
+  // libp2p would dial Unix sockets too, so a peer could send this node to any program on its machine.
+  if (names.length === 0 || names[0] === 'p2p' || names.includes('unix')) throw badAddress(address, NO_HOST)
   return parsed
 }
 
@@ -34,12 +29,96 @@ export function peerOf(address: Multiaddr): PeerId | undefined {
   }
 }
 
+// ── WebSocket ──
+
+export interface WebSocketEndpoint {
+  readonly host: string
+  readonly port: number
+  /** The IP version; 0 for a name that may have either. */
+  readonly family: 0 | 4 | 6
+  readonly isSecure: boolean
+  /** The name in the certificate, if it is not the host. */
+  readonly serverName: string | undefined
+}
+
+/** A host has no character that means something else in a URL. */
+const WEBSOCKET =
+  /^\/(?:ip|dns)([46]?)\/([\w.:-]+)\/tcp\/(\d+)\/(ws|wss|tls(?:\/sni\/([\w.-]+))?\/ws)(?:\/p2p\/\w+)?$/
+
+/** Where an address such as /ip4/10.0.0.1/tcp/4002/ws or /dns4/example.org/tcp/443/tls/ws leads. Undefined for other addresses. */
+export function webSocketOf(address: Multiaddr | string): WebSocketEndpoint | undefined {
+  const [, family, host, port, scheme, serverName] = WEBSOCKET.exec(address.toString()) ?? []
+  if (host === undefined) return undefined
+  return {
+    host,
+    port: Number(port),
+    family: Number(family) as 0 | 4 | 6,
+    isSecure: scheme !== 'ws',
+    serverName
+  }
+}
+
+// ── addresses from operators ──
+
+/** @throws NetworkError BAD_MULTIADDR unless a transport listens on the address */
+export function requireListenable(address: Multiaddr, transports: readonly Transport[]): void {
+  if (transports.some((transport) => transport.listenFilter([address]).length > 0)) return
+  const why = webSocketOf(address)?.isSecure
+    ? 'the node has no certificate to listen with: listen on /ws behind a proxy that ends TLS, and announce the address of the proxy'
+    : whyUnsupported(address, 'listen on')
+  throw badAddress(address.toString(), why)
+}
+
+/**
+ * The addresses that a transport can dial. Others are left out if they belong to a peer with such an address, because a node's list of
+ * addresses may include those of transports that only it has.
+ * @throws NetworkError BAD_MULTIADDR for any other address
+ */
+export function requireDialable(
+  addresses: readonly Multiaddr[],
+  transports: readonly Transport[]
+): Multiaddr[] {
+  const canDial = (address: Multiaddr): boolean => {
+    const first = firstHopOf(address)
+    // libp2p replaces a /dnsaddr by the addresses that DNS has for it.
+    return namesIn(first)[0] === 'dnsaddr' || transports.some((one) => one.dialFilter([first]).length > 0)
+  }
+  const dialable = addresses.filter(canDial)
+  for (const address of addresses) {
+    const peer = peerOf(address)
+    if (!dialable.some((one) => one === address || peer?.equals(peerOf(one))))
+      throw badAddress(address.toString(), whyUnsupported(firstHopOf(address), 'dial'))
+  }
+  return dialable
+}
+
+/** The address itself, or that of its relay. */
+function firstHopOf(address: Multiaddr): Multiaddr {
+  return multiaddr(address.toString().split('/p2p-circuit')[0])
+}
+
+const NO_HOST = 'it must begin with /ip4, /ip6 or /dns'
+
+function whyUnsupported(address: Multiaddr, use: 'dial' | 'listen on'): string {
+  const [first = '', ...rest] = namesIn(address).filter((name) => name !== 'p2p')
+  if (first === 'tcp') return NO_HOST
+  const hasHost = /^(ip|dns)/.test(first)
+  if (hasHost && rest.length === 0) return 'it must name a /tcp port'
+  const protocols = hasHost ? rest : [first, ...rest]
+  return `no transport of this node can ${use} /${protocols.join('/')}; TCP and WebSocket are built in, and a program can add others with the option transports`
+}
+
+// ── addresses from peers ──
+
 /** The maximum number of addresses that are kept and dialled for one peer. */
 export const PEER_ADDRESSES = 16
 /** Enough for the longest host name with a relay and two peer ids. */
 const ADDRESS_CHARACTERS = 400
 
-/** Whether an address that a peer names may be kept and dialled. libp2p would dial Unix sockets, too. */
+/**
+ * Whether an address that a peer names may be kept. It is kept even if no transport of this node can dial it: other nodes ask for it, and
+ * all nodes have to agree on which peers have addresses, and so store objects.
+ */
 export function isUsable(address: Multiaddr): boolean {
   try {
     const text = address.toString()
@@ -56,6 +135,10 @@ export function isUsable(address: Multiaddr): boolean {
 export function usable(addresses: readonly Multiaddr[]): Multiaddr[] {
   const all = addresses.filter(isUsable)
   return all.toSpliced(PEER_ADDRESSES / 2, Math.max(0, all.length - PEER_ADDRESSES))
+}
+
+function namesIn(address: Multiaddr): string[] {
+  return address.getComponents().map(({ name }) => name)
 }
 
 function badAddress(address: string, why: string, cause?: unknown): NetworkError {

@@ -19,8 +19,9 @@ export const NETWORK_ERRORS = {
     retry: false
   },
   BAD_MULTIADDR: {
-    means: 'an address is no multiaddr that TCP can use; details: address',
-    advice: 'Write it like `/ip4/10.0.0.1/tcp/4001`, or with `/p2p/…` at the end for a node to join.',
+    means: 'an address is no multiaddr, or no transport of the node can use it; details: address',
+    advice:
+      'Write it like `/ip4/10.0.0.1/tcp/4001` or `/dns4/example.org/tcp/443/wss`, with `/p2p/…` at the end for a node to join.',
     retry: false
   },
   BAD_OPTION: {

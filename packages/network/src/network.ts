@@ -7,13 +7,13 @@
 //     peers/     presence: who is connected, and redials lost peers · roster: which nodes are known · directory: their addresses
 //     overlay/   finds the nodes nearest to a key
 import { CODE_P2P } from '@multiformats/multiaddr'
-import { parseAddress, peerOf } from './addresses.ts'
+import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
 import type { ClusterOptions } from './cluster/greeting.ts'
 import { ALWAYS_HOME, OwnRole, type RoleOptions } from './cluster/roles.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
-import { createHost, type Host, startHost } from './libp2p/host.ts'
+import { createHost, type Host, startHost, transportsOf } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
 import type { TransportFactory } from './libp2p/transports.ts'
 import { Lanes } from './links/lanes.ts'
@@ -48,7 +48,7 @@ import { DirectUpgrades } from './reach/direct-upgrades.ts'
 import { Moves } from './reach/moves.ts'
 import { ipOf } from './reach/own-networks.ts'
 import { Punch } from './reach/punch.ts'
-import { isTcp, Reachability } from './reach/reachability.ts'
+import { isDirect, Reachability } from './reach/reachability.ts'
 import { Relay } from './reach/relay.ts'
 import { Upnp } from './reach/upnp.ts'
 
@@ -66,7 +66,7 @@ const REJOIN_MS = 500
 export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, number>> {
   /** A libp2p Ed25519 private key in protobuf bytes; see `identity.ts`. */
   readonly privateKey: Uint8Array
-  /** TCP multiaddrs to listen on, for example `/ip4/0.0.0.0/tcp/4001`; port 0 lets the system choose. */
+  /** Multiaddrs to listen on, for example `/ip4/0.0.0.0/tcp/4001`; port 0 lets the system choose. */
   readonly listen: readonly string[]
   /** The ports that `onListening` reported in the previous run. They are tried first where `listen` has port 0. */
   readonly lastPorts?: readonly number[]
@@ -101,12 +101,9 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
   const privateKey = parsePrivateKey(options.privateKey)
   const listen = options.listen.map((address) => parseAddress(address).toString())
   const announce = (options.announce ?? []).map((address) => parseAddress(address).toString())
-  const bootstrap = options.bootstrap.map((address) => {
-    const parsed = parseAddress(address)
-    return { address: parsed.toString(), peer: peerOf(parsed)?.toString() }
-  })
-  const pinned = bootstrap.filter(({ peer }) => peer !== undefined).map(({ address }) => address)
-  const ports = [...(options.lastPorts ?? [])]
+  const bootstrap = options.bootstrap.map(parseAddress)
+  const pinned = bootstrap.filter((address) => peerOf(address) !== undefined).map(String)
+  const ports = listen.map((_, at) => options.lastPorts?.[at] ?? 0)
   const dialBack = new DialBack()
   const inbound = new Inbound(tuning)
   let reachability: Reachability | undefined
@@ -123,13 +120,17 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
     transports: options.transports ?? [],
     tuning
   })
+  const transports = transportsOf(host)
+  for (const address of listen) requireListenable(parseAddress(address), transports)
+  requireDialable(announce.map(parseAddress), transports)
+  const dialable = requireDialable(bootstrap, transports)
   reachability = new Reachability(host, dialBack, announce)
   const network = new Libp2pNetwork(host, tuning, options, dialBack, reachability, inbound)
   await network.acceptStreams()
   await startHost(host, listen)
-  options.events.onListening?.(ports.slice(0, listen.length))
+  options.events.onListening?.(ports)
   await network.startNatTraversal(listen[0], ports[0], options.upnp === true)
-  const others = bootstrap.filter(({ peer }) => peer !== network.self).map(({ address }) => address)
+  const others = dialable.filter((address) => !host.peerId.equals(peerOf(address))).map(String)
   await network.join(others, options.met ?? new Map(), options.mdns === true)
   return network
 }
@@ -298,7 +299,8 @@ class Libp2pNetwork implements Network {
     if (host === undefined || port === undefined || /^(127\.|::1$)/.test(host)) return
     await this.#punch.start({ host, port })
     if (!upnp) return
-    this.#upnp = new Upnp(port, (forwarded) => this.#reachability.forwarded(forwarded))
+    const isWebSocket = webSocketOf(listen ?? '') !== undefined
+    this.#upnp = new Upnp(port, (outer) => this.#reachability.forwarded({ port: outer, isWebSocket }))
     void this.#upnp.open()
   }
 
@@ -355,7 +357,7 @@ class Libp2pNetwork implements Network {
       const { remotePeer, remoteAddr, direction, rtt } = connection
       const id = remotePeer.toString()
       if (connection.direct) direct.add(id)
-      if (direction === 'outbound' && isTcp(connection))
+      if (direction === 'outbound' && isDirect(connection))
         dialled.set(id, remoteAddr.decapsulateCode(CODE_P2P).toString())
       // libp2p measures by the wall clock, so a value may be nonsense if that clock was set in the meantime.
       if (rtt !== undefined && rtt >= 0 && rtt <= this.#tuning.dialTimeoutMs) rtts.set(id, rtt)

@@ -143,6 +143,8 @@ export interface NetworkEvents {
   onProgress?(peer: NodeId): void
   /** The TCP ports on which the node listens, in the order of the addresses in `listen`. Called once, before any peer is connected. */
   onListening?(ports: readonly number[]): void
+  /** A bootstrap address that has never answered has failed again, and this node is still alone. Called once for each address. */
+  onBootstrapFailed?(address: string, reason: string): void
   /** A peer broke the protocol, and its connection was closed. */
   onFault?(fault: NetworkError): void
   /** A peer's cluster settings do not match. Called once for each peer and reason, and again if the mismatch recurs after ten minutes. */

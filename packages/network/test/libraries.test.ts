@@ -135,8 +135,8 @@ describe('kad-dht', () => {
     assert.deepEqual(faults, ['the answer names 100 peers and 0 providers'])
   })
 
-  it('learns only the TCP addresses in an answer', async (t) => {
-    const { nearest, discovered } = await ask(t, 1, ['/ip4/127.0.0.1/udp/1'])
+  it('learns no Unix socket from an answer', async (t) => {
+    const { nearest, discovered } = await ask(t, 1, ['/unix/socket'])
     assert.equal(nearest?.length, 1)
     assert.deepEqual(discovered[0], [])
   })

@@ -165,11 +165,16 @@ describe('a parser', () => {
   })
 })
 
-it('of the addresses that a peer names, a few TCP addresses are kept, and its relays', () => {
+it('of the addresses that a peer names, a few are kept, and its relays', () => {
   const relayed =
     '/ip4/203.0.113.7/tcp/1/p2p/12D3KooWLoSG7mFMvkiUuRQDPaTWQCUmQG6bkzuXXLTwV4yyFr99/p2p-circuit'
   const many = Array.from({ length: 100 }, (_, port) => `/ip4/203.0.113.1/tcp/${port + 1}`)
-  const odd = ['/unix/socket', '/ip4/203.0.113.1/udp/1', `/dns/${'x'.repeat(500)}/tcp/1`, '/dns/a\nb/tcp/1']
+  const odd = [
+    '/unix/socket',
+    `/unix/socket${relayed.slice(relayed.indexOf('/p2p/'))}`,
+    `/dns/${'x'.repeat(500)}/tcp/1`,
+    '/dns/a\nb/tcp/1'
+  ]
   const kept = (addresses: string[]) => usable(addresses.map((address) => multiaddr(address))).map(String)
   assert.deepEqual(kept(odd), [])
   assert.deepEqual(

@@ -91,6 +91,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     'halley start --config cluster/node-1/node.json',
     'halley start --data /tmp/second --http 127.0.0.1:0 --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
     'halley start --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/node7.example.org/tcp/4001',
+    'halley start --listen /ip4/127.0.0.1/tcp/4002/ws --announce /dns4/node7.example.org/tcp/443/wss',
     'halley start --http 0.0.0.0:7070 --tokens tokens --secret-file secret --tls-cert cert.pem --tls-key key.pem',
     'halley start --bittorrent 0.0.0.0:6881 --tracker 0.0.0.0:6969',
     'halley start --placement ring --zone rack-7 --weight 2 --bootstrap /ip4/10.0.0.1/tcp/4001/p2p/12D3Koo…'

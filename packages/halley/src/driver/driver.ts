@@ -126,6 +126,15 @@ export class Driver {
         message,
         remedy
       }),
+    onBootstrapFailed: (address, cause) =>
+      this.#init.log?.({
+        level: 'warn',
+        event: 'bootstrap-failed',
+        message: `cannot join the network at ${address}`,
+        cause,
+        remedy: 'Check the address, and that a node runs there. This node keeps trying',
+        details: { address }
+      }),
     onExcluded: (reason) => this.feed({ type: 'cluster.misfit', reason }),
     onFault: (fault) => {
       this.#init.counters.add('protocolFaults')

@@ -9,7 +9,7 @@ import type { Counters } from '@halley/requests'
 import { HalleyError } from '@halley/requests'
 import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness } from '../api/api.ts'
 import { steadyNow } from '../driver/clock.ts'
-import { isLoopback } from '../start/options.ts'
+import { isConfined } from '../start/options.ts'
 import { type Copies, CountTimes, copiesText, isFullyReplicated } from './copies.ts'
 import type { DiskHealth } from './disk-health.ts'
 import {
@@ -261,7 +261,7 @@ function unlessStopping(error: unknown): void {
 /** Whether any node beyond this machine may join. */
 function isOpen(network: Network): boolean {
   const cluster = network.cluster?.()
-  return cluster !== undefined && cluster.secret !== 'required' && !network.addresses().every(isLoopback)
+  return cluster !== undefined && cluster.secret !== 'required' && !network.addresses().every(isConfined)
 }
 
 function diskRefusal({ disk }: Snapshot): string | undefined {

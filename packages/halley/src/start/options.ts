@@ -15,6 +15,7 @@ import {
   type Quorum,
   RING_PARTITIONS
 } from '@halley/model'
+import { webSocketOf } from '@halley/network'
 import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/node'
 import type { LogLine } from '@halley/requests'
 import { HalleyError } from '@halley/requests'
@@ -137,7 +138,7 @@ function isClosed({ secrets = [], secretOptional = false }: CreateNodeOptions): 
 export function isPrivate(options: CreateNodeOptions, remembered: readonly string[]): boolean {
   const { listen = [], announce = [], bootstrap = [], mdns } = options
   const addresses = [...listen, ...announce, ...bootstrap, ...remembered]
-  return isClosed(options) || (mdns !== true && addresses.every(isLoopback))
+  return isClosed(options) || (mdns !== true && addresses.every(isConfined))
 }
 
 /** How far the node trusts its peers. @param remembered as for `isPrivate` */
@@ -148,6 +149,11 @@ export function trustOf(
   const guardsCopies = !isPrivate(options, remembered)
   const exporters = [options.allowExport ?? []].flat().map((id) => id.trim())
   return { isPrivate: !guardsCopies, limitsCopies: !isClosed(options), guardsCopies, exporters }
+}
+
+/** Whether only programs on this machine can use the address. A WebSocket on loopback is also reached by a proxy, and by any web page. */
+export function isConfined(address: string): boolean {
+  return isLoopback(address) && webSocketOf(address.trim().replace(/\/p2p\/.*/, '')) === undefined
 }
 
 export function isLoopback(address: string): boolean {

@@ -23,7 +23,7 @@ import { type Ping, ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
 import { loopbackAddressLast, publicAddressesFirst } from '@libp2p/utils'
 import { yamux } from '@libp2p/yamux'
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { isUsable } from '../addresses.ts'
 import { messageOf, NetworkError } from '../errors.ts'
@@ -43,7 +43,9 @@ import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { channelCrypto } from './ciphers.ts'
 import { withLessOverhead } from './encrypter.ts'
 import { sendHeartbeats } from './heartbeats.ts'
+import { withLastPorts } from './last-ports.ts'
 import { type TransportFactory, withBuiltIn } from './transports.ts'
+import { webSockets } from './websocket.ts'
 
 export type Host = Libp2p<{
   dht: KadDHT
@@ -128,7 +130,9 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     // libp2p dials with the first transport that accepts an address, and only Halley's own understands its relays.
     transports: [
       relayedTransport(tuning.maxConnections),
-      ...withBuiltIn(settings.transports ?? [], [tcp()]).map((one) => withLastPorts(one, settings.ports))
+      ...withBuiltIn(settings.transports ?? [], [tcp(), webSockets(tuning)]).map((one) =>
+        withLastPorts(one, settings.listen, settings.ports)
+      )
     ],
     connectionEncrypters: [withLessOverhead(noise({ crypto: channelCrypto }))],
     // A relay that slows a stream down has to hold what its window allows, and libp2p ends a stream that holds more than 4 MB.
@@ -200,6 +204,17 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   return host
 }
 
+/** The parts of libp2p that it shows only to its services. Tests check them with the real library. */
+interface WithComponents {
+  readonly components: {
+    readonly transportManager: { getTransports(): Transport[] }
+  }
+}
+
+export function transportsOf(host: Host): Transport[] {
+  return (host as unknown as WithComponents).components.transportManager.getTransports()
+}
+
 /** Starts listening. @throws NetworkError PORT_IN_USE, LISTEN_FAILED */
 export async function startHost(host: Host, listen: readonly string[]): Promise<void> {
   try {
@@ -253,40 +268,4 @@ function copyValues(datastore: Datastore): Datastore {
 
 async function refuseRecord(): Promise<void> {
   throw new Error('this overlay stores no records')
-}
-
-/**
- * A transport that reuses the previous run's ports where the operator specified port 0. So other nodes find this one again after a restart,
- * even if all nodes were down.
- *
- * If another program has taken such a port, the system chooses a new one. The port is tested by listening on it, because a separate check
- * would be a race.
- * @param ports the previous run's ports, in the order of the listen addresses; replaced by the current ones
- */
-function withLastPorts<Components>(
-  create: (components: Components) => Transport,
-  ports: number[]
-): (components: Components) => Transport {
-  return (components) => {
-    const transport = create(components)
-    const createListener = transport.createListener.bind(transport)
-    let listeners = 0
-    transport.createListener = (options) => {
-      const at = listeners++
-      const listener = createListener(options)
-      const listen = listener.listen.bind(listener)
-      listener.listen = async (address) => {
-        const last = address.toString().replace(/\/tcp\/0$/, `/tcp/${ports[at] ?? 0}`)
-        try {
-          await listen(multiaddr(last))
-        } catch (error) {
-          if (last === address.toString()) throw error
-          await listen(address)
-        }
-        ports[at] = Number(/\/tcp\/(\d+)/.exec(String(listener.getAddrs()[0]))?.[1] ?? 0)
-      }
-      return listener
-    }
-    return transport
-  }
 }

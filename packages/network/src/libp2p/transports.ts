@@ -1,5 +1,6 @@
 // Combines the transports that a program brings with the built-in ones.
 import type { Transport } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pInit } from 'libp2p'
 import { messageOf, NetworkError } from '../errors.ts'
 
@@ -7,7 +8,8 @@ import { messageOf, NetworkError } from '../errors.ts'
 export type TransportFactory = NonNullable<Libp2pInit['transports']>[number]
 
 /**
- * All transports of a host. A program's own `tcp({ … })` replaces the built-in one, whereas libp2p would refuse two of a kind.
+ * All transports of a host. A program's own `tcp({ … })` replaces the built-in one, whereas libp2p would refuse two of a kind. Any other
+ * transport of the program gets the addresses that it accepts, whereas libp2p would have a built-in one listen there too.
  *
  * libp2p calls the factories in order. Those of the program throw NetworkError BAD_OPTION if they yield no transport.
  */
@@ -15,7 +17,7 @@ export function withBuiltIn(
   given: readonly TransportFactory[],
   builtIn: readonly TransportFactory[]
 ): TransportFactory[] {
-  const kinds = new Set<string>()
+  const kinds = new Map<string, Transport>()
   const checked =
     (create: TransportFactory, at: number): TransportFactory =>
     (components) => {
@@ -23,7 +25,7 @@ export function withBuiltIn(
         const transport = transportOf(create, components)
         const kind = transport[Symbol.toStringTag]
         if (kinds.has(kind)) throw new Error(`the list has ${kind} twice`)
-        kinds.add(kind)
+        kinds.set(kind, transport)
         return transport
       } catch (error) {
         const message = `transports[${at}] cannot be used: ${messageOf(error)}`
@@ -34,7 +36,9 @@ export function withBuiltIn(
     (create: TransportFactory): TransportFactory =>
     (components) => {
       const transport = create(components)
-      return kinds.has(transport[Symbol.toStringTag]) ? disabled(transport) : transport
+      return kinds.has(transport[Symbol.toStringTag])
+        ? disabled(transport)
+        : after([...kinds.values()], transport)
     }
   return [...given.map(checked), ...builtIn.map(unlessGiven)]
 }
@@ -43,6 +47,15 @@ function transportOf(create: TransportFactory, components: Parameters<TransportF
   const transport = typeof create === 'function' ? create(components) : undefined
   if (typeof transport?.dialFilter === 'function') return transport
   throw new Error('it is not a factory of a libp2p transport, such as the result of memory()')
+}
+
+/** Leaves to the preferred transports the addresses that they listen on. */
+function after(preferred: readonly Transport[], transport: Transport): Transport {
+  const listenFilter = transport.listenFilter.bind(transport)
+  const isLeft = (address: Multiaddr): boolean =>
+    preferred.every((one) => one.listenFilter([address]).length === 0)
+  transport.listenFilter = (addresses) => listenFilter(addresses).filter(isLeft)
+  return transport
 }
 
 /** A factory has to return a transport, so one that was replaced gets another name and accepts no address. */

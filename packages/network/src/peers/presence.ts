@@ -9,11 +9,13 @@
 // interruption does not lead to two connections.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { showDuration } from '@halley/model'
 import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { usable } from '../addresses.ts'
 import type { Gate } from '../cluster/gate.ts'
+import { messageOf } from '../errors.ts'
 import { dialPeer, type Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/kad-dht.ts'
@@ -61,6 +63,8 @@ export class Presence {
   readonly #bootstrapOf = new Map<NodeId, string>()
   /** Bootstrap addresses that were not dialled yet. */
   readonly #untried = new Set<string>()
+  /** Bootstrap addresses that have neither answered nor been reported, and since when they are dialled. */
+  readonly #unanswered = new Map<string, number>()
   #stopped = false
 
   constructor(
@@ -106,6 +110,7 @@ export class Presence {
   keepDialingBootstrap(addresses: readonly string[]): void {
     for (const address of addresses) {
       this.#untried.add(address)
+      this.#unanswered.set(address, steadyMs())
       this.#redialer.redial(address, true, 0)
     }
   }
@@ -309,8 +314,7 @@ export class Presence {
   async #dial(target: string): Promise<void> {
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
     if (!target.startsWith('/')) return this.reach(peerIdFromString(target), { signal })
-    const dialling = this.#libp2p.dial(multiaddr(target), { signal })
-    const connection = await dialling.finally(() => this.#untried.delete(target))
+    const connection = await this.#dialBootstrap(target, signal)
     const id = connection.remotePeer.toString()
     for (const [former, address] of this.#bootstrapOf)
       if (address === target) this.#bootstrapOf.delete(former)
@@ -318,6 +322,27 @@ export class Presence {
     this.#gate.named(target, id)
     await this.#awaitIdentity(connection, { signal })
     if (this.#identified.get(id) !== undefined) this.#owner.onJoined()
+  }
+
+  /** Reports an address that keeps failing. The nodes of a new network may start in any order, so the first failures are normal. */
+  async #dialBootstrap(address: string, signal: AbortSignal): Promise<Connection> {
+    const { dialTimeoutMs } = this.#tuning
+    try {
+      const connection = await this.#libp2p.dial(multiaddr(address), { signal })
+      this.#unanswered.delete(address)
+      return connection
+    } catch (error) {
+      const since = this.#unanswered.get(address)
+      const isLasting = since !== undefined && (signal.aborted || steadyMs() - since >= dialTimeoutMs)
+      if (isLasting && this.#identified.size === 0 && !this.#stopped) {
+        this.#unanswered.delete(address)
+        const reason = signal.aborted ? `no answer within ${showDuration(dialTimeoutMs)}` : messageOf(error)
+        this.#owner.events.onBootstrapFailed?.(address, reason)
+      }
+      throw error
+    } finally {
+      this.#untried.delete(address)
+    }
   }
 
   /** Resolves when the peer is identified. */

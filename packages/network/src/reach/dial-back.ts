@@ -3,6 +3,8 @@
 //     node ── { port: 4001 } ──► peer      the peer dials the request's source address, at this port
 //     node ◄── { at, isOpen } ── peer
 //
+// With `isWebSocket` it dials a WebSocket. Behind a proxy it sees the proxy's address, so the test fails and the node takes relays.
+//
 // A peer dials only the requester's own address, and only once at a time per node, so it cannot be aimed at a third machine. The dial ends
 // as soon as the other end has proved its peer id. That proof is needed because a router may forward the port to another machine.
 import type { Connection, ConnectionGater, Libp2p, Stream } from '@libp2p/interface'
@@ -11,7 +13,12 @@ import type { NodeId } from '../port.ts'
 import { DIAL_BACK_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
-import { type DialledBack, readDialBackAnswer, readDialBackRequest } from './messages.ts'
+import {
+  type DialBackRequest,
+  type DialledBack,
+  readDialBackAnswer,
+  readDialBackRequest
+} from './messages.ts'
 
 /** The dial timeout. A router usually drops unwanted connections silently. */
 const DIAL_MS = 4_000
@@ -35,15 +42,15 @@ export class DialBack {
   }
 
   /** Asks a peer to dial this node at a port. @throws Error if the peer does not answer */
-  async ask(connection: Connection, port: number): Promise<DialledBack> {
+  async ask(connection: Connection, { port, isWebSocket }: DialBackRequest): Promise<DialledBack> {
     const signal = AbortSignal.timeout(2 * DIAL_MS)
     const stream = await connection.newStream(DIAL_BACK_PROTOCOL, { signal })
     try {
       const channel = new JsonChannel(stream, 2 * DIAL_MS)
-      await channel.send({ port })
+      await channel.send({ port, isWebSocket })
       const answer = await channel.receive((fields) => readDialBackAnswer(fields, port))
       if (answer === undefined) throw new Error('the peer refuses to dial back')
-      return answer
+      return isWebSocket ? { ...answer, at: `${answer.at}/ws` } : answer
     } finally {
       stream.close().catch((error: Error) => stream.abort(error))
     }
@@ -52,7 +59,7 @@ export class DialBack {
   /** Answers a peer. */
   async accept(libp2p: Libp2p, stream: Stream, connection: Connection): Promise<void> {
     const channel = new JsonChannel(stream, 2 * DIAL_MS)
-    const port = await channel.receive(readDialBackRequest)
+    const { port, isWebSocket } = await channel.receive(readDialBackRequest)
     const peer = connection.remotePeer.toString()
     const host = /^\/ip[46]\/[^/]+\/(?=tcp\/)/.exec(connection.remoteAddr.toString())?.[0]
     const isServed = host !== undefined && connection.direct && !this.#dialling.has(peer)
@@ -62,7 +69,7 @@ export class DialBack {
     } else {
       this.#dialling.add(peer)
       const at = `${host}tcp/${port}`
-      const isOpen = await this.#dial(libp2p, `${at}/p2p/${peer}`)
+      const isOpen = await this.#dial(libp2p, `${at}${isWebSocket ? '/ws' : ''}/p2p/${peer}`)
       this.#dialling.delete(peer)
       release()
       await channel.send({ at, isOpen })

@@ -15,6 +15,12 @@ export interface Endpoint {
   readonly port: number
 }
 
+/** Where a node asks to be dialled, at the IP address from which it asks. */
+export interface DialBackRequest {
+  readonly port: number
+  readonly isWebSocket: boolean
+}
+
 /** Whether a peer could dial this node, and at which address. */
 export interface DialledBack {
   readonly at: string
@@ -40,9 +46,10 @@ export function readRefusal({ refusal }: Fields): string | undefined {
   throw invalid('refusal', 'a short text')
 }
 
-export function readDialBackRequest({ port }: Fields): number {
-  if (isPort(port)) return port
-  throw invalid('port', 'a port number')
+export function readDialBackRequest({ port, isWebSocket = false }: Fields): DialBackRequest {
+  if (!isPort(port)) throw invalid('port', 'a port number')
+  if (typeof isWebSocket !== 'boolean') throw invalid('isWebSocket', 'true or false')
+  return { port, isWebSocket }
 }
 
 /** Undefined if the peer refuses. @param port the port that this node asked to be dialled at */

@@ -11,12 +11,13 @@
 import { every, steadyMs } from '@halley/clock'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { webSocketOf } from '../addresses.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { NodeId, ReachView } from '../port.ts'
 import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL, RELAY_PROTOCOL } from '../protocol.ts'
 import type { DialBack } from './dial-back.ts'
 import { JsonChannel } from './json-channel.ts'
-import { type Endpoint, readRefusal } from './messages.ts'
+import { type DialBackRequest, type Endpoint, readRefusal } from './messages.ts'
 import { endpointOf, ipOf, OwnNetworks } from './own-networks.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { behindRelay, isRelayed } from './relayed-transport.ts'
@@ -71,7 +72,7 @@ export class Reachability {
   #networks = new OwnNetworks()
   #isBehindNat = false
   /** The port of the router that leads to this node (upnp.ts). */
-  #forwardedPort: number | undefined
+  #forwarded: DialBackRequest | undefined
   /** Incremented whenever earlier results are invalidated. */
   #epoch = 0
   #isSeekingRelays = false
@@ -94,8 +95,17 @@ export class Reachability {
    * machine.
    */
   get isOpen(): boolean | undefined {
-    const verdict = this.#port() === undefined ? false : verdictOf(this.#eligibleResults())
+    const verdict = this.#verdict()
     return verdict === false && this.#announced.length > 0 ? undefined : verdict
+  }
+
+  #verdict(): boolean | undefined {
+    if (this.#request() !== undefined) return verdictOf(this.#eligibleResults())
+    if (this.#directAddresses().length === 0) return false
+    // Nobody can dial back at a proxy, or with a transport of the program. Peers come through a proxy from an address that is near.
+    const isProof = ({ direction, remoteAddr }: Connection): boolean =>
+      direction === 'inbound' && (this.#announced.length > 0 || !this.#isNear(remoteAddr))
+    return [...this.#peers.keys()].some(isProof) || undefined
   }
 
   /** Whether this node needs relays, and is useless as one. Until there is a verdict, a node behind NAT is assumed to be unreachable. */
@@ -109,7 +119,8 @@ export class Reachability {
       ([{ direction, remoteAddr }, { protocols }]) =>
         direction === 'outbound' && !this.#isNear(remoteAddr) && protocols.includes(PUNCH_PROTOCOL)
     )
-    return dialled.slice(0, PEERS).map(([{ remoteAddr }]) => endpointOf(remoteAddr))
+    const endpoints = dialled.map(([{ remoteAddr }]) => endpointOf(remoteAddr))
+    return endpoints.filter(({ host }) => host !== '').slice(0, PEERS)
   }
 
   /** The connections to the relays of this node. */
@@ -164,7 +175,7 @@ export class Reachability {
 
   /** A peer of the same cluster is connected. */
   onAdmitted(connection: Connection, identified: IdentifyInfo): void {
-    if (!isTcp(connection)) return
+    if (!isDirect(connection)) return
     this.#peers.set(connection, identified)
     if (connection.direction === 'inbound')
       this.#results.set(connection.remotePeer.toString(), { isOpen: true, atMs: steadyMs() })
@@ -179,14 +190,14 @@ export class Reachability {
     this.#networks = new OwnNetworks()
     this.#refusedAt.clear()
     this.#isBehindNat = false
-    this.#forwardedPort = undefined
+    this.#forwarded = undefined
     this.#reset()
   }
 
   /** Records the external port that the router forwards to this node. */
-  forwarded(port: number): void {
-    if (port === this.#forwardedPort) return
-    this.#forwardedPort = port
+  forwarded(request: DialBackRequest): void {
+    if (request.port === this.#forwarded?.port) return
+    this.#forwarded = request
     this.#reset()
   }
 
@@ -221,19 +232,20 @@ export class Reachability {
   }
 
   async #askPeers(): Promise<void> {
-    const port = this.#port()
-    if (this.#isAsking || port === undefined) return
-    this.#isAsking = true
+    if (this.#isAsking) return
     const now = steadyMs()
     for (const [peer, { isOpen, atMs }] of this.#results)
       if (now - atMs > (isOpen ? OPEN_MS : CLOSED_MS)) this.#results.delete(peer)
+    const request = this.#request()
+    if (request === undefined) return
+    this.#isAsking = true
     const before = this.#announcement()
     const epoch = this.#epoch
     try {
       await Promise.all(
         this.#toAsk().map(async (connection) => {
           try {
-            const answer = await this.#dialBack.ask(connection, port)
+            const answer = await this.#dialBack.ask(connection, request)
             if (epoch === this.#epoch)
               this.#results.set(connection.remotePeer.toString(), { ...answer, atMs: steadyMs() })
           } catch {
@@ -294,7 +306,7 @@ export class Reachability {
       if (isKnown || !protocols.includes(RELAY_PROTOCOL)) continue
       // A neighbour of this node may relay as well. Others then need another address of it.
       const dialled = connection.direction === 'outbound' ? [connection.remoteAddr] : []
-      const addresses = [...dialled, ...listenAddrs].filter((one) => !isRelayed(one))
+      const addresses = [...dialled, ...listenAddrs].filter(canLeadToRelay)
       const address = addresses.find((one) => !this.#isNear(one)) ?? addresses[0]
       if (address === undefined) continue
       const isClient = await this.#becomeClient(connection)
@@ -337,18 +349,28 @@ export class Reachability {
     void this.#host.services.push.push()
   }
 
-  /** The port at which others may dial this node. */
-  #port(): number | undefined {
-    if (this.#forwardedPort !== undefined) return this.#forwardedPort
-    const addresses =
-      this.#announced.length > 0 ? this.#announced : this.addresses.map((one) => multiaddr(one))
-    const direct = addresses.find((address) => !isRelayed(address))
-    const port = /\/tcp\/(\d+)/.exec(String(direct))?.[1]
-    return port === undefined ? undefined : Number(port)
+  #directAddresses(): string[] {
+    const addresses = this.#announced.length > 0 ? this.#announced.map(String) : this.addresses
+    return addresses.filter((address) => !isRelayed(address))
+  }
+
+  /** Where peers are asked to dial this node. TCP is preferred, because nodes of all versions can dial it. */
+  #request(): DialBackRequest | undefined {
+    if (this.#forwarded !== undefined) return this.#forwarded
+    const addresses = this.#directAddresses()
+    const [port] = addresses.flatMap((address) => /\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(address)?.[1] ?? [])
+    if (port !== undefined) return { port: Number(port), isWebSocket: false }
+    const webSocket = addresses.map(webSocketOf).find((endpoint) => endpoint?.isSecure === false)
+    return webSocket && { port: webSocket.port, isWebSocket: true }
   }
 }
 
-/** Whether the peer is connected directly, and its address is that of a TCP socket. */
-export function isTcp({ direct, remoteAddr }: Connection): boolean {
-  return direct && /^\/ip[46]\/[^/]+\/tcp\//.test(remoteAddr.toString())
+/** Whether a transport has connected the peer, with the help of neither a relay nor hole punching (punch.ts). */
+export function isDirect({ direct, remoteAddr }: Connection): boolean {
+  return direct && !/\/udp\/\d+\/p2p\//.test(remoteAddr.toString())
+}
+
+/** libp2p recognises a connection as relayed only if the relay's address begins with a host. */
+function canLeadToRelay(address: Multiaddr): boolean {
+  return /^\/(ip|dns)/.test(address.toString()) && !isRelayed(address)
 }

@@ -100,9 +100,14 @@ export function ringView(node: Node, self: string, n: number): RingView | undefi
   }
 }
 
-// Addresses that are valid on other machines come first.
+// Addresses that are valid on other machines come first. One with a long host name fits without the node's id, which the ring has anyway.
 function advertisable(addresses: readonly string[]): string[] {
+  const shortened = (address: string): string =>
+    address.length > MEMBER_ADDRESS_CHARACTERS
+      ? address.replace(/^(\/dns(?:(?!\/p2p).)*)\/p2p\/\w+$/, '$1')
+      : address
   return addresses
+    .map(shortened)
     .filter((address) => address.length <= MEMBER_ADDRESS_CHARACTERS)
     .sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)))
     .slice(0, MEMBER_ADDRESSES)

@@ -1,0 +1,40 @@
+// Reuses the previous run's ports where the operator specified port 0. So other nodes find this one again after a restart, even if all
+// nodes were down.
+import { multiaddr } from '@multiformats/multiaddr'
+import type { TransportFactory } from './transports.ts'
+
+/**
+ * If another program has taken such a port, the system chooses a new one. The port is tested by listening on it, because a separate check
+ * would be a race.
+ * @param ports the previous run's ports, in the order of `addresses`; replaced by the current ones
+ */
+export function withLastPorts(
+  create: TransportFactory,
+  addresses: readonly string[],
+  ports: number[]
+): TransportFactory {
+  return (components) => {
+    const transport = create(components)
+    const createListener = transport.createListener.bind(transport)
+    // A transport gets its addresses in their order, but not those of other transports. An address with port 0 may occur twice.
+    let previous = -1
+    transport.createListener = (options) => {
+      const listener = createListener(options)
+      const listen = listener.listen.bind(listener)
+      listener.listen = async (address) => {
+        const at = addresses.indexOf(address.toString(), previous + 1)
+        previous = at
+        const last = address.toString().replace(/\/tcp\/0(?=\/|$)/, `/tcp/${ports[at] ?? 0}`)
+        try {
+          await listen(multiaddr(last))
+        } catch (error) {
+          if (last === address.toString()) throw error
+          await listen(address)
+        }
+        ports[at] = Number(/\/tcp\/(\d+)/.exec(String(listener.getAddrs()[0]))?.[1] ?? 0)
+      }
+      return listener
+    }
+    return transport
+  }
+}
