@@ -56,6 +56,29 @@ describe('a node that cannot start says why', () => {
     })
   }
 
+  for (const [option, address, reason] of [
+    ['bootstrap', '/ip4/127.0.0.1/udp/1/quic-v1', 'no transport of this node can dial /udp/quic-v1;'],
+    ['bootstrap', '/ip4/127.0.0.1/tcp/1/http', 'no transport of this node can dial /tcp/http;'],
+    ['bootstrap', '/memory/a', 'no transport of this node can dial /memory;'],
+    ['bootstrap', '/dns4/localhost', 'it must name a /tcp port'],
+    ['announce', '/ip4/127.0.0.1/tcp/443/tls', 'no transport of this node can dial /tcp/tls;'],
+    ['listen', '/ip4/127.0.0.1/udp/0/quic-v1', 'no transport of this node can listen on /udp/quic-v1;'],
+    ['listen', '/ip4/127.0.0.1/tcp/0/wss', 'the node has no certificate']
+  ] as const)
+    it(`no transport for ${address} in ${option}`, async () => {
+      const options = { [option]: ['/ip4/127.0.0.1/tcp/0', address] }
+      await assert.rejects(
+        startNode(new Recorder(), options),
+        refused('BAD_MULTIADDR', new RegExp(`"${address}": ${reason}`))
+      )
+    })
+
+  it('the port of a WebSocket is in use', async () => {
+    const first = await startNode(new Recorder(), { listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
+    const listen = first.addresses().map((address) => address.replace(/\/p2p\/.*/, ''))
+    await assert.rejects(startNode(new Recorder(), { listen }), refused('PORT_IN_USE', /127.0.0.1:\d+ is/))
+  })
+
   it('an invalid key', async () => {
     await assert.rejects(
       startNode(new Recorder(), { privateKey: new Uint8Array(3) }),
@@ -70,6 +93,14 @@ describe('a node that cannot start says why', () => {
     )
     assert.throws(() => tuned({ maxFrameBytes: Number.NaN }), refused('BAD_OPTION', /maxFrameBytes/))
   })
+})
+
+it('a node joins by those addresses of a peer that it can dial', async () => {
+  const at = new Recorder()
+  const first = await startNode(at)
+  const bootstrap = [`/ip4/127.0.0.1/udp/1/quic-v1/p2p/${first.self}`, ...first.addresses()]
+  const second = await startNode(new Recorder(), { bootstrap })
+  await at.until('the second node', () => at.connected.has(second.self))
 })
 
 describe('the table of options', () => {

@@ -58,13 +58,13 @@ export function addressOf(network: Network): Multiaddr {
   return multiaddr(network.addresses()[0])
 }
 
-export async function libp2pWorld(): Promise<World> {
+export async function libp2pWorld(options: Tuning = {}): Promise<World> {
   const networks: Network[] = []
   const children: { kill(): void }[] = []
   const bootstrap = () => networks[0]?.addresses() ?? []
   return {
     async start(recorder, limits = {}) {
-      const network = await startNode(recorder, { bootstrap: bootstrap(), ...limits })
+      const network = await startNode(recorder, { bootstrap: bootstrap(), ...options, ...limits })
       networks.push(network)
       return network
     },
