@@ -25,12 +25,19 @@ export const NETWORK_ERRORS = {
     retry: false
   },
   BAD_OPTION: {
-    means: 'an option of the network is out of bounds; details: option, value',
+    means:
+      'an option of the network is out of bounds, or a transport or a service cannot be used; details: option, value',
     advice: 'The message says what is allowed.',
     retry: false
   },
+  SERVICE_FAILED: {
+    means: 'a libp2p service of the program threw while the node started or stopped; details: service',
+    advice: 'The message names the service and its error. The node has closed everything.',
+    retry: false
+  },
   IDENTITY_INVALID: {
-    means: '`identity.key` in the data folder is damaged; details: path',
+    means:
+      '`identity.key` in the data folder is damaged, or the option `privateKey` is not an Ed25519 key; details: path',
     advice: 'Restore `identity.key` from a backup. Without it the node is a new one.',
     retry: false
   },
@@ -90,4 +97,9 @@ export function messageOf(thrown: unknown): string {
   if (thrown instanceof AggregateError && thrown.errors.length > 0)
     return thrown.errors.map(messageOf).join('; ')
   return thrown instanceof Error ? thrown.message : String(thrown)
+}
+
+/** Whether a stream could not be opened because the peer has answered that it does not speak the protocol. */
+export function isUnsupportedProtocol(thrown: unknown): boolean {
+  return thrown instanceof Error && thrown.name === 'UnsupportedProtocolError'
 }

@@ -24,15 +24,27 @@ export function identityFromBytes(privateKey: Uint8Array): Identity {
   return identityOf(parsePrivateKey(privateKey))
 }
 
+/** The identity for a key that a program brings. @throws NetworkError IDENTITY_INVALID if that is not an Ed25519 private key of libp2p */
+export function identityFromKey(key: PrivateKey): Identity {
+  // Programs without types may pass anything, such as a public key, a peer id or bytes.
+  if (typeof key.sign !== 'function' || typeof key.type !== 'string')
+    throw new NetworkError(
+      'IDENTITY_INVALID',
+      "privateKey takes a private key of libp2p, as generateKeyPair('Ed25519') and privateKeyFromProtobuf(bytes) of @libp2p/crypto/keys return it"
+    )
+  return identityFromBytes(privateKeyToProtobuf(key))
+}
+
 /**
  * Reads the identity at `path`, or creates one there with mode 600. If two processes start in a new folder at the same time, both get the
  * same identity: the file is created atomically, and the first writer wins.
+ * @param initial the identity for a new file. Default: a random one
  * @throws NetworkError IDENTITY_INVALID if the file is damaged, IDENTITY_FILE if it cannot be read or written
  */
-export async function loadOrCreateIdentity(path: string): Promise<Identity> {
+export async function loadOrCreateIdentity(path: string, initial?: Identity): Promise<Identity> {
   const stored = await read(path)
   if (stored !== undefined) return identityFromFile(path, stored)
-  const fresh = await createIdentity()
+  const fresh = initial ?? (await createIdentity())
   if (await saveIdentity(path, fresh)) return fresh
   return loadOrCreateIdentity(path)
 }
@@ -80,7 +92,6 @@ export async function saveIdentity(path: string, identity: Identity, hardLink = 
 
 /**
  * Makes libp2p's key object from stored bytes.
- * @internal keeps libp2p's types out of the declarations of `halley-dht`: they need the types of a browser
  * @throws NetworkError IDENTITY_INVALID
  */
 export function parsePrivateKey(bytes: Uint8Array): PrivateKey {

@@ -4,7 +4,14 @@ export { webSocketOf } from './addresses.ts'
 export type { StoredCluster } from './cluster/greeting.ts'
 export { CLUSTER_NAME_CHARACTERS, FIRST_RELEASE_CLUSTER_ID, isClusterName } from './cluster/greeting.ts'
 export { MAX_SECRETS } from './cluster/secret.ts'
-export { createIdentity, type Identity, loadOrCreateIdentity } from './identity.ts'
+export { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from './identity.ts'
+export type {
+  NodeLibp2p,
+  PrivateKey,
+  ServiceFactories,
+  ServiceMap,
+  TransportFactory
+} from './libp2p/types.ts'
 export { createMemoryNetwork, type MemoryHub } from './memory.ts'
 export { createLibp2pNetwork, type Libp2pNetworkOptions } from './network.ts'
 export { nearest } from './overlay/nearest.ts'

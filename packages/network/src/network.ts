@@ -1,11 +1,12 @@
 // The network over libp2p: implements the `Network` interface (port.ts) by putting these parts together.
 //
 //     cluster/   admits only nodes of the same cluster, and tells homes from visitors
-//     libp2p/    the host: libp2p with Halley's settings, encryption and limits on inbound connections
+//     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound connections, and what a program adds
 //     links/     sends frames, through one long-lived stream for each pair of nodes
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial
 //     peers/     presence: who is connected, and redials lost peers · roster: which nodes are known · directory: their addresses
 //     overlay/   finds the nodes nearest to a key
+import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
@@ -15,7 +16,8 @@ import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { createHost, type Host, startHost, transportsOf } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
-import type { TransportFactory } from './libp2p/transports.ts'
+import { ProgramServices } from './libp2p/services.ts'
+import type { NodeLibp2p, ServiceFactories, TransportFactory } from './libp2p/types.ts'
 import { Lanes } from './links/lanes.ts'
 import type { LinkEvents } from './links/links.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
@@ -84,6 +86,8 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
   readonly mdns?: boolean
   /** Transports besides the built-in ones. */
   readonly transports?: readonly TransportFactory[]
+  /** Services besides the built-in ones. If one throws while it stops, `stop` closes everything and then rejects. */
+  readonly services?: ServiceFactories
   /** The cluster of the node. Default: one that all networks without this option share. */
   readonly cluster?: ClusterOptions
   /** Default: the node is a home, and lets every newcomer be one. */
@@ -94,9 +98,11 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
 /**
  * Starts a network. If there are nodes to join, this waits up to `joinTimeoutMs` until one has answered and the neighbours are known. If
  * none answers, this node starts alone and keeps trying.
- * @throws NetworkError IDENTITY_INVALID, BAD_MULTIADDR, BAD_OPTION, PORT_IN_USE, LISTEN_FAILED
+ * @throws NetworkError IDENTITY_INVALID, BAD_MULTIADDR, BAD_OPTION, PORT_IN_USE, LISTEN_FAILED, SERVICE_FAILED
  */
-export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promise<Network> {
+export async function createLibp2pNetwork(
+  options: Libp2pNetworkOptions
+): Promise<Network & { readonly libp2p: NodeLibp2p }> {
   const tuning = tuned(options)
   const privateKey = parsePrivateKey(options.privateKey)
   const listen = options.listen.map((address) => parseAddress(address).toString())
@@ -106,6 +112,7 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
   const ports = listen.map((_, at) => options.lastPorts?.[at] ?? 0)
   const dialBack = new DialBack()
   const inbound = new Inbound(tuning)
+  const services = new ProgramServices(options.services)
   let reachability: Reachability | undefined
   const host = await createHost({
     privateKey,
@@ -118,6 +125,11 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
     bootstrap: pinned,
     mdns: options.mdns === true,
     transports: options.transports ?? [],
+    services,
+    hooks: {
+      mayUse: (connection): Promise<boolean> => network.admitsToProgram(connection),
+      onFailure: (failure) => options.events.onHandlerFailed?.(failure)
+    },
     tuning
   })
   const transports = transportsOf(host)
@@ -125,9 +137,15 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
   requireDialable(announce.map(parseAddress), transports)
   const dialable = requireDialable(bootstrap, transports)
   reachability = new Reachability(host, dialBack, announce)
-  const network = new Libp2pNetwork(host, tuning, options, dialBack, reachability, inbound)
+  const network = new Libp2pNetwork(host, tuning, options, dialBack, reachability, inbound, services)
   await network.acceptStreams()
-  await startHost(host, listen)
+  try {
+    await services.during(() => startHost(host, listen))
+  } catch (error) {
+    // A service that has not started may fail to stop, too. The first error is the cause.
+    await Promise.allSettled([network.stop()])
+    throw error
+  }
   options.events.onListening?.(ports)
   await network.startNatTraversal(listen[0], ports[0], options.upnp === true)
   const others = dialable.filter((address) => !host.peerId.equals(peerOf(address))).map(String)
@@ -138,6 +156,7 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
 class Libp2pNetwork implements Network {
   readonly self: NodeId
   readonly #host: Host
+  readonly #services: ProgramServices
   readonly #tuning: NetworkTuning
   readonly #gate: Gate
   readonly #roster: Roster
@@ -163,10 +182,12 @@ class Libp2pNetwork implements Network {
     { events, cluster, role = ALWAYS_HOME }: Libp2pNetworkOptions,
     dialBack: DialBack,
     reachability: Reachability,
-    inbound: Inbound
+    inbound: Inbound,
+    services: ProgramServices
   ) {
     this.self = host.peerId.toString()
     this.#host = host
+    this.#services = services
     this.#tuning = tuning
     this.#roster = new Roster(this.self, tuning.forgetAfterMs)
     watchStreams(host, (fault) => {
@@ -257,6 +278,14 @@ class Libp2pNetwork implements Network {
       () => reachability.relayConnections
     )
     this.#overlay = new Overlay(host, dht, this.#roster, this.#presence, askNearestBy(dht), tuning)
+  }
+
+  get libp2p(): NodeLibp2p {
+    return this.#host
+  }
+
+  admitsToProgram(connection: Connection): Promise<boolean> {
+    return this.#gate.admitsToProgram(connection)
   }
 
   explore(): void {
@@ -420,7 +449,7 @@ class Libp2pNetwork implements Network {
     await Promise.allSettled(this.#host.getConnections().map((connection) => connection.close({ signal })))
     await this.#upnp?.close()
     await this.#punch.stop()
-    await this.#host.stop()
+    await this.#services.during(() => this.#host.stop())
   }
 
   /** Dials nodes that announce themselves on the local network, until enough nodes are connected. */

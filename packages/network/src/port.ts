@@ -147,6 +147,8 @@ export interface NetworkEvents {
   onBootstrapFailed?(address: string, reason: string): void
   /** A peer broke the protocol, and its connection was closed. */
   onFault?(fault: NetworkError): void
+  /** A handler or a topology of the program has thrown. The connection stays open. */
+  onHandlerFailed?(failure: NetworkError): void
   /** A peer's cluster settings do not match. Called once for each peer and reason, and again if the mismatch recurs after ten minutes. */
   onMismatch?(clash: ClusterClash): void
   /** Called with a reason when other nodes would no longer see this node's writes, and with undefined when they would again. */

@@ -1,5 +1,6 @@
 // The names of Halley's protocols in libp2p, and the constants of the overlay. All nodes of a network must use the same names, otherwise
 // they do not find each other.
+import { PING_PROTOCOL } from '@libp2p/ping'
 
 /** The protocol of the streams that carry frames. */
 export const HALLEY_PROTOCOL = '/halley/2.0.0'
@@ -61,3 +62,27 @@ export const MOVED_PROTOCOL = '/halley/moved/1.0.0'
 
 /** The protocol by which a node asks others to dial it back (reach/dial-back.ts). */
 export const DIAL_BACK_PROTOCOL = '/halley/dial-back/1.0.0'
+
+/** The protocols that a peer needs to be admitted (cluster/gate.ts): libp2p's identify, and the handshake. */
+export const OPEN_PROTOCOLS: ReadonlySet<string> = new Set([
+  '/ipfs/id/1.0.0',
+  '/ipfs/id/push/1.0.0',
+  HANDSHAKE_PROTOCOL
+])
+
+const GUARDED_PROTOCOLS: ReadonlySet<string> = new Set([
+  HALLEY_PROTOCOL,
+  LARGE_PROTOCOL,
+  KAD_PROTOCOL,
+  PING_PROTOCOL,
+  DIAL_BACK_PROTOCOL,
+  MOVED_PROTOCOL,
+  PUNCH_PROTOCOL,
+  RELAY_PROTOCOL,
+  RELAYED_PROTOCOL
+])
+
+/** Whether every node speaks the protocol. Any other belongs to the program that runs the node. */
+export function isOwnProtocol(protocol: string): boolean {
+  return OPEN_PROTOCOLS.has(protocol) || GUARDED_PROTOCOLS.has(protocol)
+}

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
+import { PING_PROTOCOL } from '@libp2p/ping'
 import { eventually } from '../../../test/support/wait.ts'
+import { ping } from '../src/libp2p/heartbeats.ts'
 import { tuned } from '../src/options.ts'
 import { startHost } from './world.ts'
 
@@ -44,4 +46,15 @@ test('yamux knows the round trip long before the first heartbeat', async (t) => 
   const [near, far] = [await startHost(t, { tuning }), await startHost(t, { tuning })]
   const { muxer } = (await near.dial(far.getMultiaddrs())) as unknown as { muxer: { getRTT(): number } }
   await eventually(async () => assert.ok(muxer.getRTT() >= 0))
+})
+
+test('a connection whose multiplexer has no pings is checked with a stream', async (t) => {
+  const [near, far] = [await startHost(t), await startHost(t)]
+  const connection = await near.dial(far.getMultiaddrs())
+  Object.assign(Reflect.get(connection, 'muxer'), { ping: undefined })
+  for (let count = 0; count < 10; count++) await ping(connection, 60_000)
+  await far.unhandle(PING_PROTOCOL)
+  await ping(connection, 60_000)
+  await far.stop()
+  await assert.rejects(ping(connection, 60_000))
 })

@@ -13,7 +13,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { until } from '../../../test/support/wait.ts'
 import type { Network } from '../src/port.ts'
-import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../src/protocol.ts'
+import { HALLEY_PROTOCOL } from '../src/protocol.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { startNode, stopAll } from './world.ts'
 
@@ -63,9 +63,9 @@ describe('a node under attack', () => {
     sockets.push(socket)
     return socket
   }
-  const open = async (protocol = HALLEY_PROTOCOL): Promise<Stream> => {
+  const open = async (): Promise<Stream> => {
     connection = await stranger.dial(multiaddr(victim.addresses()[0]!))
-    return connection.newStream(protocol)
+    return connection.newStream(HALLEY_PROTOCOL)
   }
   const faultCodes = () => atVictim.faults.map((fault) => fault.code)
   const hungUp = () => until(() => connection.status !== 'open', 'the end of the connection')
@@ -174,16 +174,5 @@ describe('a node under attack', () => {
     assert.equal(atVictim.undeliverable.at(-1)!.reason.code, 'PROTOCOL_UNSUPPORTED')
     assert.ok(!atVictim.connected.has(stranger.peerId.toString()))
     assert.ok(!(await victim.closest('x', 9)).includes(stranger.peerId.toString()))
-  })
-
-  it('stores nothing for strangers in the overlay', async () => {
-    // Kad messages: PUT_VALUE (type 0) and ADD_PROVIDER (type 2), each with a key; varint length first.
-    for (const type of [0, 2]) {
-      const stream = await open(KAD_PROTOCOL)
-      stream.send(Buffer.from([6, 8, type, 0x12, 2, 65, 66]))
-      await hungUp()
-      // A node that stores the record sends it back.
-      assert.equal(stream.readBufferLength, 0)
-    }
   })
 })

@@ -14,7 +14,7 @@ import { until } from '../../../test/support/wait.ts'
 import { watchStreams } from '../src/faults.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import { askNearestBy, routingTableOf } from '../src/overlay/kad-dht.ts'
-import { KAD_PROTOCOL, streamLimit } from '../src/protocol.ts'
+import { HALLEY_PROTOCOL, KAD_PROTOCOL, streamLimit } from '../src/protocol.ts'
 import { bytes } from './recorder.ts'
 import { startHost } from './world.ts'
 
@@ -45,11 +45,11 @@ describe('libp2p', () => {
 
   it('aborts a stream with the error of its handler, where a middleware sees it', async (t) => {
     const { host, faults, inward } = await pair(t)
-    await host.handle(PROTOCOL, async (stream) => {
+    await host.handle(HALLEY_PROTOCOL, async (stream) => {
       await lpStream(stream).read()
       throw new TypeError('a bug')
     })
-    await lpStream(await inward.newStream(PROTOCOL)).write(bytes('x'))
+    await lpStream(await inward.newStream(HALLEY_PROTOCOL)).write(bytes('x'))
     await until(() => inward.status !== 'open', 'the end of the connection')
     assert.deepEqual(faults, ['a bug'])
   })
@@ -86,15 +86,27 @@ it('yamux sends a window update in a write of its own, as the 12 bytes that encr
   assert.deepEqual([...update], [0, 1, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1])
 })
 
-for (const protocol of [PING_PROTOCOL, KAD_PROTOCOL])
-  it(`the handler of ${protocol} can be replaced, to limit what a peer sends`, async (t) => {
-    const { faults, inward } = await pair(t)
-    const stream = await inward.newStream(protocol)
-    // For kad-dht, this begins a message of a megabyte.
-    stream.send(Buffer.concat([Uint8Array.of(0x80, 0x80, 0x40), Buffer.alloc(20_000)]))
-    await until(() => inward.status !== 'open', 'the end of the connection')
-    assert.match(faults.join(), /^more than \d+ bytes$/)
+it('the handler of pings can be replaced, to limit what a peer sends', async (t) => {
+  const { faults, inward } = await pair(t)
+  const stream = await inward.newStream(PING_PROTOCOL)
+  stream.send(Buffer.alloc(20_000))
+  await until(() => inward.status !== 'open', 'the end of the connection')
+  assert.match(faults.join(), /^more than \d+ bytes$/)
+})
+
+it('the handler of kad-dht can be replaced, to limit what a peer sends', async (t) => {
+  const { host, faults, inward } = await pair(t)
+  const errors: unknown[] = []
+  host.use(KAD_PROTOCOL, (stream, connection, next) => {
+    stream.addEventListener('close', ({ error }) => errors.push(error?.message))
+    next(stream, connection)
   })
+  const stream = await inward.newStream(KAD_PROTOCOL)
+  // This begins a message of a megabyte.
+  stream.send(Buffer.concat([Uint8Array.of(0x80, 0x80, 0x40), Buffer.alloc(20_000)]))
+  await until(() => stream.status === 'reset', 'the end of the stream')
+  assert.deepEqual([errors, faults, inward.status], [['more than 16384 bytes'], [], 'open'])
+})
 
 describe('kad-dht', () => {
   /** A field of protobuf, shorter than 128 bytes. */

@@ -9,6 +9,8 @@
 // All other streams wait until both sides have agreed. If the peer is refused, they fail and the connection is closed. Only libp2p's
 // identify protocol is open to everybody. Pings wait too, because the overlay adds any peer that answers one to its routing table.
 //
+// The protocols of a program wait only if the node requires a secret. Without one, any plain libp2p peer is admitted anyway.
+//
 // Admission only opens the streams. A peer influences this node's cluster id and settings only after it has answered the probe, a test read
 // that shows that it stores objects (`enrol`, ../peers/probe.ts, votes.ts).
 //
@@ -21,21 +23,15 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
-import { PING_PROTOCOL } from '@libp2p/ping'
 import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { ClusterClash, ClusterView, NetworkEvents, NodeId } from '../port.ts'
 import {
-  DIAL_BACK_PROTOCOL,
   HALLEY_PROTOCOL,
   HANDSHAKE_PROTOCOL,
-  KAD_PROTOCOL,
-  LARGE_PROTOCOL,
-  MOVED_PROTOCOL,
-  PUNCH_PROTOCOL,
-  RELAY_PROTOCOL,
-  RELAYED_PROTOCOL,
+  isOwnProtocol,
+  OPEN_PROTOCOLS,
   STREAMS_PER_CONNECTION,
   streamLimit
 } from '../protocol.ts'
@@ -74,17 +70,6 @@ const ANY_CLUSTER: ClusterOptions = {
   keep: () => {}
 }
 
-const GUARDED = [
-  HALLEY_PROTOCOL,
-  LARGE_PROTOCOL,
-  KAD_PROTOCOL,
-  PING_PROTOCOL,
-  DIAL_BACK_PROTOCOL,
-  MOVED_PROTOCOL,
-  PUNCH_PROTOCOL,
-  RELAY_PROTOCOL,
-  RELAYED_PROTOCOL
-]
 /** Earlier ids that a node remembers. */
 const MAX_FORMER = 8
 /** A cluster mismatch is reported again if it recurs after this long. */
@@ -164,23 +149,38 @@ export class Gate {
 
   /** To be called before the host starts. */
   async guard(): Promise<void> {
-    for (const protocol of GUARDED)
-      this.#host.use(protocol, async (stream, connection, next) => {
-        // A stream that nobody reads would buffer 4 MB.
-        const mustWait = this.#stateOf(connection).verdict !== true && stream.readStatus === 'readable'
-        if (mustWait) stream.pause()
-        await this.passed(connection)
-        if (stream.readStatus === 'paused') stream.resume()
-        next(stream, connection)
-      })
+    // One middleware serves all protocols, because a program's `use(protocol, …)` replaces the middleware of that protocol.
+    this.#host.use(async (stream, connection, next) => {
+      if (!this.#guards(stream.protocol)) return next(stream, connection)
+      // A stream that nobody reads would buffer 4 MB.
+      const mustWait = this.#stateOf(connection).verdict !== true && stream.readStatus === 'readable'
+      if (mustWait) stream.pause()
+      await this.passed(connection)
+      if (stream.readStatus === 'paused') stream.resume()
+      next(stream, connection)
+    })
     const handshake = (stream: Stream, connection: Connection): Promise<void> =>
       this.#handshake(stream, connection, 1)
     await this.#host.handle(HANDSHAKE_PROTOCOL, handshake, streamLimit(STREAMS_PER_CONNECTION))
   }
 
+  #guards(protocol: string): boolean {
+    return isOwnProtocol(protocol) ? !OPEN_PROTOCOLS.has(protocol) : this.#requiresSecret
+  }
+
+  get #requiresSecret(): boolean {
+    return this.#keys.length > 0 && this.#options.secretOptional !== true
+  }
+
+  /** Resolves to whether the peer may use the protocols of the program. */
+  async admitsToProgram(connection: Connection): Promise<boolean> {
+    return !this.#requiresSecret || (await this.decisionOn(connection)) === true
+  }
+
   /** Resolves when the peer is admitted. @throws Error if it is refused */
   async passed(connection: Connection): Promise<void> {
-    if ((await this.decisionOn(connection)) !== true) throw new Error('the peer was refused')
+    if ((await this.decisionOn(connection)) !== true)
+      throw new Error('the peer was refused: it is not a node of this cluster')
   }
 
   /** Resolves to whether the peer is admitted, or to undefined if the connection ended before that was decided. */

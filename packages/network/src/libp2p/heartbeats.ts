@@ -6,13 +6,14 @@
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { AbortOptions, Connection, Libp2p } from '@libp2p/interface'
-import { messageOf } from '../errors.ts'
+import { PING_PROTOCOL } from '@libp2p/ping'
+import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 
 /** libp2p keeps this private, so a test checks it with the real library. */
 interface WithMuxer {
-  readonly muxer: { ping(options: AbortOptions): Promise<unknown> }
+  readonly muxer: { ping?(options: AbortOptions): Promise<unknown> }
 }
 
 export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
@@ -26,7 +27,19 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
 }
 
 export async function ping(connection: Connection, timeoutMs: number): Promise<void> {
-  await (connection as unknown as WithMuxer).muxer.ping({ signal: AbortSignal.timeout(timeoutMs) })
+  const { muxer } = connection as unknown as WithMuxer
+  const signal = AbortSignal.timeout(timeoutMs)
+  await (muxer.ping === undefined ? openStream(connection, signal) : muxer.ping({ signal }))
+}
+
+/** A transport such as QUIC has a multiplexer of its own, without pings. Agreeing on the protocol of a stream takes a round trip, too. */
+async function openStream(connection: Connection, signal: AbortSignal): Promise<void> {
+  try {
+    const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true })
+    await stream.close({ signal })
+  } catch (error) {
+    if (!isUnsupportedProtocol(error)) throw error
+  }
 }
 
 /** Rejects when a ping fails, or the connection has closed. Hanging up then does nothing. */

@@ -29,7 +29,7 @@ import { isUsable } from '../addresses.ts'
 import { messageOf, NetworkError } from '../errors.ts'
 import { limitBytes } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
-import { checkMessages, refuseRecords } from '../overlay/kad-dht.ts'
+import { checkMessages, peerRoutingOnly, refuseRecords } from '../overlay/kad-dht.ts'
 import {
   BUCKET_BITS,
   BUCKET_SIZE,
@@ -44,7 +44,10 @@ import { channelCrypto } from './ciphers.ts'
 import { withLessOverhead } from './encrypter.ts'
 import { sendHeartbeats } from './heartbeats.ts'
 import { withLastPorts } from './last-ports.ts'
-import { type TransportFactory, withBuiltIn } from './transports.ts'
+import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
+import { ProgramServices } from './services.ts'
+import { withBuiltIn } from './transports.ts'
+import type { Components, TransportFactory } from './types.ts'
 import { webSockets } from './websocket.ts'
 
 export type Host = Libp2p<{
@@ -76,6 +79,8 @@ export interface HostSettings {
   readonly mdns: boolean
   /** Those that a program brings. */
   readonly transports?: readonly TransportFactory[]
+  readonly services?: ProgramServices
+  readonly hooks?: RegistrarHooks
   readonly tuning: NetworkTuning
 }
 
@@ -107,7 +112,7 @@ function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
 
 /** Creates a host without starting it. */
 export async function createHost(settings: HostSettings): Promise<Host> {
-  const { tuning } = settings
+  const { tuning, hooks, services = new ProgramServices() } = settings
   // libp2p would adapt these timeouts to durations that it measures by the wall clock. If that clock is set back, the timeouts become NaN,
   // and every ping and query fails from then on. With an infinite interval the measurements have no influence.
   const fixed = (ms: number) => ({ interval: Number.POSITIVE_INFINITY, minTimeout: ms, maxTimeout: ms })
@@ -167,7 +172,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       maxPeerAge: Number.POSITIVE_INFINITY,
       addressFilter: (_peer, address) => isUsable(address)
     },
-    services: {
+    services: services.after({
+      registrar: (components: Components) => hooks && adaptRegistrar(components, hooks),
       // `Presence` sends the identify request, and repeats it until there is an answer.
       identify: identify({ ...few, runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs }),
       // Tells the peers when the addresses of this node have changed. By default a second push is dropped while the first is in flight.
@@ -177,23 +183,25 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
       datastore: ({ datastore }: { readonly datastore: Datastore }) => copyValues(datastore),
-      dht: kadDHT({
-        protocol: KAD_PROTOCOL,
-        ...streamLimit(KAD_STREAMS),
-        clientMode: false,
-        peerInfoMapper: passthroughMapper,
-        kBucketSize: BUCKET_SIZE,
-        prefixLength: BUCKET_BITS,
-        alpha: LOOKUP_CONCURRENCY,
-        // Searches for the address of a peer wait until the first self-query has run.
-        initialQuerySelfInterval: 100,
-        networkDialTimeout: fixed(peerTimeoutMs(tuning.lookupTimeoutMs)),
-        pingNewContactTimeout: fixed(tuning.dialTimeoutMs),
-        pingOldContactTimeout: fixed(tuning.dialTimeoutMs),
-        // Halley stores its objects itself, so the overlay stores nothing.
-        validators: { pk: refuseRecord }
-      })
-    },
+      dht: peerRoutingOnly(
+        kadDHT({
+          protocol: KAD_PROTOCOL,
+          // A program's own DHT keeps its records under the default prefix.
+          datastorePrefix: '/halley',
+          ...streamLimit(KAD_STREAMS),
+          clientMode: false,
+          peerInfoMapper: passthroughMapper,
+          kBucketSize: BUCKET_SIZE,
+          prefixLength: BUCKET_BITS,
+          alpha: LOOKUP_CONCURRENCY,
+          // Searches for the address of a peer wait until the first self-query has run.
+          initialQuerySelfInterval: 100,
+          networkDialTimeout: fixed(peerTimeoutMs(tuning.lookupTimeoutMs)),
+          pingNewContactTimeout: fixed(tuning.dialTimeoutMs),
+          pingOldContactTimeout: fixed(tuning.dialTimeoutMs)
+        })
+      )
+    }),
     // The default would tell anybody the versions of libp2p and Node.
     nodeInfo: { userAgent: settings.agent }
   })
@@ -201,6 +209,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   limitPings(host.services.ping)
   checkMessages(host.services.dht)
   refuseRecords(host.services.dht)
+  pushProtocols(host)
   return host
 }
 
@@ -247,6 +256,14 @@ export function dialPeer(
   return libp2p.dial(peer, options)
 }
 
+/** Tells the peers when the program has added or removed a handler. Their topologies would not learn of it otherwise. */
+function pushProtocols(host: Host): void {
+  host.addEventListener('self:peer:update', ({ detail: { peer, previous } }) => {
+    if (host.status === 'started' && peer.protocols.join() !== previous?.protocols.join())
+      void host.services.push.push()
+  })
+}
+
 /** The library echoes all that it gets, and buffers it without limit for a peer that does not read. Its handler is private. */
 function limitPings(service: Ping): void {
   const internals = service as unknown as {
@@ -264,8 +281,4 @@ function copyValues(datastore: Datastore): Datastore {
   const put = datastore.put.bind(datastore)
   datastore.put = (key, value, options) => put(key, new Uint8Array(value), options)
   return datastore
-}
-
-async function refuseRecord(): Promise<void> {
-  throw new Error('this overlay stores no records')
 }

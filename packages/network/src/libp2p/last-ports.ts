@@ -1,7 +1,7 @@
 // Reuses the previous run's ports where the operator specified port 0. So other nodes find this one again after a restart, even if all
 // nodes were down.
 import { multiaddr } from '@multiformats/multiaddr'
-import type { TransportFactory } from './transports.ts'
+import type { TransportFactory } from './types.ts'
 
 /**
  * If another program has taken such a port, the system chooses a new one. The port is tested by listening on it, because a separate check

@@ -1,11 +1,8 @@
 // Combines the transports that a program brings with the built-in ones.
 import type { Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { Libp2pInit } from 'libp2p'
 import { messageOf, NetworkError } from '../errors.ts'
-
-/** What `tcp()` or `memory()` returns. */
-export type TransportFactory = NonNullable<Libp2pInit['transports']>[number]
+import type { Components, TransportFactory } from './types.ts'
 
 /**
  * All transports of a host. A program's own `tcp({ … })` replaces the built-in one, whereas libp2p would refuse two of a kind. Any other
@@ -43,7 +40,7 @@ export function withBuiltIn(
   return [...given.map(checked), ...builtIn.map(unlessGiven)]
 }
 
-function transportOf(create: TransportFactory, components: Parameters<TransportFactory>[0]): Transport {
+function transportOf(create: TransportFactory, components: Components): Transport {
   const transport = typeof create === 'function' ? create(components) : undefined
   if (typeof transport?.dialFilter === 'function') return transport
   throw new Error('it is not a factory of a libp2p transport, such as the result of memory()')

@@ -11,7 +11,7 @@
 import { steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { messageOf, NetworkError } from '../errors.ts'
+import { isUnsupportedProtocol, messageOf, NetworkError } from '../errors.ts'
 import { violation } from '../faults.ts'
 import { dialPeer } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
@@ -241,7 +241,7 @@ export class Links implements LinkOwner {
 }
 
 function openingError(peer: NodeId, error: unknown): NetworkError {
-  return error instanceof Error && error.name === 'UnsupportedProtocolError'
+  return isUnsupportedProtocol(error)
     ? new NetworkError('PROTOCOL_UNSUPPORTED', `${peer} does not speak ${HALLEY_PROTOCOL}`, { peer }, error)
     : new NetworkError('UNREACHABLE', `cannot reach ${peer}: ${messageOf(error)}`, { peer }, error)
 }

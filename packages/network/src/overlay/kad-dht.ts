@@ -1,7 +1,13 @@
 // Extends kad-dht, libp2p's Kademlia implementation, with what Halley needs: a single RPC to one node, control of the routing table,
 // validation of messages, and refusal of records. This is the only file that reaches into private parts of the library. Tests check each of
 // these parts with the real library, whose version is pinned.
-import type { Connection, PeerId, PeerInfo, Stream } from '@libp2p/interface'
+import {
+  type Connection,
+  contentRoutingSymbol,
+  type PeerId,
+  type PeerInfo,
+  type Stream
+} from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { usable } from '../addresses.ts'
@@ -21,6 +27,16 @@ interface Discovery {
   safeDispatchEvent(name: 'peer', event: { readonly detail: PeerInfo }): void
 }
 
+type RequestType = 'FIND_NODE' | 'GET_VALUE' | 'PUT_VALUE' | 'GET_PROVIDERS' | 'ADD_PROVIDER'
+
+interface Handler {
+  /** Resolves to the answer, if the request has one. An error resets the stream. */
+  handle(
+    from: PeerId,
+    request: { readonly type: RequestType; readonly key?: Uint8Array }
+  ): Promise<object | undefined>
+}
+
 interface Internals {
   readonly network: Discovery & {
     _writeReadMessage(this: Discovery, stream: Stream, request: unknown, options: unknown): Promise<Answer>
@@ -37,7 +53,7 @@ interface Internals {
     remove(peer: PeerId): Promise<void>
   }
   readonly rpc: {
-    readonly handlers: Record<string, unknown>
+    readonly handlers: Record<RequestType, Handler>
     onIncomingStream(stream: Stream, connection: Connection): Promise<void>
   }
 }
@@ -141,7 +157,8 @@ export function checkMessages(dht: KadDHT): void {
   const { network, rpc } = internalsOf(dht)
   const serve = rpc.onIncomingStream.bind(rpc)
   rpc.onIncomingStream = (stream, connection) => {
-    limitBytes(stream, REQUEST_BYTES)
+    // An honest peer may try to put a larger record, so that is no fault.
+    limitBytes(stream, REQUEST_BYTES, (reason) => new Error(reason))
     return serve(stream, connection)
   }
   const exchange = network._writeReadMessage
@@ -163,8 +180,28 @@ export function checkMessages(dht: KadDHT): void {
   }
 }
 
-/** Stops kad-dht from storing what peers send. It has no limit for provider records, and no option to refuse them. */
+/**
+ * Stops kad-dht from storing what peers send. It has no limit for provider records, and no option to refuse them.
+ *
+ * A plain kad-dht node cannot know that, so its requests are no faults. A put fails, a provider record is dropped because the protocol has
+ * no answer to it, and a search gets the nearer peers.
+ */
 export function refuseRecords(dht: KadDHT): void {
   const { handlers } = internalsOf(dht).rpc
-  for (const message of ['ADD_PROVIDER', 'PUT_VALUE']) delete handlers[message]
+  const nearerPeers: Handler = {
+    async handle(from, request) {
+      return { ...(await handlers.FIND_NODE.handle(from, request)), type: request.type, key: request.key }
+    }
+  }
+  handlers.GET_VALUE = nearerPeers
+  handlers.GET_PROVIDERS = nearerPeers
+  handlers.PUT_VALUE = { handle: () => Promise.reject(new Error('this overlay stores no records')) }
+  handlers.ADD_PROVIDER = { handle: async () => undefined }
+}
+
+/** Keeps the overlay out of libp2p's `contentRouting`, where a program's puts would seem to succeed. */
+export function peerRoutingOnly<Components>(
+  create: (components: Components) => KadDHT
+): (components: Components) => KadDHT {
+  return (components) => Object.defineProperty(create(components), contentRoutingSymbol, { value: undefined })
 }

@@ -15,7 +15,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { usable } from '../addresses.ts'
 import type { Gate } from '../cluster/gate.ts'
-import { messageOf } from '../errors.ts'
+import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { dialPeer, type Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/kad-dht.ts'
@@ -84,7 +84,7 @@ export class Presence {
     this.#redialer = new Redialer(
       tuning,
       (target) => this.#dial(target),
-      () => this.#identified.size === 0
+      () => this.connected().length === 0
     )
     libp2p.addEventListener('connection:open', ({ detail }) => {
       const id = detail.remotePeer.toString()
@@ -176,9 +176,7 @@ export class Presence {
    */
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
-    const identified = await this.#retry(connection, () =>
-      this.#libp2p.services.identify.identify(connection)
-    )
+    const identified = await this.#retry(connection, () => this.#identify(connection))
     if (identified === undefined) return
     const { protocols, agentVersion = '' } = identified
     const listenAddrs = usable(identified.listenAddrs)
@@ -194,6 +192,18 @@ export class Presence {
       (await this.#retry(connection, () => this.#requireProbe(connection)))
     this.#onIdentified(connection, isNode === true ? agent : undefined)
     await this.#addToRoutingTable(connection)
+  }
+
+  /** A plain libp2p peer need not run identify. It then counts as one that names no protocols. */
+  async #identify(connection: Connection): Promise<IdentifyResult> {
+    try {
+      return await this.#libp2p.services.identify.identify(connection)
+    } catch (error) {
+      if (!isUnsupportedProtocol(error)) throw error
+      // libp2p's identify push gives up at the first connected peer that is not in the store.
+      await this.#libp2p.peerStore.merge(connection.remotePeer, {})
+      return { peerId: connection.remotePeer, connection, protocols: [], listenAddrs: [] }
+    }
   }
 
   /** Resolves if the peer takes part, and rejects if it has not shown that yet. */
@@ -307,7 +317,9 @@ export class Presence {
     // Near the limit libp2p closes connections on purpose. Redialling these peers would only make it close others.
     const isNearLimit = this.#identified.size > this.#tuning.maxConnections * 0.8
     const known = this.#roster.get(id)
-    if (known !== undefined && !isNearLimit) this.#redialer.redial(id, false, delayMs, known.source)
+    // kad-dht adds plain kad-dht nodes to the routing table. Nothing redials those, and lookups would keep waiting for them.
+    if (known === undefined) void this.#routingTable.remove(peerIdFromString(id))
+    else if (!isNearLimit) this.#redialer.redial(id, false, delayMs, known.source)
   }
 
   /** Dials a peer id or a bootstrap address. Rejects if that fails, and the redialer tries again later. */
