@@ -135,6 +135,10 @@ export class FakeNode implements HalleyNode {
     return this.#ordered
   }
 
+  get libp2p(): never {
+    throw new Error('the gateway does not use libp2p')
+  }
+
   /** Owned keys are tested with real nodes. */
   readonly owned: HalleyNode['owned'] = {
     read: async () => [],

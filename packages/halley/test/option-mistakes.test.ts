@@ -33,7 +33,7 @@ test('an unknown option that would leave the node open is refused, without quoti
 })
 
 test('any other unknown option is logged with the nearest name, and the node starts', async (t) => {
-  const { warnings } = await start(t, { bootstarp: [], dataDir: 'data', transports: [], secret: undefined })
+  const { warnings } = await start(t, { bootstarp: [], dataDir: 'data', streamMuxers: [], secret: undefined })
   assert.equal(warnings.length, 3)
   assert.match(warnings[0]!, /no option "bootstarp".* "bootstrap"$/)
   assert.match(warnings[1]!, /no option "dataDir".* "data"$/)

@@ -15,7 +15,7 @@ import type {
   RunOptions
 } from '@halley/classes'
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
-import type { ClusterView, ReachView } from '@halley/network'
+import type { ClusterView, NodeLibp2p, ReachView, ServiceMap } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/node'
 import type {
   Change,
@@ -45,11 +45,13 @@ import type { FailedSends } from './failed-sends.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
 
 /** A running node, and through it the whole network. */
-export interface HalleyNode {
+export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** libp2p peer id. */
   readonly id: string
   /** Multiaddrs at which other nodes reach this one. */
   addresses(): string[]
+  /** The [libp2p node](../build/libp2p.md) that this node runs on, for your own protocols. It stops with this node. */
+  readonly libp2p: NodeLibp2p<Services>
   /** The key space of [ordered objects](../build/ordered.md). The methods of the node itself act on the always-writable ones. */
   readonly ordered: OrderedObjects
   /** The [logs, failures and calls](../build/debugging.md) of classes, from all nodes. */

@@ -23,7 +23,7 @@ import {
   REPLICAS,
   type Value
 } from '@halley/model'
-import type { Network } from '@halley/network'
+import type { Network, NodeLibp2p } from '@halley/network'
 import type { Input, Node } from '@halley/node'
 import type {
   Change,
@@ -89,7 +89,7 @@ export interface Parts {
   readonly arrivals: Arrivals
   /** The names of this cluster that users put into signed requests (the claim `aud`). */
   readonly audience: Audience
-  readonly network: Network
+  readonly network: Network & { readonly libp2p: NodeLibp2p }
   /** The cores, which make all decisions and do no I/O. */
   readonly node: Node
   readonly storage: Storage
@@ -107,6 +107,7 @@ export interface Parts {
 
 export class RunningNode implements HalleyNode {
   readonly id: string
+  readonly libp2p: NodeLibp2p
   readonly ordered: OrderedObjects
   readonly owned: OwnedEntries
   readonly classes: Classes
@@ -120,6 +121,7 @@ export class RunningNode implements HalleyNode {
   constructor(parts: Parts) {
     this.#parts = parts
     this.id = parts.network.self
+    this.libp2p = parts.network.libp2p
     this.ordered = parts.ordered
     this.owned = parts.owned
     this.classes = parts.classes

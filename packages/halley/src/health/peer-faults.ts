@@ -1,30 +1,47 @@
-// Logs the protocol violations of peers. A peer can cause thousands a second, so the log gets one line in ten seconds, with the number of
-// suppressed ones.
+// Logs the errors that peers can cause: their protocol violations, and failures in the libp2p handlers of a program. A peer can cause
+// thousands a second, so the log gets one line of each kind in ten seconds, with the number of suppressed ones.
 import type { NetworkEvents } from '@halley/network'
 import type { UntimedEvent } from './event-monitor.ts'
 
 const QUIET_MS = 10_000
 
+type Log = (entry: UntimedEvent) => void
+type Report = NonNullable<NetworkEvents['onFault']>
+
 /** @param now the monotonic clock */
-export function faultLog(
-  log: (entry: UntimedEvent) => void,
-  now: () => number
-): NonNullable<NetworkEvents['onFault']> {
+export function faultLog(log: Log, now: () => number): Report {
+  return throttled(log, now, ({ message, peer, details }) => ({
+    level: 'warn',
+    event: 'peer-fault',
+    message: `closed the connection to ${peer}`,
+    cause: `${details.protocol}: ${message}`,
+    remedy: 'If that is not a node of yours, keep it out with --secret-file. Otherwise please report this'
+  }))
+}
+
+/** @param now the monotonic clock */
+export function handlerLog(log: Log, now: () => number): Report {
+  return throttled(log, now, ({ message }) => ({ level: 'error', event: 'libp2p-handler-failed', message }))
+}
+
+function throttled(
+  log: Log,
+  now: () => number,
+  lineOf: (...error: Parameters<Report>) => UntimedEvent
+): Report {
   let quietUntil = Number.NEGATIVE_INFINITY
   let unlogged = 0
-  return ({ code, message, peer, details }) => {
+  return (error) => {
     if (now() < quietUntil) {
       unlogged++
       return
     }
+    const line = lineOf(error)
     const others = unlogged === 0 ? '' : ` (and ${unlogged} more since the last such line)`
     log({
-      level: 'warn',
-      event: 'peer-fault',
-      message: `closed the connection to ${peer}${others}`,
-      cause: `${details.protocol}: ${message}`,
-      remedy: 'If that is not a node of yours, keep it out with --secret-file. Otherwise please report this',
-      details: { ...details, code, unlogged }
+      ...line,
+      message: line.message + others,
+      details: { ...error.details, code: error.code, unlogged }
     })
     quietUntil = now() + QUIET_MS
     unlogged = 0

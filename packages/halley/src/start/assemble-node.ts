@@ -46,6 +46,7 @@ import { OperatorRequests } from '../driver/operator-requests.ts'
 import type { Destinations } from '../driver/webhooks/destinations.ts'
 import type { Poster } from '../driver/webhooks/poster.ts'
 import { Copies } from '../health/copies.ts'
+import { handlerLog } from '../health/peer-faults.ts'
 import { OWN_VERSION } from '../health/versions.ts'
 import { classPartsOf } from './class-parts.ts'
 import { type Closers, type Opened, openNode } from './open-node.ts'
@@ -314,7 +315,7 @@ async function connect(
     feed({ type: 'placement.role', node: id, stores })
     neighbours?.check()
   }
-  const events = { ...driver.events, onRole }
+  const events = { ...driver.events, onRole, onHandlerFailed: handlerLog(health.log, steadyMs) }
   const network = await joinNetwork(options, { cluster, role, events, lastPorts }, addressBook, identity)
   closers.push(() => network.stop())
   closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))
@@ -351,11 +352,21 @@ async function startSandbox(
 }
 
 async function joinNetwork(
-  { listen, announce = [], bootstrap = [], mdns, upnp, relay, relayBytes }: CreateNodeOptions,
+  {
+    listen,
+    announce = [],
+    bootstrap = [],
+    mdns,
+    upnp,
+    relay,
+    relayBytes,
+    transports,
+    services
+  }: CreateNodeOptions,
   { events, ...parts }: Pick<Libp2pNetworkOptions, 'cluster' | 'role' | 'events' | 'lastPorts'>,
   addressBook: AddressBook,
   identity: Identity
-): Promise<Network> {
+): ReturnType<typeof createLibp2pNetwork> {
   return createLibp2pNetwork({
     ...parts,
     privateKey: identity.privateKey,
@@ -368,6 +379,8 @@ async function joinNetwork(
     ...(bootstrap.length === 0 ? { joinTimeoutMs: 500 } : {}),
     mdns: mdns ?? false,
     upnp: upnp ?? false,
+    transports: [transports ?? []].flat(),
+    services: services ?? {},
     ...(relay === undefined ? {} : { relayConnections: relay }),
     ...(relayBytes === undefined ? {} : { relayBytesPerSecond: relayBytes }),
     maxFrameBytes: FRAME_BYTES,
@@ -416,8 +429,17 @@ function keepAddressBook(
   }
 }
 
+/** Closes everything, and then throws the first error, if there was one. */
 async function closeAll(closers: Closers): Promise<void> {
-  for (let close = closers.pop(); close !== undefined; close = closers.pop()) await close()
+  const errors: unknown[] = []
+  for (let close = closers.pop(); close !== undefined; close = closers.pop()) {
+    try {
+      await close()
+    } catch (error) {
+      errors.push(error)
+    }
+  }
+  if (errors.length > 0) throw publicError(errors[0])
 }
 
 // The first message id of this run. Two runs draw the same number with a chance of 1 in 2^40; then one late answer may be mistaken for

@@ -1,4 +1,5 @@
 // createNode, the entry point of the library.
+import type { ServiceMap } from '@halley/network'
 import type { HalleyNode } from '../api/api.ts'
 import { withoutMistakes } from './mistakes.ts'
 import type { CreateNodeOptions } from './options.ts'
@@ -6,10 +7,13 @@ import type { CreateNodeOptions } from './options.ts'
 /**
  * Starts a node and joins the network.
  * @throws HalleyError FOLDER_IN_USE, FOLDER_OF_ANOTHER_NODE, PORT_IN_USE, BAD_MULTIADDR, QUORUM_INVALID,
- * OPTION_UNKNOWN, PLACEMENT_INVALID, PLACEMENT_MISMATCH, NODE_LEFT, …
+ * OPTION_UNKNOWN, PLACEMENT_INVALID, PLACEMENT_MISMATCH, NODE_LEFT, IDENTITY_INVALID, SERVICE_FAILED, …
  */
-export async function createNode(options: CreateNodeOptions = {}): Promise<HalleyNode> {
+export async function createNode<Services extends ServiceMap = ServiceMap>(
+  options: CreateNodeOptions<Services> = {}
+): Promise<HalleyNode<Services>> {
   // Loaded on demand, so that programs which use only simulated nodes do not load the code of network and disk.
   const { assembleNode } = await import('./assemble-node.ts')
-  return assembleNode(withoutMistakes(options))
+  // The node only passes the services on, so it need not know their types.
+  return (await assembleNode(withoutMistakes(options as CreateNodeOptions))) as HalleyNode<Services>
 }

@@ -17,6 +17,9 @@ import type { CreateNodeOptions } from './options.ts'
 
 const WITHOUT_FLAG: OptionNames<Omit<CreateNodeOptions, keyof DeclaredOptions>> = {
   data: true,
+  privateKey: true,
+  transports: true,
+  services: true,
   secrets: true,
   limits: true,
   webhooks: true,

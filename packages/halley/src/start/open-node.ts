@@ -1,7 +1,7 @@
 // The first step of a start: checks the options, and opens the node's identity and storage. Nothing is sent to other nodes yet.
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { createIdentity, type Identity, loadOrCreateIdentity } from '@halley/network'
+import { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from '@halley/network'
 import { membersOn } from '@halley/node'
 import { Counters, HalleyError } from '@halley/requests'
 import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
@@ -10,7 +10,7 @@ import type { Provider } from '../auth/sign-in/provider.ts'
 import { clusterSettings, forgetMaker } from '../driver/cluster/cluster.ts'
 import { checkRingStatus } from '../driver/cluster/ring.ts'
 import { AddressBook, byNode } from '../driver/disk/address-book.ts'
-import { hasOnlyIdentity, prepareDataFolder } from '../driver/disk/data-folder.ts'
+import { hasFile, prepareDataFolder } from '../driver/disk/data-folder.ts'
 import { REQUIRED_NOTES } from '../driver/disk/disk.ts'
 import { dropLocals } from '../driver/disk/disk-copied.ts'
 import { ElectorateFile, markForgetful } from '../driver/disk/electorate-file.ts'
@@ -32,9 +32,12 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   const settings = { ...nodeOptions(options), ...settingsOf(destinations) }
   // A wrong setting is refused before anything is opened.
   const audience = new Audience(clusterSettings(options))
-  if (options.data !== undefined) prepareDataFolder(options.data)
-  const isWiped = options.data !== undefined && hasOnlyIdentity(options.data)
-  const identity = await identityOf(options)
+  const { data, privateKey } = options
+  const given = privateKey === undefined || privateKey === null ? undefined : identityFromKey(privateKey)
+  if (data !== undefined) prepareDataFolder(data)
+  // Whether the node may have run under the same id before, with a database that is gone.
+  const isWiped = (given !== undefined || hasFile(data, 'identity.key')) && !hasFile(data, 'halley.mdb')
+  const identity = await identityOf(data, given)
   const counters = new Counters()
   const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
   const provider = await providerOf(options, settings.isClosed === true, health)
@@ -79,8 +82,16 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   }
 }
 
-function identityOf({ data }: CreateNodeOptions): Promise<Identity> {
-  return data === undefined ? createIdentity() : loadOrCreateIdentity(join(data, 'identity.key'))
+/** @param given by the program. A data folder keeps it too, so that the commands can open that folder */
+async function identityOf(data: string | undefined, given: Identity | undefined): Promise<Identity> {
+  if (data === undefined) return given ?? createIdentity()
+  const stored = await loadOrCreateIdentity(join(data, 'identity.key'), given)
+  if (given === undefined || given.id === stored.id) return stored
+  throw new HalleyError(
+    'FOLDER_OF_ANOTHER_NODE',
+    `the data folder ${data} belongs to the node ${stored.id}, but privateKey is the key of ${given.id}; leave out privateKey, or name another folder`,
+    { owner: stored.id, expected: given.id }
+  )
 }
 
 async function providerOf(

@@ -15,7 +15,13 @@ import {
   type Quorum,
   RING_PARTITIONS
 } from '@halley/model'
-import { webSocketOf } from '@halley/network'
+import {
+  type PrivateKey,
+  type ServiceFactories,
+  type ServiceMap,
+  type TransportFactory,
+  webSocketOf
+} from '@halley/network'
 import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/node'
 import type { LogLine } from '@halley/requests'
 import { HalleyError } from '@halley/requests'
@@ -23,9 +29,15 @@ import type { DestinationOptions } from '../driver/webhooks/destinations.ts'
 import type { LogEvent } from '../health/event-monitor.ts'
 import type { DeclaredOptions } from './declared-options.ts'
 
-export interface CreateNodeOptions extends DeclaredOptions {
+export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap> extends DeclaredOptions {
   /** Folder for the identity and the objects of the node. Default: none, the node keeps everything in memory. */
   readonly data?: string
+  /** The node's Ed25519 key, as [libp2p](../build/libp2p.md) makes it. A data folder keeps it, and refuses any other. Default: that of the data folder, or a new one. */
+  readonly privateKey?: PrivateKey
+  /** [Transports of libp2p](../build/libp2p.md#transports), besides the built-in ones. Default: none. */
+  readonly transports?: readonly TransportFactory[]
+  /** [Services of libp2p](../build/libp2p.md#services), which appear in `node.libp2p.services`. Default: none. */
+  readonly services?: ServiceFactories<Services>
   /** Secrets of the cluster: other nodes have to know one of them. More than one is for replacing a secret. Default: none. */
   readonly secrets?: readonly string[]
   /**
@@ -156,8 +168,9 @@ export function isConfined(address: string): boolean {
   return isLoopback(address) && webSocketOf(address.trim().replace(/\/p2p\/.*/, '')) === undefined
 }
 
+/** Whether the address is on this machine. One of libp2p's memory transport is even in this process. */
 export function isLoopback(address: string): boolean {
-  return /^\/(ip4\/127\.|ip6\/::1\/)/.test(address)
+  return /^\/(ip4\/127\.|ip6\/::1\/|memory\/)/.test(address)
 }
 
 function limitsOf(given: Partial<ObjectLimits>): ReturnType<typeof limitsByAuthor> {

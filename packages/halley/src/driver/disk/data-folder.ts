@@ -26,9 +26,9 @@ export function prepareDataFolder(data: string, stat: Stat = statSync): void {
   for (const folder of missing) create(folder, folder === resolve(data) ? 0o700 : 0o777)
 }
 
-/** Whether the node keeps its id, but has lost its database or never had one. */
-export function hasOnlyIdentity(data: string): boolean {
-  return existsSync(join(data, 'identity.key')) && !existsSync(join(data, 'halley.mdb'))
+/** Whether there is a data folder, and it has this file. */
+export function hasFile(data: string | undefined, name: string): boolean {
+  return data !== undefined && existsSync(join(data, name))
 }
 
 type Stat = (folder: string, options: { throwIfNoEntry: false }) => Pick<Stats, 'isDirectory'> | undefined
