@@ -61,9 +61,8 @@ export const FAILURES = {
   },
   // classes
   CLASS_UNAVAILABLE: {
-    means:
-      'the node that has to run the instance cannot get the code of its class, or is below [protocol level](../operate/versions.md) 16, which brought classes',
-    advice: 'The message says which. `halley health` names the nodes that are down.'
+    means: 'the node that has to run the instance cannot get the code of its class',
+    advice: '`halley health` names the nodes that are down.'
   },
   NOT_AN_INSTANCE: {
     means: 'an object that does not belong to the class is stored under the key `CLASS/ID`',
@@ -99,7 +98,7 @@ export const FAILURES = {
     advice: 'The message is the one that the class has given. The client does not join again by itself.'
   },
   ROOMS_UNSUPPORTED: {
-    means: 'a node of the cluster runs a version of Halley without rooms',
+    means: 'the node has no rooms, because it runs a [version](../operate/versions.md) before 0.3.0',
     advice: 'Update that node. `halley peers` shows the versions.'
   },
   // ordered objects
@@ -110,9 +109,8 @@ export const FAILURES = {
       'Retry with the same `Idempotency-Key`, at any node. `halley health` names the members that are down: start them, and the group continues by itself.'
   },
   FOUNDER_UNREACHABLE: {
-    means:
-      'the cluster has no groups for ordered objects yet, and too few nodes are up or upgraded to create them',
-    advice: 'Start or upgrade the other nodes, and retry. `halley status` shows their versions.'
+    means: 'the cluster has no groups for ordered objects yet, and too few nodes are up to create them',
+    advice: 'Start the other nodes, and retry.'
   },
   ORDERED_UNSUPPORTED: {
     means:
@@ -150,7 +148,8 @@ export const FAILURES = {
     advice: '`halley class status` shows how far the build is.'
   },
   INDEX_UNSUPPORTED: {
-    means: 'a member of a group runs a version of Halley that has no indexes',
+    means:
+      'a member of a group has no indexes, because it runs a [version](../operate/versions.md) before 0.3.0',
     advice: 'Update all nodes.'
   },
   // messages and webhooks
@@ -159,9 +158,8 @@ export const FAILURES = {
     advice: 'Correct the handler: the message says what is allowed.'
   },
   OUTBOX_UNSUPPORTED: {
-    means:
-      'an always-writable object sent a message or a webhook, or was sent a message; or a node is too old to export, import, cancel or resend sends',
-    advice: 'Make the object or its class ordered, or update all nodes.'
+    means: 'an always-writable object sent a message or a webhook, or was sent a message',
+    advice: 'Make the object or its class ordered.'
   },
   OUTBOX_FULL: {
     means: 'too many messages and webhooks of the object, or of its group, wait; details: used, allowed',
@@ -287,10 +285,8 @@ export const FAILURES = {
     advice: 'Try again, or ask another node. The log of the node has the cause.'
   },
   SIGN_IN_UNSUPPORTED: {
-    means:
-      'the node has no identity provider, or a node runs a version that would not see the user; nothing was done',
-    advice:
-      'Start the node with [`--jwt-keys`](../build/sign-in.md), or update the nodes that are below [protocol level](../operate/versions.md) 15 (23 for claims of more than 8 KiB).'
+    means: 'the node has no identity provider; nothing was done',
+    advice: 'Start the node with [`--jwt-keys`](../build/sign-in.md).'
   },
   CALLER_UNPROVEN: {
     means: 'a node passed on a request in the name of another node',

@@ -127,7 +127,7 @@ export const CLI_ERRORS = {
     means:
       '`halley downgrade` has found objects that versions below [protocol level](../operate/versions.md) 13 would remove as damaged, objects that versions before 0.3.0 could not read, or revisions that versions before 0.3.0 would lower, and nothing was changed; details: keys',
     advice:
-      'Start the node, export the objects, and delete or shrink them. `--force` accepts their loss, and lower revisions.',
+      'Start the node, export the objects, and delete or shrink them. `--force` accepts their loss, and lower revisions. It is safe if you go back only to 0.3.0.',
     retry: false
   },
   STOP_UNSAFE: {

@@ -5,6 +5,8 @@ import { CliError, example, grouped, plural, printableLine } from '@halley/shell
 import type { Command } from 'commander'
 import { hasDatabase } from './backup.ts'
 
+const HARMLESS = '. To go back only to 0.3.0, --force is safe'
+
 export function addDowngrade(program: Command, terminal: Terminal): void {
   const command = program
     .command('downgrade')
@@ -12,7 +14,7 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
     .argument('<folder>', 'data folder that no node uses')
     .option(
       '--force',
-      'continue although earlier versions will remove objects that are too large for them, lower revisions, or not read the groups'
+      'continue although versions before 0.3.0 will remove objects that are too large for them, lower revisions, or not read the groups'
     )
     .action(async (folder: string, { force }: { force?: boolean }) => {
       if (!hasDatabase(folder))
@@ -37,17 +39,17 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       )
       const refuse = (found: readonly string[], harm: string, remedy: string, keys = found): void => {
         if (found.length === 0 || force) return
-        const message = `${harm}, so nothing was changed; start the node and ${remedy} with --force`
+        const message = `${harm}, so nothing was changed; start the node and ${remedy} with --force${HARMLESS}`
         throw new CliError('DOWNGRADE_UNSAFE', message, { keys })
       }
-      warn(classes, 'Earlier versions cannot run these classes, whose code is over 1 MiB:')
+      warn(classes, 'Versions before 0.3.0 cannot run these classes, whose code is over 1 MiB:')
       refuse(
         classes,
-        'earlier versions would fail all calls of what is listed',
+        'versions before 0.3.0 would fail all calls of what is listed',
         'deploy smaller code, or continue',
         []
       )
-      warn(workflows, 'Earlier versions cannot run these workflows:')
+      warn(workflows, 'Versions before 0.3.0 cannot run these workflows:')
       refuse(
         workflows,
         'all runs would pause until the next upgrade, and lose the requests that they have in flight',
@@ -55,19 +57,19 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
         []
       )
       const typed = await findValueTypes(folder)
-      warn(typed, 'Earlier versions cannot read these objects, which have a Date, a Map or a Set:')
+      warn(typed, 'Versions before 0.3.0 cannot read these objects, which have a Date, a Map or a Set:')
       refuse(
         typed,
-        'earlier versions would fail the requests for what is listed',
+        'versions before 0.3.0 would fail the requests for what is listed',
         'convert those values, or continue'
       )
       refuse(
         objects,
-        `earlier versions would remove ${plural(objects.length, 'object')} from ${folder}`,
+        `versions before 0.3.0 would remove ${plural(objects.length, 'object')} from ${folder}`,
         'delete or shrink what is listed, or accept the loss'
       )
       const rooms = await findRooms(folder)
-      warn(rooms, 'Earlier versions cannot run the rooms of these classes:')
+      warn(rooms, 'Versions before 0.3.0 cannot run the rooms of these classes:')
       refuse(
         rooms,
         'nobody could join what is listed, and calls that use this.room would fail',
@@ -76,18 +78,18 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       )
       for await (const { isRaised, hasManyGroups } of surveyCopies([folder])) {
         const accept = (harm: string, condition: string): void => {
-          const message = `${harm}, so nothing was changed; if ${condition}, continue with --force`
+          const message = `${harm}, so nothing was changed; if ${condition}, continue with --force${HARMLESS}`
           if (!force) throw new CliError('DOWNGRADE_UNSAFE', message, { keys: [] })
           terminal.err(`halley: ${harm}`)
         }
         if (hasManyGroups)
           accept(
-            'the cluster has more than 64 groups, and earlier versions would serve none of its ordered objects',
+            'the cluster has more than 64 groups, and versions before 0.3.0 would serve none of its ordered objects',
             'they may be unavailable until the next upgrade'
           )
         if (isRaised)
           accept(
-            'an import has raised the revisions of ordered objects, and earlier versions would hand out lower ones',
+            'an import has raised the revisions of ordered objects, and versions before 0.3.0 would hand out lower ones',
             'no program relies on revisions as fencing tokens'
           )
       }

@@ -122,7 +122,7 @@ export const STATUSES = {
   RECORD_INVALID: 500,
   MESSAGE_INVALID: 500,
   MEMBERSHIP_INVALID: 500,
-  // The node that coordinates the object runs an older version, or this one has no identity provider.
+  // The node has no identity provider. The other two codes come only from releases before 0.4.0.
   CONDITIONS_UNSUPPORTED: 501,
   SIGN_IN_UNSUPPORTED: 501,
   INDEX_UNSUPPORTED: 501,

@@ -78,8 +78,7 @@ const CUTS: RouteDescription = {
   body: {
     leaseMs: 'it ends after this time, unless it is renewed. At most an hour; 0 ends it',
     id: 'renews this one',
-    above:
-      'instead of taking a snapshot, makes all later revisions exceed this one. All nodes need version 0.3.0',
+    above: 'instead of taking a snapshot, makes all later revisions exceed this one',
     isImport: '`true`: it keeps nothing, and the timers and sends of ordered objects wait while it lasts'
   },
   statuses: { 200: 'always' },

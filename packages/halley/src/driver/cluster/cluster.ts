@@ -112,7 +112,7 @@ export function creationFactsOf(
   return { creator: id === undefined || isJoining ? undefined : self, isAlone: true }
 }
 
-/** A copy of a database may be older than the groups of ordered objects. Older peers would let its node create them again. */
+/** A copy of a database may be older than the groups of ordered objects. So its node no longer has the maker's casting vote in their creation. */
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
   // `maker` is the node that generated the cluster id.
   const { maker, ...kept } = read(storage) ?? {}
