@@ -166,7 +166,7 @@ function importByPath(file) {
     .replace(
       /(?<=\b(?:from |import |import\()['"])(?:@halley\/)?(\w+)(?:\/(\w+))?(?=['"])/g,
       (name, folder, part) => {
-        if (!name.startsWith('@') && name !== 'halley') return name
+        if (!name.startsWith('@') && folder !== 'halley') return name
         // A class's bundle gets its own version of this module, which the bundler knows by name.
         if (name === '@halley/aso' && file.includes('/yjs/')) return 'halley-dht/object'
         const home = folder === 'sandbox' ? folder : `packages/${folder}`

@@ -59,7 +59,9 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/sessions', 'packages/model/src/sessions.ts'],
   ['@halley/model/spelling', 'packages/model/src/spelling.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],
-  ['@halley/testing/trial', 'packages/testing/src/trial/index.ts']
+  ['@halley/testing/trial', 'packages/testing/src/trial/index.ts'],
+  // Not in the index, because that is the public interface, which every new question to a leader would change.
+  ['halley/ordered', 'packages/halley/src/api/ordered.ts']
 ])
 
 function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {

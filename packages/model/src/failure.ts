@@ -114,7 +114,7 @@ export const FAILURES = {
   },
   ORDERED_UNSUPPORTED: {
     means:
-      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica',
+      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica; or a node is too old for the request',
     advice: 'The message names the alternative. Or keep the object among the always-writable ones.'
   },
   ROWS_UNAVAILABLE: {

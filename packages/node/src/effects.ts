@@ -4,15 +4,7 @@
 import type { MembershipEffect, StandingEffect } from '@halley/membership'
 import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
-import type {
-  GroupView,
-  IndexAnswer,
-  OrderEffect,
-  OutboxResult,
-  Page,
-  RoomResult,
-  RowsPage
-} from '@halley/order'
+import type { AnswerTo, GroupView, OrderEffect, Question } from '@halley/order'
 import type { ReplicationEffect } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -32,16 +24,8 @@ export type Effect =
   | OrderEffect
   /** Answers `order.survey` and `order.recover`. */
   | { readonly type: 'operator.surveyed'; readonly id: number; readonly groups: readonly GroupView[] }
-  /** Answers `order.rows`. */
-  | { readonly type: 'operator.rows'; readonly id: number; readonly page: RowsPage | Failure }
-  /** Answers `order.index`. */
-  | { readonly type: 'operator.indexed'; readonly id: number; readonly answer: IndexAnswer | Failure }
-  /** Answers `order.room`. */
-  | { readonly type: 'operator.room'; readonly id: number; readonly result: RoomResult | Failure }
-  /** Answers `order.outbox`. */
-  | { readonly type: 'operator.outbox'; readonly id: number; readonly result: OutboxResult | Failure }
-  /** Answers `order.list`. */
-  | { readonly type: 'operator.listed'; readonly id: number; readonly page: Page | Failure }
+  /** Answers `order.ask`. */
+  | { readonly type: 'operator.answered'; readonly id: number; readonly answer: AnswerTo<Question> | Failure }
   /** Answers `client.request`, once. */
   | { readonly type: 'client.respond'; readonly id: number; readonly response: ClientResponse }
   /** The object has taken a `client.request`, whose client now waits for a later reply. */

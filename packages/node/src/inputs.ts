@@ -14,15 +14,7 @@ import type {
   TimerEntry
 } from '@halley/model'
 import type { Debt, LaterOutcome, Outcome, Waiting } from '@halley/objects'
-import type {
-  CreationFacts,
-  IndexQuestion,
-  Listing,
-  OutboxInput,
-  OutboxQuery,
-  RoomQuery,
-  RowQuery
-} from '@halley/order'
+import type { CreationFacts, OutboxInput, Question } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList, Verdict } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -119,21 +111,8 @@ export type Input =
   /** An operator asks for the state of the groups of ordered objects, or forces their recovery. Answered by `operator.surveyed`. */
   | { readonly type: 'order.survey'; readonly id: number }
   | { readonly type: 'order.recover'; readonly id: number }
-  /** Answered by `operator.rows`. */
-  | { readonly type: 'order.rows'; readonly id: number; readonly query: RowQuery }
-  /** Answered by `operator.indexed`. */
-  | { readonly type: 'order.index'; readonly id: number; readonly question: IndexQuestion }
-  /** A gateway asks about the rooms of a group. Answered by `operator.room`. */
-  | { readonly type: 'order.room'; readonly id: number; readonly group: number; readonly query: RoomQuery }
-  /** Answered by `operator.outbox`. */
-  | {
-      readonly type: 'order.outbox'
-      readonly id: number
-      readonly group: number
-      readonly query: OutboxQuery
-    }
-  /** A page of one group's objects. Answered by `operator.listed`. */
-  | { readonly type: 'order.list'; readonly id: number; readonly group: number; readonly listing: Listing }
+  /** A question to the leader of a group (packages/order/src/questions.ts). Answered by `operator.answered`. */
+  | { readonly type: 'order.ask'; readonly id: number; readonly question: Question }
   /** Answers `order.post`, `order.request` and `order.findClass`. */
   | OutboxInput
   /** Answers `owned.validate`. */

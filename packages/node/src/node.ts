@@ -509,11 +509,7 @@ export class Node {
       case 'order.creationFacts':
       case 'order.survey':
       case 'order.recover':
-      case 'order.list':
-      case 'order.rows':
-      case 'order.index':
-      case 'order.room':
-      case 'order.outbox':
+      case 'order.ask':
       case 'order.posted':
       case 'order.response':
       case 'order.class':

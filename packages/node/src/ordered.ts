@@ -178,23 +178,9 @@ export class Ordered {
         return order[input.type === 'order.survey' ? 'statusPoll' : 'recover']((groups) =>
           emit({ type: 'operator.surveyed', id: input.id, groups })
         )
-      case 'order.rows':
-        return order.rows(input.query, (page) => emit({ type: 'operator.rows', id: input.id, page }))
-      case 'order.room':
-        return order.room(input.group, input.query, (result) =>
-          emit({ type: 'operator.room', id: input.id, result })
-        )
-      case 'order.outbox':
-        return order.outbox(input.group, input.query, (result) =>
-          emit({ type: 'operator.outbox', id: input.id, result })
-        )
-      case 'order.index':
-        return order.index(input.question, (answer) =>
-          emit({ type: 'operator.indexed', id: input.id, answer })
-        )
-      case 'order.list':
-        return order.list(input.group, input.listing, (page) =>
-          emit({ type: 'operator.listed', id: input.id, page })
+      case 'order.ask':
+        return order.ask(input.question, (answer) =>
+          emit({ type: 'operator.answered', id: input.id, answer })
         )
     }
   }

@@ -44,14 +44,15 @@ export type {
 export { answered } from './outbox/saved.ts'
 export type { OutboxInput } from './outbox/transport.ts'
 export type {
+  AnswerTo,
   Listed,
   Listing,
-  OutboxQuery,
-  OutboxResult,
   Page,
+  Query,
+  Question,
+  ResultOf,
   RoomQuery,
   RoomResult,
-  RowQuery,
   RowsPage
 } from './questions.ts'
 export { failuresSurvived, nodeOf } from './raft/members.ts'

@@ -55,19 +55,7 @@ import { Watches } from './origin/watchers.ts'
 import type { DeadKind } from './outbox/dead-letters.ts'
 import type { Backlog } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
-import {
-  declarationOf,
-  type Listing,
-  type OutboxQuery,
-  type OutboxResult,
-  type Page,
-  type Query,
-  type Result,
-  type RoomQuery,
-  type RoomResult,
-  type RowQuery,
-  type RowsPage
-} from './questions.ts'
+import { type AnswerTo, declarationOf, type Query, type Question, type Result } from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { decodePacket, encodePackets, whyUnreadable } from './wire/group-messages.ts'
 
@@ -165,7 +153,7 @@ export class Order {
     this.transport = new NodeTransport(this.#router, init.emit)
     this.#statusPoll = new StatusPoll({ router: this.#router, groupSet, now: init.now })
     this.watches = new Watches({
-      ask: (key, query, done) => this.#ask(key, query, done),
+      ask: (key, query, done) => this.#askAbout(key, query, done),
       actor: () => this.#groupSet?.id,
       onChange: init.onChange
     })
@@ -217,7 +205,7 @@ export class Order {
     const { self, wall } = this.#init
     // An emitted call is never retried, so it needs no id.
     if (caller.connection?.event === 'emit')
-      return this.#ask(request.key, { kind: 'request', request, caller }, (outcome) =>
+      return this.#askAbout(request.key, { kind: 'request', request, caller }, (outcome) =>
         done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
       )
     const own = caller.attempt === undefined ? this.#ownId(request.key) : undefined
@@ -225,7 +213,7 @@ export class Order {
     const given = caller.attempt ?? { id: (own as OwnId).id, scope: self, elapsedMs: 0 }
     const attempt =
       expiresAt === undefined ? given : { ttlMs: Math.max(1, Math.round(expiresAt - wall())), ...given }
-    const cancel = this.#ask(
+    const cancel = this.#askAbout(
       request.key,
       {
         kind: 'request',
@@ -249,41 +237,27 @@ export class Order {
     return this.#ownIds.next(groups === undefined ? undefined : groupOf(key, groups))
   }
 
-  /** One page of one group's objects. */
-  list(group: number, listing: Listing, done: (page: Page | Failure) => void): void {
-    const groupOf = (groups: number): number => group % groups
-    this.#router.ask({ kind: 'list', ...listing }, groupOf, (outcome) =>
-      done('objects' in outcome ? outcome : failureOf(outcome))
+  /** Asks the leader of a group a question (questions.ts), or the leaders of all groups about an index. */
+  ask<Asked extends Question>(question: Asked, done: (answer: AnswerTo<Asked> | Failure) => void): void {
+    this.#ask(question, done as (answer: object) => void)
+  }
+
+  #ask(question: Question, done: (answer: object) => void): void {
+    const { since, result } = declarationOf(question.kind)
+    // Any member may lead the group, or pass the question on. One that cannot read it would drop the whole packet.
+    if (since !== undefined && this.#init.placement.versions.readByAll() < since) return done(TOO_NEW)
+    if (question.kind === 'index') return this.#askAboutIndex(question.question, done)
+    this.#router.ask(
+      question,
+      (groups) => ('key' in question ? groupOf(question.key, groups) : question.group % groups),
+      (outcome) => done('kind' in outcome && outcome.kind === result ? outcome : failureOf(outcome))
     )
   }
 
-  rows(query: RowQuery, done: (page: RowsPage | Failure) => void): void {
-    this.#ask(query.key, query, (outcome) => done('rows' in outcome ? outcome : failureOf(outcome)))
-  }
-
-  outbox(group: number, query: OutboxQuery, done: (result: OutboxResult | Failure) => void): void {
-    const isResult = (outcome: Outcome): outcome is OutboxResult =>
-      'count' in outcome || 'sends' in outcome || 'received' in outcome || 'letters' in outcome
-    const groupOf = (groups: number): number => group % groups
-    this.#router.ask(query, groupOf, (outcome) => done(isResult(outcome) ? outcome : failureOf(outcome)))
-  }
-
-  /** Asks all groups about an index. */
-  index(question: IndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
+  #askAboutIndex(question: IndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
     if (this.groups === undefined) return done(NO_GROUPS)
     askAllGroups(this.#router, this.#indexServer, this.groups, question, (answer) =>
       done('all' in answer ? answer : failureOf(answer))
-    )
-  }
-
-  room(group: number, query: RoomQuery, done: (result: RoomResult | Failure) => void): void {
-    const groupOf = (groups: number): number => group % groups
-    this.#router.ask(query, groupOf, (outcome) =>
-      done(
-        'kind' in outcome && outcome.kind === declarationOf(query.kind).result
-          ? (outcome as RoomResult)
-          : failureOf(outcome)
-      )
     )
   }
 
@@ -513,7 +487,7 @@ export class Order {
     if (leader !== undefined && nodeOf(leader) === from) this.#send(message.origin, message)
   }
 
-  #ask(key: Key, query: Query, done: (outcome: Outcome) => void): () => void {
+  #askAbout(key: Key, query: Query, done: (outcome: Outcome) => void): () => void {
     return this.#router.ask(query, (groups) => groupOf(key, groups), done)
   }
 
@@ -597,6 +571,12 @@ const NO_CATALOG: IndexCatalog = { revision: 0, indexes: new Map() }
 const NO_GROUPS: Failure = {
   code: 'NO_MAJORITY',
   message: 'this node has not heard of the groups of ordered objects yet. Nothing was done'
+}
+
+const TOO_NEW: Failure = {
+  code: 'ORDERED_UNSUPPORTED',
+  message:
+    'a member of the cluster runs a version of Halley that cannot answer this. Update all nodes. Nothing was done'
 }
 
 const UNPROVEN: Failure = {

@@ -1,7 +1,9 @@
 // The questions that a node can ask the leader of a group, and their results. Each is declared here once. Its types, its bytes, its route
 // and who may ask it all follow from that. docs/internals/raft.md says how to add one.
+import type { Key } from '@halley/model'
 import { KEY_BYTES } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
+import type { IndexAnswer, IndexQuestion } from './indexes/format.ts'
 import { INDEX_REQUEST, INDEX_RESULT } from './indexes/format.ts'
 import { PAGE_SENDS } from './outbox/format.ts'
 import {
@@ -273,8 +275,14 @@ export function isRoomQuery(query: Query): query is RoomQuery {
   return (ROOM_KINDS as readonly string[]).includes(query.kind)
 }
 
-export type RowQuery = Query<'rows' | 'stage'>
-export type OutboxQuery = Query<
-  'step' | 'sends' | 'received' | 'resend' | 'cancel' | 'dead' | 'keep' | 'revive' | 'discard'
->
-export type OutboxResult = ResultOf<OutboxQuery['kind']>
+/** A question with a `key` goes to the group of that key. Any other names its group. */
+type Addressed<Asked> = Asked extends { readonly key: Key } ? Asked : Asked & { readonly group: number }
+
+/** What `Order.ask` takes. A question about an index goes to all groups. The questions that the core asks by itself are left out. */
+export type Question =
+  | Addressed<Query<Exclude<QuestionKind, 'request' | 'watch' | 'deliver' | 'index'>>>
+  | { readonly kind: 'index'; readonly question: IndexQuestion }
+
+export type AnswerTo<Asked extends Question> = Asked extends { readonly kind: 'index' }
+  ? IndexAnswer
+  : ResultOf<Asked['kind']>

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue } from '@halley/model'
-import type { OutboxResult } from '../src/questions.ts'
+import type { ResultOf } from '../src/questions.ts'
 import { Cluster } from './cluster.ts'
 import { PUT, savedWebhook } from './odd-messages.ts'
 
@@ -16,10 +16,10 @@ test('an answer that always runs out of time lets later ones pass, and is given 
     return { ...send, envelope: { ...send.envelope, attempts }, answer: { value: encodeValue(1) } }
   }
   const sends = [answered('slow-first', 0), answered('quick', 0), answered('slow-last', 439)]
-  cluster.answer('a', (core, done) => core.outbox(0, { kind: 'resend', sends }, done))
+  cluster.answer('a', (core, done) => core.ask({ group: 0, kind: 'resend', sends }, done))
   const waiting = () => {
-    const page = cluster.answer<unknown>('a', (core, done) => core.outbox(0, { kind: 'sends' }, done))
-    return (page as OutboxResult & { kind: 'sends' }).sends.map(({ id }) => id)
+    const page = cluster.answer<unknown>('a', (core, done) => core.ask({ group: 0, kind: 'sends' }, done))
+    return (page as ResultOf<'sends'>).sends.map(({ id }) => id)
   }
   cluster.pass(100_000)
   assert.deepEqual(waiting(), ['slow-first', 'quick', 'slow-last'])

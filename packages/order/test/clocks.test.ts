@@ -26,7 +26,9 @@ test('an object that a listing has shown as expired stays so under a leader with
   cluster.pass(1_000)
   cluster.aheadMs += 100_000
   const listing = { prefix: '', after: '', limit: 5, withRecords: false }
-  const page = cluster.answer<unknown>('a', (core, done) => core.list(0, listing, done))
+  const page = cluster.answer<unknown>('a', (core, done) =>
+    core.ask({ kind: 'list', group: 0, ...listing }, done)
+  )
   assert.deepEqual((page as Page).objects, [])
   cluster.stop('a')
   cluster.aheadMs -= 100_000

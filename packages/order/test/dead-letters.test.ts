@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { encodeValue, type Failure } from '@halley/model'
 import type { OrderOptions } from '../src/options.ts'
 import type { SavedSend } from '../src/outbox/format.ts'
-import type { OutboxQuery, OutboxResult } from '../src/questions.ts'
+import type { Query, Result, ResultOf } from '../src/questions.ts'
 import { Cluster, NODES } from './cluster.ts'
 import { PUT, savedWebhook } from './odd-messages.ts'
 
@@ -12,9 +12,9 @@ function start(options: Partial<OrderOptions> = {}) {
   const cluster = new Cluster(options)
   cluster.request('a', PUT)
   cluster.pass(5_000)
-  const ask = (query: OutboxQuery) =>
-    cluster.answer<OutboxResult | Failure>('a', (core, done) => core.outbox(0, query, done))
-  const kept = () => (ask({ kind: 'dead', withContent: true }) as OutboxResult & { kind: 'dead' }).letters
+  const ask = (query: Query<'dead' | 'resend' | 'cancel' | 'keep' | 'revive' | 'discard'>) =>
+    cluster.answer<Result | Failure>('a', (core, done) => core.ask({ ...query, group: 0 }, done))
+  const kept = () => (ask({ kind: 'dead', withContent: true }) as ResultOf<'dead'>).letters
   const send = (...sends: SavedSend[]): void => {
     ask({ kind: 'resend', sends })
     cluster.pass(2_000)

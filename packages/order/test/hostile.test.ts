@@ -57,7 +57,7 @@ test('odd values in the state do no harm to the next leader, whose log comes to 
     cluster.request('b', { ...PUT, value: encodeValue('a longer value') })
     // One of the two is not the leader, so its answers travel as bytes.
     for (const node of ['b', 'c']) {
-      cluster.answer(node, (core, done) => core.list(0, LISTING, done))
+      cluster.answer(node, (core, done) => core.ask({ kind: 'list', group: 0, ...LISTING }, done))
       cluster.at(node, (core) => core.watches.follow(PUT.key))
     }
     cluster.pass(5_000)

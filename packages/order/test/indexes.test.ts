@@ -49,7 +49,7 @@ function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
       ...more
     })
   const ask = (question: IndexQuestion, node = 'a') =>
-    cluster.answer<IndexAnswer | Failure>(node, (core, done) => core.index(question, done))
+    cluster.answer<IndexAnswer | Failure>(node, (core, done) => core.ask({ kind: 'index', question }, done))
   const answer = (question: IndexQuestion, node = 'a'): IndexAnswer => {
     const found = ask(question, node)
     return 'code' in found ? assert.fail(found.message) : found
@@ -95,7 +95,11 @@ test('a deposed leader that does not know it yet answers no query', () => {
   // Only the answers to its confirmations reach it.
   cluster.isCut = (_, to, messages) => to === old && messages.some(({ type }) => type !== 'confirmed')
   const answers: unknown[] = []
-  cluster.at(old, (core) => core.index({ op: 'page', id, span, limit: 5 }, (answer) => answers.push(answer)))
+  cluster.at(old, (core) =>
+    core.ask({ kind: 'index', question: { op: 'page', id, span, limit: 5 } }, (answer) =>
+      answers.push(answer)
+    )
+  )
   const terms = cluster.sent.flatMap(({ from, message }) =>
     from === other && message.type === 'raft'
       ? { group: 0, epoch: 0, term: message.rpc.term, nonce: message.from.slice(0, 16) }
@@ -189,7 +193,7 @@ test('an instance is gone when its lifetime ends, also while timers are paused',
   const { cluster, put, answer, ids } = start()
   assert.ok(put('cy', 0, 'a', { expiresAt: cluster.wall('a') + 1_000 }).ok)
   const pause = { kind: 'step', cut: '0'.repeat(16), step: 'paused', leaseMs: 60_000 } as const
-  cluster.answer('a', (core, done) => core.outbox(0, pause, done))
+  cluster.answer('a', (core, done) => core.ask({ ...pause, group: 0 }, done))
   assert.equal(ids(), 'cy,bob,ann')
   cluster.pass(2_000)
   assert.deepEqual([ids(), answer({ op: 'count', id, span }).count], ['bob,ann', 2])

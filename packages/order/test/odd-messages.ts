@@ -5,7 +5,7 @@ import type { GroupMessage } from '../src/group-messages.ts'
 import type { IndexQuestion } from '../src/indexes/format.ts'
 import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
 import { type SavedSend, serialOf } from '../src/outbox/format.ts'
-import type { OutboxQuery, RoomQuery } from '../src/questions.ts'
+import type { Query, RoomQuery } from '../src/questions.ts'
 import { HIGHEST } from '../src/raft/entries.ts'
 import { HIGHEST_ADOPTED } from '../src/raft/messages.ts'
 import { BORN, Cluster, NODES } from './cluster.ts'
@@ -40,7 +40,7 @@ export function busyCluster(): Cluster {
   cluster.request('b', { ...PUT, expiresAt: cluster.aheadMs + 60_000 })
   cluster.at('c', (core) => core.watches.follow(PUT.key))
   cluster.answer('b', (core, done) =>
-    core.list(0, { prefix: '', after: '', limit: 5, withRecords: true }, done)
+    core.ask({ kind: 'list', group: 0, prefix: '', after: '', limit: 5, withRecords: true }, done)
   )
   const letter = {
     serial: serialOf(1, 0),
@@ -53,7 +53,9 @@ export function busyCluster(): Cluster {
   const delivery = { key: PUT.key, group: 0, floor: letter.serial, letters: [letter] }
   cluster.answer('b', (core, done) => core.transport.deliver(delivery, done))
   const cut = 'c'.repeat(16)
-  const queries: OutboxQuery[] = [
+  const queries: Query<
+    'step' | 'sends' | 'received' | 'resend' | 'cancel' | 'dead' | 'keep' | 'revive' | 'discard'
+  >[] = [
     { kind: 'resend', sends: [savedWebhook('msg_1'), ...savedRequests()] },
     ...(['paused', 'marked', 'kept'] as const).map(
       (step) => ({ kind: 'step', cut, step, leaseMs: 4_000 }) as const
@@ -69,7 +71,7 @@ export function busyCluster(): Cluster {
     { kind: 'sends', cut },
     { kind: 'received', key: PUT.key, senders: 0, cut }
   ]
-  for (const query of queries) cluster.answer('b', (core, done) => core.outbox(0, query, done))
+  for (const query of queries) cluster.answer('b', (core, done) => core.ask({ ...query, group: 0 }, done))
   const named = { key: PUT.key, id: 'i'.repeat(16) }
   const announcement = {
     stream: 's',
@@ -82,7 +84,7 @@ export function busyCluster(): Cluster {
     { kind: 'announce', gateway: 'b', ...announcement },
     { kind: 'connections', key: PUT.key }
   ]
-  for (const query of ofRooms) cluster.answer('b', (core, done) => core.room(0, query, done))
+  for (const query of ofRooms) cluster.answer('b', (core, done) => core.ask({ ...query, group: 0 }, done))
   const [id, span] = ['d'.repeat(16), { after: '', before: '\xff', reverse: false }]
   const questions: IndexQuestion[] = [
     { op: 'page', id, span, limit: 5 },
@@ -90,7 +92,7 @@ export function busyCluster(): Cluster {
     { op: 'watch', id, stamps: [] }
   ]
   for (const [at, question] of questions.entries())
-    cluster.answer(NODES[at] as NodeId, (core, done) => core.index(question, done))
+    cluster.answer(NODES[at] as NodeId, (core, done) => core.ask({ kind: 'index', question }, done))
   cluster.disks.get('a')?.values.clear()
   cluster.start('a')
   cluster.pass(3_000)

@@ -14,7 +14,9 @@ test('the values that a snapshot has saved stay until its lease ends, and are re
   for (const cut of ['0'.repeat(16), '1'.repeat(16)]) {
     cluster.pass(2_000)
     for (const step of ['paused', 'marked', 'kept'] as const)
-      cluster.answer('a', (core, done) => core.outbox(0, { kind: 'step', cut, step, leaseMs: 5_000 }, done))
+      cluster.answer('a', (core, done) =>
+        core.ask({ group: 0, kind: 'step', cut, step, leaseMs: 5_000 }, done)
+      )
     assert.ok(cluster.request('a', PUT).ok)
     cluster.pass(3_000)
     assert.notEqual(saved(), 0)

@@ -1,7 +1,7 @@
 // A group that continues from a copy of its disks numbers its sends as it did before. A destination must not take a new one for a duplicate.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { OutboxResult } from '../src/questions.ts'
+import type { ResultOf } from '../src/questions.ts'
 import { Cluster, NODES, SENDER } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 
@@ -23,8 +23,8 @@ function sendTwice(cluster: Cluster, prepare: () => void): void {
     for (const node of NODES) cluster.start(node)
     prepare()
     assert.ok(cluster.request('a', { ...PUT, key: SENDER }).ok)
-    const page = cluster.answer<unknown>('a', (core, done) => core.outbox(0, { kind: 'sends' }, done))
-    return (page as OutboxResult & { kind: 'sends' }).sends[0] ?? assert.fail()
+    const page = cluster.answer<unknown>('a', (core, done) => core.ask({ group: 0, kind: 'sends' }, done))
+    return (page as ResultOf<'sends'>).sends[0] ?? assert.fail()
   })
   assert.equal(first?.serial, second?.serial)
   assert.notEqual(first?.id, second?.id)

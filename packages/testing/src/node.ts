@@ -21,10 +21,10 @@ import {
   type Logs,
   type NodeClasses,
   objectOf,
-  orderedObjects,
   queriesOf,
   workflowOf
 } from 'halley'
+import { type OrderedParts, orderedApi } from 'halley/ordered'
 import { awaited, type Trust, testClasses } from './classes.ts'
 import { testRooms } from './rooms.ts'
 import type { Time } from './time.ts'
@@ -138,16 +138,17 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     throw asked.broken ? new HalleyError('STOPPING', downBefore(id, what)) : unanswered(id, what, simulation)
   }
 
+  const askWith = (wait: Wait) =>
+    (async (question) =>
+      ((await report(wait, { type: 'order.ask', question })) as Report<'operator.answered'>)
+        .answer) as OrderedParts['ask']
+  const askInBackground = askWith('waitInBackground')
+
   const orderedWith = (wait: Wait) =>
-    orderedObjects({
+    orderedApi({
       clientWith: (mark) => clientOf(mark, undefined, wait),
       survey: async (type) => ((await report(wait, { type })) as Report<'operator.surveyed'>).groups,
-      page: async (group, listing) =>
-        ((await report(wait, { type: 'order.list', group, listing })) as Report<'operator.listed'>).page,
-      rows: async (query) =>
-        ((await report(wait, { type: 'order.rows', query })) as Report<'operator.rows'>).page,
-      outbox: async (group, query) =>
-        ((await report(wait, { type: 'order.outbox', group, query })) as Report<'operator.outbox'>).result,
+      ask: askWith(wait),
       logs,
       importCatalog: (...entry) => time.during(classes.arrivals.importCatalog(...entry)),
       admit: (...entry) => time.during(classes.arrivals.admit(...entry)),
@@ -161,13 +162,9 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     ...init,
     ...orderedWith('waitInBackground'),
     self: id,
-    askIndex: async (question) =>
-      ((await report('waitInBackground', { type: 'order.index', question })) as Report<'operator.indexed'>)
-        .answer,
+    askIndex: (question) => askInBackground({ kind: 'index', question }),
     rooms: {
-      ask: async (group, query) =>
-        ((await report('waitInBackground', { type: 'order.room', group, query })) as Report<'operator.room'>)
-          .result,
+      ask: (group, query) => askInBackground({ ...query, group }),
       groups: () => simulation.groups(id),
       random: (length) => Buffer.from(sha256(`${id} ${connections++}`), 'hex').subarray(0, length),
       count: () => {}

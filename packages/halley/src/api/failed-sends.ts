@@ -1,10 +1,10 @@
 // `node.ordered.failed`: lists, resends and discards the messages and webhooks that have failed for good. Each group keeps those of its
 // objects (order/src/outbox/dead-letters.ts).
 import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
-import { type DeadLettersPage, groupOf, type OutboxQuery, PAGE_SENDS, plainId } from '@halley/node'
+import { type DeadLettersPage, groupOf, PAGE_SENDS, plainId } from '@halley/node'
 import { checked, HalleyError } from '@halley/requests'
+import type { Ask } from '../backup/ask.ts'
 import { exportedSend, isSendId } from '../backup/outbox.ts'
-import { type AskOutbox, askFor } from '../backup/snapshot.ts'
 
 interface Selection {
   /** Only those of this sender. */
@@ -70,9 +70,9 @@ type Letter = DeadLettersPage['letters'][number]
 /** A page ends as soon as it has this many. */
 const LISTED = 500
 
-export function failedSends(ask: AskOutbox, groupCount: () => Promise<number>): FailedSends {
+export function failedSends(ask: Ask, groupCount: () => Promise<number>): FailedSends {
   const pageOf = (group: number, afterSerial: string | undefined, withContent = false) =>
-    askFor('dead', ask(group, { kind: 'dead', afterSerial, withContent }))
+    ask({ kind: 'dead', group, afterSerial, withContent })
 
   /** The letters that match, a page of a group at a time. `all` has the others, too. */
   async function* pages({ key, id, to, next }: FailedListing) {
@@ -118,11 +118,11 @@ export function failedSends(ask: AskOutbox, groupCount: () => Promise<number>): 
     return byGroup
   }
 
-  async function change(group: number, letters: Letter[], query: (serials: string[]) => OutboxQuery) {
+  async function change(letters: Letter[], askFor: (serials: string[]) => Promise<{ count: number }>) {
     let count = 0
     for (let at = 0; at < letters.length; at += PAGE_SENDS) {
       const serials = letters.slice(at, at + PAGE_SENDS).map(({ serial }) => serial)
-      count += (await askFor('count', ask(group, query(serials)))).count
+      count += (await askFor(serials)).count
     }
     return count
   }
@@ -146,11 +146,9 @@ export function failedSends(ask: AskOutbox, groupCount: () => Promise<number>): 
         const letters = found.filter(
           ({ envelope }) => force || envelope.kind === 'webhook' || envelope.isAnswered
         )
-        const resent = await change(group, letters, (serials) => ({
-          kind: 'revive',
-          serials,
-          withNewIds: newId
-        }))
+        const resent = await change(letters, (serials) =>
+          ask({ kind: 'revive', group, serials, withNewIds: newId })
+        )
         total.resent += resent
         total.needForce += found.length - letters.length
         total.skipped += letters.length - resent
@@ -161,7 +159,7 @@ export function failedSends(ask: AskOutbox, groupCount: () => Promise<number>): 
     async discard(filter) {
       let count = 0
       for (const [group, letters] of await selected(filter))
-        count += await change(group, letters, (serials) => ({ kind: 'discard', serials }))
+        count += await change(letters, (serials) => ask({ kind: 'discard', group, serials }))
       return count
     }
   }

@@ -1,26 +1,11 @@
 import type { Scan } from '@halley/classes'
 import { wallMs } from '@halley/clock'
-import {
-  type Failure,
-  type Key,
-  keyBytes,
-  ModelError,
-  orderedKey,
-  parseKey,
-  RESERVED_PREFIX
-} from '@halley/model'
+import { type Key, keyBytes, ModelError, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
 import { groupOf, type Listed, type Listing, type Page } from '@halley/node'
-import {
-  checked,
-  type ExportedObject,
-  type ExportPage,
-  errorOf,
-  exported,
-  HalleyError
-} from '@halley/requests'
+import { checked, type ExportedObject, type ExportPage, exported, HalleyError } from '@halley/requests'
+import { type Ask, askEachGroup } from '../backup/ask.ts'
 import { BAD_CURSOR } from '../backup/ordered.ts'
-import { type AskRows, exportRows, isRowsCursor, type RowsCursor } from '../backup/rows.ts'
-import { askEachGroup } from '../backup/snapshot.ts'
+import { exportRows, isRowsCursor, type RowsCursor } from '../backup/rows.ts'
 import type { ExportOneOptions } from './api.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
@@ -29,23 +14,17 @@ import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 const EXPORTED_OBJECTS = 1_000
 const EXPORTED_ROW_BYTES = 2 * 1024 * 1024
 
-type AskPage = (group: number, listing: Listing) => Promise<Page | Failure>
-
 export class OrderedListing {
-  readonly #page: AskPage
-  readonly #rows: AskRows
+  readonly #ask: Ask
   readonly #groupCount: () => Promise<number>
 
-  constructor(page: AskPage, rows: AskRows, groupCount: () => Promise<number>) {
-    this.#page = page
-    this.#rows = rows
+  constructor(ask: Ask, groupCount: () => Promise<number>) {
+    this.#ask = ask
     this.#groupCount = groupCount
   }
 
-  async #list(group: number, listing: Listing): Promise<Page> {
-    const page = await this.#page(group, listing)
-    if ('code' in page) throw errorOf(page)
-    return page
+  #list(group: number, listing: Listing): Promise<Page> {
+    return this.#ask({ kind: 'list', group, ...listing })
   }
 
   async keys(options: KeysOptions = {}): Promise<KeysPage> {
@@ -138,8 +117,7 @@ export class OrderedListing {
   }
 
   async #rowsOf(key: string, from?: RowsCursor, cut?: string) {
-    const ask: AskRows = (query) => this.#rows(query.kind === 'rows' ? { ...query, cut } : query)
-    const found = await exportRows(ask, orderedKey(key), key, wallMs(), from)
+    const found = await exportRows(this.#ask, orderedKey(key), key, wallMs(), from, cut)
     const page: ExportPage = {
       objects: found?.entries ?? [],
       unread: found === undefined ? [key] : [],

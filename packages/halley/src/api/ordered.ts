@@ -4,7 +4,6 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Arrivals, ClassParts, Scan } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import {
-  type Failure,
   type Key,
   ModelError,
   orderedKey,
@@ -13,15 +12,16 @@ import {
   RESERVED_PREFIX,
   TRACKER_PREFIX
 } from '@halley/model'
-import { type GroupView, groupOf, type Listing, type Page } from '@halley/node'
+import type { GroupView } from '@halley/node'
 import type { Client, Logged, Logs } from '@halley/requests'
 import { checked, HalleyError } from '@halley/requests'
+import { type AskLeader, askEachGroup, throwingFailures } from '../backup/ask.ts'
 import { importOrdered } from '../backup/import.ts'
 import { exportOrdered } from '../backup/ordered.ts'
 import { importSends, isSendId, readSendLines } from '../backup/outbox.ts'
 import { type RaiseParts, revisionRaiser } from '../backup/revisions.ts'
-import { type AskRows, listRows } from '../backup/rows.ts'
-import { type AskOutbox, askEachGroup, askFor, takeCut, withRaisedRevision } from '../backup/snapshot.ts'
+import { listRows } from '../backup/rows.ts'
+import { takeCut, withRaisedRevision } from '../backup/snapshot.ts'
 import type { CancelOptions, OrderedObjects, Recovery } from './api.ts'
 import { failedSends } from './failed-sends.ts'
 import { OrderedListing } from './ordered-listing.ts'
@@ -31,10 +31,7 @@ export interface OrderedParts {
   readonly clientWith: (mark: (key: string) => Key) => Client
   /** Returns the state of all groups. `order.recover` also forces the recovery of those without a majority. */
   readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
-  readonly page: (group: number, listing: Listing) => Promise<Page | Failure>
-  readonly rows: AskRows
-  /** Without it, sends can be neither exported nor cancelled. */
-  readonly outbox?: AskOutbox
+  readonly ask: AskLeader
   readonly logs: Logs
   readonly importCatalog: Arrivals['importCatalog']
   /** Runs each other step of an import, and is told of a recovery. Both may bring outdated instances of classes. */
@@ -52,12 +49,10 @@ export interface OrderedParts {
 const RECOVERY_MS = 10_000
 
 /** The public interface, and what classes need besides. */
-export function orderedObjects({
+export function orderedApi({
   clientWith,
   survey,
-  page,
-  rows,
-  outbox = async () => ({ code: 'OUTBOX_UNSUPPORTED', message: 'this node cannot reach outboxes' }),
+  ask: askLeader,
   logs,
   importCatalog,
   importing = (step) => step(),
@@ -69,32 +64,30 @@ export function orderedObjects({
   ClassParts,
   'scanOrdered' | 'listRows' | 'hasGroups'
 > {
+  const ask = throwingFailures(askLeader)
   const client = clientWith(unreserved)
   const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
   // Listing must not create the groups, so that a cluster without ordered objects stays without them.
   const groupCount = async (): Promise<number> => knownGroupCount() ?? (await groups()).length
-  const raise =
-    raising && revisionRaiser(raising, (above) => takeCut(outbox, groupCount, { leaseMs: 0, above }))
+  const raise = raising && revisionRaiser(raising, (above) => takeCut(ask, groupCount, { leaseMs: 0, above }))
   const hasGroups = async (): Promise<boolean> => (await groupCount()) > 0
   const importParts = {
     client: clientWith(orderedKey),
-    rows,
+    ask,
     hasGroups,
     importCatalog,
     importing,
     admit,
     raise
   }
-  const listing = new OrderedListing(page, rows, groupCount)
+  const listing = new OrderedListing(ask, groupCount)
 
   async function cancel(key: string, { id, force = false }: CancelOptions = {}): Promise<number> {
     const fullKey = checkedOrderedKey(key)
     if (typeof force !== 'boolean' || (id !== undefined && !isSendId(id)))
       throw new HalleyError('REQUEST_INVALID', '"id" is the id of a send, and "force" true or false')
-    const groupTotal = await groupCount()
-    if (groupTotal === 0) return 0
-    const query = { kind: 'cancel', key: fullKey, id, withMessages: force } as const
-    return (await askFor('count', outbox(groupOf(fullKey, groupTotal), query))).count
+    if (!(await hasGroups())) return 0
+    return (await ask({ kind: 'cancel', key: fullKey, id, withMessages: force })).count
   }
 
   async function recover({ dryRun = false } = {}): Promise<Recovery> {
@@ -125,7 +118,7 @@ export function orderedObjects({
     source: client.source.bind(client),
     import: async (key, versions, options) =>
       importOrdered(importParts, checkedOrderedKey(key), key, versions, options),
-    rows: async (key, options = {}) => listRows(rows, checkedOrderedKey(key), options),
+    rows: async (key, options = {}) => listRows(ask, checkedOrderedKey(key), options),
     logs: (key, after): Logged => logs.read(checkedOrderedKey(key), after),
     lookup: async (key) => {
       const { coordinator, replicas } = await client.inspect(key)
@@ -136,22 +129,22 @@ export function orderedObjects({
       const prefixes =
         classes && checked(() => [...new Set(classes)].map((name) => `${parseClassName(name)}/`))
       return exportOrdered(
-        { outbox, groupCount, objects: (...asked) => listing.exportPage(...asked) },
+        { ask, groupCount, objects: (...asked) => listing.exportPage(...asked) },
         cursor,
         prefixes && [RESERVED_PREFIX, ...prefixes]
       )
     },
     importSends: async (lines, { dryRun = false } = {}) => {
       const sends = readSendLines(lines)
-      if (!dryRun) await importing(() => importSends(outbox, groupCount, sends))
+      if (!dryRun) await importing(() => importSends(ask, groupCount, sends))
     },
-    cut: (options) => takeCut(outbox, groupCount, options),
+    cut: (options) => takeCut(ask, groupCount, options),
     cancel,
-    failed: failedSends(outbox, groupCount),
+    failed: failedSends(ask, groupCount),
     exportOne: async (key, options) => listing.exportOne(checkedOrderedKey(key), key, options),
     groups: async () => {
       const views = await groups()
-      return askEachGroup(views.length, (group) => withRaisedRevision(outbox, views[group] as GroupView))
+      return askEachGroup(views.length, (group) => withRaisedRevision(ask, views[group] as GroupView))
     },
     recover
   }

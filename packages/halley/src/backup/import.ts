@@ -3,7 +3,6 @@
 //   its form ──► its class ──► the condition ──► stage its rows ──► raise the revisions ──► store it
 //
 // Nothing changes before the rows are staged, and a dry run ends there. Staged rows are hidden, and expire.
-
 import type { Arrivals } from '@halley/classes'
 import { CATALOG_KEY } from '@halley/classes'
 import { isPlainObject, type Key, RESERVED_PREFIX, sha256 } from '@halley/model'
@@ -11,7 +10,8 @@ import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
 import type { Client, ExportedVersion, WriteResult } from '@halley/requests'
 import { checkGuards, errorOf, HalleyError } from '@halley/requests'
 import type { ImportOptions, OrderedObjects } from '../api/api.ts'
-import { type AskRows, confirmRows, rowsPart, stageRows } from './rows.ts'
+import type { Ask } from './ask.ts'
+import { confirmRows, rowsPart, stageRows } from './rows.ts'
 
 export interface ImportParts extends Pick<Arrivals, 'admit' | 'importing'> {
   /** For the key space of the object. */
@@ -19,7 +19,7 @@ export interface ImportParts extends Pick<Arrivals, 'admit' | 'importing'> {
 }
 
 export interface OrderedImportParts extends ImportParts {
-  readonly rows: AskRows
+  readonly ask: Ask
   readonly hasGroups: () => Promise<boolean>
   readonly importCatalog: Arrivals['importCatalog']
   /** Resolves to the reason if the revisions cannot be raised. */
@@ -45,7 +45,7 @@ export async function importOrdered(
   fullKey: Key,
   ...[key, given, options = {}]: Parameters<OrderedObjects['import']>
 ): ReturnType<OrderedObjects['import']> {
-  const { client, rows } = parts
+  const { client, ask } = parts
   const own = rowsPart(options)
   const nothing = await checkForm(client, key, given, options, own?.token)
   checkOrdered(key, given)
@@ -66,8 +66,8 @@ export async function importOrdered(
     if (!isLast) return nothing
     throw new HalleyError('PRECONDITION_FAILED', 'there is an object under this key; nothing was written')
   }
-  if (part?.rows !== undefined) await parts.importing(() => stageRows(rows, fullKey, part))
-  else if (part !== undefined && raise !== undefined) await confirmRows(rows, fullKey, part.token)
+  if (part?.rows !== undefined) await parts.importing(() => stageRows(ask, fullKey, part))
+  else if (part !== undefined && raise !== undefined) await confirmRows(ask, fullKey, part.token)
   await raise?.()
   const store = () => client.restore(key, versions, options, part?.token)
   return parts.importing(store, fullKey, versions)

@@ -3,14 +3,14 @@
 // current state, and the last page says so.
 import { wallMs } from '@halley/clock'
 import { isPlainObject, ModelError } from '@halley/model'
-import { groupOf } from '@halley/node'
 import type { ExportPage } from '@halley/requests'
 import { checked } from '@halley/requests'
+import type { Ask } from './ask.ts'
 import { exportSends, FIRST_SENDS, flawOf, type Outboxes, type SendsCursor } from './outbox.ts'
-import { type AskOutbox, askFor, isCutId, raiseRevisions, takeCut } from './snapshot.ts'
+import { isCutId, raiseRevisions, takeCut } from './snapshot.ts'
 
 export interface ExportParts {
-  readonly outbox: AskOutbox
+  readonly ask: Ask
   readonly groupCount: () => Promise<number>
   /** A page of objects. `cursor` is the `next` of the page before. */
   readonly objects: (
@@ -42,12 +42,12 @@ export async function exportOrdered(
   text?: string,
   prefixes: readonly string[] = ['']
 ): Promise<ExportPage> {
-  const { outbox, groupCount, objects } = parts
+  const { ask, groupCount, objects } = parts
   const given = text === undefined ? undefined : checked(() => readCursor(text))
   const groups = await groupCount()
   if (groups === 0 && given === undefined) return NOTHING
   const lease = async (id: string | undefined, leaseMs: number): Promise<string | undefined> => {
-    const cut = await takeCut(outbox, groupCount, { id, leaseMs })
+    const cut = await takeCut(ask, groupCount, { id, leaseMs })
     return cut.isIntact ? cut.id : undefined
   }
   let cursor = given ?? { cut: await lease(undefined, LEASE.ms), renewedAt: wallMs() }
@@ -66,18 +66,16 @@ export async function exportOrdered(
   }
   const outboxes: Outboxes = {
     groups,
-    sends: (group, after) => askFor('sends', outbox(group, { kind: 'sends', afterSerial: after, cut })),
-    dead: (group, afterSerial) =>
-      askFor('dead', outbox(group, { kind: 'dead', afterSerial, withContent: true, cut })),
-    received: (key, senders) =>
-      askFor('received', outbox(groupOf(key, groups), { kind: 'received', key, senders, cut }))
+    sends: (group, afterSerial) => ask({ kind: 'sends', group, afterSerial, cut }),
+    dead: (group, afterSerial) => ask({ kind: 'dead', group, afterSerial, withContent: true, cut }),
+    received: (key, senders) => ask({ kind: 'received', key, senders, cut })
   }
   const found = await exportSends(outboxes, cursor.sends)
   const page = { ...NOTHING, ...(found.sends.length > 0 && { sends: found.sends }) }
   if (found.next.group < groups) return { ...page, next: next({ sends: found.next }) }
   // A snapshot that is lost never returns. So if all groups still have it, all pages have read it.
   const flaw = flawOf(found.next, cut !== undefined && (await lease(cut, LEASE.lastMs)) !== undefined)
-  const revision = Math.max(...(await raiseRevisions(outbox, groups, 0)))
+  const revision = Math.max(...(await raiseRevisions(ask, groups, 0)))
   return { ...page, revision, ...(flaw !== undefined && { flaw }) }
 }
 

@@ -39,7 +39,7 @@ import {
 import { sendsOf } from '@halley/objects'
 import type { ExportedSend } from '@halley/requests'
 import { checked } from '@halley/requests'
-import { type AskOutbox, askFor } from './snapshot.ts'
+import type { Ask } from './ask.ts'
 
 /** Makes earlier releases refuse the line. They would ignore its `failure`, and send it. */
 const FAILED = 'failed:'
@@ -165,14 +165,14 @@ export function readSendLines(lines: readonly ExportedSend[]): (SavedSend | Dead
 
 /** Puts the sends into the outboxes of their senders' groups, in their order. */
 export async function importSends(
-  ask: AskOutbox,
+  ask: Ask,
   groupCount: () => Promise<number>,
   sends: readonly (SavedSend | DeadLetter)[]
 ): Promise<void> {
   const resend = async (group: number, part: (SavedSend | DeadLetter)[]) => {
     const letters = part.filter((send) => 'failedAt' in send)
-    await askFor('count', ask(group, { kind: 'resend', sends: part.filter((send) => !('failedAt' in send)) }))
-    if (letters.length > 0) await askFor('count', ask(group, { kind: 'keep', letters }))
+    await ask({ kind: 'resend', group, sends: part.filter((send) => !('failedAt' in send)) })
+    if (letters.length > 0) await ask({ kind: 'keep', group, letters })
   }
   // If all senders were deleted, no object has created the groups. Any query does.
   if (sends.length > 0 && (await groupCount()) === 0) await resend(0, [])

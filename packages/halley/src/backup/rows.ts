@@ -7,7 +7,6 @@ import {
   decodedRow,
   type ExportedRow,
   encodeValue,
-  type Failure,
   isConnectionId,
   isConnectionName,
   isPlainObject,
@@ -24,22 +23,14 @@ import {
   storedConnection,
   type Value
 } from '@halley/model'
-import { PAGE_ROWS, type RowQuery, type RowsPage, stagingToken } from '@halley/node'
+import { PAGE_ROWS, type RowsPage, stagingToken } from '@halley/node'
 import type { ListedRows, RowsOptions } from '@halley/requests'
-import {
-  checked,
-  type ExportedObject,
-  type ExportedRows,
-  errorOf,
-  exported,
-  HalleyError
-} from '@halley/requests'
-
-export type AskRows = (query: RowQuery) => Promise<RowsPage | Failure>
+import { checked, type ExportedObject, type ExportedRows, exported, HalleyError } from '@halley/requests'
+import type { Ask } from './ask.ts'
 
 /** @throws HalleyError NOT_FOUND, REQUEST_INVALID */
 export async function listRows(
-  ask: AskRows,
+  ask: Ask,
   key: Key,
   { limit = 100, ...range }: RowsOptions
 ): Promise<ListedRows> {
@@ -48,7 +39,7 @@ export async function listRows(
       throw invalid(`"limit" has to be from 1 to ${PAGE_ROWS}`)
     for (const name of ['prefix', 'start', 'end', 'after'] as const) checkKey(range[name] ?? '', `"${name}"`)
   })
-  const { rows, revision, totals, isLast } = await askOrThrow(ask, {
+  const { rows, revision, totals, isLast } = await ask({
     kind: 'rows',
     key,
     span: spanOfRows(range),
@@ -61,12 +52,6 @@ export async function listRows(
     revision,
     ...(isLast ? {} : { next: rows.at(-1)?.key as string })
   }
-}
-
-async function askOrThrow(ask: AskRows, query: RowQuery): Promise<RowsPage> {
-  const page = await ask(query)
-  if ('code' in page) throw errorOf(page)
-  return page
 }
 
 // ── export ──
@@ -108,33 +93,41 @@ export interface RowsExport {
 /**
  * The next entries of an object with rows. Undefined if it cannot be read: it is damaged, or its snapshot is lost again and again.
  * @param name the key as clients see it
+ * @param cut the consistent snapshot to read, if there is one
  */
 export async function exportRows(
-  ask: AskRows,
+  ask: Ask,
   key: Key,
   name: string,
   now: Millis,
-  from?: RowsCursor
+  from: RowsCursor | undefined,
+  cut: string | undefined
 ): Promise<RowsExport | undefined> {
   const { part = 0, restarts = 0 } = from ?? {}
   const span =
     from && part > 0 ? spanOfExport({ key: from.after, connection: from.connection }) : spanOfRows({})
   const snapshot = part === 0 ? 0 : from?.revision
-  const page = await ask({ kind: 'rows', key, span, limit: PAGE_ROWS, snapshot })
-  if ('code' in page && page.code === 'STORAGE_FAILED') return undefined
-  if ('code' in page) throw errorOf(page)
+  const page = await unlessDamaged(ask({ kind: 'rows', key, span, limit: PAGE_ROWS, snapshot, cut }))
+  if (page === undefined) return undefined
   const { revision, rows, isLast } = page
   // Revision 0: there is no object.
   if (revision === 0) return { entries: [], bytes: 0 }
   if (part > 0 && revision !== snapshot)
     return restarts === MAX_RESTARTS
       ? undefined
-      : exportRows(ask, key, name, now, { revision, after: '', part: 0, restarts: restarts + 1 })
+      : exportRows(ask, key, name, now, { revision, after: '', part: 0, restarts: restarts + 1 }, cut)
   const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0)
   const entries = entriesOf(name, page, part, now)
   if (isLast) return { entries, bytes }
   const { key: after, connection } = rows.at(-1) as ExportedRow<unknown>
   return { entries, bytes, next: { revision, after, connection, part: part + 1, restarts } }
+}
+
+function unlessDamaged(page: Promise<RowsPage>): Promise<RowsPage | undefined> {
+  return page.catch((error: HalleyError) => {
+    if (error.code !== 'STORAGE_FAILED') throw error
+    return undefined
+  })
 }
 
 /** The entries of an export for one page of an object's rows. The last page needs the `record`. */
@@ -185,16 +178,12 @@ export function rowsPart(entry: ExportedRows): RowsPart | undefined {
 }
 
 /** @throws HalleyError CONFLICT if an earlier part is missing, ROWS_FULL */
-export async function stageRows(
-  ask: AskRows,
-  key: Key,
-  { token, after, rows = [] }: RowsPart
-): Promise<void> {
-  await askOrThrow(ask, { kind: 'stage', key, after, token, rows })
+export async function stageRows(ask: Ask, key: Key, { token, after, rows = [] }: RowsPart): Promise<void> {
+  await ask({ kind: 'stage', key, after, token, rows })
 }
 
 /** @throws HalleyError CONFLICT unless all rows up to this token are staged */
-export function confirmRows(ask: AskRows, key: Key, token: string): Promise<void> {
+export function confirmRows(ask: Ask, key: Key, token: string): Promise<void> {
   return stageRows(ask, key, { token, after: token })
 }
 

@@ -2,11 +2,9 @@
 // state of all ordered objects and their outboxes as of one moment. The pause during an import uses the same steps.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import type { Failure } from '@halley/model'
-import type { GroupView, OutboxQuery, OutboxResult } from '@halley/node'
-import { errorOf, HalleyError } from '@halley/requests'
-
-export type AskOutbox = (group: number, query: OutboxQuery) => Promise<OutboxResult | Failure>
+import type { GroupView, Query } from '@halley/node'
+import { HalleyError } from '@halley/requests'
+import { type Ask, askEachGroup } from './ask.ts'
 
 export interface CutOptions {
   /** Renews this snapshot. Absent: begins one. */
@@ -25,16 +23,13 @@ export interface Cut {
   readonly isIntact: boolean
 }
 
-type Step = (OutboxQuery & { kind: 'step' })['step']
+type Step = Query<'step'>['step']
 
 /** If this node fails while it takes a snapshot, timers and sends wait this long. A group elects a new leader in less. */
 const PAUSE_MS = 5_000
 
 /** Each step goes through all groups, so many need longer. */
 const PAUSE_MS_PER_GROUP = 30
-
-/** More queries at once would only wait for each other, and then be repeated as if their leaders had failed. */
-const GROUPS_AT_ONCE = 64
 
 const ATTEMPTS = 3
 
@@ -47,49 +42,29 @@ export function isCutId(id: unknown): id is string {
   return typeof id === 'string' && /^[0-9a-f]{16}$/.test(id)
 }
 
-/** Asks each of so many groups, and resolves to their answers. After a failure no further group is asked. */
-export async function askEachGroup<T>(groups: number, ask: (group: number) => Promise<T>): Promise<T[]> {
-  const answers: T[] = []
-  let next = 0
-  const work = async (): Promise<void> => {
-    for (let group = next++; group < groups; group = next++) answers[group] = await ask(group)
-  }
-  try {
-    await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, work))
-  } finally {
-    next = groups
-  }
-  return answers
+/** Resolves to the revision of each group. With `above` 0, this changes nothing. */
+export function raiseRevisions(ask: Ask, groups: number, above: number): Promise<number[]> {
+  return askEachGroup(groups, (group) => raiseRevision(ask, group, above))
 }
 
-/** @throws HalleyError */
-export async function askFor<Kind extends OutboxResult['kind']>(
-  kind: Kind,
-  asked: Promise<OutboxResult | Failure>
-): Promise<OutboxResult & { kind: Kind }> {
-  const result = await asked
-  if ('code' in result) throw errorOf(result)
-  if (result.kind === kind) return result as OutboxResult & { kind: Kind }
-  throw new HalleyError('TIMEOUT', `the leader gave the answer to another question (${result.kind})`)
-}
-
-/** Resolves to the revision of each group, or 0 if its leader is too old. With `above` 0, this changes nothing. */
-export function raiseRevisions(ask: AskOutbox, groups: number, above: number): Promise<number[]> {
-  const query = raiseQuery(above)
-  return askEachGroup(groups, async (group) => (await askFor('count', ask(group, query))).count)
-}
-
-function raiseQuery(above: number): OutboxQuery {
-  return { kind: 'step', cut: above.toString(16).padStart(16, '0'), step: 'paused', leaseMs: 0 }
+async function raiseRevision(ask: Ask, group: number, above: number): Promise<number> {
+  const cut = above.toString(16).padStart(16, '0')
+  return (await ask({ kind: 'step', group, cut, step: 'paused', leaseMs: 0 })).count
 }
 
 /** A status poll knows the lengths of the logs, but only a leader knows how far an import has raised the revisions. */
-export async function withRaisedRevision(ask: AskOutbox, view: GroupView): Promise<GroupView> {
+export async function withRaisedRevision(ask: Ask, view: GroupView): Promise<GroupView> {
   if (view.state !== 'serving') return view
   const late = setTimeout(LEADER_MS, undefined, { ref: false })
-  const result = await Promise.race([ask(view.group, raiseQuery(0)), late])
-  // The leader names the revision of an absent object, which is one more than that of the last entry.
-  return result && 'count' in result ? { ...view, revision: Math.max(view.revision, result.count - 1) } : view
+  try {
+    const next = await Promise.race([raiseRevision(ask, view.group, 0), late])
+    // The leader names the revision of an absent object, which is one more than that of the last entry.
+    return next === undefined ? view : { ...view, revision: Math.max(view.revision, next - 1) }
+  } catch (error) {
+    // The poll's own report shows what is wrong with the group.
+    if (error instanceof HalleyError && error.code !== 'STOPPING') return view
+    throw error
+  }
 }
 
 /**
@@ -97,7 +72,7 @@ export async function withRaisedRevision(ask: AskOutbox, view: GroupView): Promi
  * @throws HalleyError NO_MAJORITY, REQUEST_INVALID
  */
 export async function takeCut(
-  ask: AskOutbox,
+  ask: Ask,
   groupCount: () => Promise<number>,
   { id: given, isImport = false, leaseMs, above }: CutOptions,
   attempts = ATTEMPTS
@@ -111,7 +86,7 @@ export async function takeCut(
     )
   const id = given ?? randomBytes(8).toString('hex')
   const stepAt = async (group: number, step: Step, ms: number): Promise<boolean> =>
-    (await askFor('count', ask(group, { kind: 'step', cut: id, step, leaseMs: ms }))).count > 0
+    (await ask({ kind: 'step', group, cut: id, step, leaseMs: ms })).count > 0
   if (above !== undefined) {
     if (!Number.isSafeInteger(above) || above < 0)
       throw new HalleyError('REQUEST_INVALID', '"above" is a revision')

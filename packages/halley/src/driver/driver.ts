@@ -1,7 +1,6 @@
 // The driver executes the node's effects in the real world, and feeds the results back as inputs. It decides nothing: all decisions are in
 // the cores, the deterministic state machines behind packages/node, which the simulator runs as well. Effects that need more than a line
 // are in disk/, handlers/, cluster/ and webhooks/.
-
 import type { ClassActivity, NodeClasses } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
 import {
@@ -379,11 +378,7 @@ export class Driver {
       case 'operator.counted':
       case 'operator.collected':
       case 'operator.surveyed':
-      case 'operator.listed':
-      case 'operator.rows':
-      case 'operator.indexed':
-      case 'operator.room':
-      case 'operator.outbox':
+      case 'operator.answered':
         return this.#init.requests.note(effect)
       case 'invariant.broken':
         return this.#init.log?.({

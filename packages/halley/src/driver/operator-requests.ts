@@ -2,22 +2,14 @@
 // no promises: each request is fed in with a number, and the effect that later answers it resolves its promise here.
 import type { Failure } from '@halley/model'
 import type {
+  AnswerTo,
   Collected,
   Collection,
   CopyCount,
   Effect,
   GroupView,
-  IndexAnswer,
-  IndexQuestion,
   Input,
-  Listing,
-  OutboxQuery,
-  OutboxResult,
-  Page,
-  RoomQuery,
-  RoomResult,
-  RowQuery,
-  RowsPage
+  Question
 } from '@halley/node'
 import { errorOf, HalleyError } from '@halley/requests'
 
@@ -76,11 +68,7 @@ export class OperatorRequests {
   readonly #exports = new Pending<Collected>()
   readonly #surveys = new Pending<readonly GroupView[]>()
   #backgroundSurvey: Promise<unknown> | undefined
-  readonly #listings = new Pending<Page | Failure>()
-  readonly #rows = new Pending<RowsPage | Failure>()
-  readonly #indexes = new Pending<IndexAnswer | Failure>()
-  readonly #rooms = new Pending<RoomResult | Failure>()
-  readonly #outboxes = new Pending<OutboxResult | Failure>()
+  readonly #questions = new Pending<AnswerTo<Question> | Failure>()
 
   /** Resolves when this node has left the ring and holds no copies any more. */
   get gone(): Promise<void> {
@@ -129,24 +117,13 @@ export class OperatorRequests {
     return survey
   }
 
-  list(group: number, listing: Listing, feed: (input: Input) => void): Promise<Page | Failure> {
-    return this.#listings.ask((id) => feed({ type: 'order.list', id, group, listing }))
-  }
-
-  rows(query: RowQuery, feed: (input: Input) => void): Promise<RowsPage | Failure> {
-    return this.#rows.ask((id) => feed({ type: 'order.rows', id, query }))
-  }
-
-  index(question: IndexQuestion, feed: (input: Input) => void): Promise<IndexAnswer | Failure> {
-    return this.#indexes.ask((id) => feed({ type: 'order.index', id, question }))
-  }
-
-  outbox(group: number, query: OutboxQuery, feed: (input: Input) => void): Promise<OutboxResult | Failure> {
-    return this.#outboxes.ask((id) => feed({ type: 'order.outbox', id, group, query }))
-  }
-
-  room(group: number, query: RoomQuery, feed: (input: Input) => void): Promise<RoomResult | Failure> {
-    return this.#rooms.ask((id) => feed({ type: 'order.room', id, group, query }))
+  /** Asks the leader of a group. */
+  ask<Asked extends Question>(
+    question: Asked,
+    feed: (input: Input) => void
+  ): Promise<AnswerTo<Asked> | Failure> {
+    const answer = this.#questions.ask((id) => feed({ type: 'order.ask', id, question }))
+    return answer as Promise<AnswerTo<Asked> | Failure>
   }
 
   note(answer: Answer): void {
@@ -167,16 +144,8 @@ export class OperatorRequests {
         return this.#exports.take(answer.id)?.resolve(answer.page)
       case 'operator.surveyed':
         return this.#surveys.take(answer.id)?.resolve(answer.groups)
-      case 'operator.rows':
-        return this.#rows.take(answer.id)?.resolve(answer.page)
-      case 'operator.indexed':
-        return this.#indexes.take(answer.id)?.resolve(answer.answer)
-      case 'operator.room':
-        return this.#rooms.take(answer.id)?.resolve(answer.result)
-      case 'operator.outbox':
-        return this.#outboxes.take(answer.id)?.resolve(answer.result)
-      case 'operator.listed':
-        return this.#listings.take(answer.id)?.resolve(answer.page)
+      case 'operator.answered':
+        return this.#questions.take(answer.id)?.resolve(answer.answer)
     }
   }
 
@@ -187,11 +156,7 @@ export class OperatorRequests {
       this.#counts,
       this.#exports,
       this.#surveys,
-      this.#listings,
-      this.#rows,
-      this.#indexes,
-      this.#rooms,
-      this.#outboxes
+      this.#questions
     ])
       pending.stop()
   }

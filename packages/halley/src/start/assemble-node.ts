@@ -1,5 +1,4 @@
 // Assembles a node: storage (open-node.ts), cores, clients and network. Stopping the node closes them in reverse order.
-
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import type { ClassParts } from '@halley/classes'
@@ -22,10 +21,11 @@ import { type Input, Node, type NodeOptions, Proofs } from '@halley/node'
 import { Client, Logs, Operators, publicError } from '@halley/requests'
 import type { Sandbox } from '@halley/sandbox'
 import type { HalleyNode } from '../api/api.ts'
-import { orderedObjects } from '../api/ordered.ts'
+import { orderedApi } from '../api/ordered.ts'
 import { ownedEntries } from '../api/owned.ts'
 import { RunningNode } from '../api/running-node.ts'
 import { isSigned } from '../auth/signatures.ts'
+import type { AskLeader } from '../backup/ask.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
 import { clusterOptions, creationFactsOf } from '../driver/cluster/cluster.ts'
 import { handoverFailed, Neighbours, onProbation, PROBATION_ENDED } from '../driver/cluster/overlay.ts'
@@ -227,12 +227,11 @@ function createClients(
       instanceLimits
     )
   const client = clientWith()
-  const { api: ordered, ...scans } = orderedObjects({
+  const ask: AskLeader = (question) => requests.ask(question, feed)
+  const { api: ordered, ...scans } = orderedApi({
     clientWith,
     survey: (type) => requests.survey(type, feed),
-    page: (group, listing) => requests.list(group, listing, feed),
-    rows: (query) => requests.rows(query, feed),
-    outbox: (group, query) => requests.outbox(group, query, feed),
+    ask,
     logs,
     importCatalog: (...entry) => classes().arrivals.importCatalog(...entry),
     admit: (...entry) => classes().arrivals.admit(...entry),
@@ -250,7 +249,7 @@ function createClients(
       stopping
     }),
     ...scans,
-    askIndex: (question) => requests.index(question, feed),
+    askIndex: (question) => ask({ kind: 'index', question }),
     self: identity.id,
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
@@ -265,7 +264,7 @@ function createClients(
     ...(!trust.isPrivate && { open: { limits: settings.limits, exporters: trust.exporters } }),
     readByAll: () => node.peers.versions.readByAll(),
     rooms: {
-      ask: (group, query) => requests.room(group, query, feed),
+      ask: (group, query) => ask({ ...query, group }),
       groups: () => node.groups,
       signIn: provider,
       random: randomBytes,

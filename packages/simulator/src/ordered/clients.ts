@@ -200,15 +200,15 @@ export class OrderedClient {
     const groups = this.#plan.world.node.orderedGroups
     const group = groupOf(step.key, groups)
     const [start, id] = [world.agenda.now, `${this.#own.name}#${this.#next}`]
-    const listing = { prefix: '', after: '', limit, withRecords: true }
+    const question = { kind: 'list', group, prefix: '', after: '', limit, withRecords: true } as const
     world.question(
       step.node,
-      { type: 'order.list', group, listing },
+      { type: 'order.ask', question },
       {
         broken: () => this.begin(),
         told: (report) => {
-          if (report.type !== 'operator.listed' || 'code' in report.page) return this.begin()
-          const { objects, unread, next } = report.page
+          if (report.type !== 'operator.answered' || !('objects' in report.answer)) return this.begin()
+          const { objects, unread, next } = report.answer
           for (const { key } of this.#plan.keys) {
             if (!isOrdered(key) || groupOf(key, groups) !== group || unread.includes(bareKey(key))) continue
             if (next !== undefined && Buffer.compare(Buffer.from(bareKey(key)), Buffer.from(next)) > 0)

@@ -183,11 +183,11 @@ export class League {
     const question = { op: 'page', id: indexId('league', definition), span, limit: 1_000 } as const
     this.#world.question(
       node,
-      { type: 'order.index', question },
+      { type: 'order.ask', question: { kind: 'index', question } },
       {
         told: (report) => {
           const answer =
-            report.type === 'operator.indexed' && 'ready' in report.answer ? report.answer : undefined
+            report.type === 'operator.answered' && 'ready' in report.answer ? report.answer : undefined
           done(
             answer && answer.ready === answer.all
               ? answer.entries.map((entry) => itemOfEntry(definition, entry))

@@ -97,24 +97,9 @@ export interface Watcher {
 /** An operator's question about ordered objects, without its id. */
 export type OperatorQuery =
   | { readonly type: 'order.survey' | 'order.recover' }
-  | Omit<Input & { type: 'order.list' }, 'id'>
-  | Omit<Input & { type: 'order.rows' }, 'id'>
-  | Omit<Input & { type: 'order.index' }, 'id'>
-  | Omit<Input & { type: 'order.room' }, 'id'>
-  | Omit<Input & { type: 'order.outbox' }, 'id'>
+  | Omit<Input & { type: 'order.ask' }, 'id'>
 
-export type Report = Extract<
-  Effect,
-  {
-    type:
-      | 'operator.surveyed'
-      | 'operator.listed'
-      | 'operator.rows'
-      | 'operator.outbox'
-      | 'operator.indexed'
-      | 'operator.room'
-  }
->
+export type Report = Extract<Effect, { type: 'operator.surveyed' | 'operator.answered' }>
 
 /** An operator who waits for the answer to one question. */
 export interface Operator {
@@ -397,11 +382,7 @@ export class World {
       case 'order.undelivered':
         return this.#sandbox.rejected(host, { ...effect, type: 'sandbox.rejected', turn: 0, event: 'answer' })
       case 'operator.surveyed':
-      case 'operator.listed':
-      case 'operator.rows':
-      case 'operator.indexed':
-      case 'operator.room':
-      case 'operator.outbox':
+      case 'operator.answered':
         return this.#operators.take(host.id, effect.id)?.told(effect)
       case 'storage.remember':
         host.disk.uptime = effect.uptime
