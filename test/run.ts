@@ -22,6 +22,12 @@ const QUICK: readonly Step[] = [
     command: ['node_modules/typescript/bin/tsc', '-p', 'packages/console/src/page'],
     minutes: 5
   },
+  // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
+  {
+    name: 'guest-types',
+    command: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.guest.json'],
+    minutes: 5
+  },
   {
     name: 'lint',
     command: ['node_modules/@biomejs/biome/bin/biome', 'check', '--error-on-warnings'],

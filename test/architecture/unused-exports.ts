@@ -1,7 +1,7 @@
 // Finds exported names that no other file imports.
 //
 // An import by a test counts, and so does an export from the package's index.ts. An exported type may also be needed by a signature in its
-// own file, so it counts as used if the file mentions it.
+// own file, so it counts as used if the file mentions it. Declaration files are left out, because JavaScript imports from them.
 import { fileOf } from './cycles.ts'
 import { SUBPATHS } from './layers.ts'
 import type { Complaint, Source } from './packages.ts'
@@ -17,7 +17,7 @@ export function checkUnusedExports(
       for (const name of names) used.add(`${SUBPATHS.get(specifier) ?? fileOf(path, specifier)} ${name}`)
   }
   const candidates = sources.filter(
-    ({ path, isTest }) => !isTest && path.includes('/src/') && !path.endsWith('/index.ts')
+    ({ path, isTest }) => !isTest && path.includes('/src/') && !/(?:\/index|\.d)\.ts$/.test(path)
   )
   return candidates
     .filter(({ path }) => !used.has(`${path} *`))

@@ -159,13 +159,14 @@ async function readComet() {
   }))
 }
 
-/** The scripts that the sandbox reads from files, as one module. @param {{ path: string }} module */
-async function withGuestScripts({ path }) {
-  const scripts = {}
-  for (const file of await readdir(dirname(path)))
-    if (file.endsWith('.js')) scripts[file.slice(0, -3)] = await readFile(join(dirname(path), file), 'utf8')
+/** Replaces a module that reads guest code from its folder by one that contains that code. @param {{ path: string }} module */
+async function withGuestFiles({ path }) {
+  const files = {}
+  for (const file of await readdir(dirname(path), { recursive: true }))
+    if (file.endsWith('.js'))
+      files[file.replaceAll(sep, '/')] = await readFile(join(dirname(path), file), 'utf8')
   return {
-    contents: `const scripts = ${JSON.stringify(scripts)}\nexport const guestScript = (name) => scripts[name]`
+    contents: `const files = ${JSON.stringify(files)}\nexport const readGuestFile = (path) => files[path]`
   }
 }
 
@@ -182,7 +183,7 @@ function inBrowser(bundler) {
     const file = isOurs ? IN_BROWSER[path] : undefined
     return file === undefined ? undefined : { path: join(SOURCES, 'worker/node', file) }
   })
-  bundler.onLoad({ filter: /[\\/]guest[\\/]scripts\.ts$/ }, withGuestScripts)
+  bundler.onLoad({ filter: /[\\/]guest[\\/]files\.ts$/ }, withGuestFiles)
   bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)
   // The simulated network needs little of the library, whose other parts have sockets and disks.
   const library = join(ROOT, 'packages/halley/src')

@@ -28,7 +28,7 @@ const WITH_FAULT = `
   registerHooks({
     load(url, context, next) {
       const loaded = next(url, context)
-      if (!url.endsWith('/guest/scripts.ts')) return loaded
+      if (!url.endsWith('/guest/files.ts')) return loaded
       return { ...loaded, source: String(loaded.source).replace("'utf8')", (text) => text + replacing) }
     }
   })

@@ -1,13 +1,19 @@
-// Reads the scripts of this folder, which run inside the interpreter. Each is one function expression. They are read as text, because a
-// bundler that rewrote them would change what handlers pay. The console's build replaces this file by one that contains the scripts.
-import { readFileSync } from 'node:fs'
+// The scripts that run inside the interpreter. Each is a module of this folder with its imports, as one function
+// (packages/model/src/link.ts).
+import { linkScript } from '@halley/model'
+import { readGuestFile } from './files.ts'
 
-const FOLDER = new URL('./', import.meta.url)
 const scripts = new Map<string, string>()
 
-/** @param name of a file, without `.js` */
+/** @param name the path of the entry, without `.js` */
 export function guestScript(name: string): string {
-  const script = scripts.get(name) ?? readFileSync(new URL(`${name}.js`, FOLDER), 'utf8')
+  const script = scripts.get(name) ?? load(`${name}.js`)
   scripts.set(name, script)
   return script
+}
+
+function load(entry: string): string {
+  const text = readGuestFile(entry)
+  // Some scripts are written as one function.
+  return /^export default /m.test(text) ? linkScript(entry, readGuestFile) : text
 }
