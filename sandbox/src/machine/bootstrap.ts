@@ -1,4 +1,4 @@
-// What the host and the bootstrap (../guest/bootstrap.js) agree on: the functions that each offers the other, and two limits.
+// What the host and the bootstrap (../guest/bootstrap/) agree on: the functions that each offers the other, and two limits.
 
 /** Indices of the bootstrap's functions in the array that the script returns. */
 export const BOOTSTRAP = {

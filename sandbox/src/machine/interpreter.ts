@@ -1,5 +1,5 @@
 // Sets up QuickJS in a WebAssembly instance (instance.ts): a runtime with the counting allocator, a context, and the sandbox's own
-// JavaScript (../guest/bootstrap.js). It also wraps the QuickJS calls that machine.ts makes. JavaScript values are passed as pointers into the heap,
+// JavaScript (../guest/bootstrap/). It also wraps the QuickJS calls that machine.ts makes. JavaScript values are passed as pointers into the heap,
 // which stay valid in all later snapshots of it (images).
 import { guestScript } from '../guest/scripts.ts'
 import { withArrays } from '../values/collections.ts'
@@ -144,23 +144,13 @@ function runBootstrap(
         return host.compute(id, operands)
     }
   }
-  const named = (name: keyof typeof HOST) =>
-    native.newFunction(context, writeText(instance, name), 0, 0, HOST[name])
-  const main = evaluateOwn(interpreter, guestScript('bootstrap'))
+  // The host can pass only a list of arguments, and a script takes an object.
+  const names = [...Object.keys(HOST), 'MAX_ACTIONS', 'MAX_TEXT'].join()
+  const main = evaluateOwn(interpreter, `(${names}) => (${guestScript('bootstrap/main')})({ ${names} })`)
   const functions = call(interpreter, main, interpreter.undefinedValue, [
-    named('remaining'),
-    named('announce'),
-    named('hash'),
-    named('verify'),
-    named('time'),
-    named('coordinates'),
-    named('withholdLocal'),
-    named('web'),
-    named('rows'),
-    named('note'),
-    named('copy'),
-    named('exempt'),
-    named('collate'),
+    ...Object.entries(HOST).map(([name, id]) =>
+      native.newFunction(context, writeText(instance, name), 0, 0, id)
+    ),
     native.newFloat64(context, MAX_ACTIONS),
     native.newFloat64(context, MAX_TEXT)
   ])

@@ -3,7 +3,7 @@
 //   log lines   are needed when the handler fails, and after a trap the heap cannot be trusted;
 //   copies      fix the data of a message, a reply or a call at the moment when the handler gives it, and are not the handler's memory.
 //
-// In the heap, `[index]` stands for a copy (../guest/bootstrap.js). The caller's thread puts the value in its place (../reply.ts).
+// In the heap, `[index]` stands for a copy (../guest/bootstrap/actions.js). The caller's thread puts the value in its place (../reply.ts).
 import type { Limits } from '../limits.ts'
 import { encodeParts } from '../values/encode.ts'
 import { outline } from '../values/outline.ts'

@@ -1,0 +1,71 @@
+// The actions of an event: what a handler asks the node to do if it succeeds, such as logging a line or sending a message. They collect in
+// an array, which the host reads after the handler (../../reply.ts).
+import { apply, define, Failure, slice, toWellFormed } from './built-ins.js'
+import { loading } from './event.js'
+import { copy, MAX_ACTIONS, MAX_TEXT, note } from './host.js'
+
+/** Names, and times given as strings, are truncated to this many characters when they leave the heap. The node's own limit is lower. */
+export const MAX_CHARACTERS = 256
+
+/** Lines of `console` that one event keeps. They do not count as actions, because logging must not make a handler fail. */
+const MAX_LINES = 64
+
+// Computed here, because handlers pay for each instruction that runs during an event.
+const LAST_LINE = MAX_LINES + 1
+const TOO_MANY_ACTIONS = `one event may ask for at most ${MAX_ACTIONS} actions`
+
+/** @type {object[] | undefined} */
+export let actions
+let spent = 0
+let lines = 0
+
+/** Counts an action, or a call of another object. */
+export const spend = () => {
+  if (spent >= MAX_ACTIONS) throw new Failure(TOO_MANY_ACTIONS, 'ACTIONS_EXCEEDED')
+  spent++
+}
+
+/** @param {{ type: string, [field: string]: unknown }} action */
+export const act = (action) => {
+  spend()
+  if (actions === undefined) actions = []
+  define(actions, actions.length, action, true, true)
+}
+
+/**
+ * The value as it is now: a valid primitive itself, or else [the index of the host's copy].
+ * @param {unknown} value @param {string} name for errors @param {boolean} [isOfCall]
+ */
+export const snapshot = (value, name, isOfCall) => {
+  const type = typeof value
+  if (
+    value === null ||
+    (type === 'number'
+      ? /** @type {number} */ (value) - /** @type {number} */ (value) === 0
+      : type !== 'object' && type !== 'function' && type !== 'symbol')
+  )
+    return value
+  return [copy([value], apply(toWellFormed, apply(slice, name, [0, MAX_CHARACTERS]), []), isOfCall === true)]
+}
+
+/** @param {string} line */
+export const logLine = (line) => {
+  const cut = apply(toWellFormed, apply(slice, line, [0, MAX_TEXT]), [])
+  note(cut)
+  if (actions === undefined) actions = []
+  define(actions, actions.length, { __proto__: null, type: 'log', text: cut }, true, true)
+}
+
+/**
+ * Logs a line of `console`. A line that is logged while the module loads would be part of the image, and so of every event.
+ * @param {string} line
+ */
+export const log = (line) => {
+  if (loading || ++lines > LAST_LINE) return
+  logLine(lines > MAX_LINES ? '(further lines of this event are left out)' : line)
+}
+
+export const forgetActions = () => {
+  actions = undefined
+  spent = lines = 0
+}

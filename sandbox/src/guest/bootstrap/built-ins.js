@@ -1,0 +1,36 @@
+// The built-ins as they are before the object's code can replace them, and the helpers that all parts of the bootstrap use.
+
+export const world = globalThis
+export const { assign, create, defineProperty, freeze, hasOwn, isExtensible } = Object
+export const { getOwnPropertyDescriptor, getPrototypeOf, setPrototypeOf } = Object
+export const { apply, deleteProperty, ownKeys } = Reflect
+export const { isArray } = Array
+export const { slice, startsWith, toWellFormed } = String.prototype
+export const objectPrototype = Object.prototype
+export const bytesPrototype = Uint8Array.prototype
+export const inherits = objectPrototype.isPrototypeOf
+export const nativeRandom = Math.random
+export const NativeError = Error
+export const NativePromise = Promise
+export const NativeProxy = Proxy
+export const NativeString = String
+const NativeTypeError = TypeError
+
+/**
+ * Sets a property without running a setter that the object's code has put on a prototype.
+ * @type {<Target>(object: Target, name: PropertyKey, value: unknown, enumerable: boolean, writable: boolean) => Target}
+ */
+export const define = (object, name, value, enumerable, writable) =>
+  defineProperty(object, name, { __proto__: null, value, enumerable, writable, configurable: writable })
+
+/** A TypeError with a code. */
+export const Failure = /** @type {new (message: string, code?: string) => TypeError} */ (
+  /** @type {unknown} */ (
+    /** @param {string} message @param {string} [code] */
+    function (message, code) {
+      const failure = new NativeTypeError(message)
+      define(failure, 'code', code === undefined ? 'ARGUMENT_INVALID' : code, true, true)
+      return failure
+    }
+  )
+)

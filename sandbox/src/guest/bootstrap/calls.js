@@ -1,0 +1,99 @@
+// `comet.get`, `put`, `delete` and `lookup`: calls of other objects, for which a handler waits. The host takes the new calls with
+// `requested`, and later settles their promises with `answer`.
+import { snapshot, spend } from './actions.js'
+import { create, define, Failure, isArray, NativeError, NativePromise } from './built-ins.js'
+import { impure, key, pure } from './event.js'
+import { announce } from './host.js'
+import { self } from './object.js'
+
+/** Nodes that a call may name. */
+const MAX_NODES = 64
+const NEEDS_NODES = ` takes nodes as an array of at most ${MAX_NODES} ids, or of what comet.lookup() tells`
+
+/** @type {object[] | undefined} */
+let requests
+
+/** By the ids of the calls. @type {Record<number, { __proto__: null, resolve(value: unknown): void, reject(error: Error): void }>} */
+const waiting = create(null)
+
+/** @type {(type: string, key: unknown, nodes: unknown, value: unknown, payload: unknown) => Promise<unknown>} */
+const ask = (type, key, nodes, value, payload) => {
+  const what = 'comet.' + type + '()'
+  if (pure) impure(what)
+  if (typeof key !== 'string') throw new Failure(what + ' needs a key, which is text')
+  const named = nodes === undefined ? undefined : nodeIds(what, /** @type {Nodes} */ (nodes))
+  spend()
+  const data = snapshot(value === undefined ? payload : value, 'the data of ' + what, true)
+  const id = announce()
+  if (requests === undefined) requests = []
+  define(
+    requests,
+    requests.length,
+    { __proto__: null, id, type, key, [type === 'put' ? 'value' : 'payload']: data, nodes: named },
+    true,
+    true
+  )
+  return new NativePromise((resolve, reject) => {
+    waiting[id] = { __proto__: null, resolve, reject }
+  })
+}
+
+/** @typedef {ArrayLike<string | { id?: unknown }>} Nodes */
+
+/** @param {string} what @param {Nodes} nodes */
+const nodeIds = (what, nodes) => {
+  // Anything but an array is refused like one that is too long.
+  const length = isArray(nodes) ? nodes.length : 65536
+  /** @type {string[]} */
+  const found = []
+  for (let index = 0; index < length; index++) {
+    const item = length > MAX_NODES ? undefined : nodes[index]
+    const node = typeof item === 'object' && item !== null ? item.id : item
+    if (typeof node !== 'string') throw new Failure(what + NEEDS_NODES)
+    define(found, index, node, true, true)
+  }
+  return found
+}
+
+/** @type {Pick<Comet, 'get' | 'put' | 'delete' | 'lookup'>} */
+export const callMethods = {
+  get(key, nodes, payload) {
+    return ask('get', key, nodes, undefined, payload)
+  },
+  put(other, data, nodes) {
+    if (data === undefined) throw new Failure('comet.put() needs data')
+    return ask('put', other, nodes, data === self && other === key ? undefined : data, undefined)
+  },
+  delete(other, payload) {
+    return ask('delete', other, undefined, undefined, payload)
+  },
+  lookup(other) {
+    return ask('lookup', other === undefined ? key : other, undefined, undefined, undefined)
+  }
+}
+
+export const requested = () => {
+  const taken = requests
+  requests = undefined
+  return taken === undefined ? [] : taken
+}
+
+/** @param {{ id: number, ok: boolean, value?: unknown, code?: string, message?: string }[]} results */
+export const answer = (results) => {
+  for (let index = 0; index < results.length; index++) {
+    const { id, ok, value, code, message } = results[index]
+    const call = waiting[id]
+    delete waiting[id]
+    if (call === undefined) continue
+    if (ok) call.resolve(value)
+    else {
+      const failure = new NativeError(message)
+      define(failure, 'code', code, true, true)
+      call.reject(failure)
+    }
+  }
+}
+
+export const forgetCalls = () => {
+  requests = undefined
+}

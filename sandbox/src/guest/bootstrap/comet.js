@@ -1,0 +1,114 @@
+// Defines the globals `local` and `comet`, by which a handler reaches its node. The larger groups of methods have files of their own.
+import { act, logLine, spend } from './actions.js'
+import {
+  apply,
+  bytesPrototype,
+  define,
+  defineProperty,
+  Failure,
+  freeze,
+  getOwnPropertyDescriptor,
+  getPrototypeOf,
+  NativeString,
+  world
+} from './built-ins.js'
+import { cacheMethods, uncounted } from './cache.js'
+import { callMethods } from './calls.js'
+import { caller, coordinatesOf, impure, key, pure, replaceCaller } from './event.js'
+import { hash, remaining, time, verify } from './host.js'
+import { nodeID, nodeIP } from './object.js'
+import { replyMethods } from './replies.js'
+import { row, rowsWithin } from './rows.js'
+import { httpMethods, messageMethods } from './sends.js'
+import { timerMethods } from './timers.js'
+
+/** The getter of a typed array's kind, which no other object can imitate. */
+const tagOf = /** @type {() => string | undefined} */ (
+  getOwnPropertyDescriptor(getPrototypeOf(bytesPrototype), Symbol.toStringTag)?.get
+)
+
+/** @type {<Result>(native: (operands: unknown[]) => [Result] | undefined, what: string, operands: unknown[]) => Result} */
+const callWithBytes = (native, what, operands) => {
+  for (let index = 0; index < operands.length; index++) {
+    const operand = operands[index]
+    if (typeof operand !== 'string' && apply(tagOf, operand, []) !== 'Uint8Array')
+      throw new Failure(what + ' takes texts and byte arrays')
+  }
+  const found = native(operands)
+  if (found === undefined)
+    throw new Failure(
+      what +
+        ' cannot read this: a text with half a surrogate pair, or bytes whose buffer is gone or can be resized'
+    )
+  return found[0]
+}
+
+const onlyInWorkflow = () => {
+  throw new Failure(
+    'comet.sleep, receive, object, progress and restart exist only in a workflow (docs/build/workflows.md); a method is a transaction, and cannot wait'
+  )
+}
+
+/** @type {Comet & { __proto__: null }} */
+const api = {
+  __proto__: null,
+  getSystemTime() {
+    return pure ? impure('comet.getSystemTime()') : time()
+  },
+  getNodeID() {
+    return pure ? impure('comet.getNodeID()') : nodeID
+  },
+  getNodeIP() {
+    return pure ? impure('comet.getNodeIP()') : nodeIP
+  },
+  coordinates() {
+    return pure ? impure('comet.coordinates()') : coordinatesOf(1)
+  },
+  get caller() {
+    return caller
+  },
+  rows: rowsWithin(''),
+  getASOKey() {
+    return key
+  },
+  ...cacheMethods,
+  remaining,
+  [Symbol.for('halley.uncounted')]: uncounted,
+  [Symbol.for('halley.room')]: (method, key, value) => row(['room.' + method, '', key, value]),
+  [Symbol.for('halley.replaceCaller')]: replaceCaller,
+  log(...parts) {
+    let line = ''
+    for (let index = 0; index < parts.length; index++)
+      line += (index === 0 ? '' : ' ') + NativeString(parts[index])
+    spend()
+    logLine(line)
+  },
+  deleteSelf() {
+    act({ __proto__: null, type: 'deleteSelf' })
+  },
+  ...timerMethods,
+  ...messageMethods,
+  sleep: onlyInWorkflow,
+  receive: onlyInWorkflow,
+  object: onlyInWorkflow,
+  progress: onlyInWorkflow,
+  restart: onlyInWorkflow,
+  ...httpMethods,
+  hash(data) {
+    return callWithBytes(hash, 'comet.hash()', [data])
+  },
+  verify(publicKey, data, signature) {
+    return callWithBytes(verify, 'comet.verify()', [publicKey, data, signature])
+  },
+  ...callMethods,
+  ...replyMethods
+}
+
+define(world, 'comet', freeze(api), true, false)
+defineProperty(world, 'local', {
+  __proto__: null,
+  value: {},
+  writable: true,
+  enumerable: true,
+  configurable: false
+})

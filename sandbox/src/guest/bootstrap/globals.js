@@ -1,0 +1,65 @@
+// Installs the globals that a script defines, such as `URL` (../../web/globals.ts), and gives that script its services (../host.d.ts).
+import { log } from './actions.js'
+import { define, Failure, NativeError, nativeRandom, ownKeys, world } from './built-ins.js'
+import { impure, loading, pure } from './event.js'
+import { collate, web } from './host.js'
+import { needLocales } from './locales.js'
+
+/** @typedef {typeof import('../host.js')} Services */
+
+for (const name of [
+  'SharedArrayBuffer',
+  'Atomics',
+  'WebAssembly',
+  'performance',
+  'navigator',
+  'console',
+  'print',
+  'setTimeout'
+])
+  Reflect.deleteProperty(world, name)
+
+/** The event's draws of random bytes so far. */
+let draws = 0
+
+const host = /** @type {Services['host']} */ (
+  (/** @type {unknown[]} */ ...operands) => {
+    const found = web(operands)
+    if (found === undefined) throw new Failure('this argument cannot be read')
+    return found[0]
+  }
+)
+
+/** @type {Services['random']} */
+const drawBytes = (what, length) => {
+  if (pure) impure(what)
+  // The host sees from the state of Math.random that the event cannot be cached.
+  nativeRandom()
+  return host('random', length, ++draws)
+}
+
+/** @type {Services['failure']} */
+const namedError = (name, message) => define(new NativeError(message), 'name', name, false, true)
+
+const isPure = () => pure && !loading
+
+/** @param {(services: Services) => Record<PropertyKey, unknown>} install */
+export const provide = (install) => {
+  const globals = install({
+    host,
+    log,
+    random: drawBytes,
+    failure: namedError,
+    collate,
+    needLocales,
+    isPure,
+    isLoading: () => loading
+  })
+  const names = ownKeys(globals)
+  for (let index = 0; index < names.length; index++)
+    define(world, names[index], globals[names[index]], false, true)
+}
+
+export const forgetDraws = () => {
+  draws = 0
+}

@@ -1,0 +1,63 @@
+// The bootstrap: the first script in every heap. It defines `comet` and `local`, which handlers use, and returns the functions that the host
+// calls (BOOTSTRAP, in ../../machine/bootstrap.ts). Two rules hold for all files of this folder:
+//
+// 1. Nothing that the object does to JSON, Object.prototype, Array.prototype or Symbol.iterator may change them. So their functions look up no
+//    method on a value, destructure and iterate no array, and use only descriptors without a prototype. The top level runs before the
+//    object's code, and is free of this rule.
+// 2. Handlers pay for the instructions that run here, so an equivalent rewrite can still change their counts.
+import './comet.js'
+import { actions, forgetActions } from './actions.js'
+import { objectPrototype, world } from './built-ins.js'
+import { hasUsedCache, leaveCache } from './cache.js'
+import { answer, forgetCalls, requested } from './calls.js'
+import { describe, stackAtTrap } from './errors.js'
+import { callerPrototype, forgetEvent, noLocal, prepare } from './event.js'
+import { forgetDraws, provide } from './globals.js'
+import { guardComparison, guardFormats } from './locales.js'
+import { adopt, bind, forgetState, inherited, receive, strict } from './object.js'
+import { answered, forgetAnswer } from './replies.js'
+import { examine } from './values.js'
+
+/** @param {unknown} reply */
+const collect = (reply) => {
+  const local = world.local === noLocal ? {} : world.local
+  return reply === undefined && answered !== undefined
+    ? [local, reply, actions, answered]
+    : [local, reply, actions]
+}
+
+/** @param {unknown} value */
+const wrap = (value) => [value]
+
+const endEvent = () => {
+  forgetEvent()
+  forgetActions()
+  forgetCalls()
+  forgetAnswer()
+  forgetDraws()
+  forgetState()
+  return leaveCache()
+}
+
+// In the order of BOOTSTRAP.
+export default [
+  adopt,
+  receive,
+  prepare,
+  collect,
+  examine,
+  describe,
+  stackAtTrap,
+  requested,
+  answer,
+  wrap,
+  bind,
+  guardFormats,
+  guardComparison,
+  provide,
+  () => strict,
+  [objectPrototype, Array.prototype, callerPrototype],
+  () => inherited !== undefined,
+  () => hasUsedCache,
+  endEvent
+]

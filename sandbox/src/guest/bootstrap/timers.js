@@ -1,0 +1,61 @@
+// `comet.setTimer` and `comet.clearTimer`. Only the types of their arguments are checked here; the node parses the times.
+import { act, MAX_CHARACTERS } from './actions.js'
+import { apply, Failure, inherits, slice, toWellFormed, world } from './built-ins.js'
+import { impure, pure } from './event.js'
+
+const dates = Date.prototype
+const { getTime } = dates
+
+/** @param {unknown} date */
+const momentOf = (date) => {
+  const moment = apply(getTime, date, [])
+  if (moment - moment === 0) return moment
+  throw new Failure('comet.setTimer() got an invalid Date')
+}
+
+/** @type {Pick<Comet, 'setTimer' | 'clearTimer'>} */
+export const timerMethods = {
+  setTimer(name, options) {
+    if (pure) impure('comet.setTimer()')
+    if (typeof name !== 'string')
+      throw new Failure('comet.setTimer() needs the name of the timer, which is text')
+    if (typeof options !== 'object' || options === null)
+      throw new Failure(
+        "comet.setTimer() needs a time: { after: '10m' }, { at: milliseconds } or { every: '8h' }"
+      )
+    const { after, at, every, on } = options
+    const times = [after, at, every]
+    for (let index = 0; index < 3; index++) {
+      const time = times[index]
+      if (time !== undefined && typeof time !== 'number' && typeof time !== 'string') {
+        if (index === 1 && apply(inherits, dates, [time]))
+          return world.comet.setTimer(name, { after, at: momentOf(time), every, on })
+        throw new Failure('comet.setTimer() takes times as milliseconds or as text such as 10m')
+      }
+    }
+    if (on !== undefined && on !== 'primary' && on !== 'replica')
+      throw new Failure("comet.setTimer() runs a timer on: 'primary' or on: 'replica'")
+    /** @param {unknown} value */
+    const cut = (value) =>
+      typeof value === 'string' ? apply(toWellFormed, apply(slice, value, [0, MAX_CHARACTERS]), []) : value
+    act({
+      __proto__: null,
+      type: 'setTimer',
+      name: cut(name),
+      after: cut(after),
+      at: cut(at),
+      every: cut(every),
+      on
+    })
+  },
+  clearTimer(name) {
+    if (pure) impure('comet.clearTimer()')
+    if (typeof name !== 'string')
+      throw new Failure('comet.clearTimer() needs the name of the timer, which is text')
+    act({
+      __proto__: null,
+      type: 'clearTimer',
+      name: apply(toWellFormed, apply(slice, name, [0, MAX_CHARACTERS]), [])
+    })
+  }
+}
