@@ -2,20 +2,7 @@
 // installed only for code that mentions one of its names, so other objects pay nothing. They are ordinary writable globals, which code may
 // replace or shadow.
 //
-// A script is a function that returns its globals. It gets an object with the bootstrap's services:
-//
-//   host(operation, ...operands)   runs one of the host's implementations (operations.ts)
-//   log(line)                      adds a line to the event's log
-//   random(caller, length)         unguessable bytes
-//   failure(name, message)         an error with the name of a DOMException
-//   collate(key, a, b)             compares two strings quickly, or returns undefined
-//   needLocales(isReading)         throws where Intl is forbidden
-//   isPure()                       whether the event is a merge or a validation
-//   isLoading()                    whether the module's top level runs
-//
-// exception.js replaces `failure` and adds `DOMException`, and the streams add `streams`, for the scripts after them.
-//
-// Unlike the bootstrap, these scripts have no more rights than the object's own code, and need not guard against replaced built-ins.
+// The default export of a script holds its globals. ../guest/host.d.ts declares the services that it can import.
 import { declaredRules, isWorkflow, RULES } from '@halley/model'
 import { guestScript } from '../guest/scripts.ts'
 import { readStreamsLibrary } from './streams-library.ts'
@@ -36,7 +23,7 @@ const GROUPS = [
  */
 const ON_REQUEST = [
   ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url'],
-  ...['streams', 'blob', 'http', 'fetch', 'execution', 'journal', 'run']
+  ...['streams', 'blob', 'http', 'fetch', 'run']
 ]
 const REQUEST = /^\/\/ halley globals: (.*)$/m
 
@@ -64,6 +51,7 @@ export function globalsFor(code: string): Globals {
   const hasStandardStreams =
     isStandard && groups.includes('streams') && (isWorkflow(code) || STREAM_NAMES.test(code))
   const installers = groups.flatMap((group) => {
+    if (group === 'run') return guestScript('workflows/main')
     if (group !== 'streams') return guestScript(group)
     const streams = hasStandardStreams
       ? [libraryInstaller(), guestScript('standard-streams')]

@@ -1,4 +1,4 @@
-// The host's side of a workflow's execution (../guest/execution.js): digests of steps, and turns of the function, in which time and chance
+// The host's side of a workflow's execution (../guest/workflows/): digests of steps, and turns of the function, in which time and chance
 // come from the journal and not from the event.
 import { hash } from 'node:crypto'
 import { instanceKey, ModelError, parseDuration } from '@halley/model'

@@ -1,5 +1,5 @@
 // Compiles a workflow, a file whose default export is an async function. The sandbox makes an object of the function
-// (sandbox/src/guest/run.js), so the bundle only adds the checks of its arguments.
+// (sandbox/src/guest/workflows/main.js), so the bundle only adds the checks of its arguments.
 import { basename } from 'node:path'
 import type { Function as FunctionNode, Node } from '@babel/types'
 import { WORKFLOW_LINE } from '@halley/model'

@@ -1,4 +1,4 @@
-// A run of a workflow as its clients see it. It is a thin layer over the methods of the run's instance (sandbox/src/guest/run.js). The
+// A run of a workflow as its clients see it. It is a thin layer over the methods of the run's instance (sandbox/src/guest/workflows/methods.js). The
 // library, the test network and the client share this file, so it runs in browsers, too.
 import { ORIGIN, type Remote, type Watched } from '../remote.ts'
 

@@ -1,5 +1,5 @@
 // Counts what the runs of workflows do at this node, for the metrics. It compares a run's state before and after an event
-// (sandbox/src/guest/run.js), so the code of a workflow reports nothing itself.
+// (sandbox/src/guest/workflows/run.js), so the code of a workflow reports nothing itself.
 import type { RunStatus } from '@halley/aso/run'
 import { decodeBoxed, type EncodedValue, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Counters } from '@halley/requests'

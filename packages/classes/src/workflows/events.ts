@@ -1,6 +1,6 @@
 // Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same
 // event for ever. An event that fails through the author's code therefore runs once more, with the failure in its state, and records that the
-// run has failed (sandbox/src/guest/run.js).
+// run has failed (sandbox/src/guest/workflows/run.js).
 import { decodeBoxed, encodeValue, type Failure, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 

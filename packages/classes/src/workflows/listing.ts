@@ -1,4 +1,4 @@
-// Lists the runs of a workflow by their state. Each workflow has an index for that (sandbox/src/guest/run.js), so a page costs the same
+// Lists the runs of a workflow by their state. Each workflow has an index for that (sandbox/src/guest/workflows/main.js), so a page costs the same
 // among ten runs and among a million.
 import { RUN_STATES, type RunState } from '@halley/aso/run'
 import type { IndexItem } from '@halley/model'

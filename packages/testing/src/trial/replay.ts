@@ -1,5 +1,5 @@
 // Replays the journal of a run against a workflow's code, without a node, for `halley run replay`. The runtime that the nodes use shows the
-// function one entry after the other, and compares its steps with the recorded ones (sandbox/src/guest/run.js). Nothing is sent.
+// function one entry after the other, and compares its steps with the recorded ones (sandbox/src/guest/workflows/replay.js). Nothing is sent.
 import { decodeValue, encodeValue, HIGHEST_OBJECT_LIMITS, PLAIN_VALUE_BYTES, type Value } from '@halley/model'
 import type { Failed, Sandbox, StoredOutcome } from '@halley/sandbox'
 import type { JournalEntry } from 'halley'

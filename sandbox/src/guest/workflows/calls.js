@@ -1,0 +1,110 @@
+// The steps that go through the outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
+/** @import { Step } from './formats.js' */
+import { host } from '../host.js'
+import { execution, needRunning, start } from './execution.js'
+import { awaited, drop, idempotencyKey, perform } from './steps.js'
+import { coded, measure, packed, real, unpacked } from './values.js'
+
+const ARGUMENTS_BYTES = 64 * 1024
+
+/** Makes the receiver of a message run a public method (packages/model/src/workflow.ts). */
+export const CALL = 'await '
+
+/** @param {string} what @param {unknown} name @param {unknown} id */
+const instanceKey = (what, name, id) => {
+  if (typeof id === 'string' && host('isInstance', `${name}`, id)) return `${name}/${id}`
+  throw coded('KEY_INVALID', `${what} needs a name and an id, which is text`, new TypeError())
+}
+
+/**
+ * @param {string} key @param {string} method @param {unknown[]} given @param {Step['kind']} kind
+ * @param {string} name of the method, in the journal
+ * @param {unknown} shown the receiver, in the journal
+ */
+const call = (key, method, given, kind = 'call', name = method, shown = key) =>
+  awaited(() => {
+    const { copy, bytes } = measure(packed(given), `each argument of ${name}`, true)
+    if (bytes > ARGUMENTS_BYTES - 256)
+      throw coded(
+        'VALUE_TOO_LARGE',
+        `the arguments of ${name} take ${bytes} bytes; about ${ARGUMENTS_BYTES} are allowed`
+      )
+    /** @param {number} context */
+    const send = (context) => real.send(key, { context })[CALL + method](...unpacked(copy))
+    return { kind, name: `${shown} ${name}`, content: copy, send }
+  })
+
+/** An object that has every method. Awaiting or printing it calls none. @param {(method: string, args: unknown[]) => Promise<unknown>} begin */
+const remote = (begin) => {
+  /** @type {ProxyHandler<object>['get']} */
+  const get = (_, method) =>
+    typeof method !== 'string' || method === 'then' || method === 'toJSON' || method in Object.prototype
+      ? undefined
+      : (/** @type {unknown[]} */ ...args) => begin(method, args)
+  return new Proxy({}, { get })
+}
+
+/** `comet.object`. @param {unknown} name @param {unknown} id */
+export const remoteInstance = (name, id) => {
+  const key = instanceKey('comet.object()', name, id)
+  return remote((method, args) => call(key, method, args))
+}
+
+/**
+ * `comet.queries`. Messages to one key wait for each other, so each query has its own (RUN_QUERY in packages/model/src/workflow.ts).
+ * @param {unknown} name
+ */
+export const remoteQueries = (name) => {
+  instanceKey('comet.queries()', name, 'query')
+  const key = () => `${name}/query ${idempotencyKey({ id: execution.lastStep })}`
+  return remote((method, args) => {
+    needRunning('a query')
+    return call(key(), `static ${method}`, args, 'query', method, name)
+  })
+}
+
+/** `comet.workflow`. @param {unknown} name @param {unknown} id */
+export const remoteRun = (name, id) => {
+  const key = instanceKey('comet.workflow()', name, id)
+  /** @type {(called: string) => (...args: unknown[]) => Promise<unknown>} */
+  const method =
+    (called) =>
+    (...args) =>
+      call(key, called, args, 'workflow')
+  /** @type {Record<string, (...args: unknown[]) => Promise<unknown>>} */
+  const handle = {
+    start: (...args) => call(key, 'startAs', [start.caller.user, ...args], 'workflow', 'start'),
+    result: () =>
+      awaited(() => {
+        if (key === real.getASOKey()) throw coded('PROMISE_PENDING', 'a run cannot wait for its own result')
+        /** The other run answers at once if it has ended. Otherwise it sends a message when it does. @param {number} context */
+        const send = (context) => real.send(key, { context })[`${CALL}subscribe`](context, start.origin)
+        return { kind: 'workflow', name: `${key} result`, send, isWait: true }
+      }),
+    run: (...args) => handle.start(...args).then(handle.result),
+    signal: method('signal'),
+    status: method('status'),
+    cancel: method('cancel')
+  }
+  return handle
+}
+
+/**
+ * For `fetch`. The headers are no part of the digest, so that a run can continue with another version of an SDK.
+ * @type {PerformRequest}
+ */
+export const request = (options, take) => {
+  const { method, url, body } = options
+  const step = perform(
+    {
+      kind: 'fetch',
+      name: `${method} ${url}`,
+      content: body,
+      send: (context, key) => real[Symbol.for('halley.request')]({ ...options, key, context }),
+      abort: (context) => real[Symbol.for('halley.abort')](context)
+    },
+    ({ value, body, error, more }) =>
+      take({ head: /** @type {HttpResponsePart['head']} */ (value), body, error, more })
+  )
+  return () => drop(step)
+}

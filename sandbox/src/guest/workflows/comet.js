@@ -1,0 +1,60 @@
+// The `comet` that a workflow's function gets, and the changes to other globals that keep the function deterministic.
+import { log } from '../host.js'
+import { remoteInstance, remoteQueries, remoteRun } from './calls.js'
+import { execution, finish, isSilent, needRunning, start } from './execution.js'
+import { NativePromise } from './steps.js'
+import { coded, measure, packed, real } from './values.js'
+import { receive, sleep } from './waits.js'
+
+/** @param {string} what */
+const unavailable = (what) => () => {
+  throw coded('IMPURE', `${what} is not available in a workflow; call a method of an instance that uses it`)
+}
+
+/** @type {Record<string, () => unknown>} */
+const noRows = Object.fromEntries(Object.keys(real.rows).map((name) => [name, unavailable('comet.rows')]))
+noRows.within = () => noRows
+
+export const workflowComet = Object.freeze({
+  ...Object.fromEntries(Object.keys(real).map((name) => [name, unavailable(`comet.${name}()`)])),
+  ...{ rows: noRows, sleep, receive, object: remoteInstance, queries: remoteQueries, workflow: remoteRun },
+  ...{ hash: real.hash, verify: real.verify, getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
+  get caller() {
+    return start?.caller
+  },
+  get runId() {
+    const key = real.getASOKey()
+    return key?.slice(key.indexOf('/') + 1)
+  },
+  /** @param {unknown[]} parts */
+  log: (...parts) => void (isSilent || log(parts.map(String).join(' '))),
+  /** @param {unknown} value */
+  progress(value) {
+    needRunning('comet.progress()')
+    execution.progress = value
+  },
+  /** @param {unknown[]} args */
+  restart(...args) {
+    needRunning('comet.restart()')
+    finish({ restart: measure(packed(args), 'each argument of comet.restart()', true).copy })
+    return new NativePromise(() => {})
+  }
+})
+
+// What depends on the garbage collector or on the node's own chance would differ in a replay.
+Reflect.deleteProperty(globalThis, 'WeakRef')
+Reflect.deleteProperty(globalThis, 'FinalizationRegistry')
+const subtle = globalThis.crypto?.subtle
+if (subtle) {
+  const { sign } = subtle
+  subtle.sign = async (algorithm, ...rest) => {
+    const name = `${algorithm?.name ?? algorithm}`
+    if (/^(?:ECDSA|RSA-PSS)$/i.test(name)) unavailable(`signing with ${name}`)()
+    return sign.call(subtle, algorithm, ...rest)
+  }
+}
+
+// A replay logs nothing.
+const printers = globalThis.console ?? {}
+for (const [name, print] of Object.entries(printers))
+  printers[name] = (...parts) => (isSilent ? undefined : print(...parts))

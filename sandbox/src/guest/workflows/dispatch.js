@@ -1,0 +1,64 @@
+// Sends what a run has to send: its new steps, and its result to the runs that wait for it. An event may ask for 64 actions, so the rest
+// waits for the next one.
+/** @import { Outcome, Run } from './formats.js' */
+/** @import { PendingStep } from './steps.js' */
+import { aborted, idempotencyKey, pending, unsent } from './steps.js'
+import { measure, real } from './values.js'
+
+/** Steps that are in the outbox at once. Further ones wait in the heap. */
+const IN_FLIGHT = { count: 256, bytes: 4 * 2 ** 20 }
+const PER_EVENT = { sends: 39, bytes: 512 * 1024, aborts: 6, subscribers: 16 }
+const MESSAGE_BYTES = 60_000
+
+/**
+ * Hands new steps to the outbox, in order. Returns the number of steps in flight, and whether another event can send more at once.
+ * @param {Run} run
+ */
+export const dispatch = (run) => {
+  // A replay has begun these again.
+  for (const step of unsent) {
+    if (step.id > run.sent) break
+    unsent.delete(step)
+  }
+  const retried = run.retry === undefined ? undefined : pending.get(run.retry)
+  retried?.send?.(retried.id, idempotencyKey(retried))
+  delete run.retry
+  let count = 0
+  let bytes = 0
+  let sends = 0
+  /** @param {PendingStep} step */
+  const add = (step) => {
+    if (step.isWait) return
+    count++
+    bytes += step.bytes
+  }
+  for (const step of pending.values()) if (step.id <= run.sent) add(step)
+  for (const step of aborted.splice(0, PER_EVENT.aborts)) if (step.id <= run.sent) step.abort?.(step.id)
+  const before = bytes
+  for (const step of unsent) {
+    if (count >= IN_FLIGHT.count || bytes >= IN_FLIGHT.bytes) break
+    if (sends++ === PER_EVENT.sends || bytes - before > PER_EVENT.bytes) return { count, hasMore: true }
+    step.send?.(step.id, idempotencyKey(step))
+    unsent.delete(step)
+    run.sent = step.id
+    add(step)
+  }
+  return { count, hasMore: aborted.length > 0 }
+}
+
+/** What another run is told of one that has ended. @param {Pick<Run, 'result' | 'error'>} run @returns {Outcome} */
+export const outcomeOf = ({ result, error }) => {
+  if (error) return { error: { code: error.code, message: error.message } }
+  if (measure(result, 'the result').bytes <= MESSAGE_BYTES) return { value: result }
+  return {
+    error: { code: 'VALUE_TOO_LARGE', message: `a result for another run may take ${MESSAGE_BYTES} bytes` }
+  }
+}
+
+/** Tells some of the subscribers of the run's end. @param {Pick<Run, 'result' | 'error' | 'subscribers'>} run */
+export const notify = (run, count = PER_EVENT.subscribers) => {
+  if (!run.subscribers?.length) return
+  const outcome = outcomeOf(run)
+  for (const [key, step, origin] of run.subscribers.splice(0, count))
+    real.send(key).ended(step, origin, outcome)
+}

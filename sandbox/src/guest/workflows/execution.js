@@ -1,0 +1,61 @@
+// The execution of a workflow's function: what the heap knows of a run. None of it is stored, because a replay of the journal builds it again.
+// A heap holds one execution, because the variables of the author's modules are part of it.
+/** @import { Arguments, Effects, Entry, Start } from './formats.js' */
+import { coded } from './values.js'
+
+/** @typedef {{ result?: unknown, restart?: Arguments, thrown?: unknown }} End has one of these */
+
+export const execution = {
+  /** The number of the latest step. */
+  lastStep: 0,
+  /** @type {unknown} */
+  progress: undefined,
+  /** Set once the function is over. @type {End | undefined} */
+  end: undefined,
+  /** The message of the cancellation. @type {string | undefined} */
+  cancellation: undefined,
+  /** Whether the function has yet to be told of the cancellation, because it was awaiting no step. */
+  isCancellationDue: false,
+  /** The event's native steps that were left after the function's latest turn. */
+  stepsLeft: 0
+}
+
+/** @type {Entry<Start>} */
+export let start
+/** What the function has done since it saw the current entry. @type {Effects} */
+export let effects
+/** The function's clock. */
+export let now = 0
+/** Whether the log lines of the current entry have been written before. */
+export let isSilent = false
+let isRunning = false
+
+/** @param {Entry} entry @param {boolean} isRepeated */
+export const enter = (entry, isRepeated) => {
+  if (entry.type === 'start') {
+    start = entry
+    execution.lastStep = entry.lastStep
+  }
+  now = Math.max(now, entry.at)
+  effects = { began: [], ended: [] }
+  isRunning = true
+  isSilent = isRepeated
+}
+
+export const leave = () => {
+  isRunning = isSilent = false
+}
+
+/** @param {string} what */
+export const needRunning = (what) => {
+  if (!isRunning) throw coded('IMPURE', `${what} is only available while the workflow's function runs`)
+}
+
+/** @param {End} end */
+export const finish = (end) => {
+  execution.end ??= end
+}
+
+/** Whether the function has failed. What it throws after a cancellation is no failure. */
+export const hasThrown = () =>
+  execution.end !== undefined && 'thrown' in execution.end && !execution.cancellation

@@ -1,0 +1,162 @@
+// What a run stores: its state, and the entries of its journal. Runs outlive releases, so a field keeps its name and its meaning for ever, and
+// a new field must be optional. Times are milliseconds since 1970.
+
+/** The state of a run's instance. */
+export interface Run {
+  /** `running` while a call or a request is in flight, or work is left for the next event. */
+  state: 'running' | 'waiting' | 'completed' | 'failed' | 'cancelled'
+  /** Who has started the run. */
+  caller: Starter
+  /** The version of the code. The node writes it (packages/objects/src/events/runs.ts). */
+  version?: number
+  startedAt: number
+  /** The time of the latest entry, or of the end. It never falls while the run continues. */
+  updatedAt?: number
+  /** When the latest restart takes effect. */
+  restartedAt?: number
+  /** Set if, and only if, the run is completed, failed or cancelled. */
+  endedAt?: number
+
+  /** The latest argument of `comet.progress`. */
+  progress?: unknown
+  /** Of a completed run. */
+  result?: unknown
+  /** Of a failed or cancelled run. */
+  error?: CodedFailure & Place
+  /** The message of the cancellation, from the moment when it is requested. */
+  cancellation?: string
+  /** The first few steps for which a waiting run waits. */
+  waitsFor?: Pick<Step, 'kind' | 'name' | 'until'>[]
+  /** The runs that wait for the result: the key of each, its step, and its `startedAt`. */
+  subscribers?: [key: string, step: unknown, origin: unknown][]
+
+  /** The index of the next entry. Indexes continue across restarts. */
+  entries: number
+  /** The index of the latest start. */
+  first: number
+  /** The function has seen the entries below this index, and their steps are recorded. */
+  done: number
+  /** The entries below this index are deleted. It follows `first` after a restart. */
+  removed: number
+  /** The size of the entries from `first` on. */
+  bytes: number
+  /** The signals that the function has not received yet. */
+  signals: { count: number; bytes: number }
+
+  /** The number of the latest step that has begun. */
+  steps: number
+  /** The steps up to this number have been handed to the outbox. */
+  sent: number
+  /** The step that an operator wants sent again. */
+  retry?: number
+
+  /** The time to which the instance's only timer is set. */
+  wakeAt?: number
+  /** When the function's earliest sleep or timeout ends. */
+  due?: number
+  /** After an outage, `due` waits until then. */
+  graceUntil?: number
+  /** When a waiting run drops its heap. */
+  warmUntil?: number
+  /** The next event continues a replay, or sends more steps, without waiting for an input. */
+  isBehind?: true
+  /** The node gives the next event the latest code. */
+  isRestarting?: true
+
+  /** Why this event's first attempt failed. The node adds it (packages/classes/src/workflows/events.ts), and it is never stored. */
+  stopped?: CodedFailure & Place & { isThrown: boolean }
+}
+
+/** The state of an instance whose run has not started. */
+export type NoRun = { [Field in keyof Run]?: undefined }
+
+export type Starter = Pick<Caller, 'user' | 'claims' | 'object' | 'address'>
+
+/** In the author's files. */
+interface Place {
+  file?: string
+  line?: number
+  column?: number
+}
+
+/** What can happen to a run. */
+export type Input = Start | OutcomeOfStep | Signal | Cancel | Timer
+
+/** An input in the journal. `at` is the function's clock while it sees the entry, and `bytes` is the entry's size. */
+export type Entry<Kind extends Input = Input> = Kind & { index: number; at: number; bytes: number }
+
+/** The parts of an input that may be large, and then have rows of their own (journal.js). */
+interface Content {
+  value?: unknown
+  body?: Uint8Array
+}
+
+export interface Start extends Content, Arguments {
+  type: 'start'
+  value: unknown[]
+  caller: Starter
+  /** The secret from which the run's random numbers and idempotency keys derive. */
+  seed: string
+  /** The run's `startedAt`, which tells it from an earlier run with the same key. */
+  origin: number
+  /** The number of the last step before a restart. */
+  lastStep: number
+}
+
+/** Arrays cannot hold undefined, so `value` has null at the indexes in `absent`. */
+export interface Arguments {
+  value: unknown[]
+  absent?: number[]
+}
+
+/** The value of a call, or a part of a response: its head in `value`, and its bytes in `body`. */
+export interface Outcome extends Content {
+  error?: CodedFailure
+  /** Further parts follow. */
+  more?: boolean
+}
+
+export interface OutcomeOfStep extends Outcome {
+  type: 'outcome'
+  step: number
+  /** An operator has discarded this outcome, and the step was sent again. */
+  isRetried?: true
+}
+
+export interface Signal extends Content {
+  type: 'signal'
+  name: string
+  caller: Starter
+}
+
+interface Cancel extends Content {
+  type: 'cancel'
+  /** The message. */
+  value: string
+  caller: Starter
+}
+
+/** Time has passed. */
+interface Timer extends Content {
+  type: 'timer'
+}
+
+/** What the function did when it saw an entry. A replay must do the same. */
+export interface Effects {
+  began: Step[]
+  /** The numbers of the steps that have ended without an entry of their own. */
+  ended: number[]
+  /** The function has returned, thrown or restarted. */
+  isEnd?: true
+}
+
+export interface Step {
+  /** Its number, from 1. */
+  step: number
+  kind: 'call' | 'query' | 'workflow' | 'fetch' | 'sleep' | 'receive'
+  name: string
+  /** When a sleep or a timeout ends. */
+  until?: number
+  /** Of the kind, the name and the content. */
+  digest: string
+}

@@ -1,0 +1,100 @@
+// The workflow engine (docs/internals/workflows.md). It makes an ordered object of a workflow's function, and each run is one such object.
+// A workflow's bundle calls `define`, and exports the handlers that it returns (packages/aso/src/workflows/compile.ts).
+//
+//   the instance    main.js → methods.js → run.js → replay.js, dispatch.js, journal.js        what is stored: formats.d.ts
+//   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
+/** @import { NoRun, Outcome, Run } from './formats.js' */
+/** @import { ExportedEntry } from './replay.js' */
+import { CALL, request } from './calls.js'
+import { workflowComet } from './comet.js'
+import { setWorkflow, workflow } from './definition.js'
+import { notify } from './dispatch.js'
+import { callMethod } from './methods.js'
+import { replayExported } from './replay.js'
+import { hasEnded, takeInput, wakeUp } from './run.js'
+import { clearTimeout, setInterval, setTimeout } from './timers.js'
+import { refuse } from './values.js'
+
+/**
+ * @typedef {object} Answer to a message or a request of the run
+ * @property {'message' | 'request'} kind
+ * @property {number} [context] the number of the step
+ * @property {string} [method] of a message
+ * @property {unknown} [value] what that method has returned
+ * @property {boolean} [resent] whether an operator has sent it again, after the run had its outcome
+ */
+
+/** For listings (packages/classes/src/workflows/listing.ts). It has no field that changes with each step. */
+const INDEXES = { runs: { key: ['state', 'startedAt'], with: ['version', 'endedAt', 'error.code'] } }
+
+/** What a get without a method returns. */
+const description = () => ({
+  name: workflow.name,
+  ordered: true,
+  isWorkflow: true,
+  methods: [
+    { name: 'start', parameters: workflow.signature[0] },
+    { name: 'signal', parameters: ['name: string', 'value?: unknown'] },
+    { name: 'status', parameters: [] },
+    { name: 'cancel', parameters: ['reason?: string'] }
+  ],
+  indexes: INDEXES
+})
+
+const handlers = {
+  /** Marks the code as a workflow's, among the handlers that are stored with each run. */
+  onWorkflow() {},
+  onPut() {},
+  onUpdate: () => null,
+  /** A trial has a payload, and asks for fields that a run does not have. @param {Run} previous @param {Caller} [caller] */
+  onUpgrade: (previous, caller) => (caller?.payload === undefined ? previous : undefined),
+  /** @this {Run | NoRun} @param {Caller} caller */
+  onGet(caller) {
+    const { payload } = caller
+    if (!Array.isArray(payload))
+      refuse('METHOD_UNKNOWN', 'the state of a run is not public; call its method status')
+    return payload.length > 0 ? callMethod(this, caller, payload[0], payload.slice(1)) : description()
+  },
+  /** @this {Run | NoRun} @param {Message} message */
+  onMessage(message) {
+    const { from, class: sender, method, args } = message
+    if (sender === undefined)
+      refuse('SENDER_REFUSED', 'a run takes messages only from instances and other runs')
+    return callMethod(this, { object: from }, method, args)
+  },
+  /** @this {Run} @param {(Answer & HttpResponsePart) | { kind: 'replay', entry: ExportedEntry }} answer */
+  onAnswer(answer) {
+    if (answer.kind === 'replay') return replayExported(this, answer.entry)
+    const { kind, method, context: step, value, head, body, error, more, resent } = answer
+    if (step === undefined || resent) return
+    if (kind !== 'message')
+      return takeInput(this, { type: 'outcome', step, value: head ?? value, body, error, more })
+    if (method !== `${CALL}subscribe` || error)
+      takeInput(this, { type: 'outcome', step, value: error ? undefined : (value ?? null), error })
+    else if (value) takeInput(this, { type: 'outcome', step, .../** @type {Outcome} */ (value) })
+  },
+  /** @this {Run} */
+  onTimer() {
+    wakeUp(this)
+  },
+  /** @this {Run} */
+  onDelete() {
+    const error = { code: 'RUN_UNKNOWN', message: 'the run was deleted' }
+    notify(hasEnded(this) ? this : { subscribers: this.subscribers, error }, 64)
+  }
+}
+
+/** @param {Parameters<typeof setWorkflow>} definition */
+const define = (...definition) => {
+  setWorkflow(...definition)
+  return handlers
+}
+
+export default {
+  setTimeout,
+  setInterval,
+  clearTimeout,
+  clearInterval: clearTimeout,
+  [Symbol.for('halley.fetch')]: request,
+  [Symbol.for('halley.run')]: { comet: workflowComet, define }
+}

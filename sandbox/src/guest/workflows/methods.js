@@ -1,0 +1,205 @@
+// The methods of a run's instance, which clients, operators and other objects call, and who may call each (docs/build/workflows.md).
+/** @import { NoRun, Outcome, Run, Starter } from './formats.js' */
+/** @import { ExportedEntry } from './replay.js' */
+import { workflowComet } from './comet.js'
+import { workflow } from './definition.js'
+import { outcomeOf } from './dispatch.js'
+import { readEffects, readEntry } from './journal.js'
+import { retryStep } from './replay.js'
+import { advance, appendStart, endRun, hasEnded, takeInput } from './run.js'
+import { packed, real, refuse, shortened } from './values.js'
+
+/** @typedef {{ method(run: Run | NoRun, caller: Caller, ...args: unknown[]): unknown }['method']} RunMethod */
+
+/** Signals that wait to be received. A restart writes all of them in one event. */
+const SIGNALS = { count: 800, bytes: 768 * 1024 }
+const SUBSCRIBERS = 1_000
+const PAGE = { entries: 500, bytes: 512 * 1024 }
+
+/** @param {Caller} caller @returns {Starter} */
+const callerOf = ({ user, claims, object, address }) => ({ user, claims, object, address })
+
+/**
+ * Operators may do anything. For users and visitors the author's `allow` decides, and without one a user may only follow their own run.
+ * @param {Run | NoRun} run @param {Caller} caller @param {'start' | 'signal' | 'follow' | 'cancel'} action @param {object} [details]
+ */
+const authorize = (run, caller, action, details) => {
+  const { isVisitor, user } = caller
+  const { allow } = workflow
+  if (!isVisitor && (user === undefined || allow === undefined)) return
+  const id = workflowComet.runId
+  const question = { action, caller: callerOf(caller), id, starter: run.caller, ...details }
+  const isOwn = action === 'follow' && user !== undefined && user === run.caller?.user
+  if (allow === undefined ? isOwn : allow(question) === true) return
+  const why = allow
+    ? `the function "allow" of ${workflow.name} has refused it`
+    : `${workflow.name} does not export a function "allow"`
+  refuse('RUN_FORBIDDEN', `this caller may not ${action} the run, because ${why}`)
+}
+
+/** @param {Caller} caller */
+const needOperator = (caller) => {
+  if (caller.isVisitor || caller.object !== undefined) refuse('RUN_FORBIDDEN', 'only an operator may do this')
+}
+
+/** @type {(run: Run | NoRun) => asserts run is Run} */
+const needRun = (run) => {
+  if (run.state === undefined)
+    refuse('RUN_UNKNOWN', `there is no run ${real.getASOKey()}; it was never started, or has expired`)
+}
+
+/** @param {Run} run */
+const refuseEnded = (run) =>
+  refuse('RUN_ENDED', `the run ${real.getASOKey()} ${run.state === 'cancelled' ? 'was' : 'has'} ${run.state}`)
+
+/** @param {unknown[]} args */
+const checkArguments = (args) => {
+  const [parameters, fewest, most, check] = workflow.signature
+  while (args.length > most && args.at(-1) === undefined) args.pop()
+  const wrong = args.length < fewest || args.length > most ? -1 : check?.(args)
+  if (wrong === undefined) return
+  const given =
+    wrong < 0
+      ? `${args.length} argument${args.length === 1 ? '' : 's'}`
+      : `a wrong value for ${parameters[wrong]}`
+  refuse('ARGUMENTS_INVALID', `${workflow.name}(${parameters.join(', ')}) was started with ${given}`)
+}
+
+/** @param {Run | NoRun} instance @param {Caller} caller @param {unknown[]} args */
+const startRun = (instance, caller, args) => {
+  checkArguments(args)
+  if (caller.object === undefined) authorize(instance, caller, 'start', { args })
+  if (instance.state !== undefined) return { isNew: false }
+  /** @type {Run} */
+  const initial = {
+    state: 'running',
+    caller: callerOf(caller),
+    startedAt: Date.now(),
+    steps: 0,
+    sent: 0,
+    entries: 0,
+    removed: 0,
+    signals: { count: 0, bytes: 0 },
+    done: 0,
+    first: 0,
+    bytes: 0
+  }
+  const run = Object.assign(/** @type {object} */ (instance), initial)
+  advance(run, appendStart(run, packed(args)))
+  return { isNew: true }
+}
+
+/** @param {Run} run @param {boolean} [isVisitor] */
+const statusOf = (run, isVisitor) => {
+  const { state, progress, result, error, waitsFor, version, steps, startedAt, updatedAt, endedAt } = run
+  const shown = error && isVisitor ? { code: error.code, message: error.message } : error
+  const own = isVisitor
+    ? undefined
+    : { waitsFor, caller: { user: run.caller.user, object: run.caller.object } }
+  return { state, progress, result, error: shown, ...own, version, steps, startedAt, updatedAt, endedAt }
+}
+
+/** @param {unknown} value */
+const integerOrZero = (value) => (typeof value === 'number' && Number.isInteger(value) ? value : 0)
+
+/** The entries from an index on. The first one's body begins at `offset`. @param {Run} run @param {number} index @param {number} offset */
+const journalPage = (run, index, offset) => {
+  const entries = []
+  for (let bytes = 0; index < run.entries && entries.length < PAGE.entries; index++, offset = 0) {
+    /** @type {ExportedEntry} */
+    const entry = { ...readEntry(index), ...(offset === 0 ? readEffects(index) : {}) }
+    if (index >= run.done) entry.isNew = true
+    bytes += entry.bytes - offset + 256 * (entry.began?.length ?? 0)
+    if (bytes > PAGE.bytes && entries.length > 0) break
+    entries.push(entry)
+    if (entry.body === undefined) continue
+    // A body may be larger than a result. The next page continues it.
+    const isCut = entry.body.length > offset + PAGE.bytes / 2
+    entry.body = entry.body.slice(offset, offset + PAGE.bytes / 2)
+    if (isCut) return { entries, next: index, offset: offset + PAGE.bytes / 2 }
+  }
+  return { entries, next: index < run.entries ? index : undefined }
+}
+
+/** @type {Record<string, RunMethod | null>} */
+const PUBLIC = {
+  __proto__: null,
+  start: (run, caller, ...args) => startRun(run, caller, args),
+  signal(run, caller, signal, value) {
+    if (typeof signal !== 'string' || signal.length > 256)
+      refuse('ARGUMENTS_INVALID', 'the name of a signal is text of at most 256 characters')
+    needRun(run)
+    authorize(run, caller, 'signal', { signal, value })
+    if (hasEnded(run) && run.state !== 'failed') refuseEnded(run)
+    if (run.signals.count >= SIGNALS.count || run.signals.bytes >= SIGNALS.bytes)
+      refuse(
+        'SIGNALS_FULL',
+        `the run has not received its earlier signals; ${SIGNALS.count} may wait, with ${SIGNALS.bytes} bytes`
+      )
+    const sender = { user: caller.user, object: caller.object }
+    // Undefined is what a timeout gives.
+    takeInput(run, { type: 'signal', name: signal, value: value ?? null, caller: sender })
+  },
+  status(run, caller) {
+    needRun(run)
+    authorize(run, caller, 'follow')
+    return statusOf(run, caller.isVisitor)
+  },
+  cancel(run, caller, reason) {
+    needRun(run)
+    authorize(run, caller, 'cancel')
+    if (run.state === 'cancelled') return
+    if (run.state === 'completed') refuseEnded(run)
+    const mayCleanUp = run.cancellation === undefined && !hasEnded(run)
+    run.cancellation ??= shortened(`the run was cancelled${reason ? `: ${reason}` : ''}`)
+    const sender = { user: caller.user, object: caller.object }
+    if (mayCleanUp) takeInput(run, { type: 'cancel', value: run.cancellation, caller: sender })
+    else endRun(run)
+  },
+  journal(run, caller, /** @type {{ next?: unknown, offset?: unknown } | undefined} */ page) {
+    needOperator(caller)
+    needRun(run)
+    return journalPage(run, Math.max(run.first, integerOrZero(page?.next)), integerOrZero(page?.offset))
+  },
+  resume(run, caller, /** @type {{ retry?: unknown } | undefined} */ options) {
+    needOperator(caller)
+    needRun(run)
+    if (run.state !== 'failed')
+      refuse('RUN_NOT_FAILED', `only a run that has failed can be resumed, and this one is ${run.state}`)
+    if (options?.retry === true) retryStep(run)
+    delete run.endedAt
+    delete run.error
+    delete run.wakeAt
+    run.updatedAt = Date.now()
+    advance(run, undefined, true)
+    return statusOf(run)
+  }
+}
+
+/** For methods of classes, and for other runs. @type {Record<string, RunMethod | null>} */
+const FOR_OBJECTS = {
+  __proto__: null,
+  startAs: (run, caller, /** @type {string | null | undefined} */ user, ...args) =>
+    startRun(run, { ...caller, user: user ?? undefined }, args),
+  subscribe(run, /** @type {{ object: string }} */ { object }, step, origin) {
+    needRun(run)
+    if (hasEnded(run)) return outcomeOf(run)
+    run.subscribers ??= []
+    if (run.subscribers.push([object, step, origin]) > SUBSCRIBERS)
+      refuse('STEPS_PENDING', `at most ${SUBSCRIBERS} runs may wait for the result of one`)
+  },
+  ended(run, _, /** @type {number} */ step, origin, /** @type {Outcome} */ outcome) {
+    if (run.state !== undefined && origin === run.startedAt)
+      takeInput(run, { type: 'outcome', step, ...outcome })
+  }
+}
+
+/** @param {Run | NoRun} run @param {Caller} caller @param {string} method @param {unknown[]} args */
+export const callMethod = (run, caller, method, args) => {
+  const found = PUBLIC[method] ?? (caller.object === undefined ? undefined : FOR_OBJECTS[method])
+  if (found) return found(run, caller, ...args)
+  refuse(
+    'METHOD_UNKNOWN',
+    `${workflow.name} is a workflow, whose runs have the methods ${Object.keys(PUBLIC).join(', ')}`
+  )
+}

@@ -1,0 +1,131 @@
+// Brings the function up to date with its journal.
+//
+//   entries:   first ········· position ········· done ········· entries
+//                    in the heap         replayed        new
+//
+// The heap is a cache. Without it, `position` begins at `first`, and each replayed entry must make the function begin the steps that it
+// began before. A long replay takes several events. Nothing is sent until `position` has reached the end.
+/** @import { Effects, Entry, Run, Step } from './formats.js' */
+import { execution, hasThrown } from './execution.js'
+import { applyEntry } from './inputs.js'
+import { markRetried, readEffects, readEntry, writeEffects } from './journal.js'
+import { pending } from './steps.js'
+import { coded, errorOf, real, refuse } from './values.js'
+
+/** @typedef {Entry & Partial<Effects> & { isNew?: true }} ExportedEntry as the method `journal` returns it. `isNew` says that the function has not got past it */
+
+const JOURNAL = { entries: 50_000, bytes: 64 * 2 ** 20 }
+
+/** An event stops replaying after this much. A new entry counts as ten, because it writes rows. */
+const SLICE = { entries: 4_000, bytes: 2 ** 20, steps: 30_000_000 }
+
+/** @type {(what: string) => never} */
+const differs = (what) => {
+  const message = `the code does not repeat its journal: ${what}. Nothing was sent`
+  throw Object.assign(coded('REPLAY_DIFFERS', message), { stack: '' })
+}
+
+/** @param {Step} step */
+const labelOf = (step) => `${step.kind} ${step.name}`.trim()
+
+/** Says what the function has done in place of a recorded step. @param {Step} before @param {Step | undefined} step */
+const insteadOf = (before, step) => {
+  if (step) return `is now ${labelOf(step)}${labelOf(step) === labelOf(before) ? ' with other content' : ''}`
+  const { end } = execution
+  return end && 'thrown' in end
+    ? `is missing, because the code threw ${errorOf(end.thrown).message}`
+    : 'is missing'
+}
+
+/**
+ * @param {Omit<Effects, 'ended'>} recorded @param {Effects} repeated
+ * @param {boolean} isComplete false if the run failed at this entry, so that fixed code may do more
+ */
+const compare = (recorded, { began, isEnd }, isComplete) => {
+  for (let at = 0; at < recorded.began.length; at++) {
+    const before = recorded.began[at]
+    if (began[at]?.digest !== before.digest)
+      differs(`step ${before.step} was ${labelOf(before)}, and ${insteadOf(before, began[at])}`)
+  }
+  if (!isComplete) return
+  const added = began[recorded.began.length]
+  if (added) differs(`step ${added.step}, ${labelOf(added)}, is new`)
+  if (isEnd !== recorded.isEnd) differs(isEnd ? 'the function ends earlier' : 'the function had ended')
+}
+
+/**
+ * The step that is retried may have other content than it had.
+ * @param {number} index @param {Effects} recorded @param {Effects} repeated @param {number} retry
+ */
+const amend = (index, recorded, { began }, retry) => {
+  const at = recorded.began.findIndex(({ step }) => step === retry)
+  if (at < 0 || began[at]?.kind !== recorded.began[at].kind) return
+  recorded.began[at] = began[at]
+  writeEffects(index, recorded)
+}
+
+/** Discards the outcome on which the run has failed. @param {Run} run */
+export const retryStep = (run) => {
+  const entry = run.done < run.entries ? readEntry(run.done) : undefined
+  if (entry?.type !== 'outcome' || entry.more || readEffects(run.done).began.length > 0)
+    refuse(
+      'REPLAY_DIFFERS',
+      'there is no step to retry: the run did not fail directly on the whole outcome of one'
+    )
+  markRetried(run.done)
+  run.retry = entry.step
+}
+
+/**
+ * Shows the function the entries that it has not seen. Returns false if some are left for another event.
+ * @param {Run} run
+ * @param {Entry} [fresh] the entry that this event has appended
+ */
+export const catchUp = (run, fresh) => {
+  const cursor = real.cached('run', () => ({ position: run.first }))
+  let entries = 0
+  let bytes = 0
+  /** The slice ends when the event has fewer steps left. They are known after the function's first turn. @type {number | undefined} */
+  let fewestSteps
+  while (cursor.position < run.entries && !hasThrown()) {
+    if (entries > SLICE.entries || bytes > SLICE.bytes) return false
+    if (fewestSteps !== undefined && execution.stepsLeft < fewestSteps) return false
+    const index = cursor.position++
+    const isReplay = index < run.done
+    if (!isReplay && (index - run.first >= JOURNAL.entries || run.bytes > JOURNAL.bytes))
+      refuse(
+        'JOURNAL_FULL',
+        `a journal may have ${JOURNAL.entries} entries, with ${JOURNAL.bytes} bytes; let a long loop call comet.restart()`
+      )
+    const entry = index === fresh?.index ? fresh : readEntry(index)
+    const recorded = entry === fresh ? undefined : readEffects(index)
+    if (entry.type === 'outcome' && entry.isRetried && pending.get(entry.step)?.hasOutcome)
+      differs(`step ${entry.step} cannot be retried, because the code has read a part of its response`)
+    const done = applyEntry(entry, isReplay || run.stopped !== undefined)
+    if (recorded && run.retry !== undefined) amend(index, recorded, done, run.retry)
+    if (recorded) compare(recorded, done, isReplay)
+    entries += isReplay ? 1 : 10
+    bytes += entry.bytes + 256 * done.began.length
+    if (fewestSteps === undefined && execution.stepsLeft > 0) fewestSteps = execution.stepsLeft - SLICE.steps
+    if (isReplay) continue
+    if (done.began.length + done.ended.length > 0 || done.isEnd || recorded?.isEnd) writeEffects(index, done)
+    run.steps = execution.lastStep
+    if (!hasThrown()) run.done = index + 1
+  }
+  return true
+}
+
+/**
+ * Replays one entry that comes from elsewhere than the rows, and reports in the state (packages/testing/src/trial/replay.ts).
+ * @param {object} report @param {ExportedEntry} exported
+ */
+export const replayExported = (report, { began = [], isEnd, isNew, ...entry }) => {
+  real.cached('run', () => ({}))
+  if (hasThrown()) return
+  const done = applyEntry(entry, false)
+  compare({ began, isEnd }, done, !isNew)
+  const { lastStep, progress, end, cancellation } = execution
+  Object.assign(report, { steps: lastStep, progress, began: done.began.slice(began.length) })
+  if (hasThrown()) throw end?.thrown
+  if (end) Object.assign(report, { state: cancellation ? 'cancelled' : 'completed', result: end.result })
+}

@@ -1,0 +1,189 @@
+// The life of a run. Every input is appended to its journal, and shown to the function (replay.js), whose new steps go into the outbox in the
+// same transaction (dispatch.js). The run then waits, restarts or ends.
+//
+// An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
+// (packages/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
+/** @import { Arguments, Entry, Input, Run } from './formats.js' */
+import { host } from '../host.js'
+import { workflow } from './definition.js'
+import { dispatch, notify } from './dispatch.js'
+import { execution, hasThrown } from './execution.js'
+import { append, removeEntry } from './journal.js'
+import { catchUp } from './replay.js'
+import { pending, unsent } from './steps.js'
+import { earliestDue } from './timers.js'
+import { coded, errorOf, real, shortened } from './values.js'
+import { isAttended, signals } from './waits.js'
+
+/** A run that waits keeps its heap only if a replay would be long, and only for a while. */
+const WARM = { entries: 32, ms: 60_000 }
+/** A timer that is this late has seen an outage, so the outcomes and signals that were held up get some time to go first. */
+const LATE = { ms: 1_000, graceMs: 2_000 }
+/** No journal bounds a loop of restarts, so it must not run at full speed. */
+const RESTART_MS = 1_000
+const FURTHEST_MS = 365 * 86_400_000
+const NEVER = Number.POSITIVE_INFINITY
+
+/** @param {Run} run */
+export const hasEnded = ({ endedAt }) => endedAt !== undefined
+
+/**
+ * All waits share one timer. It only moves forward in time when it fires, so a timeout that is cleared in time costs nothing.
+ * @param {Run} run @param {number} time
+ */
+const wake = (run, time) => {
+  const at = Math.min(time, Date.now() + FURTHEST_MS)
+  if (run.wakeAt !== undefined && run.wakeAt <= at) return
+  run.wakeAt = at
+  real.setTimer('wake', { at })
+}
+
+/** When the function's timers may fire. @param {Run} run */
+const dueOf = ({ due, graceUntil }) => (due === undefined ? NEVER : Math.max(due, graceUntil ?? 0))
+
+/** @param {Run} run */
+const schedule = (run) => {
+  if (run.isBehind || run.removed < run.first) return wake(run, Date.now())
+  const time = Math.min(dueOf(run), run.warmUntil ?? NEVER)
+  if (time !== NEVER) wake(run, time)
+}
+
+/** Begins a new journal, and returns its first entry. @param {Run} run @param {Arguments} args */
+export const appendStart = (run, args) => {
+  run.first = run.done = run.entries
+  run.bytes = 0
+  const seed = real.hash(host('random', 32, 0))
+  return append(run, {
+    type: 'start',
+    ...args,
+    caller: run.caller,
+    seed,
+    origin: run.startedAt,
+    lastStep: run.steps
+  })
+}
+
+/** @param {Run} run @param {Arguments} args */
+const restart = (run, args) => {
+  const earliest = run.restartedAt === undefined ? 0 : run.restartedAt + RESTART_MS
+  run.restartedAt = run.updatedAt = Math.max(Date.now(), earliest)
+  appendStart(run, args)
+  for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
+  // The next event gives the run the latest code (packages/objects/src/events/runs.ts), and a fresh heap.
+  Object.assign(run, { state: 'running', isRestarting: true, isBehind: true, due: undefined })
+  real.dropCached('run')
+  wake(run, run.restartedAt)
+}
+
+/** Tells the subscribers of a run that has ended, and then waits out its retention. @param {Run} run @param {number} endedAt */
+const linger = (run, endedAt) => {
+  notify(run)
+  wake(run, run.subscribers?.length ? Date.now() : endedAt + workflow.retentionMs)
+}
+
+/** @type {(keyof Run)[]} */
+const WHILE_LIVE = ['wakeAt', 'due', 'isBehind', 'isRestarting', 'warmUntil', 'waitsFor']
+
+/** @param {Run} run @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] ignored if the run was cancelled */
+export const endRun = (run, ending) => {
+  const cancelled = run.cancellation && {
+    state: 'cancelled',
+    error: { code: 'RUN_CANCELLED', message: run.cancellation }
+  }
+  const endedAt = Date.now()
+  Object.assign(run, cancelled || ending, { endedAt, updatedAt: endedAt })
+  for (const field of WHILE_LIVE) delete run[field]
+  real.dropCached('run')
+  linger(run, endedAt)
+}
+
+/** Notes what the run waits for, and decides whether it keeps its heap meanwhile. @param {Run} run */
+const rest = (run) => {
+  const waits = [...pending.values()].filter(isAttended)
+  run.waitsFor = waits.slice(0, 8).map(({ kind, name, until }) => ({ kind, name: shortened(name), until }))
+  const warmUntil = Date.now() + WARM.ms
+  const mayContinueSoon = (run.due ?? NEVER) < warmUntil || waits.some(({ kind }) => kind !== 'sleep')
+  if (mayContinueSoon && run.entries - run.first > WARM.entries) run.warmUntil = warmUntil
+  else real.dropCached('run')
+}
+
+/** Throws what the run fails with. @param {Run} run @param {Entry} [fresh] */
+const execute = (run, fresh) => {
+  delete run.isRestarting
+  delete run.warmUntil
+  if (!catchUp(run, fresh)) {
+    Object.assign(run, { state: 'running', isBehind: true })
+    return schedule(run)
+  }
+  const { count, hasMore } = dispatch(run)
+  const { progress, end } = execution
+  if (progress !== undefined) run.progress = progress
+  run.signals = { count: signals.size, bytes: 0 }
+  for (const { bytes } of signals) run.signals.bytes += bytes
+  if (hasThrown()) throw end?.thrown
+  if (end && unsent.size === 0)
+    return end.restart && !run.cancellation
+      ? restart(run, end.restart)
+      : endRun(run, { state: 'completed', result: end.result })
+  run.state = count > 0 || hasMore ? 'running' : 'waiting'
+  run.isBehind = hasMore || undefined
+  run.due = end ? undefined : earliestDue()
+  run.waitsFor = []
+  if (run.state === 'waiting') rest(run)
+  schedule(run)
+}
+
+/**
+ * Lets the function run as far as the journal allows.
+ * @param {Run} run
+ * @param {Entry} [fresh] the entry that this event has appended
+ * @param isTrial whether a replay that differs refuses the event, instead of failing the run
+ */
+export const advance = (run, fresh, isTrial = false) => {
+  const { stopped } = run
+  const place = stopped && { file: stopped.file, line: stopped.line, column: stopped.column }
+  try {
+    if (stopped === undefined || stopped.isThrown) execute(run, fresh)
+    else endRun(run, { state: 'failed', error: { ...errorOf(stopped), ...place } })
+  } catch (thrown) {
+    const error = errorOf(thrown)
+    if (isTrial && error.code === 'REPLAY_DIFFERS') throw thrown
+    // The node logs this, and finds the place in the author's files.
+    if (!stopped)
+      throw Object.assign(coded('RUN_FAILED', error.message), { stack: Object(thrown).stack ?? '' })
+    endRun(run, { state: 'failed', error: { ...error, ...place } })
+  }
+  delete run.stopped
+}
+
+/** A failed run still records its inputs, because it may be resumed. @param {Run} run @param {Input} input */
+export const takeInput = (run, input) => {
+  if (hasEnded(run) && run.state !== 'failed') return
+  const entry = append(run, input)
+  if (input.type === 'signal')
+    run.signals = { count: run.signals.count + 1, bytes: run.signals.bytes + entry.bytes }
+  if (!hasEnded(run)) advance(run, entry)
+}
+
+/** The instance's timer has fired. @param {Run} run */
+export const wakeUp = (run) => {
+  const time = Date.now()
+  const { endedAt, due } = run
+  delete run.wakeAt
+  if (endedAt !== undefined) {
+    const hasExpired = time >= endedAt + workflow.retentionMs && !run.subscribers?.length
+    return hasExpired ? real.deleteSelf() : linger(run, endedAt)
+  }
+  for (let count = 0; run.removed < run.first && count < 100; ) count += removeEntry(run.removed++)
+  const isLate = due !== undefined && time - due > LATE.ms
+  const expectsInput = run.state === 'running' || run.waitsFor?.some(({ kind }) => kind !== 'sleep')
+  // A timer gets its grace only once.
+  if (isLate && expectsInput && dueOf(run) === due) run.graceUntil = time + LATE.graceMs
+  if (run.isBehind) return advance(run)
+  if (dueOf(run) <= time) return takeInput(run, { type: 'timer' })
+  if (run.warmUntil !== undefined && run.warmUntil <= time) {
+    delete run.warmUntil
+    real.dropCached('run')
+  }
+  schedule(run)
+}

@@ -1,0 +1,57 @@
+// `setTimeout` and its relatives for a workflow's function. They run on the journal's clock. The instance has one real timer for all of them.
+/** @import { Turn } from './inputs.js' */
+import { failure } from '../host.js'
+import { needRunning, now } from './execution.js'
+
+/** By their ids. @type {Map<number, { due: number, fire(): void, every: number | undefined }>} */
+export const timers = new Map()
+let lastTimer = 0
+
+/** @param {number} ms @param {() => void} fire @param {number} [every] */
+export const addTimer = (ms, fire, every) => {
+  timers.set(++lastTimer, { due: now + ms, fire, every })
+  return lastTimer
+}
+
+/** @type {(what: string, isRepeated: boolean) => (task: unknown, ms?: number | string, ...args: unknown[]) => number} */
+const timerOf =
+  (what, isRepeated) =>
+  (task, ms = 0, ...args) => {
+    needRunning(`${what}()`)
+    if (typeof task !== 'function') throw new TypeError(`${what}() needs a function`)
+    const delay = Math.max(isRepeated ? 1 : 0, Number.isFinite(+ms) ? Math.ceil(+ms) : 0)
+    return addTimer(delay, () => task(...args), isRepeated ? delay : undefined)
+  }
+
+export const setTimeout = timerOf('setTimeout', false)
+export const setInterval = timerOf('setInterval', true)
+/** @param {number | string} id */
+export const clearTimeout = (id) => void timers.delete(+id)
+
+AbortSignal.timeout = (ms) => {
+  const controller = new AbortController()
+  setTimeout(() => controller.abort(failure('TimeoutError', 'The operation was aborted due to timeout')), ms)
+  return controller.signal
+}
+
+/**
+ * Fires the timers that are due until then. Timers that these set wait for a later entry, even without a delay.
+ * @param {number} until @param {Turn} turn
+ */
+export const fireTimers = (until, turn) => {
+  const due = [...timers].filter(([, timer]) => timer.due <= until).sort(([, a], [, b]) => a.due - b.due)
+  for (const [id, timer] of due)
+    turn(() => {
+      if (!timers.has(id)) return
+      if (timer.every) timer.due = now + timer.every
+      else timers.delete(id)
+      timer.fire()
+    })
+}
+
+/** When the earliest timer is due, if there is one. */
+export const earliestDue = () => {
+  let earliest
+  for (const { due } of timers.values()) if (earliest === undefined || due < earliest) earliest = due
+  return earliest
+}

@@ -1,0 +1,67 @@
+// The values that pass between a workflow's function and its journal: their sizes and digests, arguments, durations, and errors.
+/** @import { Measured } from '../host.js' */
+/** @import { Arguments } from './formats.js' */
+import { host } from '../host.js'
+
+/** The instance's own `comet`. The function gets another one (comet.js). */
+export const real = globalThis.comet
+
+/** @param {string} code @param {string} message */
+export const coded = (code, message, error = new Error()) => Object.assign(error, { message, code })
+
+/** @type {(code: string, message: string) => never} */
+export const refuse = (code, message) => {
+  throw coded(code, message)
+}
+
+/** @type {<Value>(value: Value, name: string, isCopied?: boolean) => Measured<Value>} */
+export const measure = (value, name, isCopied = false) => {
+  try {
+    return host('measure', { value }, isCopied)
+  } catch {
+    const message = `${name} must be a value, without functions, symbols, errors or undefined in an array`
+    throw coded('VALUE_INVALID', message, new TypeError())
+  }
+}
+
+/** @param {unknown} duration */
+export const millisOf = (duration) => {
+  if (typeof duration === 'number' && Number.isFinite(duration)) return Math.max(0, Math.ceil(duration))
+  const found = host('duration', typeof duration === 'string' ? duration : `${duration}`)
+  if (typeof found === 'number') return found
+  throw coded('DURATION_INVALID', found.message, new TypeError())
+}
+
+/** @param {unknown[]} args @returns {Arguments} */
+export const packed = (args) => {
+  const absent = args.flatMap((arg, index) => (arg === undefined ? index : []))
+  return { value: args.map((arg) => arg ?? null), absent: absent.length === 0 ? undefined : absent }
+}
+
+/** @param {Arguments} args */
+export const unpacked = ({ value, absent }) =>
+  value.map((arg, index) => (absent?.includes(index) ? undefined : arg))
+
+/** @param {string} text */
+export const shortened = (text) => text.slice(0, 2_048).toWellFormed()
+
+/**
+ * An SDK says only that the connection has failed, and keeps the reason as `cause`. Stripe's calls it `detail`.
+ * @param {{ cause?: unknown, detail?: unknown }} thrown @param {string} told the message so far @returns {string}
+ */
+const causesOf = (thrown, told, depth = 3) => {
+  const cause = thrown.cause ?? thrown.detail
+  if (depth === 0 || !(cause instanceof Error)) return ''
+  const own = told.includes(cause.message) ? '' : ` (caused by: ${cause.message})`
+  return own + causesOf(cause, told + own, depth - 1)
+}
+
+/** @param {unknown} thrown @returns {CodedFailure} */
+export const errorOf = (thrown) => {
+  const error = Object(thrown)
+  const { code, message = thrown, name } = error
+  const isCoded = typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code)
+  const kind = isCoded || typeof name !== 'string' || name === 'Error' ? '' : `${name}: `
+  const text = kind + String(message)
+  return { code: isCoded ? code : 'WORKFLOW_THREW', message: shortened(text + causesOf(error, text)) }
+}
