@@ -26,6 +26,8 @@ const BITTORRENT_COUNTS = {
   refusedStale: 'puts of items refused, because a newer one was stored',
   idFailures:
     'times an id of the Mainline node could not be written to the disk. The node will have a new id after a restart',
+  gatewayListFailures:
+    'times the list of the network’s DHT gateways could not be read or written. It is tried again; until then new gateways are not named to clients',
   // Trackers (tracker/core.ts, tracker/udp-tracker.ts).
   trackerAnnouncements: 'announcements to the trackers that were made durable',
   trackerScrapes: 'swarms that the trackers were asked to count',
@@ -100,6 +102,8 @@ const GAUGES = {
   swarms: 'swarms in this gateway’s cache of objects, counted separately for IPv4 and IPv6',
   peers: 'peers in this gateway’s cache of objects',
   mainlineNodes: 'nodes in the routing table of the Mainline node',
+  otherGateways:
+    'other gateways of the network that the Mainline node names to clients, counted separately for IPv4 and IPv6',
   networkSwarms: 'swarms with peers at the trackers of the whole network. Every gateway reports all of them',
   networkSeeds: 'seeds in these swarms',
   networkLeechers: 'leechers in these swarms',

@@ -9,6 +9,7 @@ import { TrackerAdmin } from './admin.ts'
 import { BittorrentCounts, type Metric, metricsOf } from './counts.ts'
 import { DhtSwarms } from './dht-swarms.ts'
 import { Feed } from './feed/feed.ts'
+import { joinGatewayList } from './gateway-list.ts'
 import { HalleyItems } from './items/halley-items.ts'
 import { Ledger } from './ledger/ledger.ts'
 import { type Mainline, startMainline } from './mainline/start.ts'
@@ -30,6 +31,8 @@ export interface BittorrentOptions {
   readonly mainline?: readonly string[]
   /** HOST:PORT of Mainline nodes to join. Default: none. */
   readonly bootstrap?: readonly string[]
+  /** Whether the Mainline node offers near peers to clients that ask all gateways, and names only gateways to them. Default: false. */
+  readonly proximity?: boolean
   /** HOST:PORT of the trackers, one or several. Each serves HTTP and WebSockets on its TCP port, and the UDP protocol on its UDP port. Default: none. */
   readonly tracker?: string | readonly string[]
   /** Addresses, or ranges of them, of proxies in front of the trackers and the relay. Their `X-Forwarded-For` is trusted. Default: none. */
@@ -84,6 +87,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
       : new SwarmKeeper(node, { code, counts, prefix: `${TRACKER_PREFIX}swarm/` })
   const keepers = trackerObjects === undefined ? [dhtObjects] : [dhtObjects, trackerObjects]
   let mainline: Mainline | undefined
+  let gatewayList: { stop(): Promise<void> } | undefined
   let tracker: Tracker | undefined
   let relay: Relay | undefined
   const items = new HalleyItems(node)
@@ -124,6 +128,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const stop = async () => {
     stopping.abort()
     await Promise.all([
+      gatewayList?.stop(),
       mainline?.stop(),
       tracker?.stop(),
       relay?.stop(),
@@ -154,8 +159,11 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         bootstrap,
         rates,
         counts,
+        proximity: options.proximity ? { now, secret: () => policy.secrets[0] as string } : undefined,
         ...kept
       })
+    if (mainline !== undefined)
+      gatewayList = joinGatewayList(node, mainline, { now, counts, multiaddrs: () => node.addresses() })
     if ([at].flat().length > 0)
       tracker = await startTracker({
         swarms: trackerObjects === undefined ? table : new ObjectSwarms(trackerObjects),
@@ -192,6 +200,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
       swarms: keepers.reduce((sum, { remembered }) => sum + remembered.swarms, 0),
       peers: keepers.reduce((sum, { remembered }) => sum + remembered.peers, 0),
       mainlineNodes: mainline?.nodes() ?? 0,
+      otherGateways: mainline?.otherGateways() ?? 0,
       networkSwarms: table.index.totals.swarms,
       networkSeeds: table.index.totals.seeds,
       networkLeechers: table.index.totals.leechers,

@@ -67,6 +67,8 @@ test('BitTorrent options without --bittorrent or --tracker are wrong usage', asy
   for (const wrong of [
     ['--bittorrent-bootstrap', '127.0.0.1:6881'],
     ['--tracker-object', 'mine.aso.js'],
+    ['--bittorrent-proximity'],
+    ['--bittorrent', '127.0.0.1:0', '--bittorrent-proximity', '--tracker-object', 'mine.aso.js'],
     ['--announce-rate', '5'],
     ['--announce-rate-all', '0', '--tracker', '127.0.0.1:0'],
     ['--tracker', 'nowhere'],

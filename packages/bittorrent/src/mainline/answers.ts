@@ -12,6 +12,7 @@ import { bytesOf, isInteger, type Query } from './krpc.ts'
 import { ANNOUNCEMENTS, ANNOUNCEMENTS_IN_FLIGHT, MIN_SAMPLE_MS, SAMPLE_SECONDS, SAMPLES } from './limits.ts'
 import type { Nearest } from './nearest.ts'
 import { ID_BYTES } from './node-id.ts'
+import type { Proximity } from './proximity.ts'
 import {
   type Answer,
   BAD_TOKEN,
@@ -23,6 +24,7 @@ import {
   type Requester,
   unavailable
 } from './reply.ts'
+import type { RoundTrip } from './round-trips.ts'
 import type { Tokens } from './tokens.ts'
 
 export interface AnswersOptions {
@@ -30,6 +32,8 @@ export interface AnswersOptions {
   readonly items: ItemAnswers
   readonly tokens: Tokens
   readonly nearest: Nearest
+  /** Chooses the peers for clients whose round-trip time is known. Default: the store does. */
+  readonly proximity?: Proximity | undefined
   /** Whether a peer at this private address is accepted (private-peers.ts). */
   acceptsLocal(ip: string): boolean
   /** Accepted announcements per second. Default: see limits.ts. */
@@ -52,7 +56,12 @@ export class Answers {
     this.#announcements = new RateLimit({ ...ANNOUNCEMENTS, ...options.rates }, options.now)
   }
 
-  to(query: Query, from: Requester, now: number): Answer | Promise<Answer> {
+  /** Whether the answer depends on the round-trip time to the client. */
+  needsRoundTrip({ method }: Query): boolean {
+    return this.#options.proximity !== undefined && (method === 'get_peers' || method === 'announce_peer')
+  }
+
+  to(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answer | Promise<Answer> {
     const { items } = this.#options
     switch (query.method) {
       case 'ping':
@@ -60,9 +69,9 @@ export class Answers {
       case 'find_node':
         return this.#findNode(query, from)
       case 'get_peers':
-        return this.#getPeers(query, from, now)
+        return this.#getPeers(query, from, now, roundTrip)
       case 'announce_peer':
-        return this.#announcePeer(query, from, now)
+        return this.#announcePeer(query, from, now, roundTrip)
       case 'get':
         return items.get(query, from, now)
       case 'put':
@@ -77,16 +86,16 @@ export class Answers {
   #findNode(query: Query, from: Requester): Answer {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
-    return this.#options.nearest.reply(target, query, from.family)
+    return this.#options.nearest.reply(target, query, from)
   }
 
-  #getPeers(query: Query, from: Requester, now: number): Answer | Promise<Answer> {
+  #getPeers(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answer | Promise<Answer> {
     const { args } = query
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
-    const { swarms, nearest, tokens } = this.#options
+    const { swarms, nearest, tokens, proximity } = this.#options
     const token = tokens.of(from.ip, now)
-    const near = nearest.reply(infoHash, query, from.family)
+    const near = nearest.reply(infoHash, query, from)
     const isScrape = args.get('scrape') === 1
     const leechersOnly = args.get('noseed') === 1
     const nodes = (near.nodes?.length ?? 0) + (near.nodes6?.length ?? 0)
@@ -96,8 +105,10 @@ export class Answers {
       ...(leechersOnly ? { seedsFirst: false } : {})
     }
     const peers = swarms.peers(infoHash, from, want)
-    const valuesOf = (known: readonly SwarmPeer[]) =>
-      leechersOnly ? known.filter(({ seed }) => !seed) : known
+    const valuesOf = (known: readonly SwarmPeer[]) => {
+      if (proximity && roundTrip) return proximity.choose(infoHash, { ...from, roundTrip }, known, want)
+      return leechersOnly ? known.filter(({ seed }) => !seed) : known
+    }
     if (isScrape) {
       const filters = this.#filters.of(infoHash, from, from.family, now)
       return Promise.all([peers, filters]).then(([known, made]): Answer => {
@@ -108,8 +119,13 @@ export class Answers {
     return peers.then((known): Answer => ({ ...near, token, values: valuesOf(known) }), unavailable)
   }
 
-  #announcePeer({ args }: Query, from: Requester, now: number): Answer | Promise<Answer> {
-    const { swarms, tokens, acceptsLocal, nearest } = this.#options
+  #announcePeer(
+    { args }: Query,
+    from: Requester,
+    now: number,
+    roundTrip?: RoundTrip
+  ): Answer | Promise<Answer> {
+    const { swarms, tokens, acceptsLocal, nearest, proximity } = this.#options
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
     const implied = args.get('implied_port')
@@ -127,13 +143,13 @@ export class Answers {
     const seed = args.get('seed')
     const release = this.#inFlight.tryTake([holderOf(from.ip)])
     if (release === undefined) return BUSY
+    const peer = { ip: from.ip, port }
     return swarms
-      .announce(
-        infoHash,
-        { ip: from.ip, port },
-        { isPublic: true, ...(typeof seed === 'number' ? { seed: seed === 1 } : {}) }
-      )
-      .then((): Answer => ({ id: nearest.self(from.family) }), refusalOf)
+      .announce(infoHash, peer, { isPublic: true, ...(typeof seed === 'number' ? { seed: seed === 1 } : {}) })
+      .then((): Answer => {
+        if (roundTrip) proximity?.add(infoHash, { ...peer, seed: seed === 1 }, { ...from, roundTrip })
+        return { id: nearest.self(from.family) }
+      }, refusalOf)
       .finally(release)
   }
 
@@ -145,7 +161,7 @@ export class Answers {
       // If all info-hashes fit into one answer, the sample need not stay the same for a minute.
       this.#sampledUntil = now + (this.#sample.num > SAMPLES ? SAMPLE_SECONDS * 1_000 : MIN_SAMPLE_MS)
     }
-    return { ...this.#options.nearest.reply(target, query, from.family), sample: this.#sample }
+    return { ...this.#options.nearest.reply(target, query, from), sample: this.#sample }
   }
 }
 

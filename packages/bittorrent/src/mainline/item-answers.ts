@@ -44,7 +44,7 @@ export class ItemAnswers {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
     const { items, tokens, nearest } = this.#options
-    const base = { ...nearest.reply(target, query, from.family), token: tokens.of(from.ip, now) }
+    const base = { ...nearest.reply(target, query, from), token: tokens.of(from.ip, now) }
     if (this.#gets.take(from.ip, now) !== undefined) return base
     const release = this.#inFlight.tryTake([holderOf(from.ip)])
     if (release === undefined) return base

@@ -57,6 +57,36 @@ export const MAX_ADDRESSES = 50_000
  */
 export const CHALLENGES = { address: 10, all: 500, burst: 1 } as const
 
+// ── the other gateways (other-gateways.ts, nearest.ts) ──
+
+/** Addresses of other gateways that are pinged, twice a minute each. */
+export const GATEWAY_ADDRESSES = 128
+/** Places for gateways among the eight nodes of an answer. The other three let a lookup continue, since clients ask three nodes at a time. */
+export const NAMED_GATEWAYS = 5
+
+// ── proximity (round-trips.ts, proximity.ts) ──
+
+/** Pings in a row to a new client. */
+export const FIRST_PINGS = 3
+/** Pings to one client while its address counts as proven. */
+export const MAX_PINGS = 8
+export const PROXIMITY = {
+  /** A host is near a gateway up to this round-trip time, which covers about 2,500 km. */
+  nearMs: 40,
+  /** Neighbours' round-trip times to a far gateway differ by their access links, and mostly by less than this. */
+  similarMs: 6,
+  /** A swarm of up to this many other peers is offered whole. */
+  smallSwarm: 8,
+  /** Time after which a client gets other random peers, in case its own have left. */
+  orderMs: 5 * 60_000,
+  /** Measured peers of one swarm: those that were announced last. Each request sorts them. */
+  peersPerSwarm: 1_000,
+  /** Measured peers of one swarm at one public address, which may be a NAT. */
+  peersPerAddress: 4,
+  /** Measured peers of all swarms: up to 800 bytes each. The least recently used swarms are dropped. */
+  peers: 100_000
+} as const
+
 // ── rate limits: requests per second from one address, and from all; `burst` seconds' worth may come at once ──
 
 export const ANNOUNCEMENTS = { address: 20, all: 20_000, burst: 10 } as const

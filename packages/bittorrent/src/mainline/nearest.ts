@@ -1,21 +1,41 @@
-// Selects the nodes that a DHT answer returns: those in our routing table that are nearest to the queried id. They are IPv4 or IPv6 nodes
-// as the client requests, or else those of the client's own address family (BEP 32).
-import { COMPACT_BYTES, type Family, writeCompact } from '../addresses.ts'
+// Selects the nodes that a DHT answer returns: the other gateways of the network, and the nodes in our routing table that are nearest to the
+// queried id. They are IPv4 or IPv6 nodes as the client requests, or else those of the client's own address family (BEP 32).
+//
+// With proximity, an answer has gateways only. Clients are DHT nodes too. If they were named, they would soon announce themselves to each
+// other instead of the gateways, and offer each other random peers.
+import { COMPACT_BYTES, type Family, isLocal, writeCompact } from '../addresses.ts'
 import type { Bencoded } from '../bencode.ts'
 import type { Query } from './krpc.ts'
+import { BUCKET_NODES, NAMED_GATEWAYS } from './limits.ts'
 import { ID_BYTES } from './node-id.ts'
-import { NODE_BYTES, type Reply } from './reply.ts'
-import type { Contact, RoutingTable } from './table.ts'
+import type { OtherGateways } from './other-gateways.ts'
+import { NODE_BYTES, type Reply, type Requester } from './reply.ts'
+import { type Contact, type RoutingTable, sortByDistance } from './table.ts'
+
+/** What the selection depends on, besides the query's target. */
+interface Client {
+  /** Whether it has a private address. Other clients cannot reach a gateway that has only such an address. */
+  readonly isLocal: boolean
+  readonly isTransmission: boolean
+}
 
 export class Nearest {
   readonly #tables: ReadonlyMap<Family, RoutingTable>
+  readonly #gateways: OtherGateways
+  readonly #namesOnlyGateways: boolean
   /** Cache of the compact nodes for each target. Without it, finding and writing them takes 20 µs in a full table. */
   readonly #cache = new Map<string, Buffer>()
-  /** The version of the tables that the cache belongs to. */
+  /** The version of the tables and gateways that the cache belongs to. */
   #version = -1
 
-  constructor(tables: ReadonlyMap<Family, RoutingTable>) {
+  constructor(
+    tables: ReadonlyMap<Family, RoutingTable>,
+    gateways: OtherGateways,
+    namesOnlyGateways: boolean
+  ) {
     this.#tables = tables
+    this.#gateways = gateways
+    this.#namesOnlyGateways = namesOnlyGateways
   }
 
   /** Our id, which differs between IPv4 and IPv6. */
@@ -24,15 +44,16 @@ export class Nearest {
   }
 
   /** An answer with our id and the nodes. */
-  reply(target: Uint8Array, { args }: Query, family: Family): Reply {
+  reply(target: Uint8Array, query: Query, { ip, family }: Requester): Reply {
     const id = this.self(family)
-    const wanted = args.get('want')
+    const wanted = query.args.get('want')
     const [n4, n6] = [wants(wanted, 'n4'), wants(wanted, 'n6')]
     // Unknown names in `want` are ignored. If it has no others, the family of the client decides.
     const four = n4 || (!n6 && family === 4)
     const six = n6 || (!n4 && family === 6)
-    const nodes = four ? this.#near(target, 4) : undefined
-    const nodes6 = six ? this.#near(target, 6) : undefined
+    const client = { isLocal: isLocal(ip), isTransmission: isFromTransmission(query) }
+    const nodes = four ? this.#near(target, 4, client) : undefined
+    const nodes6 = six ? this.#near(target, 6, client) : undefined
     return {
       id,
       ...(nodes === undefined ? {} : { nodes }),
@@ -40,24 +61,40 @@ export class Nearest {
     }
   }
 
-  #near(target: Uint8Array, family: Family): Buffer | undefined {
+  #near(target: Uint8Array, family: Family, client: Client): Buffer | undefined {
     const table = this.#tables.get(family)
     if (table === undefined) return undefined
     if (this.#cache.size >= MAX_TARGETS || this.#versions() !== this.#version) {
       this.#cache.clear()
       this.#version = this.#versions()
     }
-    const name = family + Buffer.from(target.buffer, target.byteOffset, ID_BYTES).toString('latin1')
+    const kind = `${family}${Number(client.isLocal)}${Number(client.isTransmission)}`
+    const name = kind + Buffer.from(target.buffer, target.byteOffset, ID_BYTES).toString('latin1')
     let written = this.#cache.get(name)
     if (written === undefined) {
-      written = compactNodes(table.nearest(target), family)
+      written = compactNodes(this.#select(table, target, family, client), family)
       this.#cache.set(name, written)
     }
     return written
   }
 
+  #select(table: RoutingTable, target: Uint8Array, family: Family, client: Client): Contact[] {
+    const all = this.#gateways.answering(family)
+    const gateways = sortByDistance(client.isLocal ? all : all.filter(({ ip }) => !isLocal(ip)), target)
+    const nodesNear = (id: Uint8Array) =>
+      table.nearest(id, BUCKET_NODES + all.length).filter((node) => !all.some(({ id }) => id.equals(node.id)))
+    if (this.#namesOnlyGateways) {
+      // Transmission announces nothing while it knows few nodes. It always gets the same ones, so that few clients hear of each other.
+      const others = client.isTransmission ? nodesNear(table.self) : []
+      return [...gateways, ...others].slice(0, BUCKET_NODES)
+    }
+    const others = nodesNear(target)
+    const named = gateways.slice(0, Math.max(NAMED_GATEWAYS, BUCKET_NODES - others.length))
+    return sortByDistance([...named, ...others].slice(0, BUCKET_NODES), target)
+  }
+
   #versions(): number {
-    let sum = 0
+    let sum = this.#gateways.version
     for (const { version } of this.#tables.values()) sum += version
     return sum
   }
@@ -72,6 +109,11 @@ function compactNodes(contacts: readonly Contact[], family: Family): Buffer {
     writeCompact(contact, bytes, (index + 1) * NODE_BYTES[family] - COMPACT_BYTES[family])
   })
   return bytes
+}
+
+/** Recognizes Transmission's `find_node`. It does not name its program, but its transaction ids are `fn` and two more bytes. */
+function isFromTransmission({ transaction }: Query): boolean {
+  return transaction.length === 4 && transaction[0] === 0x66 && transaction[1] === 0x6e
 }
 
 function wants(wanted: Bencoded | undefined, name: string): boolean {

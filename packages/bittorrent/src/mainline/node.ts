@@ -16,11 +16,12 @@ import { encodeError, type KrpcErrorName, type Query, type Response, readMessage
 import { MAX_ADDRESSES, MUTE_MS, SHORT_BYTES } from './limits.ts'
 import { isIdOf, makeNodeId } from './node-id.ts'
 import { Proofs } from './proofs.ts'
-import { Queries } from './queries.ts'
+import { type OnResponse, Queries } from './queries.ts'
 import type { Answer, Requester } from './reply.ts'
 import { encodeInFull, encodeWithin } from './reply.ts'
+import { RoundTrips } from './round-trips.ts'
 import { search } from './search.ts'
-import type { RoutingTable } from './table.ts'
+import type { Contact, RoutingTable } from './table.ts'
 
 export interface NodeOptions {
   readonly family: Family
@@ -39,6 +40,7 @@ export class MainlineNode {
   readonly #options: NodeOptions
   readonly #queries: Queries
   readonly #proofs: Proofs
+  readonly #roundTrips: RoundTrips
   readonly #address = new OwnAddress()
   /** Addresses that were pinged, each with the time from which it may be pinged again. */
   readonly #pinged = new LruMap<string, number>(MAX_ADDRESSES)
@@ -52,6 +54,11 @@ export class MainlineNode {
     }
     this.#queries = new Queries(send, draw)
     this.#proofs = new Proofs({ send, challenge: (to) => this.#ping(to, undefined, now()), now: now() })
+    this.#roundTrips = new RoundTrips({
+      ping: (to, done) => this.#ping(to, undefined, now(), (response) => done(response !== undefined)),
+      mayChallenge: (ip, at) => this.#proofs.mayChallenge(ip, at),
+      now
+    })
   }
 
   /** Whether `expire` has to be called, because a query or an answer waits. */
@@ -70,7 +77,7 @@ export class MainlineNode {
     }
     switch (message.kind) {
       case 'query':
-        this.#answer(message, from, packet.length, now)
+        this.#receiveQuery(message, from, packet.length)
         break
       case 'malformed':
         this.#reply(
@@ -90,6 +97,7 @@ export class MainlineNode {
   /** Ends queries that were not answered in time, and answers whose clients did not prove their addresses in time. */
   expire(now: number): void {
     this.#queries.expire(now)
+    this.#roundTrips.expire(now)
     this.#proofs.expire(now)
   }
 
@@ -110,10 +118,28 @@ export class MainlineNode {
     for (const target of table.refreshed(now(), () => draw(20))) this.#search(target, [], () => {})
   }
 
-  #answer(query: Query, from: Requester, bytes: number, now: number): void {
+  /** Pings an address, and reports whether the node with this id has replied. Nothing happens if too many pings were sent. */
+  probe(contact: Contact, done: (isThere: boolean) => void): void {
+    const now = this.#options.now()
+    if (this.#proofs.mayChallenge(contact.ip, now))
+      this.#ping(contact, undefined, now, (response) =>
+        done(response !== undefined && contact.id.equals(response.id))
+      )
+  }
+
+  #receiveQuery(query: Query, from: Requester, bytes: number): void {
+    // A client that was just pinged is treated as read-only, so that it is not pinged a second time to prove its address.
+    const resume = () => this.#answer({ ...query, readOnly: true }, from, bytes)
+    const isMeasured = !query.readOnly && this.#options.answers.needsRoundTrip(query)
+    if (!(isMeasured && this.#roundTrips.measure(from, resume))) this.#answer(query, from, bytes)
+  }
+
+  #answer(query: Query, from: Requester, bytes: number): void {
     const { table, answers, counts } = this.#options
+    const now = this.#options.now()
     table.asked(query.id, from, now)
-    const result = answers.to(query, from, now)
+    const roundTrip = answers.needsRoundTrip(query) ? this.#roundTrips.of(from) : undefined
+    const result = answers.to(query, from, now, roundTrip)
     if (result instanceof Promise)
       result
         .then((later) => this.#reply(later, query.transaction, from, bytes, query.readOnly, query.method))
@@ -162,9 +188,9 @@ export class MainlineNode {
     this.#ping(from, undefined, now)
   }
 
-  #ping(to: Endpoint, id: Uint8Array | undefined, now: number): void {
+  #ping(to: Endpoint, id: Uint8Array | undefined, now: number, answered: OnResponse = () => {}): void {
     this.#pinged.set(showEndpoint(to), now + MUTE_MS)
-    this.#ask('ping', {}, to, id, () => {})
+    this.#ask('ping', {}, to, id, answered)
   }
 
   #search(target: Uint8Array, entries: readonly Endpoint[], done: (found: number) => void): void {
@@ -185,7 +211,7 @@ export class MainlineNode {
     args: Readonly<Record<string, Uint8Array>>,
     to: Endpoint,
     id: Uint8Array | undefined,
-    answered: (response: Response | undefined) => void
+    answered: OnResponse
   ): void {
     const { table, now } = this.#options
     this.#queries.ask(to, method, { id: table.self, ...args }, now(), (response) => {

@@ -1,7 +1,8 @@
 // Starts a node of BitTorrent's Mainline DHT: connects the other modules of this folder to sockets, the clock and timers.
 //
 // The node can listen on one IPv4 and one IPv6 address. Each has its own id and routing table (BEP 32, BEP 45), and both answer for the
-// same swarms. There are no built-in bootstrap nodes: it starts from those that the operator names, and from nodes that query it.
+// same swarms. There are no built-in bootstrap nodes: it starts from those that the operator names, from the other gateways of its
+// network, and from nodes that query it.
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { steadyMs } from '@halley/clock'
@@ -28,7 +29,9 @@ import { KeptIds } from './kept-ids.ts'
 import { Nearest } from './nearest.ts'
 import { MainlineNode } from './node.ts'
 import { ID_BYTES, isIdOf, makeNodeId } from './node-id.ts'
-import { RoutingTable } from './table.ts'
+import { OtherGateways } from './other-gateways.ts'
+import { Proximity, type ProximityOptions } from './proximity.ts'
+import { type Contact, RoutingTable } from './table.ts'
 import { Tokens } from './tokens.ts'
 
 export interface MainlineOptions {
@@ -46,11 +49,27 @@ export interface MainlineOptions {
   readonly folder?: string
   /** Counters to increase. Default: none. */
   readonly counts?: BittorrentCounts
+  /** Offers near peers to clients that ask all gateways (proximity.ts), and names only gateways to them. Default: off. */
+  readonly proximity?: ProximityOptions | undefined
+  /** Default: UDP and the monotonic clock. */
+  readonly transport?: Transport
+}
+
+/** The sockets, and the clock that times their packets. A simulation has its own. */
+export interface Transport {
+  readonly listen: typeof listenUdp
+  now(): number
 }
 
 export interface Mainline {
   /** HOST:PORT of each address, with the real port. */
   readonly addresses: readonly string[]
+  /** The current id of the node at each address. */
+  contacts(): Contact[]
+  /** Replaces the list of the other gateways of the network. Those that answer a ping are named to clients. */
+  setGateways(others: readonly Contact[]): void
+  /** Number of the other gateways that answer, counted separately for IPv4 and IPv6. */
+  otherGateways(): number
   /** Number of nodes in the routing tables. */
   nodes(): number
   /** Resolves when the node has joined through the bootstrap nodes, or has tried to. */
@@ -66,30 +85,48 @@ export async function startMainline({
   bootstrap = [],
   rates = {},
   folder,
-  counts = new BittorrentCounts()
+  counts = new BittorrentCounts(),
+  proximity,
+  transport = { listen: listenUdp, now: steadyMs }
 }: MainlineOptions): Promise<Mainline> {
   const places = placesOf(listen)
   const entries = bootstrap.map(entryOf)
-  const now = steadyMs()
+  const now = transport.now()
   const ids = new KeptIds(folder, () => counts.add('idFailures'))
   const tables = new Map(places.map((place) => [familyOf(place.ip), new RoutingTable(idAt(place, ids), now)]))
   const tokens = new Tokens(now, () => randomBytes(16))
-  const nearest = new Nearest(tables)
+  const others = new OtherGateways()
+  const nearest = new Nearest(tables, others, proximity !== undefined)
   const itemAnswers = new ItemAnswers({ items, tokens, nearest, now })
-  const acceptsLocal = privatePeers(places, steadyMs)
-  const answers = new Answers({ swarms, items: itemAnswers, tokens, nearest, acceptsLocal, rates, now })
+  const acceptsLocal = privatePeers(places, transport.now)
+  const answers = new Answers({
+    swarms,
+    items: itemAnswers,
+    tokens,
+    nearest,
+    acceptsLocal,
+    rates,
+    now,
+    proximity: proximity && new Proximity(proximity)
+  })
   const gateways: Gateway[] = []
   try {
-    for (const place of places)
-      gateways.push(
-        await Gateway.listen(place, { table: tables.get(familyOf(place.ip))!, answers, entries, counts, ids })
-      )
+    for (const place of places) {
+      const table = tables.get(familyOf(place.ip))!
+      gateways.push(await Gateway.listen(place, { table, others, answers, entries, counts, ids, transport }))
+    }
   } catch (error) {
     await Promise.all(gateways.map((gateway) => gateway.stop()))
     throw error
   }
   return {
     addresses: gateways.map(({ local }) => showEndpoint(local)),
+    contacts: () => gateways.map(({ local }) => ({ ...local, id: tables.get(familyOf(local.ip))!.self })),
+    setGateways: (listed) => {
+      const added = others.replace(listed.filter(({ ip }) => !isLocal(ip) || acceptsLocal(ip)))
+      for (const gateway of gateways) gateway.probe(added)
+    },
+    otherGateways: () => others.answering(4).length + others.answering(6).length,
     nodes: () => [...tables.values()].reduce((sum, { size }) => sum + size, 0),
     joined: Promise.all(gateways.map((gateway) => gateway.join())).then(() => {}),
     stop: async () => void (await Promise.all(gateways.map((gateway) => gateway.stop())))
@@ -98,16 +135,18 @@ export async function startMainline({
 
 /** How often waiting answers and open queries are checked for their timeouts. */
 const EXPIRE_MS = 50
-/** How often the routing table is checked for questionable nodes. */
+/** How often the routing table is checked for questionable nodes, and the other gateways are pinged. */
 const MAINTAIN_MS = 30_000
 
 interface Parts {
   readonly table: RoutingTable
+  readonly others: OtherGateways
   readonly answers: Answers
   /** The bootstrap nodes. */
   readonly entries: readonly { readonly host: string; readonly port: number }[]
   readonly counts: BittorrentCounts
   readonly ids: KeptIds
+  readonly transport: Transport
 }
 
 /** One node with its socket and its timers. */
@@ -115,6 +154,8 @@ class Gateway {
   readonly #node: MainlineNode
   readonly #family: Family
   readonly #table: RoutingTable
+  readonly #others: OtherGateways
+  readonly #now: () => number
   readonly #entries: Parts['entries']
   readonly #counts: BittorrentCounts
   readonly #maintenanceTimer: NodeJS.Timeout
@@ -125,7 +166,7 @@ class Gateway {
   static async listen(place: Endpoint, parts: Parts): Promise<Gateway> {
     const gateway = new Gateway(familyOf(place.ip), parts)
     try {
-      gateway.#socket = await listenUdp(
+      gateway.#socket = await parts.transport.listen(
         place,
         (packet, from) => gateway.#receive(packet, from),
         parts.counts.fault
@@ -137,9 +178,11 @@ class Gateway {
     return gateway
   }
 
-  private constructor(family: Family, { table, answers, entries, counts, ids }: Parts) {
+  private constructor(family: Family, { table, others, answers, entries, counts, ids, transport }: Parts) {
     this.#family = family
     this.#table = table
+    this.#others = others
+    this.#now = transport.now
     this.#entries = entries
     this.#counts = counts
     this.#node = new MainlineNode({
@@ -152,7 +195,7 @@ class Gateway {
       },
       renamed: (id) => ids.keep(family, id),
       draw: randomBytes,
-      now: steadyMs
+      now: transport.now
     })
     this.#maintenanceTimer = this.#every(MAINTAIN_MS, () => this.#maintain())
   }
@@ -168,6 +211,14 @@ class Gateway {
       this.#node.join(entries, () => resolve())
       this.#startExpiryTimer()
     })
+  }
+
+  /** Pings those of these gateways that have this node's address family. */
+  probe(contacts: readonly Contact[]): void {
+    for (const contact of contacts)
+      if (familyOf(contact.ip) === this.#family)
+        this.#node.probe(contact, (isThere) => this.#others.report(contact, isThere))
+    this.#startExpiryTimer()
   }
 
   async stop(): Promise<void> {
@@ -189,7 +240,7 @@ class Gateway {
   #startExpiryTimer(): void {
     if (this.#expiryTimer !== undefined || this.#stopped || !this.#node.isWaiting) return
     this.#expiryTimer = this.#every(EXPIRE_MS, () => {
-      this.#node.expire(steadyMs())
+      this.#node.expire(this.#now())
       if (this.#node.isWaiting) return
       clearInterval(this.#expiryTimer)
       this.#expiryTimer = undefined
@@ -208,12 +259,13 @@ class Gateway {
   }
 
   #maintain(): void {
-    if (this.#table.size === 0) this.join().catch(this.#counts.fault)
+    // Gateways that know only each other have not joined yet.
+    if (this.#table.size <= this.#others.answering(this.#family).length) this.join().catch(this.#counts.fault)
     this.#node.maintain()
-    this.#startExpiryTimer()
+    this.probe(this.#others.listed)
   }
 
-  /** The addresses of the bootstrap nodes. Names that cannot be resolved are omitted, and tried again while the routing table is empty. */
+  /** The addresses of the bootstrap nodes. Names that cannot be resolved are omitted, and tried again until the node has joined. */
   async #resolved(): Promise<Endpoint[]> {
     const found = await Promise.allSettled(
       this.#entries.map(async ({ host, port }) => {

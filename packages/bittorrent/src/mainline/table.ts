@@ -110,9 +110,9 @@ export class RoutingTable {
     const start = this.#indexOf(target)
     // The bucket of the target and all later ones have the nearest nodes. Earlier buckets are farther away, the first one the farthest.
     const later = this.#buckets.slice(start).flatMap(({ entries }) => entries)
-    near.push(...sorted(later.filter(isAlive), target))
+    near.push(...sortByDistance(later.filter(isAlive), target))
     for (let index = start - 1; index >= 0 && near.length < max; index--)
-      near.push(...sorted(this.#buckets[index]!.entries.filter(isAlive), target))
+      near.push(...sortByDistance(this.#buckets[index]!.entries.filter(isAlive), target))
     return near.slice(0, max)
   }
 
@@ -199,7 +199,7 @@ export function compareDistance(a: Uint8Array, b: Uint8Array, target: Uint8Array
   return 0
 }
 
-function sorted(entries: readonly Contact[], target: Uint8Array): Contact[] {
+export function sortByDistance(entries: readonly Contact[], target: Uint8Array): Contact[] {
   return [...entries].sort((a, b) => compareDistance(a.id, b.id, target))
 }
 

@@ -7,6 +7,8 @@ import { Answers } from '../../src/mainline/answers.ts'
 import { ItemAnswers } from '../../src/mainline/item-answers.ts'
 import { Nearest } from '../../src/mainline/nearest.ts'
 import { MainlineNode } from '../../src/mainline/node.ts'
+import { OtherGateways } from '../../src/mainline/other-gateways.ts'
+import { Proximity } from '../../src/mainline/proximity.ts'
 import { RoutingTable } from '../../src/mainline/table.ts'
 import { Tokens } from '../../src/mainline/tokens.ts'
 import { MemoryItems, MemorySwarms } from './memory.ts'
@@ -28,12 +30,13 @@ export class Wired {
   readonly items = new MemoryItems()
   readonly counts = new BittorrentCounts()
   readonly table = new RoutingTable(SELF, this.now)
+  readonly gateways = new OtherGateways()
   readonly sent: Sent[] = []
   readonly renamed: Uint8Array[] = []
   readonly node: MainlineNode
   #drawn = 0
 
-  constructor({ localPeers = true }: { readonly localPeers?: boolean } = {}) {
+  constructor({ localPeers = true, withProximity = false } = {}) {
     const { swarms, now } = this
     const draw = (bytes: number) => {
       const random = Buffer.alloc(bytes)
@@ -41,13 +44,24 @@ export class Wired {
       return random
     }
     const tokens = new Tokens(now, () => draw(16))
-    const nearest = new Nearest(new Map([[4, this.table]]))
+    const nearest = new Nearest(new Map([[4, this.table]]), this.gateways, withProximity)
+    const proximity = withProximity
+      ? new Proximity({ now: () => this.now, secret: () => 'secret' })
+      : undefined
     const items = new ItemAnswers({ items: this.items, tokens, nearest, now })
     this.node = new MainlineNode({
       family: 4,
       table: this.table,
       counts: this.counts,
-      answers: new Answers({ swarms, items, tokens, nearest, acceptsLocal: () => localPeers, now }),
+      answers: new Answers({
+        swarms,
+        items,
+        tokens,
+        nearest,
+        proximity,
+        acceptsLocal: () => localPeers,
+        now
+      }),
       send: (packet, to) => {
         this.sent.push({ to, bytes: packet.length, message: plain(decode(Buffer.from(packet))) })
       },

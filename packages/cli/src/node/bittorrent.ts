@@ -8,6 +8,7 @@ import type { HalleyNode } from 'halley'
 export interface BittorrentArguments {
   readonly bittorrent?: readonly string[]
   readonly bittorrentBootstrap?: readonly string[]
+  readonly bittorrentProximity?: boolean
   readonly tracker?: readonly string[]
   readonly trackerProxy?: readonly string[]
   readonly trackerObject?: string
@@ -25,8 +26,12 @@ export function withBittorrent(command: Command): Command {
     )
     .option(
       '--bittorrent-bootstrap <host:port>',
-      'Mainline node to join; repeatable (default: none, and no node is contacted)',
+      'Mainline node to join; repeatable (default: none, and only the other gateways of the network are contacted)',
       eachHostPort
+    )
+    .option(
+      '--bittorrent-proximity',
+      'offer DHT clients mostly near peers, and name only this network’s gateways to them; give it to all gateways'
     )
     .option(
       '--tracker <host:port>',
@@ -68,6 +73,10 @@ export function bittorrentFault(options: BittorrentArguments): string | undefine
     return '--tracker-proxy needs --tracker or --pkarr'
   if (bittorrentBootstrap !== undefined && bittorrent === undefined)
     return '--bittorrent-bootstrap needs --bittorrent'
+  if (options.bittorrentProximity && bittorrent === undefined)
+    return '--bittorrent-proximity needs --bittorrent'
+  if (options.bittorrentProximity && trackerObject !== undefined)
+    return '--bittorrent-proximity and --tracker-object both choose the peers that a client gets; use one of them'
   if (trackerObject !== undefined && bittorrent === undefined && tracker === undefined)
     return '--tracker-object needs --bittorrent or --tracker'
   if ((announceRate ?? announceRateAll) !== undefined && bittorrent === undefined && tracker === undefined)
@@ -87,6 +96,7 @@ export async function bittorrentOptions(
     rates,
     ...(mainline === undefined ? {} : { mainline }),
     ...(bootstrap === undefined ? {} : { bootstrap }),
+    ...(options.bittorrentProximity ? { proximity: true } : {}),
     ...(tracker === undefined ? {} : { tracker }),
     ...(pkarr === undefined ? {} : { pkarr }),
     ...(trackerProxies === undefined ? {} : { trackerProxies }),
