@@ -1,13 +1,13 @@
 // A model of how long a download takes with the peers that a tracker offered. It runs in steps of a tenth of a second.
 //
 // One peer of a hundred has the file, which has 256 pieces of 256 KB. Each peer connects to eight random ones of those that it was offered,
-// because clients do not know that the first are the nearest. A connection works in both directions. It sends one piece after the other,
+// because clients do not know which are near. A connection works in both directions. It sends one piece after the other,
 // chosen at random from those that the receiver needs. Two things limit a connection:
 //
 // - the round-trip time: it carries 56 KB per round trip, like TCP when one packet of a thousand is lost (segment × 1.22 / √loss);
 // - the sender's uplink, which is shared by its active connections. What one cannot use, the others can.
 import { createPrng } from '@halley/model'
-import { draw } from './trackers.ts'
+import { draw } from './random-tracker.ts'
 import type { World } from './world.ts'
 
 const STEP_S = 0.1
@@ -39,7 +39,7 @@ export function downloadTimes(
   offers: readonly (readonly number[])[],
   lineMbits: number,
   seed: string
-): number[] {
+): Map<number, number> {
   const prng = createPrng(`${seed}/download`)
   const count = world.peers.length
   const seeds = new Set(draw([...world.peers.keys()], Math.ceil(count / 100), prng.fork('seeds')))
@@ -90,7 +90,7 @@ export function downloadTimes(
       }
     }
   }
-  return doneAt.filter((_, peer) => !seeds.has(peer))
+  return new Map([...doneAt.entries()].filter(([peer]) => !seeds.has(peer)))
 }
 
 /** The connections on which each peer can send, slowest first. */

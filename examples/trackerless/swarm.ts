@@ -1,122 +1,104 @@
 // A Halley network whose nodes are gateways of the Mainline DHT, and a swarm whose peers find each other through them.
 //
-//   peer ── UDP on loopback ──► gateway (Mainline) ──► node ── simulated links ──► the tracker object at three nodes
+//   peer (bittorrent-dht) ── simulated internet ──► gateway ──► node ── simulated links ──► the swarm's object at three nodes
 //
-// The sockets, packets, gateways, nodes and the object with its sandbox are real. Simulated are the clock, and the time that messages take
-// between nodes, from which the nodes compute their coordinates.
+// The gateways are what `halley start --bittorrent … --bittorrent-proximity` starts.
 import { readFile } from 'node:fs/promises'
-import { HalleyItems, type Mainline, SwarmKeeper, startMainline } from '@halley/bittorrent'
+import { HalleyItems, joinGatewayList, type Mainline, SwarmKeeper, startMainline } from '@halley/bittorrent'
 import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
-import { MainlineClient } from './client.ts'
+import { Peer, PORT } from './client.ts'
+import { Internet } from './internet.ts'
 import type { World } from './world.ts'
 
 const INFO_HASH = Buffer.alloc(20, 'trackerless')
+const CODE = new URL('../../packages/bittorrent/src/swarm/swarm.aso.js', import.meta.url)
+/** Time between the starts of two peers. */
+const ARRIVAL_MS = 50
 
-export class Swarm {
-  readonly #network: TestNetwork
-  readonly #mainlines: Mainline[] = []
-  readonly #clients: MainlineClient[] = []
-  /** The peers by their ports. */
-  readonly #peers = new Map<number, number>()
-  /** The nearest gateway of each peer. */
-  readonly #gatewayOf: readonly number[]
+export interface Outcome {
+  /** The distinct peers that each peer was offered. */
+  readonly offers: number[][]
+  /** The fewest gateways that any peer has announced itself at, and the fewest that one has asked. */
+  readonly announcedAt: number
+  readonly asked: number
+}
 
-  /** @param seed of the simulation */
-  static async open(world: World, seed: string): Promise<Swarm> {
-    const { gateways, peers } = world
-    const at = (name: string) => Number(name.slice(1))
-    const latencyMs = (from: string, to: string) => world.betweenGateways(at(from), at(to)) / 2
-    const network = await createTestNetwork({ nodes: gateways.length, seed, latencyMs, story: false })
-    const file = new URL('../../packages/bittorrent/src/swarm/swarm.aso.js', import.meta.url)
-    const code = await readFile(file, 'utf8')
-    const swarm = new Swarm(world, network)
-    try {
-      await network.advance('10m')
-      for (const node of network.nodes) {
-        const swarms = new SwarmKeeper(node, { code, now: () => network.time })
-        const items = new HalleyItems(node)
-        swarm.#mainlines.push(await startMainline({ swarms, items, listen: ['127.0.0.1:0'] }))
-      }
-      for (const peer of peers.keys()) {
-        const client = await MainlineClient.open(`peer ${peer}`)
-        swarm.#clients.push(client)
-        swarm.#peers.set(client.port, peer)
-      }
-    } catch (error) {
-      await swarm.close()
-      throw error
-    }
-    return swarm
-  }
-
-  private constructor(world: World, network: TestNetwork) {
-    this.#network = network
-    this.#gatewayOf = world.peers.map((_, peer) => {
-      const ways = world.gateways.map((_, gateway) => world.toGateway(peer, gateway))
-      return ways.indexOf(Math.min(...ways))
-    })
-  }
-
-  /** Announces each peer at its gateway. They go one at a time, so that the same seed gives the same result. */
-  async announce(): Promise<void> {
-    const tokens: Buffer[] = []
-    for (const gateway of this.#mainlines.keys())
-      for (const peer of this.#clients.keys())
-        if (this.#gatewayOf[peer] === gateway) tokens[peer] = (await this.#ask(peer, gateway)).token
-    for (const [peer, client] of this.#clients.entries()) {
-      // Announcements in quick succession would be collected into batches by the real clock, which is not reproducible.
-      await this.#network.advance(GATHERED_MS)
-      const address = this.#addressOf(this.#gatewayOf[peer]!)
-      await client.announce(address, INFO_HASH, tokens[peer]!)
-    }
-  }
-
-  /** The peers that each peer is offered by its gateway. */
-  async offers(): Promise<number[][]> {
-    const offers: number[][] = []
-    for (const gateway of this.#mainlines.keys()) {
-      await this.#network.advance(STALE_MS)
-      for (const peer of this.#clients.keys())
-        if (this.#gatewayOf[peer] === gateway) offers[peer] = (await this.#ask(peer, gateway)).peers
-    }
-    return offers
-  }
-
-  /**
-   * Asks gateways in turn until each peer was found at a gateway other than its own. Returns the number of queries, and the peers not
-   * found.
-   */
-  async findAll(most: number): Promise<{ questions: number; missing: number[] }> {
-    const missing = new Set(this.#clients.keys())
-    let questions = 0
-    while (missing.size > 0 && questions < most) {
-      const gateway = questions++ % this.#mainlines.length
-      await this.#network.advance(STALE_MS)
-      const asker = this.#gatewayOf.indexOf(gateway)
-      for (const peer of (await this.#ask(asker, gateway)).peers)
-        if (this.#gatewayOf[peer] !== gateway) missing.delete(peer)
-    }
-    return { questions, missing: [...missing] }
-  }
-
-  async close(): Promise<void> {
-    for (const client of this.#clients) client.close()
-    await Promise.all(this.#mainlines.map((mainline) => mainline.stop()))
-    await this.#network.close()
-  }
-
-  async #ask(peer: number, gateway: number): Promise<{ peers: number[]; token: Buffer }> {
-    const { peers, token } = await this.#clients[peer]!.getPeers(this.#addressOf(gateway), INFO_HASH)
-    // A gateway orders the last quarter at random. Sorting makes the result reproducible.
-    return { token, peers: peers.map((port) => this.#peers.get(port)!).sort((a, b) => a - b) }
-  }
-
-  #addressOf(gateway: number): string {
-    return this.#mainlines[gateway]!.addresses[0]!
+export async function runSwarm(world: World, seed: string): Promise<Outcome> {
+  const latencyMs = (from: string, to: string) =>
+    world.betweenGateways(Number(from.slice(1)), Number(to.slice(1))) / 2
+  const nodes = world.gateways.length
+  const network = await createTestNetwork({ nodes, seed, latencyMs, story: false })
+  const internet = new Internet((from, to) => roundTripMs(world, hostOf(from), hostOf(to)) / 2)
+  const gateways = await startGateways(network, internet, seed)
+  try {
+    await introduce(network, gateways)
+    return await runPeers(world, internet, gateways[0]!.addresses[0]!)
+  } finally {
+    await Promise.all(gateways.map((gateway) => gateway.stop()))
+    await network.close()
   }
 }
 
-/** Simulated time after which a gateway writes the next announcement at once. */
-const GATHERED_MS = 100
-/** Simulated time after which the cache of a gateway is too old to answer, so that it reads the object. */
-const STALE_MS = 6_000
+/** Each peer joins through one gateway and announces itself. When all have done so, each looks the swarm up. */
+async function runPeers(world: World, internet: Internet, gateway: string): Promise<Outcome> {
+  const inTurn = <T>(act: (peer: number) => Promise<T>) =>
+    Promise.all(world.peers.map((_, peer) => internet.wait(peer * ARRIVAL_MS).then(() => act(peer))))
+  const peers = await inTurn((peer) => Peer.join(internet, ipOf('peer', peer), gateway))
+  try {
+    const announced = await inTurn((peer) => peers[peer]!.announce(INFO_HASH))
+    const lookups = await inTurn((peer) => peers[peer]!.lookUp(INFO_HASH))
+    return {
+      offers: lookups.map(({ ips }) => ips.map((ip) => hostOf(ip).index).sort((a, b) => a - b)),
+      announcedAt: Math.min(...announced.map((nodes = 0) => nodes)),
+      asked: Math.min(...lookups.map(({ nodes = 0 }) => nodes))
+    }
+  } finally {
+    await Promise.all(peers.map((peer) => peer.close()))
+  }
+}
+
+async function startGateways(network: TestNetwork, internet: Internet, seed: string): Promise<Mainline[]> {
+  const code = await readFile(CODE, 'utf8')
+  return Promise.all(
+    network.nodes.map((node, gateway) =>
+      startMainline({
+        swarms: new SwarmKeeper(node, { code, now: () => network.time }),
+        items: new HalleyItems(node),
+        listen: [`${ipOf('gateway', gateway)}:${PORT}`],
+        proximity: { now: internet.now, secret: () => seed },
+        transport: internet
+      })
+    )
+  )
+}
+
+/** Lets the gateways find each other through their network. They stop watching the list then, since a watch keeps the simulation busy. */
+async function introduce(network: TestNetwork, gateways: readonly Mainline[]): Promise<void> {
+  const now = () => network.time
+  const lists = network.nodes.map((node, at) => joinGatewayList(node, gateways[at]!, { now }))
+  try {
+    await network.until(() => gateways.every((gateway) => gateway.otherGateways() === gateways.length - 1))
+  } finally {
+    await Promise.all(lists.map((list) => list.stop()))
+  }
+}
+
+function roundTripMs(world: World, a: Host, b: Host): number {
+  if (a.kind === 'peer') return (b.kind === 'peer' ? world.between : world.toGateway)(a.index, b.index)
+  return b.kind === 'peer' ? world.toGateway(b.index, a.index) : world.betweenGateways(a.index, b.index)
+}
+
+interface Host {
+  readonly kind: 'gateway' | 'peer'
+  readonly index: number
+}
+
+/** Gateways are in 10.0.0.0/16, and peers in 10.1.0.0/16. */
+function ipOf(kind: Host['kind'], index: number): string {
+  return `10.${kind === 'peer' ? 1 : 0}.${index >> 8}.${index & 255}`
+}
+
+function hostOf(ip: string): Host {
+  const [, kind, high, low] = ip.split('.').map(Number)
+  return { kind: kind === 1 ? 'peer' : 'gateway', index: high! * 256 + low! }
+}

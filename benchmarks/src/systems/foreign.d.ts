@@ -36,11 +36,15 @@ declare module 'bittorrent-dht' {
   class Client extends EventEmitter {
     constructor(options: {
       readonly bootstrap: false | readonly string[]
-      readonly maxValues: number
-      verify(signature: Buffer, message: Buffer, publicKey: Buffer): boolean
+      readonly maxValues?: number
+      readonly timeout?: number
+      readonly socket?: EventEmitter
+      verify?(signature: Buffer, message: Buffer, publicKey: Buffer): boolean
     })
     listen(port: number, host: string): void
     address(): { readonly port: number }
+    announce(infoHash: Buffer, port: number, done: Done<number>): void
+    lookup(infoHash: Buffer, done: Done<number>): void
     put(item: Item, done: Done<Buffer>): void
     get(target: Buffer, options: { readonly cache: boolean }, done: Done<{ readonly v: Buffer } | null>): void
     destroy(done: Done<void>): void
