@@ -109,7 +109,7 @@ function plain(text: string): string {
 }
 
 /** Levenshtein's distance, in which a swap of two neighbouring letters is one edit (optimal string alignment). */
-function editDistance(from: string, to: string): number {
+export function editDistance(from: string, to: string): number {
   let before: number[] = []
   let row = Array.from({ length: to.length + 1 }, (_, at) => at)
   for (const [line, letter] of [...from].entries()) {

@@ -1,7 +1,9 @@
-// The sections `plots` and `labels` of an experiment file: which plots its results have, of which variants, and in which words. read.ts
-// parses the YAML, and ../results/figures.ts makes the plots.
-import { isMap, isScalar, type Node } from 'yaml'
+// The sections `plots` and `labels` of an experiment file: which plots its results have, of which variants, and in which words.
+// ../results/figures.ts makes the plots.
+import { isMap, isScalar } from 'yaml'
+import type { Entry } from './document.ts'
 import { joinWithOr } from './quantities.ts'
+import { type Scope, selectVariants } from './variants.ts'
 
 /** The plots that are not of one metric against a swept field. */
 export const NAMED_PLOTS = [
@@ -33,57 +35,35 @@ export interface Plot {
   readonly yScale?: 'linear' | 'log' | undefined
 }
 
-/** One key of a YAML mapping, with its value. */
-export interface Entry {
-  readonly name: string
-  /** The name before aliases such as α are replaced. */
-  readonly written?: string
-  readonly line: number
-  readonly value: Node | null
-}
-
-/** What read.ts knows of the file. Its methods report the faults that they find. */
-export interface Source {
-  readonly variants: readonly { readonly name: string; readonly swept: Readonly<Record<string, string>> }[]
-  entries(entry: Entry, allowed: readonly string[]): Entry[]
-  /** The items of a list, each with the name of the list. A single value is a list of one. */
-  items(entry: Entry, what: string): Entry[]
-  text(entry: Entry | undefined): string | undefined
-  /** The variants whose names have all these words. If there is none, `hint` ends the fault. */
-  select(words: string, line: number, hint?: string): string[]
-  metricFault(name: string): string | undefined
-  addFault(line: number, text: string): undefined
-}
-
 const OPTIONS = ['plot', 'x', 'series', 'name', 'title', 'xLabel', 'yLabel', 'xScale', 'yScale']
 
 export function isNamedPlot(name: string): name is (typeof NAMED_PLOTS)[number] {
   return NAMED_PLOTS.some((one) => one === name)
 }
 
-export function readPlots(section: Entry, source: Source): Plot[] {
-  return source.items(section, 'a list of plots').flatMap((item) => {
-    const entries = isScalar(item.value) ? [{ ...item, name: 'plot' }] : source.entries(item, OPTIONS)
+export function readPlots(section: Entry, scope: Scope): Plot[] {
+  return itemsOf(scope, section, 'a list of plots').flatMap((item) => {
+    const entries = isScalar(item.value) ? [{ ...item, name: 'plot' }] : entriesOf(scope, item, OPTIONS)
     for (const { name, line } of entries)
       if (!OPTIONS.includes(name))
-        source.addFault(line, `a plot has no field '${name}'; there are ${joinWithOr(OPTIONS)}`)
+        scope.document.addFault(line, `a plot has no field '${name}'; there are ${joinWithOr(OPTIONS)}`)
     const field = (name: string) => entries.find((one) => one.name === name)
     const checked = (name: string, faultOf: (text: string) => string | undefined) => {
-      const text = source.text(field(name))
+      const text = scope.document.text(field(name))
       const fault = text === undefined ? undefined : faultOf(text)
-      return fault === undefined ? text : source.addFault(field(name)?.line ?? item.line, fault)
+      return fault === undefined ? text : scope.document.addFault(field(name)?.line ?? item.line, fault)
     }
     const scale = (name: string) =>
       checked(name, (text) =>
         text === 'linear' || text === 'log' ? undefined : `${name} is '${text}'; allowed: linear or log`
       ) as Plot['xScale']
     if (field('plot') === undefined)
-      source.addFault(item.line, 'a plot needs to say what it shows, such as plot: hops.mean')
+      scope.document.addFault(item.line, 'a plot needs to say what it shows, such as plot: hops.mean')
     const of = checked('plot', (text) => {
-      const fault = isNamedPlot(text) ? undefined : source.metricFault(text)
+      const fault = isNamedPlot(text) ? undefined : scope.metricFault(text)
       return fault && `${fault} (a plot shows a metric, or is one of ${joinWithOr(NAMED_PLOTS)})`
     })
-    const axes = [...sweptPaths(source), 'variant']
+    const axes = [...sweptPaths(scope), 'variant']
     const x = checked('x', (text) => {
       if (of !== undefined && isNamedPlot(of)) return `the plot ${of} has its own x axis`
       return axes.includes(text) ? undefined : `x is '${text}'; allowed: ${joinWithOr(axes)}`
@@ -91,15 +71,15 @@ export function readPlots(section: Entry, source: Source): Plot[] {
     const series = field('series')
     const plot = {
       x,
-      ...(series && readSeries(series, source)),
+      ...(series && readSeries(series, scope)),
       name: checked('name', (text) =>
         /^[\p{L}\d][\p{L}\d._-]{0,99}$/u.test(text)
           ? undefined
           : `name is '${text}'; allowed: a file name of letters, digits, '.', '_' and '-'`
       )?.replace(/\.svg$/, ''),
-      title: source.text(field('title')),
-      xLabel: source.text(field('xLabel')),
-      yLabel: source.text(field('yLabel')),
+      title: scope.document.text(field('title')),
+      xLabel: scope.document.text(field('xLabel')),
+      yLabel: scope.document.text(field('yLabel')),
       xScale: scale('xScale'),
       yScale: scale('yScale')
     }
@@ -107,35 +87,48 @@ export function readPlots(section: Entry, source: Source): Plot[] {
   })
 }
 
-export function readLabels(section: Entry, source: Source): Labels {
-  const entries = source.entries(section, ['a variant, swept field or metric, and its label'])
-  const swept = sweptPaths(source)
+export function readLabels(section: Entry, scope: Scope): Labels {
+  const entries = entriesOf(scope, section, ['a variant, swept field or metric, and its label'])
+  const swept = sweptPaths(scope)
   const hint = `. A label can also be for ${joinWithOr([...swept, 'a metric'])}`
   for (const { name, line } of entries)
-    if (!swept.includes(name) && source.metricFault(name) !== undefined) source.select(name, line, hint)
-  return labelsOf(entries, source)
+    if (!swept.includes(name) && scope.metricFault(name) !== undefined)
+      selectVariants(scope, name, line, hint)
+  return labelsOf(entries, scope)
 }
 
 /** A list of variants, or a mapping from variants to their labels. */
-function readSeries(entry: Entry, source: Source): Pick<Plot, 'variants' | 'labels'> {
-  const labelled = isMap(entry.value) ? source.entries(entry, []) : []
+function readSeries(entry: Entry, scope: Scope): Pick<Plot, 'variants' | 'labels'> {
+  const labelled = isMap(entry.value) ? entriesOf(scope, entry, []) : []
   const chosen = isMap(entry.value)
-    ? labelled.flatMap(({ name, line }) => source.select(name, line))
-    : source.items(entry, 'a list of variants').flatMap((item) => {
-        const words = source.text(item)
-        return words === undefined ? [] : source.select(words, item.line)
+    ? labelled.flatMap(({ name, line }) => selectVariants(scope, name, line))
+    : itemsOf(scope, entry, 'a list of variants').flatMap((item) => {
+        const words = scope.document.text(item)
+        return words === undefined ? [] : selectVariants(scope, words, item.line)
       })
   const labels = labelsOf(
     labelled.filter(({ value }) => value !== null),
-    source
+    scope
   )
   return { variants: [...new Set(chosen)], labels }
 }
 
-function labelsOf(entries: readonly Entry[], source: Source): Labels {
-  return new Map(entries.map((entry) => [entry.name, source.text(entry) ?? '']))
+function labelsOf(entries: readonly Entry[], scope: Scope): Labels {
+  return new Map(entries.map((entry) => [entry.name, scope.document.text(entry) ?? '']))
 }
 
-function sweptPaths({ variants }: Source): string[] {
+function sweptPaths({ variants }: Scope): string[] {
   return [...new Set(variants.flatMap(({ swept }) => Object.keys(swept)))]
+}
+
+function entriesOf({ document }: Scope, { name, value, line }: Entry, allowed: readonly string[]): Entry[] {
+  return document.entries(value, name, allowed, line) ?? []
+}
+
+/** The items of a list, each with the name of the list. A single value is a list of one. */
+function itemsOf({ document }: Scope, entry: Entry, what: string): Entry[] {
+  if (isScalar(entry.value)) return [entry]
+  return document
+    .items(entry, what)
+    .map((value) => ({ ...entry, value, line: document.lineOf(value) || entry.line }))
 }

@@ -1,8 +1,9 @@
 // Makes the plots that an experiment names, or else those usual in DHT papers, skipping any that would show nothing. A variant is one
 // configuration of the experiment, and a swept field is a setting that the variants vary. plot.ts draws the plots.
+import type { Expectation } from '../experiment/expectations.ts'
 import { isNamedPlot, type Labels, NAMED_PLOTS, type Plot } from '../experiment/plots.ts'
 import { readAny, readCount, readSpeed } from '../experiment/quantities.ts'
-import type { Expectation, Experiment } from '../experiment/read.ts'
+import type { Experiment } from '../experiment/read.ts'
 import type { Axis } from './axes.ts'
 import { axisLabel, fieldLabel, metricLabel, variantLabels } from './labels.ts'
 import { type Curves, intervalOf, readable } from './metrics.ts'

@@ -1,8 +1,10 @@
 // Aggregates the runs of an experiment: the table of all runs, each variant's means over its seeds, and the check of expectations. A
 // variant is one configuration, and an expectation is a value that the experiment file predicts for a metric.
+import type { Expectation } from '../experiment/expectations.ts'
 import type { Place } from '../experiment/limits.ts'
-import { type Expectation, type Experiment, type ExperimentRun, MAX_RUNS } from '../experiment/read.ts'
+import type { Experiment, ExperimentRun } from '../experiment/read.ts'
 import type { Settings } from '../experiment/settings.ts'
+import { MAX_RUNS } from '../experiment/variants.ts'
 import { boundsOf, type Digest, intervalOf } from './metrics.ts'
 import type { Scene } from './replay.ts'
 import { type Difference, type Estimate, estimate, pairedDifference, runsNeeded } from './statistics.ts'

@@ -1,0 +1,114 @@
+// The YAML of an experiment file, and the faults that were found in it. Nothing here throws: a method that meets a fault notes it with its
+// line, and returns nothing. So one reading reports all faults of the file.
+import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, parseDocument, type YAMLMap } from 'yaml'
+import { joinWithOr } from './quantities.ts'
+
+/** One error in the file. */
+export interface Fault {
+  readonly line: number
+  readonly text: string
+}
+
+/** One key of a YAML mapping, with its value. */
+export interface Entry {
+  readonly name: string
+  /** The name before aliases such as α are replaced. */
+  readonly written?: string
+  readonly line: number
+  readonly value: Node | null
+}
+
+const MAX_BYTES = 1_000_000
+
+/** Aliases for the symbols that papers use. */
+const SYMBOLS: Readonly<Record<string, string>> = { α: 'alpha', N: 'n', R: 'r', W: 'w' }
+
+export class ExperimentDocument {
+  readonly faults: Fault[] = []
+  readonly #lines = new LineCounter()
+  /** For resolving YAML's aliases. */
+  #parsed: ReturnType<typeof parseDocument> | undefined
+
+  /** Returns the entries at the top level. @param sections are named if the file is no mapping */
+  parse(text: string, sections: readonly string[]): Entry[] | undefined {
+    if (text.length > MAX_BYTES) return this.addFault(0, 'the file is longer than 1 MB')
+    if (/[\0\uFFFD]/.test(text)) return this.addFault(0, 'the file is not text in UTF-8: save it as UTF-8')
+    const tab = text.split('\n').findIndex((line) => /^ *\t[ \t]*[^\s#]/.test(line))
+    if (tab >= 0) return this.addFault(tab + 1, 'the line begins with a tab: YAML allows only blanks there')
+    this.#parsed = parseDocument(text, { lineCounter: this.#lines, uniqueKeys: false, prettyErrors: false })
+    const [error] = this.#parsed.errors
+    if (error === undefined) return this.entries(this.#parsed.contents, 'the file', sections)
+    const hint = /indent|nested/i.test(error.message) ? ' (are the lines of a group indented alike?)' : ''
+    return this.addFault(this.#lines.linePos(error.pos[0]).line, `this is not YAML: ${error.message}${hint}`)
+  }
+
+  addFault(line: number, text: string): undefined {
+    // Several variants and phases can hit the same error. Report it once.
+    if (!this.faults.some((one) => one.line === line && one.text === text)) this.faults.push({ line, text })
+  }
+
+  /** 0 if the node is not from the file. */
+  lineOf(node: unknown): number {
+    const range = (node as { range?: readonly number[] } | null | undefined)?.range
+    return range === undefined || range === null ? 0 : this.#lines.linePos(range[0] as number).line
+  }
+
+  /**
+   * The entries of a mapping. A dotted name, as in `a.b: 1`, stays one entry.
+   * @param what and `allowed` describe the mapping, for the fault that the node is none
+   */
+  entries(node: unknown, what: string, allowed: readonly string[], line = 1): Entry[] | undefined {
+    const map = this.#resolved(node)
+    if (!isMap(map)) {
+      const written = map === null ? 'empty' : `'${scalarText(map) ?? 'a list'}'`
+      return this.addFault(
+        this.lineOf(map) || line,
+        `${what} is ${written}; it needs fields: ${joinWithOr(allowed)}`
+      )
+    }
+    const entries: Entry[] = []
+    for (const { key, value } of (map as YAMLMap).items) {
+      const written = scalarText(key) ?? ''
+      const name = written
+        .split('.')
+        .map((part) => SYMBOLS[part] ?? part)
+        .join('.')
+      const at = this.lineOf(key)
+      const first = entries.find((one) => one.name === name)
+      if (first !== undefined) this.addFault(at, `'${written}' is repeated, after line ${first.line}`)
+      else entries.push({ name, written, line: at, value: this.#resolved(value) })
+    }
+    return entries
+  }
+
+  /** The items of a list that must not be empty. */
+  items({ name, value, line }: Entry, what: string): (Node | null)[] {
+    if (isSeq(value) && value.items.length > 0) return value.items.map((item) => this.#resolved(item))
+    return this.addFault(line, `${name} needs ${what}, such as [a, b]`) ?? []
+  }
+
+  /** The texts in a list. Undefined if the value is no list. */
+  texts({ value }: Entry): string[] | undefined {
+    return isSeq(value) ? value.items.map((item) => scalarText(this.#resolved(item)) ?? '') : undefined
+  }
+
+  /** The text of an entry that must not be empty. */
+  text(entry: Entry | undefined): string | undefined {
+    if (entry === undefined) return undefined
+    const text = scalarText(entry.value)?.trim()
+    if (text === undefined || text === '') return this.addFault(entry.line, `${entry.name} needs a text`)
+    return text
+  }
+
+  /** Follows an alias. An empty value is null. */
+  #resolved(node: unknown): Node | null {
+    const found = isAlias(node) && this.#parsed !== undefined ? node.resolve(this.#parsed) : (node as Node)
+    return !found || (isScalar(found) && found.value === null) ? null : found
+  }
+}
+
+/** The scalar's source text, so that YAML does not reinterpret `0x10` and `010`. */
+export function scalarText(node: unknown): string | undefined {
+  if (!isScalar(node) || node.value === null) return undefined
+  return typeof node.value === 'string' ? node.value : (node.source ?? String(node.value))
+}

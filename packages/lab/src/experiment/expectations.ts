@@ -1,0 +1,136 @@
+// The sections `measure` and `expect` of an experiment file: which metrics its runs have, and what these should be.
+import { isMap, isScalar, type Node, Scalar } from 'yaml'
+import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
+import type { LayerReader } from './layers.ts'
+import { joinWithOr, type Outcome, readAny } from './quantities.ts'
+import { PUBLISHED } from './settings.ts'
+import { type Scope, selectVariants } from './variants.ts'
+
+/** What a metric should be, averaged over the seeds of a variant. Times are milliseconds, shares are from 0 to 1. */
+export interface Expectation {
+  readonly metric: string
+  /** The variants that it applies to. */
+  readonly variants: readonly string[]
+  /** The published value, if the file has one rather than bounds. */
+  readonly value?: number
+  readonly low: number
+  readonly high: number
+  /** As it is written: `1.926 within 3 %`. */
+  readonly text: string
+  readonly line: number
+  /** Whether it is from the experiment's source. */
+  readonly isPublished: boolean
+  /** Why the lab is known to miss it. */
+  readonly missed?: string
+}
+
+/** What an expectation can have besides its metric. */
+const BOUNDS = ['within', 'above', 'below', 'between']
+const NOTES = ['variant', 'published', 'missed']
+
+export function readMeasure(entry: Entry | undefined, { document, metricFault }: Scope): string[] {
+  if (entry === undefined) return []
+  const items = isScalar(entry.value) ? [entry.value] : document.items(entry, 'a list of metrics')
+  return items.flatMap((item) => {
+    const name = scalarText(item) ?? ''
+    const wrong = metricFault(name)
+    if (wrong !== undefined) document.addFault(document.lineOf(item) || entry.line, wrong)
+    return [name]
+  })
+}
+
+/** @param hasSource whether the experiment names a source. If so, expectations are from there unless they say otherwise */
+export function readExpectations(
+  entry: Entry | undefined,
+  scope: Scope,
+  reader: LayerReader,
+  hasSource: boolean
+): Expectation[] {
+  if (entry === undefined) return []
+  const { document } = scope
+  // A mapping holds one expectation in each entry, a list one in each item.
+  const items = isMap(entry.value)
+    ? (document.entries(entry.value, 'expect', ['a metric'], entry.line) ?? []).map((one) => [one])
+    : document
+        .items(entry, 'a list of expectations')
+        .map(
+          (item) =>
+            sentenceAsEntries(document, item) ??
+            document.entries(item, 'an expectation', ['a metric', ...BOUNDS, ...NOTES], entry.line)
+        )
+  return items.flatMap((entries) => (entries && readExpectation(entries, scope, reader, hasSource)) ?? [])
+}
+
+/** `success above 95 %` is another way to write `success: above 95 %`. */
+function sentenceAsEntries(document: ExperimentDocument, item: Node | null): Entry[] | undefined {
+  const [, name = '', rest = ''] = /^([^\s<>=]+)\s*=?\s*(.+)$/.exec(scalarText(item) ?? '') ?? []
+  return name === '' ? undefined : [{ name, line: document.lineOf(item), value: new Scalar(rest) }]
+}
+
+function readExpectation(
+  entries: readonly Entry[],
+  scope: Scope,
+  reader: LayerReader,
+  hasSource: boolean
+): Expectation | undefined {
+  const { document, metricFault } = scope
+  const [metricEntry, ...surplus] = entries.filter(
+    ({ name }) => !BOUNDS.includes(name) && !NOTES.includes(name)
+  )
+  if (metricEntry === undefined)
+    return document.addFault(entries[0]?.line ?? 0, 'an expectation needs a metric')
+  for (const { name, line } of surplus) {
+    const isWidth = /^(?:tolerance|error|margin|precision|accuracy|deviation)$/i.test(name)
+    const hint = isWidth
+      ? "did you mean 'within'?"
+      : `there are ${joinWithOr([...BOUNDS, ...NOTES])}, and one metric`
+    document.addFault(line, `'${name}' is not allowed here; ${hint}`)
+  }
+  const { name: metric, line } = metricEntry
+  const wrong = metricFault(metric)
+  if (wrong !== undefined) return document.addFault(line, wrong)
+  // A list is the two values of `between: [1 s, 2 s]`.
+  const written = (entry: Entry): string =>
+    document.texts(entry)?.join(' and ') ?? scalarText(entry.value) ?? ''
+  const bounds = entries.filter(({ name }) => BOUNDS.includes(name))
+  const text = [written(metricEntry), ...bounds.map((one) => `${one.name} ${written(one)}`)].join(' ').trim()
+  const range = boundsOf(text)
+  if ('wrong' in range)
+    return document.addFault(
+      line,
+      `${metric} is '${text}'; allowed: 1.9 within 3 %, above 95 %, below 2 s, between 1 s and 2 s (${range.wrong})`
+    )
+  const chosen = document.text(entries.find(({ name }) => name === 'variant'))
+  const variants = selectVariants(scope, chosen, line)
+  if (variants.length === 0) return undefined
+  const published = entries.find(({ name }) => name === 'published')
+  const isPublished = published ? reader.value('published', PUBLISHED, published)?.value === true : hasSource
+  const missed = document.text(entries.find(({ name }) => name === 'missed'))
+  const notes = { isPublished, ...(missed !== undefined && { missed }) }
+  return { metric, variants, ...range.value, text, line, ...notes }
+}
+
+/** Reads `1.9 within 3 %`, `above 95 %`, `below 2 s` or `between 1 s and 2 s`, also with signs such as ± and ≥. */
+function boundsOf(text: string): Outcome<Pick<Expectation, 'value' | 'low' | 'high'>> {
+  const words = text
+    .replace(/±|\+\/?-/, ' within ')
+    .replace(/^(?:>=?|≥)/, 'above ')
+    .replace(/^(?:<=?|≤)/, 'below ')
+  const [, value = '', word = '', rest = ''] =
+    /^(.*?)\s*\b(within|above|below|between)\b\s*(.*)$/.exec(words) ?? []
+  if (word === '') return { wrong: 'how close does it have to be?' }
+  const parts = word === 'between' ? rest.split(/\s+(?:and|to)\s+/) : [rest]
+  const read = [...(word === 'within' ? [value] : []), ...parts].map(readAny)
+  const wrong = read.find((one) => 'wrong' in one)
+  if (wrong !== undefined && 'wrong' in wrong) return { wrong: wrong.wrong }
+  const [first = 0, second = 0] = read.map((one) => ('value' in one ? one.value : 0))
+  if (word !== 'within' && value !== '') return { wrong: `'${value}' has no meaning before '${word}'` }
+  if (word === 'above') return { value: { low: first, high: Number.POSITIVE_INFINITY } }
+  if (word === 'below') return { value: { low: Number.NEGATIVE_INFINITY, high: first } }
+  if (word === 'between') {
+    if (parts.length !== 2 || second < first) return { wrong: 'it needs a lower and an upper bound' }
+    return { value: { low: first, high: second } }
+  }
+  const max = rest.trim().endsWith('%') ? Math.abs(first) * second : second
+  return { value: { value: first, low: first - max, high: first + max } }
+}

@@ -1,0 +1,134 @@
+// Reads the fields that one place of an experiment file sets: the top level, a variant, a value of a sweep, or a phase. They form a layer.
+// Each value is checked by itself here. resolve.ts puts the layers on top of each other, and checks how their values fit together.
+import { dirname, resolve } from 'node:path'
+import { isScalar, isSeq, Scalar } from 'yaml'
+import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
+import { childrenOf, type Fields, fieldAt, unknownField, valueForGroup } from './field-paths.ts'
+import { joinWithOr } from './quantities.ts'
+import { EXCLUSIVE_FIELDS, type Field, isProtocolFile } from './settings.ts'
+import { valueForSynonym } from './synonyms.ts'
+
+/** A field's value in one layer. */
+export interface LayerValue {
+  readonly value: unknown
+  readonly written: string
+  readonly line: number
+}
+
+/** By the paths of the fields. */
+export type Layer = ReadonlyMap<string, LayerValue>
+
+export class LayerReader {
+  readonly document: ExperimentDocument
+  /** The absolute paths of the files that values have named, by their paths as they are written. */
+  readonly files = new Map<string, string>()
+  /** Fields with invalid values. The fields that depend on them cannot be checked. */
+  readonly invalid = new Set<string>()
+  readonly #folder: string
+  /** Where files really are, by the paths that the experiment calls them. */
+  readonly #locations = new Map<string, string | undefined>()
+
+  /** @param files the section `files`, if there is one */
+  constructor(document: ExperimentDocument, file: string, files: Entry | undefined) {
+    this.document = document
+    this.#folder = dirname(file)
+    for (const entry of (files && document.entries(files.value, 'files', ['paths'], files.line)) ?? [])
+      this.#locations.set(entry.written ?? entry.name, document.text(entry))
+  }
+
+  /** @param sections further names that are allowed beside the fields, for the hint after a wrong name */
+  layer(entries: readonly Entry[], fields: Fields, sections: readonly string[] = []): Layer {
+    const { document } = this
+    const layer = new Map<string, LayerValue>()
+    const visit = (entry: Entry, prefix: string): void => {
+      const { name, line, value } = entry
+      const path = prefix + name
+      const field = fieldAt(fields, path)
+      if (field !== undefined) {
+        const before = layer.get(path)
+        if (before !== undefined) document.addFault(line, `'${path}' is repeated, after line ${before.line}`)
+        const given = this.value(path, field, entry)
+        if (given !== undefined) layer.set(path, given)
+        return
+      }
+      const children = childrenOf(fields, `${path}.`)
+      if (children.length === 0) return document.addFault(line, unknownField(name, prefix, fields, sections))
+      const quorum = path === 'quorum' ? quorumEntries(entry) : undefined
+      if (quorum === undefined && isScalar(value))
+        return document.addFault(line, valueForGroup(path, scalarText(value) ?? '', fields))
+      for (const child of quorum ?? document.entries(value, path, children, line) ?? [])
+        visit(child, `${path}.`)
+    }
+    for (const entry of entries) visit(entry, '')
+    for (const rivals of EXCLUSIVE_FIELDS) {
+      const given = rivals.filter((path) => layer.has(path))
+      if (given.length > 1)
+        document.addFault(
+          layer.get(given[1] as string)?.line ?? 0,
+          `only one of ${joinWithOr(given)} is allowed`
+        )
+    }
+    return layer
+  }
+
+  /** Reads the value of one field. */
+  value(path: string, field: Field<unknown>, { value, line }: Entry): LayerValue | undefined {
+    const written = scalarText(value)
+    const refuse = (what: string, wrong: string) => {
+      this.invalid.add(path)
+      return this.document.addFault(
+        this.document.lineOf(value) || line,
+        `${path} is ${what}; allowed: ${field.allowed}${wrong && ` (${wrong})`}`
+      )
+    }
+    const several = `several values belong below 'sweep', as ${path}: [a, b]`
+    if (isSeq(value)) return refuse('a list', several)
+    if (written === undefined) return refuse(value === null ? 'empty' : 'no single value', '')
+    if (written.trim() === '') return refuse('empty', '')
+    const outcome = field.read(written)
+    if ('wrong' in outcome) {
+      const intended = valueForSynonym(path, written)
+      if (/^[^,]+(?:, [^,]+)+$/.test(written)) return refuse(`'${written}'`, several)
+      return refuse(`'${written}'`, intended === undefined ? outcome.wrong : `did you mean ${intended}?`)
+    }
+    const isPath = isFile(field) || (path === 'overlay.protocol' && isProtocolFile(written))
+    return { value: isPath ? this.#pathOf(written) : outcome.value, written, line }
+  }
+
+  /** The absolute path of a file that the experiment names. */
+  #pathOf(written: string): string {
+    const path = resolve(this.#folder, this.#locations.get(written) ?? written)
+    this.files.set(written, path)
+    return path
+  }
+}
+
+/** Merges layers. Later ones override earlier ones. */
+export function merge(layers: readonly Layer[]): Layer {
+  const merged = new Map<string, LayerValue>()
+  for (const layer of layers)
+    for (const [path, given] of layer) {
+      for (const rival of EXCLUSIVE_FIELDS.find((group) => group.includes(path)) ?? []) merged.delete(rival)
+      merged.set(path, given)
+    }
+  return merged
+}
+
+/** N, R and W as Dynamo's authors write them: `3/2/2`, `(3, 2, 2)`, `N=3, R=2, W=2`, or a list. */
+const QUORUM =
+  /^\(?\s*(?:N\s*=)?\s*(?<n>\d+)\s*[/,]\s*(?:R\s*=)?\s*(?<r>\d+)\s*[/,]\s*(?:W\s*=)?\s*(?<w>\d+)\s*\)?$/i
+
+/** The entries `n`, `r` and `w`, if the quorum is written in one of those ways. */
+function quorumEntries({ value, line }: Entry): Entry[] | undefined {
+  const written = isSeq(value)
+    ? value.items.map((item) => scalarText(item) ?? '').join('/')
+    : scalarText(value)
+  const numbers = QUORUM.exec(written ?? '')?.groups
+  return (
+    numbers && Object.entries(numbers).map(([name, number]) => ({ name, line, value: new Scalar(number) }))
+  )
+}
+
+function isFile({ allowed }: Field<unknown>): boolean {
+  return allowed === 'the path of a file'
+}

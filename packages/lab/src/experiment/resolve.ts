@@ -1,0 +1,212 @@
+// Turns the layers of a variant into the settings of its runs. Each field has its default, overridden by the top level of the file, the
+// variant, the sweep and the phase, in that order. This is also where values that do not fit together are found.
+import type { ExperimentDocument } from './document.ts'
+import { ALL_FIELDS, FIELDS_OF_PHASES, type Fields } from './field-paths.ts'
+import { type Layer, type LayerReader, type LayerValue, merge } from './layers.ts'
+import { findIgnored, findUnsupported, type Place } from './limits.ts'
+import { type OwnProtocols, readParameter } from './own.ts'
+import { joinWithOr } from './quantities.ts'
+import { FIELDS, type Field, type Phase, type Settings } from './settings.ts'
+import type { PhaseLayer, Variant } from './variants.ts'
+
+export interface ResolvedVariant extends Variant {
+  readonly settings: Settings
+  /** The fields that have no effect at the variant's depth. */
+  readonly ignored: readonly string[]
+}
+
+/** The fields of which a distribution needs one. */
+const LENGTHS = ['mean', 'median', 'scale']
+
+export class Resolver {
+  readonly #document: ExperimentDocument
+  readonly #invalid: ReadonlySet<string>
+  readonly #protocols: OwnProtocols
+  readonly #on: Place
+  /** A given value is a fault only if no variant uses it. This has the fault of each value so far, or undefined once a variant uses it. */
+  readonly #unused = new Map<LayerValue, string | undefined>()
+
+  constructor({ document, invalid }: LayerReader, protocols: OwnProtocols, on: Place) {
+    this.#document = document
+    this.#invalid = invalid
+    this.#protocols = protocols
+    this.#on = on
+  }
+
+  resolve(variants: readonly Variant[], phases: readonly PhaseLayer[]): ResolvedVariant[] {
+    const modelled = this.#on === 'sim' ? modelledBy(variants) : new Set<LayerValue>()
+    const resolved = variants.map((variant) => {
+      const base = merge(variant.layers)
+      const settings = this.#settingsOf(base, phases)
+      const written = merge([base, ...phases.map(({ layer }) => layer)])
+      this.#checkSupport(settings, written, modelled)
+      const ignored = this.#on === 'sim' ? findIgnored(settings, new Set(written.keys())) : []
+      return { ...variant, settings, ignored }
+    })
+    for (const [{ line }, fault] of this.#unused)
+      if (fault !== undefined) this.#document.addFault(line, fault)
+    return resolved
+  }
+
+  #settingsOf(base: Layer, phaseLayers: readonly PhaseLayer[]): Settings {
+    const { family, parameters } = this.#protocolOf(base)
+    const common = { ...this.#values(ALL_FIELDS, base, family), parameters } as Omit<Settings, 'phases'>
+    const inherited = new Map([...base].filter(([path]) => /^(?:churn|workload)\./.test(path)))
+    const written = phaseLayers.map(
+      ({ name, layer }) =>
+        ({ name, ...this.#values(FIELDS_OF_PHASES, merge([inherited, layer]), family, base) }) as Phase
+    )
+    const phases = written.length > 0 ? written : defaultPhases(common)
+    if (common.overlay.static && phases.some(bringsNewNodes))
+      this.#document.addFault(
+        base.get('overlay.static')?.line ?? 0,
+        'with overlay.static, new nodes would never have a table: write churn.identity: same, or leave churn out'
+      )
+    return { ...common, phases }
+  }
+
+  /** Refuses the written fields that cannot be honoured where the experiment runs. */
+  #checkSupport(settings: Settings, written: Layer, modelled: ReadonlySet<LayerValue>): void {
+    const demanded = [...written].flatMap(([path, given]) =>
+      settings.depth === 'nodes' && modelled.has(given) ? [] : path
+    )
+    for (const { path, text } of findUnsupported(settings, this.#on, new Set(demanded)))
+      this.#document.addFault(written.get(path)?.line ?? 0, text)
+  }
+
+  /** Loads the protocol. Its family is the built-in one whose fields and defaults it has; `Peer` has all fields. */
+  #protocolOf(layer: Layer): { readonly family: string; readonly parameters: Settings['parameters'] } {
+    const { value: name = FIELDS.overlay.protocol.fallback.value, line = 0 } =
+      layer.get('overlay.protocol') ?? {}
+    const loaded = this.#protocols.load(String(name))
+    if ('wrong' in loaded)
+      return this.#document.addFault(line, loaded.wrong) ?? { family: 'Peer', parameters: {} }
+    const { protocol, declared } = loaded.value
+    const parameters: Record<string, number | boolean | string> = {}
+    for (const [path, given] of layer) {
+      const [group, key = ''] = path.split('.')
+      if (group !== 'parameters') continue
+      const fallback = Object.hasOwn(declared, key) ? declared[key] : undefined
+      if (fallback === undefined) {
+        const others = joinWithOr(Object.keys(declared))
+        const text = `no protocol of this experiment has the parameter ${key}${others && `; there are ${others}`}`
+        // A fault that can name other parameters replaces an earlier one.
+        if (!this.#unused.has(given) || (others && this.#unused.get(given))) this.#unused.set(given, text)
+        continue
+      }
+      this.#unused.set(given, undefined)
+      const outcome = readParameter(given.written, fallback)
+      if ('value' in outcome) parameters[key] = outcome.value
+      else this.#document.addFault(given.line, `${path} is '${given.written}'; allowed: ${outcome.wrong}`)
+    }
+    return { family: protocol.family, parameters }
+  }
+
+  /**
+   * The values of all fields, as nested objects.
+   * @param outer the layer around that of a phase
+   */
+  #values(fields: Fields, layer: Layer, protocol: string, outer: Layer = layer): object {
+    const values = new Map<string, unknown>()
+    const nested: Record<string, unknown> = {}
+    const chosenFor = (path: string): unknown =>
+      path === 'overlay.protocol'
+        ? protocol
+        : (values.get(path) ?? outer.get(path)?.value ?? ALL_FIELDS.get(path)?.fallback.value)
+    for (const [path, field] of fields) {
+      const given = layer.get(path)
+      const fallback = isLengthAlone(path, layer) ? 'exponential' : defaultOf(field, protocol, values)
+      values.set(path, given === undefined ? fallback : given.value)
+      put(nested, path.split('.'), values.get(path))
+      if (given === undefined) continue
+      const fault = this.#whyMeaningless(path, field, chosenFor)
+      if (fault === undefined || !this.#unused.has(given)) this.#unused.set(given, fault)
+    }
+    this.#checkDistributions(values, layer)
+    if (values.get('latency.model') === 'matrix' && values.get('latency.file') === undefined)
+      this.#document.addFault(
+        layer.get('latency.model')?.line ?? 0,
+        'latency.model: matrix needs latency.file'
+      )
+    return nested
+  }
+
+  /** Some fields have a meaning only with certain values of another field, such as `overlay.protocol`. */
+  #whyMeaningless(
+    path: string,
+    { only }: Field<unknown>,
+    chosenFor: (path: string) => unknown
+  ): string | undefined {
+    if (only === undefined) return undefined
+    const [other = '', ...fitting] = only
+    const chosen = chosenFor(other)
+    if (chosen === 'Peer' || fitting.includes(String(chosen)) || this.#invalid.has(other)) return undefined
+    return `${path} has no meaning with ${other}: ${chosen}; it belongs to ${joinWithOr(fitting)}`
+  }
+
+  #checkDistributions(values: ReadonlyMap<string, unknown>, layer: Layer): void {
+    for (const path of ['churn.sessions', 'churn.absences', 'workload.sizes']) {
+      const kind = values.get(`${path}.distribution`)
+      const line = layer.get(`${path}.distribution`)?.line ?? 0
+      const lengths = LENGTHS.map((name) => `${path}.${name}`)
+      if (kind === 'none') continue
+      if (lengths.every((one) => values.get(one) === undefined))
+        this.#document.addFault(line, `${path} needs ${joinWithOr(lengths)}`)
+      const needsShape = kind === 'weibull' || kind === 'pareto' || kind === 'lognormal'
+      const shape = values.get(`${path}.shape`) as number | undefined
+      if (needsShape && shape === undefined)
+        this.#document.addFault(line, `${path}.distribution: ${kind} needs ${path}.shape`)
+      if (kind === 'pareto' && shape !== undefined && shape <= 1 && values.get(`${path}.mean`) !== undefined)
+        this.#document.addFault(
+          line,
+          `a Pareto distribution has no mean unless its shape is above 1: write the median or the scale`
+        )
+    }
+  }
+}
+
+/** A default can depend on the protocol, or be the value of an earlier field. */
+function defaultOf(
+  { fallback }: Field<unknown>,
+  protocol: string,
+  earlier: ReadonlyMap<string, unknown>
+): unknown {
+  const { per = {}, like, value } = fallback
+  if (Object.hasOwn(per, protocol)) return per[protocol]
+  return like === undefined ? value : earlier.get(like)
+}
+
+function defaultPhases({ warmup, duration, failures, churn, workload }: Omit<Settings, 'phases'>): Phase[] {
+  return [
+    { name: 'warm-up', duration: warmup, measured: false, failures: 0, joins: 0, churn, workload },
+    { name: 'measured', duration, measured: true, failures, joins: 0, churn, workload }
+  ].filter((phase) => phase.duration > 0)
+}
+
+function bringsNewNodes({ churn: { sessions, rate, trace, identity }, joins }: Phase): boolean {
+  const hasChurn = sessions.distribution !== 'none' || (rate ?? trace) !== undefined
+  return joins > 0 || (identity === 'new' && hasChurn)
+}
+
+/** The values that tell the overlay model how nodes behave. Whole nodes in the same file decide that themselves, and do not refuse them. */
+function modelledBy(variants: readonly Variant[]): Set<LayerValue> {
+  const models = variants
+    .map(({ layers }) => merge(layers))
+    .filter((one) => one.get('depth')?.value !== 'nodes')
+  const isOfModel = (path: string) => /^(?:overlay\.(?!protocol)|messages\.)/.test(path)
+  return new Set(models.flatMap((one) => [...one].flatMap(([path, given]) => (isOfModel(path) ? given : []))))
+}
+
+/** Whether a layer sets a distribution's mean or another size, but not the distribution itself. */
+function isLengthAlone(path: string, layer: Layer): boolean {
+  const [, group] = /^(.+)\.distribution$/.exec(path) ?? []
+  return group !== undefined && LENGTHS.some((length) => layer.has(`${group}.${length}`))
+}
+
+function put(into: Record<string, unknown>, [name = '', ...rest]: readonly string[], value: unknown): void {
+  if (rest.length === 0) into[name] = value
+  else {
+    into[name] ??= {}
+    put(into[name] as Record<string, unknown>, rest, value)
+  }
+}

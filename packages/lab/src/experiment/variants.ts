@@ -1,0 +1,186 @@
+// The sections `variants`, `sweep` and `seeds` of an experiment file, which say how many runs it has, and `phases`, which divides each run.
+// A variant is one configuration to compare with the others. A sweep lists several values for a field, and gives one variant for each.
+import { isSeq } from 'yaml'
+import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
+import { ALL_FIELDS, childrenOf, FIELDS_OF_PHASES, fieldAt, unknownField } from './field-paths.ts'
+import type { Layer, LayerReader, LayerValue } from './layers.ts'
+import { joinWithOr } from './quantities.ts'
+
+export const MAX_RUNS = 10_000
+
+export interface Variant {
+  readonly name: string
+  /** Later layers override earlier ones. */
+  readonly layers: readonly Layer[]
+  /** The values of the swept fields, as they are written, by path. */
+  readonly swept: Readonly<Record<string, string>>
+}
+
+/** One of the values of a swept field, or of a group of fields. */
+interface SweptValue {
+  readonly name: string
+  readonly layer: Layer
+  readonly swept: Readonly<Record<string, string>>
+}
+
+export interface PhaseLayer {
+  readonly name: string
+  readonly layer: Layer
+}
+
+/** What the sections `measure`, `expect`, `plots` and `labels` can refer to. */
+export interface Scope {
+  readonly document: ExperimentDocument
+  readonly variants: readonly Variant[]
+  /** Returns an error message for an unknown metric. */
+  readonly metricFault: (name: string) => string | undefined
+}
+
+/** Each named variant with each combination of the swept values. */
+export function readVariants(
+  reader: LayerReader,
+  named: Entry | undefined,
+  sweep: Entry | undefined,
+  base: Layer
+): Variant[] {
+  const { document } = reader
+  let variants: Variant[] = [{ name: '', layers: [base], swept: {} }]
+  if (named !== undefined) {
+    const entries = isSeq(named.value)
+      ? document.addFault(named.line, "variants is a list; write each name before its fields, without '-'")
+      : document.entries(named.value, 'variants', ['a name for each variant, and its fields'], named.line)
+    variants = (entries ?? []).map(({ name, value, line }) => {
+      const fields =
+        value === null ? [] : document.entries(value, `variant ${name}`, childrenOf(ALL_FIELDS, ''), line)
+      return { name, layers: [base, reader.layer(fields ?? [], ALL_FIELDS)], swept: {} }
+    })
+  }
+  if (sweep !== undefined)
+    for (const values of sweptValues(reader, sweep))
+      variants = variants.flatMap((before) =>
+        values.map(({ name, layer, swept }) => ({
+          name: `${before.name} ${name}`.trim(),
+          layers: [...before.layers, layer],
+          swept: { ...before.swept, ...swept }
+        }))
+      )
+  const names = new Set<string>()
+  for (const { name } of variants) {
+    if (names.has(name)) document.addFault(sweep?.line ?? 0, `the variant '${name}' would run twice`)
+    names.add(name)
+  }
+  return variants.map((one) => ({ ...one, name: one.name || 'all' }))
+}
+
+/** The values of each swept field. The fields of a group are swept together, as in `quorum: [3/2/2, 3/1/1]`. */
+function sweptValues(reader: LayerReader, sweep: Entry): SweptValue[][] {
+  const { document } = reader
+  const visit = (entry: Entry, prefix: string): SweptValue[][] => {
+    const path = prefix + entry.name
+    const items = () => document.items(entry, `a list of values for ${path}`)
+    const field = fieldAt(ALL_FIELDS, path)
+    if (field !== undefined) {
+      const values = items().flatMap((value) => reader.value(path, field, { ...entry, value }) ?? [])
+      return [
+        values.map((given) => ({
+          name: nameOf(path, given),
+          layer: new Map([[path, given]]),
+          swept: { [path]: given.written }
+        }))
+      ]
+    }
+    const children = childrenOf(ALL_FIELDS, `${path}.`)
+    if (children.length === 0)
+      return document.addFault(entry.line, unknownField(entry.name, prefix, ALL_FIELDS, [])) ?? []
+    if (!isSeq(entry.value))
+      return (document.entries(entry.value, path, children, entry.line) ?? []).flatMap((child) =>
+        visit(child, `${path}.`)
+      )
+    const groups = items().map((value) => {
+      const layer = reader.layer(
+        [{ name: path, line: document.lineOf(value) || entry.line, value }],
+        ALL_FIELDS
+      )
+      const name = [...layer].map(([child, given]) => nameOf(child, given)).join(',')
+      return { name, layer, swept: { [path]: name } }
+    })
+    return [groups]
+  }
+  const entries = document.entries(sweep.value, 'sweep', childrenOf(ALL_FIELDS, ''), sweep.line) ?? []
+  return entries.flatMap((entry) => visit(entry, ''))
+}
+
+/** A swept value in the name of a variant: `k=10`. */
+function nameOf(path: string, { written }: LayerValue): string {
+  return `${shortName(path)}=${written.replaceAll(' ', '')}`
+}
+
+/** `k` for `overlay.k`, but `nat.share`, since adversaries have a share as well. */
+function shortName(path: string): string {
+  const parts = path.split('.')
+  if (parts[0] === 'parameters') return parts[1] as string
+  const isAlone = [...ALL_FIELDS.keys()].filter((one) => one.split('.').at(-1) === parts.at(-1)).length === 1
+  return parts.slice(isAlone ? -1 : -2).join('.')
+}
+
+/** The variants whose names have all these words. Without words, all variants. If there is none, `hint` ends the fault. */
+export function selectVariants(
+  { document, variants }: Scope,
+  words: string | undefined,
+  line: number,
+  hint = ''
+): string[] {
+  const names = variants.map(({ name }) => name)
+  const found = names.filter(
+    (name) => words?.split(/\s+/).every((word) => name.split(' ').includes(word)) ?? true
+  )
+  if (found.length === 0)
+    document.addFault(line, `there is no variant '${words}'; there are ${joinWithOr(names)}${hint}`)
+  return found
+}
+
+/** `5` for the seeds 1 to 5, `3..7`, or a list. */
+export function readSeeds(document: ExperimentDocument, entry: Entry | undefined): number[] {
+  if (entry === undefined) return [1]
+  const refuse = (written: string): number[] => {
+    document.addFault(
+      entry.line,
+      `seeds is '${written}'; allowed: how many, such as 5, a range such as 3..7, or a list [1, 2, 5]`
+    )
+    return []
+  }
+  const words = document.texts(entry)
+  if (words !== undefined) {
+    if (words.length === 0 || !words.every((word) => /^\d{1,9}$/.test(word))) return refuse(words.join(', '))
+    return [...new Set(words.map(Number))]
+  }
+  const written = scalarText(entry.value) ?? ''
+  const [, from = '1', to] = /^(?:(\d{1,9})\s*(?:\.\.|-)\s*)?(\d{1,9})$/.exec(written) ?? []
+  const [first, last] = [Number(from), Number(to)]
+  if (to === undefined || last < first || last - first >= MAX_RUNS) return refuse(written)
+  return Array.from({ length: last - first + 1 }, (_, at) => first + at)
+}
+
+export function readPhases(reader: LayerReader, entry: Entry | undefined, base: Layer): PhaseLayer[] {
+  const { document } = reader
+  if (entry === undefined) return []
+  for (const path of ['warmup', 'duration', 'failures']) {
+    const given = base.get(path)
+    if (given !== undefined)
+      document.addFault(
+        given.line,
+        `${path} has no meaning beside phases: write it in the phase that it belongs to`
+      )
+  }
+  const items = document.items(entry, 'a list of phases')
+  return items.map((item, at) => {
+    const fields = [...childrenOf(FIELDS_OF_PHASES, ''), 'name']
+    const entries = document.entries(item, 'a phase', fields, entry.line) ?? []
+    const layer = reader.layer(
+      entries.filter(({ name }) => name !== 'name'),
+      FIELDS_OF_PHASES,
+      ['name']
+    )
+    return { name: document.text(entries.find(({ name }) => name === 'name')) ?? `phase ${at + 1}`, layer }
+  })
+}
