@@ -1,4 +1,4 @@
-// Generates the list of experiment fields in docs/more/lab.md, between two markers. The rest of the page is written by hand.
+// Generates the list of experiment fields in docs/reference/lab.md, between two markers. The rest of the page is written by hand.
 import { readFileSync } from 'node:fs'
 import {
   FIELDS,

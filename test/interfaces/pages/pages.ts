@@ -1,5 +1,4 @@
 // Generates all reference pages in docs, from the same survey as the report.
-
 import { join } from 'node:path'
 import { Command } from 'commander'
 import { withStartFlags } from '../../../packages/cli/src/commands/start.ts'
@@ -31,7 +30,7 @@ export function makePages(report: string, { declared, gateway }: Survey): Refere
     },
     { path: join(DOCS, 'reference/errors.md'), text: errorsPage(errorCodes) },
     { path: join(DOCS, 'reference/http-api.md'), text: httpApiPage(routes, lines) },
-    { path: join(DOCS, 'more/lab.md'), text: labPage(join(DOCS, 'more/lab.md')) },
+    { path: join(DOCS, 'reference/lab.md'), text: labPage(join(DOCS, 'reference/lab.md')) },
     { path: join(DOCS, 'reference/metrics.md'), text: metricsPage(metrics) },
     { path: join(DOCS, 'reference/options.md'), text: optionsPage(declared.options) }
   ]

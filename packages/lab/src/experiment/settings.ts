@@ -1,5 +1,5 @@
 // The schema of an experiment file: a table of the fields that describe the network and its workload. The parser's error messages and the
-// list in docs/more/lab.md come from this table. A run's settings are its values, with defaults filled in and sweeps resolved.
+// list in docs/reference/lab.md come from this table. A run's settings are its values, with defaults filled in and sweeps resolved.
 import {
   joinWithOr,
   type Outcome,
@@ -233,7 +233,7 @@ export const FIELDS = {
       'The mean round trip, to which the model is scaled. Without it: 100 ms, and a matrix as it is.'
     ),
     file: file(
-      'Measured round trips in milliseconds: [a matrix, or a list of pairs](#measured-round-trips).',
+      'Measured round trips in milliseconds: [a matrix, or a list of pairs](../more/lab.md#measured-round-trips).',
       {
         only: ['latency.model', 'matrix']
       }
