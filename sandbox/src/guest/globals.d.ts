@@ -9,6 +9,16 @@ declare var console: Record<string, (...parts: unknown[]) => void> | undefined
 declare var crypto:
   | { subtle?: { sign(algorithm: { name?: string }, ...rest: unknown[]): Promise<ArrayBuffer> } }
   | undefined
+declare class TextEncoder {
+  encode(text: string): Uint8Array
+}
+declare class TextDecoder {
+  constructor(label?: string, options?: object)
+  readonly encoding: string
+  readonly fatal: boolean
+  readonly ignoreBOM: boolean
+  decode(input?: unknown, options?: { stream: boolean }): string
+}
 declare var AbortSignal: { timeout(ms: number): object }
 declare class AbortController {
   signal: object

@@ -7,8 +7,35 @@ export function log(line: string): void
 /** Unguessable bytes. @param what names the caller in the error of an event that must be deterministic */
 export function random(what: string, length: number): Uint8Array
 
-/** An error with the name of a DOMException. */
+/** The revision of the rules that the code runs under (packages/model/src/rules.ts). */
+export const rules: number
+
+/** A DOMException. Under the first rules it is an ordinary error with this name. */
 export function failure(name: string, message: string): Error
+
+/** From exception.js. Undefined under the first rules. */
+export const DOMException:
+  | (new (
+      message?: string,
+      name?: string
+    ) => { name: string; message: string })
+  | undefined
+
+/** From the streams, of either kind. */
+export const streams: {
+  isDisturbed(stream: object): boolean
+  /** A stream of these bytes, which may be detached. */
+  ofBytes(bytes: Uint8Array): InstanceType<typeof ReadableStream>
+}
+
+/** Gives services to the scripts that are installed later. */
+export function share(
+  added: Partial<{
+    failure: (name: string, message: string) => object
+    DOMException: typeof DOMException
+    streams: typeof streams
+  }>
+): void
 
 /** Compares two strings quickly, with the collator of this key. Returns undefined if the caller has to ask `host` instead. */
 export function collate(key: string, a: unknown, b: unknown): number | undefined

@@ -28,7 +28,7 @@ export const BOOTSTRAP = {
   guardFormats: 11,
   /** () → nothing; the same for localeCompare */
   guardComparison: 12,
-  /** (installer) → nothing; defines the globals that the installer returns (web/globals.ts) */
+  /** (installer, rules) → nothing; defines the globals that the installer returns (web/globals.ts) */
   provide: 13,
   /** () → whether the code is a class that refuses to lose parts of instances (losses.ts) */
   isStrict: 14,

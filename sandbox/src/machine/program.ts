@@ -7,7 +7,7 @@ import { isWorkflow } from '@halley/model'
 import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
-import { globalsFor } from '../web/globals.ts'
+import { type Globals, globalsFor } from '../web/globals.ts'
 import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from './exhaustion.ts'
 import { invalidValue } from './failures.ts'
 import { isOrdinary } from './footprint.ts'
@@ -58,7 +58,8 @@ export interface Program {
 export function loadProgram(interpreter: Interpreter, images: Images, code: string, limits: Limits): Program {
   const { instance } = interpreter
   const { meters } = instance
-  const { installers, hasStandardStreams } = globalsFor(code)
+  const globals = globalsFor(code)
+  const { hasStandardStreams } = globals
   // Compiling them takes 20 ms, for which the caller's thread must not be held.
   if (hasStandardStreams && instance.host.attempted) throw new AttemptEnded()
   images.restore(images.base)
@@ -66,7 +67,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   // Each load pays for its formatters, as each event does.
   instance.host.compute = hostFunctions(interpreter)
   guardLocales(interpreter, code)
-  provideGlobals(interpreter, installers)
+  provideGlobals(interpreter, globals)
   // What the sandbox has installed does not count as the module's memory.
   const floor = meters.memory.value
   meters.memoryPeak.value = floor
@@ -108,10 +109,11 @@ function guardLocales(interpreter: Interpreter, code: string): void {
   if (COMPARES_IN_LOCALE.test(code)) call(interpreter, bootstrap.guardComparison, undefinedValue, [])
 }
 
-function provideGlobals(interpreter: Interpreter, installers: readonly string[]): void {
-  const { bootstrap, undefinedValue } = interpreter
+function provideGlobals(interpreter: Interpreter, { installers, rules }: Globals): void {
+  const { bootstrap, undefinedValue, instance, context } = interpreter
   for (const installer of installers) {
-    const result = call(interpreter, bootstrap.provide, undefinedValue, [evaluateOwn(interpreter, installer)])
+    const operands = [evaluateOwn(interpreter, installer), instance.native.newFloat64(context, rules)]
+    const result = call(interpreter, bootstrap.provide, undefinedValue, operands)
     if (thrownBy(interpreter, result) !== 0) throw new InterpreterFault('a web global could not be installed')
   }
 }

@@ -36,6 +36,7 @@ const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|t
 export interface Globals {
   /** The scripts that define them, in order. */
   readonly installers: readonly string[]
+  readonly rules: number
   readonly hasStandardStreams: boolean
 }
 
@@ -44,28 +45,22 @@ export function globalsFor(code: string): Globals {
   const mentioned = GROUPS.filter(([names]) => names.test(code)).map(([, script]) => script)
   const requested = REQUEST.exec(code)?.[1]?.split(' ') ?? []
   const groups = [...new Set([...mentioned, ...ON_REQUEST.filter((script) => requested.includes(script))])]
-  const isStandard = declaredRules(code) >= RULES.standards
+  const rules = declaredRules(code)
+  const isStandard = rules >= RULES.standards
   if (isStandard && groups.some((group) => WITH_EXCEPTIONS.includes(group))) groups.unshift('exception')
   // The standard streams are a large library, so code that cannot tell the difference keeps the small ones. A workflow never does, because
   // its runs may be resumed with code that mentions other names.
   const hasStandardStreams =
     isStandard && groups.includes('streams') && (isWorkflow(code) || STREAM_NAMES.test(code))
   const installers = groups.flatMap((group) => {
-    if (group === 'run') return guestScript('workflows/main')
-    if (group !== 'streams') return guestScript(group)
-    const streams = hasStandardStreams
-      ? [libraryInstaller(), guestScript('standard-streams')]
-      : [guestScript('streams')]
-    return [...streams, guestScript('text-streams')]
+    if (group === 'streams') return streamsInstallers(hasStandardStreams)
+    return guestScript(group === 'run' ? 'workflows/main' : group)
   })
-  return { installers: installers.map(withSharedServices), hasStandardStreams }
+  return { installers, rules, hasStandardStreams }
 }
 
-function libraryInstaller(): string {
-  return `() => { const module = {}, exports = {};\n${readStreamsLibrary()}\nreturn exports }`
-}
-
-function withSharedServices(installer: string): string {
-  const script = installer.replace(/^'use strict'\n;/m, '')
-  return `'use strict';(own) => (${script}\n)(globalThis[Symbol.for('halley.services')] ??= own)`
+function streamsInstallers(isStandard: boolean): string[] {
+  if (!isStandard) return ['streams/first', 'streams/text'].map(guestScript)
+  const library = `() => { const module = {}, exports = {};\n${readStreamsLibrary()}\nreturn exports }`
+  return [library, ...['streams/standard', 'streams/text'].map(guestScript)]
 }

@@ -43,18 +43,22 @@ const namedError = (name, message) => define(new NativeError(message), 'name', n
 
 const isPure = () => pure && !loading
 
-/** @param {(services: Services) => Record<PropertyKey, unknown>} install */
-export const provide = (install) => {
-  const globals = install({
-    host,
-    log,
-    random: drawBytes,
-    failure: namedError,
-    collate,
-    needLocales,
-    isPure,
-    isLoading: () => loading
-  })
+/** What scripts can import. Some add to it, for those that follow. */
+const services = /** @type {Services} */ ({
+  host,
+  log,
+  random: drawBytes,
+  failure: namedError,
+  collate,
+  needLocales,
+  isPure,
+  isLoading: () => loading,
+  share: (added) => void Object.assign(services, added)
+})
+
+/** Runs before the object's code. @param {(services: Services) => Record<PropertyKey, unknown>} install @param {number} rules */
+export const provide = (install, rules) => {
+  const globals = install({ ...services, rules })
   const names = ownKeys(globals)
   for (let index = 0; index < names.length; index++)
     define(world, names[index], globals[names[index]], false, true)

@@ -1,0 +1,26 @@
+// Adapts the streams of `web-streams-polyfill`, which are globals by now (../../web/globals.ts), to the other scripts and to existing programs.
+import { share } from '../host.js'
+
+// The library keeps its state in public fields, with cycles. A browser writes a stream as `{}`.
+for (const { prototype } of [ReadableStream, WritableStream, TransformStream])
+  Object.defineProperty(prototype, 'toJSON', { value: () => ({}), writable: true, configurable: true })
+
+// Node.js and release 0.3.0 take a string, which the library refuses.
+const { from } = ReadableStream
+ReadableStream.from = (items) => from(typeof items === 'string' ? Object(items) : items)
+
+share({
+  streams: {
+    isDisturbed: (stream) => Reflect.get(stream, '_disturbed') === true,
+    ofBytes: (bytes) =>
+      new ReadableStream({
+        type: 'bytes',
+        start(controller) {
+          if (bytes.length > 0) controller.enqueue(bytes)
+          controller.close()
+        }
+      })
+  }
+})
+
+export default {}
