@@ -1,18 +1,20 @@
 // `npm run nat`: ten real nodes in a simulated Internet (internet.ts), six of them behind routers. Every node puts, gets and runs handlers,
 // while one of the servers, which relay for the homes, is killed. Then a router restarts and machines move, while their nodes put objects.
-// Finally, unmodified programs do the same (rendezvous.ts).
+// Finally, unmodified programs do the same (rendezvous.ts), and nodes with only IPv4 work with nodes with only IPv6 (ip-versions.ts).
 //
 //   npm run nat                            all routers
 //   npm run nat -- symmetric restricted    only these, and three servers
 //   npm run nat -- rendezvous              only the unmodified programs
+//   npm run nat -- ip-versions             only IPv4 beside IPv6
 //
 // The exit code is 1 if an acknowledged write is lost or too many requests fail, and 2 if this machine allows no network namespaces.
-import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Status } from 'halley'
 import { enterInternet, Internet, isInside, type Machine, type Router } from './internet.ts'
-import type { Answer, Request } from './node.ts'
+import { runIpVersions } from './ip-versions.ts'
+import type { Request } from './node.ts'
 import { runRendezvous } from './rendezvous.ts'
+import { TestNode } from './test-node.ts'
 
 const SERVERS = 4
 /** Homes behind each router. The forgetful one is itself behind that of a carrier. */
@@ -36,52 +38,6 @@ const PUTS = 20
 const CHANGE_MS = 45_000
 
 const OBJECT = 'export default { value: 0, onGet() { return { value: this.value, sum: 1 + 1 } } }'
-
-class TestNode {
-  readonly machine: Machine
-  id = ''
-  addresses: string[] = []
-  readonly #process: ReturnType<Internet['start']>
-  readonly #waiting = new Map<number, (answer: Answer) => void>()
-  #number = 0
-
-  constructor(internet: Internet, machine: Machine, bootstrap: readonly string[]) {
-    this.machine = machine
-    const options = { listen: ['/ip4/0.0.0.0/tcp/4001'], bootstrap, workers: 1 }
-    this.#process = internet.start(machine, [`${import.meta.dirname}/node.ts`, JSON.stringify(options)])
-  }
-
-  async started(): Promise<this> {
-    const lines = createInterface({ input: this.#process.stdout! })
-    await new Promise<void>((resolve, reject) => {
-      this.#process.once('exit', (code) => reject(new Error(`${this.machine.name} ended with ${code}`)))
-      lines.on('line', (line) => {
-        const said = JSON.parse(line)
-        if (said.number !== undefined) return this.#waiting.get(said.number)?.(said)
-        this.id = said.id
-        this.addresses = said.addresses.filter((address: string) => !address.includes('/127.0.0.1/'))
-        resolve()
-      })
-    })
-    return this
-  }
-
-  /** @throws Error with the code of the failure */
-  async ask<T>(call: Request['call'], rest: Partial<Request> = {}): Promise<T> {
-    const number = ++this.#number
-    const answer = await new Promise<Answer>((resolve) => {
-      this.#waiting.set(number, resolve)
-      this.#process.stdin!.write(`${JSON.stringify({ number, call, ...rest })}\n`)
-    })
-    this.#waiting.delete(number)
-    if (answer.error !== undefined) throw new Error(answer.error)
-    return answer.result as T
-  }
-
-  kill(): void {
-    this.#process.kill('SIGKILL')
-  }
-}
 
 /** What clients saw. */
 class Tally {
@@ -126,6 +82,7 @@ class Tally {
 
 async function main(wanted: readonly string[]): Promise<boolean> {
   if (wanted.join() === 'rendezvous') return runRendezvous(new Internet()).then(() => true)
+  if (wanted.join() === 'ip-versions') return runIpVersions(new Internet()).then(() => true)
   const known = ROUTERS.map(([kind]) => kind)
   const unknown = wanted.filter((kind) => !known.some((one) => one === kind))
   if (unknown.length > 0)
@@ -172,7 +129,11 @@ async function main(wanted: readonly string[]): Promise<boolean> {
       ['moves back', laptop, () => move(laptop)]
     ]
     for (const [what, node, change] of steps) isBack = (await during(what, node, change, reader)) && isBack
-    if (wanted.length === 0) await runRendezvous(internet)
+    if (wanted.length === 0) {
+      await runRendezvous(internet)
+      for (const node of left) node.kill()
+      await runIpVersions(internet)
+    }
     const isLost = [before, after].some(({ failures }) => failures.some((text) => text.includes('LOST')))
     const failedOf1000 = (before.failures.length * 1_000) / before.requests
     return !isLost && failedOf1000 <= FAILURES_OF_1000 && isBack
@@ -183,7 +144,7 @@ async function main(wanted: readonly string[]): Promise<boolean> {
 
 async function startNodes(internet: Internet, chosen: typeof ROUTERS, count: number) {
   const startAt = (machine: Machine, bootstrap: readonly string[]) =>
-    new TestNode(internet, machine, bootstrap).started()
+    new TestNode(internet, machine, { bootstrap }).started()
   const first = await startAt(await internet.server('server-1', 10), [])
   const starting: Promise<TestNode>[] = []
   for (let at = 1; at < count; at++)

@@ -6,6 +6,7 @@ export interface Request {
   readonly number: number
   readonly call: 'put' | 'get' | 'status' | 'peers' | 'stop'
   readonly key?: string
+  readonly isOrdered?: boolean
   readonly put?: { readonly value?: string; readonly code?: string }
 }
 
@@ -23,10 +24,11 @@ say({ id: node.id, addresses: node.addresses() })
 for await (const line of createInterface({ input: process.stdin })) void answer(JSON.parse(line))
 await node.stop()
 
-async function answer({ number, call, key = '', put = {} }: Request): Promise<void> {
+async function answer({ number, call, key = '', isOrdered, put = {} }: Request): Promise<void> {
+  const objects = isOrdered ? node.ordered : node
   const calls = {
-    put: () => node.put(key, put),
-    get: () => node.get(key),
+    put: () => objects.put(key, put),
+    get: () => objects.get(key),
     status: () => node.status(),
     peers: () => node.peers(),
     stop: () => node.stop()

@@ -163,3 +163,10 @@ test('a wrong clock is reported until it agrees with the others', () => {
   assert.equal(watched.logged[0]?.message, 'the clock of this machine is 5 min behind those of most nodes')
   assert.deepEqual(watched.see({}, 60), ['clock-right'])
 })
+
+test('nodes of the other IP version are reported as long as nobody relays to them', () => {
+  const watched = new Watched()
+  assert.deepEqual(watched.see({ cutOffFrom: 'IPv6' }, 60), ['ip-version-unreachable'])
+  assert.match([...watched.watch.warnings.values()].join(), /cannot reach nodes that have only IPv6/)
+  assert.deepEqual(watched.see({}, 60), ['ip-version-reachable'])
+})

@@ -3,7 +3,7 @@
 //     cluster/   admits only nodes of the same cluster, and tells homes from visitors
 //     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound connections, and what a program adds
 //     links/     sends frames, through one long-lived stream for each pair of nodes
-//     reach/     whether others can dial this node; relays for nodes that nobody can dial
+//     reach/     whether others can dial this node; relays for nodes that nobody can dial, and between IPv4 and IPv6
 //     peers/     presence: who is connected, and redials lost peers · roster: which nodes are known · directory: their addresses
 //     overlay/   finds the nodes nearest to a key
 import type { Connection } from '@libp2p/interface'
@@ -45,6 +45,7 @@ import {
   STREAMS_PER_CONNECTION,
   streamLimit
 } from './protocol.ts'
+import { Bridges } from './reach/bridges.ts'
 import { DialBack } from './reach/dial-back.ts'
 import { DirectUpgrades } from './reach/direct-upgrades.ts'
 import { Moves } from './reach/moves.ts'
@@ -169,6 +170,7 @@ class Libp2pNetwork implements Network {
   readonly #dialBack: DialBack
   readonly #reachability: Reachability
   readonly #relay: Relay
+  readonly #bridges: Bridges
   readonly #moves: Moves
   readonly #punch: Punch
   #upnp: Upnp | undefined
@@ -211,7 +213,15 @@ class Libp2pNetwork implements Network {
     this.#dialBack = dialBack
     this.#reachability = reachability
     const limits = { connections: tuning.relayConnections, bytesPerSecond: tuning.relayBytesPerSecond }
-    this.#relay = new Relay(limits, () => !reachability.isClosed)
+    this.#bridges = new Bridges(host, {
+      ownAddresses: () => reachability.addresses,
+      addressesOf: (peer) => this.#roster.get(peer)?.addresses
+    })
+    this.#relay = new Relay(
+      limits,
+      () => !reachability.isClosed,
+      (to, asker) => this.#bridges.connectionTo(to, asker)
+    )
     const gateEvents: GateEvents = {
       onMismatch: (clash) => {
         // A start does not wait any longer for nodes that have refused this one.
@@ -256,6 +266,7 @@ class Libp2pNetwork implements Network {
       probe: async (peer) => probe === undefined || probe.ask(peer, PROBE_MS),
       onAdmitted: (connection, identified) => {
         reachability.onAdmitted(connection, identified)
+        this.#bridges.onAdmitted(connection, identified)
         shortcuts.onAdmitted(connection, identified)
         this.#moves.onAdmitted(connection)
       },
@@ -420,10 +431,12 @@ class Libp2pNetwork implements Network {
 
   reach(): ReachView {
     const upnp = this.#upnp?.state
+    const { cutOffFrom } = this.#bridges
     return {
       ...this.#reachability.view,
       relaying: this.#relay.view,
-      ...(upnp === undefined ? {} : { upnp })
+      ...(upnp === undefined ? {} : { upnp }),
+      ...(cutOffFrom === undefined ? {} : { cutOffFrom })
     }
   }
 

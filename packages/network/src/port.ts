@@ -92,6 +92,8 @@ export interface ClusterView {
   readonly misfit?: string
 }
 
+export type IpFamily = 'IPv4' | 'IPv6'
+
 /** Whether others can dial a node. */
 export interface ReachView {
   readonly reachable: 'yes' | 'no' | 'unknown'
@@ -102,6 +104,8 @@ export interface ReachView {
   readonly relaying: RelayView
   /** The router's response to the port forwarding request. Absent if none was made. */
   readonly upnp?: string
+  /** There are nodes with only this IP version. This node lacks it, and no node that has both relays between them. */
+  readonly cutOffFrom?: IpFamily
 }
 
 /** What a node does for others that cannot be dialled. */

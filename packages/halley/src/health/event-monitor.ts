@@ -51,6 +51,8 @@ export interface Snapshot {
   readonly storageUsed?: number
   /** Whether the cluster has ordered objects, and admits nodes without a secret. */
   readonly isExposed?: boolean
+  /** The IP version of nodes that this one cannot reach, because it has only the other. */
+  readonly cutOffFrom?: string | undefined
 }
 
 export interface SeenPeer {
@@ -131,6 +133,7 @@ export class EventMonitor {
 
   check(snapshot: Snapshot, now: Millis): void {
     this.#checkPeers(snapshot, now)
+    this.#checkIpVersions(snapshot, now)
     this.#checkDisk(snapshot, now)
     this.#checkStorage(snapshot, now)
     this.#checkQuorums(snapshot, now)
@@ -195,6 +198,23 @@ export class EventMonitor {
       }
     )
     log('node-up', back, `back after ${showDuration(awayMs)}`)
+  }
+
+  #checkIpVersions({ cutOffFrom }: Snapshot, now: Millis): void {
+    this.#track('cut off', cutOffFrom !== undefined, DOWN_MS, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'ip-version-unreachable',
+        message: `this node cannot reach nodes that have only ${cutOffFrom}: no node with both IPv4 and IPv6 relays for it`,
+        remedy: 'Let a node listen on both, and join through it. If there is one, raise its --relay',
+        details: { cutOffFrom }
+      }),
+      ends: () => ({
+        level: 'info',
+        event: 'ip-version-reachable',
+        message: 'dials no longer fail for lack of a relay between IPv4 and IPv6'
+      })
+    })
   }
 
   #checkDisk({ disk }: Snapshot, now: Millis): void {

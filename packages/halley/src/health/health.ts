@@ -248,7 +248,8 @@ export class Health {
       copies: copies.last,
       leaderless: node.leaderless,
       unavailable: this.#groups.unavailable,
-      isExposed: node.groups !== undefined && isOpen(network)
+      isExposed: node.groups !== undefined && isOpen(network),
+      cutOffFrom: network.reach?.().cutOffFrom
     }
   }
 }

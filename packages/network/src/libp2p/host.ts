@@ -217,11 +217,17 @@ export async function createHost(settings: HostSettings): Promise<Host> {
 interface WithComponents {
   readonly components: {
     readonly transportManager: { getTransports(): Transport[] }
+    readonly connectionManager: { openConnection: Libp2p['dial'] }
   }
 }
 
 export function transportsOf(host: Host): Transport[] {
   return (host as unknown as WithComponents).components.transportManager.getTransports()
+}
+
+/** Every dial goes through this, whichever module asks for it. */
+export function dialerOf(host: Host): WithComponents['components']['connectionManager'] {
+  return (host as unknown as WithComponents).components.connectionManager
 }
 
 /** Starts listening. @throws NetworkError PORT_IN_USE, LISTEN_FAILED */

@@ -4,9 +4,10 @@
 //
 // That connection is encrypted from A to B, and its two ends run the usual cluster handshake (cluster/gate.ts). The relay reads nothing.
 //
-// Limits. A node relays only for its clients: the unreachable nodes that have asked it to. `connections` limits both the clients and the
-// relayed connections, and one peer or address gets only a share of each (shares.ts). If more bytes arrive than `bytesPerSecond`, the relay
-// reads more slowly, so it delays frames and never loses them. Each connection then still gets an equal share of the bandwidth.
+// Limits. A node relays only for its clients: the unreachable nodes that have asked it to. A node with both IPv4 and IPv6 also relays to
+// other nodes (bridges.ts). `connections` limits both the clients and the relayed connections, and one peer or address gets only a share of
+// each (shares.ts). If more bytes arrive than `bytesPerSecond`, the relay reads more slowly, so it delays frames and never loses them. Each
+// connection then still gets an equal share of the bandwidth.
 //
 // libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit (`applyDefaultLimit: false`), and cannot
 // throttle all connections to one rate.
@@ -30,6 +31,12 @@ export interface RelayLimits {
 /** How long the relay and both nodes may take until a relayed connection begins, in milliseconds. */
 export const RELAY_ANSWER_MS = 5_000
 
+/** The refusal of a relay without room. */
+export const RELAY_FULL = 'full'
+
+/** Resolves to a direct connection to a node that is no client, if this node relays to it for the asker. */
+type Bridge = (to: NodeId, asker: Connection) => Promise<Connection | undefined>
+
 interface Client {
   readonly connection: Connection
   /** Frees the client's slot. */
@@ -39,6 +46,7 @@ interface Client {
 export class Relay {
   readonly #limits: RelayLimits
   readonly #canBeDialled: () => boolean
+  readonly #bridge: Bridge | undefined
   readonly #budget: BandwidthLimit
   readonly #clients = new Map<NodeId, Client>()
   readonly #reservations: Shares
@@ -47,9 +55,10 @@ export class Relay {
   #refused = 0
 
   /** @param canBeDialled whether others can dial this node; if not, it is of no use as a relay */
-  constructor(limits: RelayLimits, canBeDialled: () => boolean) {
+  constructor(limits: RelayLimits, canBeDialled: () => boolean, bridge?: Bridge) {
     this.#limits = limits
     this.#canBeDialled = canBeDialled
+    this.#bridge = bridge
     this.#reservations = new Shares(limits.connections)
     this.#connections = new Shares(limits.connections)
     this.#budget = new BandwidthLimit(limits.bytesPerSecond)
@@ -86,7 +95,7 @@ export class Relay {
     before?.release()
     this.#clients.delete(id)
     const release = this.#reservations.tryTake(holdersOf(connection))
-    if (release === undefined) return 'full'
+    if (release === undefined) return RELAY_FULL
     this.#clients.set(id, { connection, release })
     connection.addEventListener('close', () => {
       release()
@@ -97,11 +106,11 @@ export class Relay {
 
   /** Relays one connection to a client. Resolves when it is over, or to the reason why it does not begin. */
   async #connect(channel: JsonChannel, from: Connection, to: NodeId): Promise<string | undefined> {
-    const client = this.#clients.get(to)?.connection
+    const client = this.#clients.get(to)?.connection ?? (await this.#bridge?.(to, from))
     if (client === undefined) return 'that node is no client of this relay'
     // The client's address is charged too. Otherwise one machine could fill the relay by having honest nodes dial it.
     const release = this.#connections.tryTake([...holdersOf(from), sourceOf(client.remoteAddr)])
-    if (release === undefined) return 'full'
+    if (release === undefined) return RELAY_FULL
     let onward: Stream | undefined
     try {
       onward = await handOver(client, from.remotePeer.toString())

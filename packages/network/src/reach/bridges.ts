@@ -1,0 +1,198 @@
+// Connects a node that has only IPv4 with one that has only IPv6, through a bridge: a node that has both, and relays (relay.ts).
+//
+//     A (IPv4) ──► B's IPv6 address                                       fails
+//     A ── { to: B } ──► bridge ── { from: A } ──► B (IPv6)               the bridge dials B first, if the two are not connected
+//
+// A node tries bridges only after a dial has failed, and only if the peer has an IP version in which this node has no connection. So B needs
+// neither a reservation nor further addresses, and a direct route is always preferred.
+import { steadyMs } from '@halley/clock'
+import { type Connection, isPeerId, type Libp2p, type PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { CODE_P2P, isMultiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { peerOf } from '../addresses.ts'
+import { messageOf } from '../errors.ts'
+import { dialerOf, type Host } from '../libp2p/host.ts'
+import type { IpFamily, NodeId } from '../port.ts'
+import { RELAY_PROTOCOL } from '../protocol.ts'
+import { holdersOf, Shares } from '../shares.ts'
+import { OwnNetworks } from './own-networks.ts'
+import type { IdentifyInfo } from './reachability.ts'
+import { RELAY_FULL } from './relay.ts'
+import { behindRelay, isRelayed } from './relayed-transport.ts'
+
+type Dial = Libp2p['dial']
+
+/** How many bridges one dial tries. */
+const BRIDGES = 3
+/** How long a bridge dials for another node, which waits for five seconds, and for how many at a time. */
+const DIAL_MS = 3_000
+const MAX_DIALS = 64
+/** How long a dial that found no bridge is reported. */
+const CUT_OFF_MS = 600_000
+
+export interface BridgesOwner {
+  ownAddresses(): readonly string[]
+  /** Undefined for a peer that advertises none, such as a visitor. */
+  addressesOf(peer: NodeId): readonly string[] | undefined
+}
+
+export class Bridges {
+  readonly #host: Host
+  readonly #owner: BridgesOwner
+  /** libp2p's own dial, which tries no bridge. */
+  readonly #dial: Dial
+  /** The direct connections to peers that relay. */
+  readonly #relays = new Set<Connection>()
+  readonly #dials = new Shares(MAX_DIALS)
+  /** The last dial that failed because there was no bridge, or none with room. */
+  #cutOff: { readonly family: IpFamily; readonly isFull: boolean; readonly atMs: number } | undefined
+
+  /** From now on every dial of the host tries bridges, also those of the overlay and of a program's services. */
+  constructor(host: Host, owner: BridgesOwner) {
+    this.#host = host
+    this.#owner = owner
+    const dialer = dialerOf(host)
+    this.#dial = dialer.openConnection.bind(dialer)
+    dialer.openConnection = (target, options) => this.#dialOrBridge(target, options)
+  }
+
+  /** The IP version of nodes that this one cannot reach for lack of a bridge. */
+  get cutOffFrom(): IpFamily | undefined {
+    if (this.#cutOff === undefined) return undefined
+    const { family, isFull, atMs } = this.#cutOff
+    const hasRoute = this.#connectedFamilies().has(family) || (!isFull && this.#bridges().length > 0)
+    return hasRoute || steadyMs() - atMs > CUT_OFF_MS ? undefined : family
+  }
+
+  /** A peer of the same cluster is connected. */
+  onAdmitted(connection: Connection, { protocols }: IdentifyInfo): void {
+    if (!connection.direct || connection.status !== 'open' || !protocols.includes(RELAY_PROTOCOL)) return
+    this.#relays.add(connection)
+    connection.addEventListener('close', () => this.#relays.delete(connection))
+  }
+
+  // ── this node as a bridge ──
+
+  /** The connection to which this node relays for a peer. Undefined if it is no bridge, or cannot reach that node directly. */
+  async connectionTo(id: NodeId, asker: Connection): Promise<Connection | undefined> {
+    if (!mayHaveBoth(this.#owner.ownAddresses())) return undefined
+    const peer = peerIdFromString(id)
+    const direct = (): Connection | undefined =>
+      this.#host.getConnections(peer).find(({ direct, status }) => direct && status === 'open')
+    // The asker could dial a node with both versions itself, so that node is probably down.
+    if (direct() !== undefined || familiesOf(await this.#storedAddresses(peer)).size === 2) return direct()
+    const release = this.#dials.tryTake(holdersOf(asker))
+    if (release === undefined) return undefined
+    const dialling = this.#dial(peer, { signal: AbortSignal.timeout(DIAL_MS) })
+    return dialling.then(direct, () => undefined).finally(release)
+  }
+
+  // ── dialling through bridges ──
+
+  readonly #dialOrBridge: Dial = async (target, options) => {
+    try {
+      return await this.#dial(target, options)
+    } catch (error) {
+      if (isPeerId(target)) return this.#dialThroughBridge(target, options, error)
+      // A test of reachability (dial-back.ts) is forced, and is meant for that very address.
+      if (!isMultiaddr(target) || options?.force === true) throw error
+      const missing = this.#missingFamily([target])
+      if (missing === undefined) throw error
+      this.#noteFailure(missing, [target], error)
+      // This is the address of a bootstrap node or a relay, which may have others.
+      const peer = peerOf(target)
+      if (peer === undefined || this.#connectedFamilies().size === 0) throw error
+      return this.#dialOrBridge(peer, options)
+    }
+  }
+
+  /** @param failure why the peer's own addresses have failed */
+  async #dialThroughBridge(
+    peer: PeerId,
+    options: Parameters<Dial>[1],
+    failure: unknown
+  ): Promise<Connection> {
+    const addresses = await this.#storedAddresses(peer)
+    const missing = this.#missingFamily(addresses)
+    if (missing === undefined) throw failure
+    this.#noteFailure(missing, addresses, failure)
+    const routes = this.#routesTo(peer)
+    if (routes.length === 0) throw failure
+    try {
+      const connection = await this.#dial(routes, options)
+      this.#cutOff = undefined
+      return connection
+    } catch (error) {
+      if (messageOf(error).endsWith(RELAY_FULL))
+        this.#cutOff = { family: missing, isFull: true, atMs: steadyMs() }
+      throw error
+    }
+  }
+
+  /** Bridges are tried in random order, so that they share the work. Peers that advertise no address come last: they may be bridges. */
+  #routesTo(peer: PeerId): Multiaddr[] {
+    const hidden = [...this.#relays].filter((relay) => this.#addressesAt(relay) === undefined)
+    return [...shuffled(this.#bridges()), ...shuffled(hidden)]
+      .filter(({ remotePeer }) => !remotePeer.equals(peer))
+      .slice(0, BRIDGES)
+      .map(({ remoteAddr, remotePeer }) =>
+        remoteAddr.decapsulateCode(CODE_P2P).encapsulate(`/p2p/${remotePeer}`)
+      )
+      .map((bridge) => behindRelay(bridge).encapsulate(`/p2p/${peer}`))
+  }
+
+  /** Remembers a dial that failed because this machine has the other IP version only, and not because the peer is down. */
+  #noteFailure(missing: IpFamily, addresses: readonly Multiaddr[], failure: unknown): void {
+    if (familiesOf(addresses).size > 1 || this.#bridges().length > 0) return
+    const own = new OwnNetworks().addresses.map((ip) => (ip.includes(':') ? 'IPv6' : 'IPv4'))
+    const hasNoRoute = !own.includes(missing) || messageOf(failure).includes('ENETUNREACH')
+    const isOnline = own.some((family) => family !== missing)
+    if (hasNoRoute && isOnline) this.#cutOff = { family: missing, isFull: false, atMs: steadyMs() }
+  }
+
+  #bridges(): Connection[] {
+    return [...this.#relays].filter((relay) => mayHaveBoth(this.#addressesAt(relay) ?? []))
+  }
+
+  #addressesAt({ remotePeer }: Connection): readonly string[] | undefined {
+    return this.#owner.addressesOf(remotePeer.toString())
+  }
+
+  /** An IP version of these addresses in which this node has no connection. An address of the machine proves no route, a connection does. */
+  #missingFamily(addresses: readonly Multiaddr[]): IpFamily | undefined {
+    const connected = this.#connectedFamilies()
+    return [...familiesOf(addresses)].find((family) => !connected.has(family))
+  }
+
+  #connectedFamilies(): Set<IpFamily> {
+    return familiesOf(this.#host.getConnections().map(({ remoteAddr }) => remoteAddr))
+  }
+
+  async #storedAddresses(peer: PeerId): Promise<Multiaddr[]> {
+    const { peerStore } = this.#host
+    return (await peerStore.has(peer)) ? (await peerStore.getInfo(peer)).multiaddrs : []
+  }
+}
+
+/** The IP versions of those addresses that are neither relayed nor on loopback. */
+function familiesOf(addresses: readonly (Multiaddr | string)[]): Set<IpFamily> {
+  const families = new Set<IpFamily>()
+  for (const address of addresses.map(String)) {
+    if (isRelayed(address)) continue
+    if (/^\/(dns4\/|ip4\/(?!127\.))/.test(address)) families.add('IPv4')
+    if (/^\/(dns6\/|ip6\/(?!::1\/))/.test(address)) families.add('IPv6')
+  }
+  return families
+}
+
+/** A name in /dns may have addresses of both versions. */
+function mayHaveBoth(addresses: readonly string[]): boolean {
+  return (
+    familiesOf(addresses).size === 2 || addresses.some((one) => one.startsWith('/dns/') && !isRelayed(one))
+  )
+}
+
+function shuffled<T>(items: readonly T[]): T[] {
+  const drawn = items.map((item) => ({ item, lot: Math.random() }))
+  return drawn.sort((a, b) => a.lot - b.lot).map(({ item }) => item)
+}

@@ -1,0 +1,97 @@
+// Two nodes with only IPv4, two with only IPv6, and nodes with both, which relay between them. With N = 3, most objects have homes of both kinds.
+import assert from 'node:assert/strict'
+import type { CreateNodeOptions, Status } from 'halley'
+import { eventually, until } from '../support/wait.ts'
+import type { Internet, Machine } from './internet.ts'
+import { TestNode } from './test-node.ts'
+
+const LISTEN = { 4: '/ip4/0.0.0.0/tcp/4001', 6: '/ip6/::/tcp/4001' }
+const KEYS = 10
+
+type Version = keyof typeof LISTEN
+type Start = (versions: readonly Version[], options?: CreateNodeOptions) => Promise<TestNode>
+
+/** @throws Error if a request keeps failing, or a warning is missing */
+export async function runIpVersions(internet: Internet): Promise<void> {
+  let host = 200
+  const running: TestNode[] = []
+  const start: Start = async (versions, options) => {
+    const machine = await machineWith(internet, versions, host++)
+    const listen = versions.map((version) => LISTEN[version])
+    const node = new TestNode(internet, machine, { listen, ...options })
+    running.push(node)
+    return node.started()
+  }
+  for (const placement of ['xor', 'ring'] as const) {
+    await formOneNetwork((versions, options) => start(versions, { placement, ...options }))
+    for (const node of running.splice(0)) node.kill()
+    console.log(
+      `IPv4 beside IPv6, placement ${placement}: all objects were found, and the nodes warned in the end`
+    )
+  }
+  await warnWithoutRelay(start)
+  for (const node of running) node.kill()
+  console.log('IPv4 beside IPv6 without a relay: the nodes warned')
+}
+
+async function formOneNetwork(start: Start): Promise<void> {
+  const first = await start([4, 6])
+  const bootstrap = first.addresses
+  const nodes = await Promise.all(([4, 4, 6, 6] as const).map((one) => start([one], { bootstrap })))
+  const [ipv4, , ipv6] = nodes as [TestNode, TestNode, TestNode]
+  for (const node of nodes)
+    await until(async () => (await statusOf(node)).peers === nodes.length, 'all peers')
+  await writeAndRead(ipv4, ipv6, 'from IPv4')
+  await writeAndRead(ipv6, ipv4, 'from IPv6')
+  for (const node of nodes) assert.equal((await statusOf(node)).reach?.cutOffFrom, undefined)
+
+  const second = await start([4, 6], { bootstrap })
+  await until(
+    async () => (await statusOf(second)).peers === nodes.length + 1,
+    'the peers of the second relay'
+  )
+  first.kill()
+  const relayed = async () => (await statusOf(second)).reach?.relaying.relayed ?? 0
+  await until(async () => (await relayed()) >= 4, 'all pairs at the second relay')
+
+  second.kill()
+  await Promise.all([warns(ipv4, 6), warns(ipv6, 4)])
+}
+
+async function warnWithoutRelay(start: Start): Promise<void> {
+  const { addresses: bootstrap } = await start([4, 6], { relay: 0 })
+  const ipv4 = await start([4], { bootstrap })
+  const ipv6 = await start([6], { bootstrap })
+  const alone = await start([4], { bootstrap: ipv6.addresses.map((one) => one.replace(/\/p2p\/.*/, '')) })
+  await Promise.all([warns(ipv4, 6), warns(ipv6, 4), warns(alone, 6)])
+}
+
+/** A request may fail while the groups of ordered objects are created, or because the machine is busy. A lost write may not. */
+async function writeAndRead(writer: TestNode, reader: TestNode, value: string): Promise<void> {
+  for (const isOrdered of [false, true])
+    for (let at = 0; at < KEYS; at++) {
+      const key = `${value} ${at}`
+      await eventually(() => writer.ask('put', { key, isOrdered, put: { value } }))
+      const got = await eventually(() => reader.ask<{ value?: unknown }>('get', { key, isOrdered }))
+      assert.equal(got.value, value)
+    }
+}
+
+async function warns(node: TestNode, missing: Version): Promise<void> {
+  const isWarning = (text: string): boolean => text.includes(`nodes that have only IPv${missing}`)
+  await until(
+    async () => (await statusOf(node)).warnings.some(isWarning),
+    `a warning of ${node.machine.name}`
+  )
+}
+
+function statusOf(node: TestNode): Promise<Status> {
+  return node.ask<Status>('status')
+}
+
+async function machineWith(internet: Internet, versions: readonly Version[], host: number): Promise<Machine> {
+  const machine = await internet.server(`IPv${versions.join(' and ')} ${host}`, host)
+  if (!versions.includes(4)) internet.run(machine, 'ip -4 addr flush dev eth0')
+  if (versions.includes(6)) internet.run(machine, `ip addr add 2001:db8::${host}/64 dev eth0 nodad`)
+  return machine
+}

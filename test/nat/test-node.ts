@@ -1,0 +1,51 @@
+// Starts a node (node.ts) at a machine of the simulated Internet, and sends it requests.
+import { createInterface } from 'node:readline'
+import type { CreateNodeOptions } from 'halley'
+import type { Internet, Machine } from './internet.ts'
+import type { Answer, Request } from './node.ts'
+
+export class TestNode {
+  readonly machine: Machine
+  id = ''
+  addresses: string[] = []
+  readonly #process: ReturnType<Internet['start']>
+  readonly #waiting = new Map<number, (answer: Answer) => void>()
+  #number = 0
+
+  constructor(internet: Internet, machine: Machine, given: CreateNodeOptions) {
+    this.machine = machine
+    const options = { listen: ['/ip4/0.0.0.0/tcp/4001'], workers: 1, ...given }
+    this.#process = internet.start(machine, [`${import.meta.dirname}/node.ts`, JSON.stringify(options)])
+  }
+
+  async started(): Promise<this> {
+    const lines = createInterface({ input: this.#process.stdout! })
+    await new Promise<void>((resolve, reject) => {
+      this.#process.once('exit', (code) => reject(new Error(`${this.machine.name} ended with ${code}`)))
+      lines.on('line', (line) => {
+        const said = JSON.parse(line)
+        if (said.number !== undefined) return this.#waiting.get(said.number)?.(said)
+        this.id = said.id
+        this.addresses = said.addresses.filter((address: string) => !/\/(127\.0\.0\.1|::1)\//.test(address))
+        resolve()
+      })
+    })
+    return this
+  }
+
+  /** @throws Error with the code of the failure */
+  async ask<T>(call: Request['call'], rest: Partial<Request> = {}): Promise<T> {
+    const number = ++this.#number
+    const answer = await new Promise<Answer>((resolve) => {
+      this.#waiting.set(number, resolve)
+      this.#process.stdin!.write(`${JSON.stringify({ number, call, ...rest })}\n`)
+    })
+    this.#waiting.delete(number)
+    if (answer.error !== undefined) throw new Error(answer.error)
+    return answer.result as T
+  }
+
+  kill(): void {
+    this.#process.kill('SIGKILL')
+  }
+}
