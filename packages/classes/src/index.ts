@@ -38,7 +38,7 @@ export { NodeClasses } from './classes/classes.ts'
 export { mentionsCache } from './classes/mentions-cache.ts'
 export { objectOf, queriesOf } from './classes/object.ts'
 export { proveOwner } from './classes/owners.ts'
-export type { ClassParts, GivenClassParts, Scan, StoredVersion } from './classes/parts.ts'
+export type { ClassParts, Scan, StoredVersion } from './classes/parts.ts'
 export type { PageFile, Release, ReleaseOptions, Releases } from './releases/api.ts'
 export { releasesOf } from './releases/releases.ts'
 export type {

@@ -146,7 +146,7 @@ export type { CreateNodeOptions } from './start/options.ts'
 // The test network and the console assemble nodes from these parts. They are no part of the documented API, but they have been released,
 // so they stay.
 
-export type { GivenClassParts as ClassParts } from '@halley/classes'
+export type { ClassParts } from '@halley/classes'
 export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
 export { type Asked, Client, Logs, Operators } from '@halley/requests'
 export { orderedObjects } from './api/released-ordered.ts'

@@ -63,7 +63,7 @@ function withoutInstance(request: ClientRequest): ClientRequest {
   return get
 }
 
-/** The answer to another request with a known id. Nodes of earlier versions pass on signed writes, and know no code for a reused id. */
+/** The answer to another request with a known id. The id of a signed write is part of its proof. */
 export function idReused({ request }: Caller): ClientResponse {
   const code = request === undefined ? 'IDEMPOTENCY_KEY_REUSED' : 'PROOF_INVALID'
   return { ok: false, failure: { code, message: 'another request has used this id; nothing was done' } }

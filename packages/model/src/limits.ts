@@ -7,7 +7,7 @@ const KiB = 1024
 export const KEY_BYTES = 1024
 
 /**
- * Longest source that earlier versions read, in UTF-8 bytes: about 1,500 lines. Longer code counts as large, and has other limits
+ * Longest source by default, in UTF-8 bytes: about 1,500 lines. Longer code counts as large, and has other limits
  * (object-limits.ts).
  */
 export const CODE_BYTES = 64 * KiB

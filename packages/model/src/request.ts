@@ -313,7 +313,7 @@ export type ClientResponse = GetResponse | WriteResponse | InspectResponse | Fai
 
 const PIN = /^[0-9a-f]{64}$/
 
-/** The pin that only values without code match: the SHA-256 of the empty text. An older coordinator matches it with nothing. */
+/** The pin that only values without code match: the SHA-256 of the empty text. */
 export const NO_CODE_PIN = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'
 
 /**

@@ -42,7 +42,6 @@ export function testClasses(
     ...parts,
     isPrivate: parts.trust.isPrivate,
     ...(!parts.trust.isPrivate && { open: { limits: parts.limits, exporters: parts.trust.exporters } }),
-    readByAll: () => simulation.readByAll(parts.self),
     cache: {
       read: (name) => cached.get(name),
       write: async (name, text) => void (text === null ? cached.delete(name) : cached.set(name, text))

@@ -43,7 +43,7 @@ import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
 import { openWarnings, partialMark } from './open-network.ts'
 import { checkOwner, newOwner } from './owners.ts'
-import { type ClassParts, type GivenClassParts, withDefaults } from './parts.ts'
+import type { ClassParts } from './parts.ts'
 import {
   type ClassRecord,
   type Description,
@@ -77,8 +77,7 @@ export class NodeClasses {
   readonly #queries: Queries
   readonly #sweeps: Sweeps
 
-  constructor(given: GivenClassParts) {
-    const parts = withDefaults(given)
+  constructor(parts: ClassParts) {
     this.#parts = parts
     this.sources = new Sources(parts)
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))

@@ -1,26 +1,12 @@
 // The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
 // real node and a simulated one (halley-dht/testing) each provide them.
-import {
-  type Caller,
-  type Failure,
-  type GetRequest,
-  type MethodRun,
-  type ObjectLimits,
-  OWN_FORMS,
-  type Sibling,
-  type Timer
-} from '@halley/model'
+import type { Caller, Failure, GetRequest, MethodRun, ObjectLimits, Sibling, Timer } from '@halley/model'
 import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/node'
 import type { Invocation, Outcome, Resumption, Waiting } from '@halley/objects'
 import type { Client, ListedRows, RowsOptions, SignIn } from '@halley/requests'
 import type { Tally } from '../activity/tally.ts'
 
-export interface ClassParts extends GivenClassParts {
-  readonly readByAll: () => number
-}
-
-/** The package exports this as `ClassParts`. Programs for earlier releases leave `readByAll` out, so here it has a default. */
-export interface GivenClassParts {
+export interface ClassParts {
   readonly self: string
   /** Clients for always-writable and for ordered objects. The latter may use reserved keys, such as the catalog's. */
   readonly clients: { readonly plain: Client; readonly ordered: Client }
@@ -44,7 +30,7 @@ export interface GivenClassParts {
   readonly isPrivate?: boolean
   /** On an open network: the limits of all code, and the nodes that may list all copies. */
   readonly open?: { readonly limits: ObjectLimits; readonly exporters: readonly string[] }
-  /** The latest form that all members read. Default: this node's own. */
+  /** @deprecated Ignored: every member of a cluster has all that classes need. */
   readonly readByAll?: () => number
   /** Texts that survive a restart. A failed write only costs the next start a read over the network. */
   readonly cache: {
@@ -65,10 +51,6 @@ export interface GivenClassParts {
   /** Resolves early when the node stops. */
   readonly sleep: (ms: number) => Promise<void>
   readonly stopping: AbortSignal
-}
-
-export function withDefaults(given: GivenClassParts): ClassParts {
-  return { ...given, readByAll: given.readByAll ?? (() => OWN_FORMS) }
 }
 
 /** What query functions need, which run at the client's node without passing its cores. */

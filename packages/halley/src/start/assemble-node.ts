@@ -262,7 +262,6 @@ function createClients(
     },
     isPrivate: trust.isPrivate === true,
     ...(!trust.isPrivate && { open: { limits: settings.limits, exporters: trust.exporters } }),
-    readByAll: () => node.peers.versions.readByAll(),
     rooms: {
       ask: (group, query) => ask({ ...query, group }),
       groups: () => node.groups,

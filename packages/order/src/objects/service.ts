@@ -31,7 +31,6 @@ import {
 } from '@halley/model'
 import type { Change, Journal } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
-import type { Placement } from '../groups/reconfiguration.ts'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
 import type { DeadKind } from '../outbox/dead-letters.ts'
 import type { Backlog } from '../outbox/format.ts'
@@ -82,7 +81,6 @@ export interface ServiceInit
   readonly self: NodeId
   readonly journal: Journal
   readonly indexing: IndexParts
-  readonly placement: Pick<Placement, 'versions'>
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** The state is damaged. Returns whether another member will take over. */
