@@ -91,7 +91,7 @@ export function readRequest(from: Reader): RequestWithWay {
  * conditions, therefore answers PIN_MISMATCH and writes nothing. Otherwise it would carry out the request and ignore the conditions. The
  * pin is "if" in ASCII, repeated.
  */
-export const CONDITIONAL_PIN = '6966'.repeat(16)
+const CONDITIONAL_PIN = '6966'.repeat(16)
 
 const wrappedWriter = new Writer()
 
