@@ -1,6 +1,7 @@
 // Frames as bytes, and how a stream of them is read, in all the orders in which a stream can end.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Stream, StreamCloseEvent, StreamMessageEvent, StreamResetEvent } from '@libp2p/interface'
 import { NetworkError } from '../src/errors.ts'
 import { encodeFrames, FrameDecoder, readFrames } from '../src/links/frames.ts'
@@ -120,9 +121,10 @@ function reading() {
 }
 
 describe('reading a stream', () => {
-  it('delivers frames before the event returns, and ends with the stream', async () => {
+  it('delivers frames before the next turn of the event loop, and ends with the stream', async () => {
     const { stream, seen, done } = reading()
     stream.message('one', '', 'three')
+    await nextTurn()
     assert.deepEqual(seen, ['one', '', 'three'])
     stream.end()
     stream.dispatchEvent(new StreamCloseEvent())

@@ -98,6 +98,7 @@ describe('two streams at once', () => {
     loser.end()
     await tick()
     winner.message('two')
+    await tick()
     assert.equal(recorder.frames.length, 1)
   })
 
@@ -129,10 +130,12 @@ describe('two streams at once', () => {
     const [winner, loser] = [new PaperStream(), new PaperStream()]
     accept(winner)
     winner.message('one')
+    await tick()
     opening[0]!(loser)
     await tick()
     winner.message('three')
     loser.message('two')
+    await tick()
     assert.deepEqual(recorder.texts(), ['one', 'two'])
     loser.end()
     await tick()

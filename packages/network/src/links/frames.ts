@@ -39,8 +39,8 @@ export function encodeFrames(frames: readonly Frame[]): Uint8ArrayList {
 }
 
 /**
- * Reads a stream to its end, and calls `onFrame` as soon as a frame is complete. The chunks come as events, because the promises of the
- * stream's iterator cost as much as decoding a small chunk.
+ * Reads a stream to its end, and calls `onFrame` for each frame: stream ─► chunks ─► frames ─► `onFrame`. Each step passes on all that it
+ * has at once, so a burst costs few promises.
  *
  * Resolves when the peer has ended its side and all its frames were delivered.
  * @throws NetworkError FRAME_TOO_LARGE, FRAME_TRUNCATED; or the error that broke the stream
@@ -50,59 +50,85 @@ export function readFrames(
   maxFrameBytes: number,
   onFrame: (frame: Uint8Array) => void
 ): Promise<void> {
-  if (stream.readableEnded) return Promise.resolve()
-  const { promise, resolve, reject } = Promise.withResolvers<void>()
-  const decoder = new FrameDecoder(maxFrameBytes)
-  const finish = (error?: unknown): void => {
-    stream.removeEventListener('message', onMessage)
-    stream.removeEventListener('end', onEnd)
-    stream.removeEventListener('close', onClose)
-    if (error === undefined) resolve()
-    else reject(error)
-  }
-  const decode = decodeFrames(decoder)
-  const deliver = (batches: Iterable<Uint8Array[]>): void => {
-    for (const frames of batches) for (const frame of frames) onFrame(frame)
-  }
-  const onMessage = ({ data }: StreamMessageEvent): void => {
-    try {
-      pipe(data instanceof Uint8Array ? [data] : data, decode, deliver)
-    } catch (error) {
-      finish(error)
+  return pipe(
+    chunksOf(stream),
+    (chunks) => decodeFrames(chunks, maxFrameBytes),
+    async (batches) => {
+      for await (const frames of batches) for (const frame of frames) onFrame(frame)
     }
-  }
-  const onEnd = (): void => {
-    // A stream that was cut off also ends. Its `close` event follows, and says what cut it off.
-    if (stream.status === 'aborted' || stream.status === 'reset') return
-    try {
-      decoder.end()
-      finish()
-    } catch (error) {
-      finish(error)
-    }
-  }
-  const onClose = ({ error }: StreamCloseEvent): void => (error === undefined ? onEnd() : finish(error))
-  stream.addEventListener('message', onMessage)
-  stream.addEventListener('end', onEnd)
-  stream.addEventListener('close', onClose)
-  return promise
+  )
 }
 
 /**
- * A step of a pipe: parts of a chunk go in, and batches of frames come out. Frames that precede a violation are delivered before it is
- * thrown.
+ * Yields the chunks that have arrived since the last step. The stream's own iterator, or a generator, would add a microsecond of promises
+ * to each chunk.
  */
-function decodeFrames(decoder: FrameDecoder): (parts: Iterable<Uint8Array>) => Generator<Uint8Array[]> {
-  return function* (parts) {
-    for (const part of parts) {
-      const frames: Uint8Array[] = []
-      try {
-        decoder.push(part, frames)
-      } finally {
-        if (frames.length > 0) yield frames
-      }
+function chunksOf(stream: Stream): AsyncIterable<Uint8Array[]> {
+  const arrived: Uint8Array[] = []
+  let isOver = stream.readableEnded
+  let failure: Error | undefined
+  let reader: PromiseWithResolvers<IteratorResult<Uint8Array[]>> | undefined
+  const answer = (): void => {
+    if (reader === undefined || (arrived.length === 0 && !isOver)) return
+    if (arrived.length > 0) reader.resolve({ done: false, value: arrived.splice(0) })
+    else if (failure === undefined) reader.resolve(DONE)
+    else reader.reject(failure)
+    reader = undefined
+  }
+  const finish = (error?: Error): void => {
+    stream.removeEventListener('message', onMessage)
+    stream.removeEventListener('end', onEnd)
+    stream.removeEventListener('close', onClose)
+    isOver = true
+    failure = error
+    answer()
+  }
+  const onMessage = ({ data }: StreamMessageEvent): void => {
+    for (const chunk of data instanceof Uint8Array ? [data] : data) arrived.push(chunk)
+    answer()
+  }
+  const onEnd = (): void => {
+    // A stream that was cut off also ends. Its `close` event follows, and says what cut it off.
+    if (stream.status !== 'aborted' && stream.status !== 'reset') finish()
+  }
+  const onClose = ({ error }: StreamCloseEvent): void => finish(error)
+  if (!isOver) {
+    stream.addEventListener('message', onMessage)
+    stream.addEventListener('end', onEnd)
+    stream.addEventListener('close', onClose)
+  }
+  const iterator: AsyncIterator<Uint8Array[]> = {
+    next() {
+      reader = Promise.withResolvers()
+      const { promise } = reader
+      answer()
+      return promise
+    },
+    async return() {
+      finish()
+      return DONE
     }
   }
+  return { [Symbol.asyncIterator]: () => iterator }
+}
+
+const DONE = { done: true, value: undefined } as const
+
+/** Frames that precede a violation are passed on before it is thrown. */
+async function* decodeFrames(
+  source: AsyncIterable<Uint8Array[]>,
+  maxFrameBytes: number
+): AsyncGenerator<Uint8Array[]> {
+  const decoder = new FrameDecoder(maxFrameBytes)
+  for await (const chunks of source) {
+    const frames: Uint8Array[] = []
+    try {
+      for (const chunk of chunks) decoder.push(chunk, frames)
+    } finally {
+      if (frames.length > 0) yield frames
+    }
+  }
+  decoder.end()
 }
 
 /** Cuts chunks of any size into frames. */
