@@ -10,6 +10,7 @@ import { tcp } from '@libp2p/tcp'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../support/folder.ts'
 import { eventually, until } from '../support/wait.ts'
+import { inProcess } from './in-process.ts'
 import { ECHO, echo, say, startNode } from './nodes.ts'
 
 describe('a key', () => {
@@ -56,6 +57,23 @@ describe('a key', () => {
 })
 
 describe('a transport', () => {
+  it("carries Halley's traffic, and its addresses are remembered", async (t) => {
+    const [transports, folders] = [[inProcess()], [temporaryFolder(t), temporaryFolder(t)]]
+    const start = (at: number, bootstrap: string[] = []) =>
+      startNode(t, { n: 2, transports, listen: [`/memory/${at}`], data: folders[at]!, bootstrap })
+    const first = await start(0)
+    const second = await start(1, ['/memory/0'])
+    assert.deepEqual(second.addresses(), [`/memory/1/p2p/${second.id}`])
+    await until(() => first.status().peers === 1 && second.status().peers === 1)
+    await first.set('key', 'x'.repeat(200_000))
+    assert.ok(first.status().deployedLimits, 'the cluster is private')
+    await Promise.all([first.stop(), second.stop()])
+    const again = [await start(0), await start(1)]
+    await until(() => again.every((node) => node.status().peers === 1))
+    assert.equal((await eventually(() => again[1]!.get('key'))).value, 'x'.repeat(200_000))
+    await Promise.all(again.map((node) => node.stop()))
+  })
+
   it('replaces the built-in one of its kind', async (t) => {
     let dials = 0
     const counting: ReturnType<typeof tcp> = (components) => {
