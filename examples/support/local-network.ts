@@ -9,12 +9,12 @@ export type Print = (line: string) => void
 const GENEROUS_TIMEOUTS = { replicaTimeoutMs: 10_000, coordinatorTimeoutMs: 30_000, requestTimeoutMs: 60_000 }
 
 /** Starts nodes, connects them all with each other, runs `act`, and stops the nodes. */
-export async function withNodes<T>(
+export async function withNodes<T, Services extends Record<string, unknown> = Record<string, unknown>>(
   count: number,
-  act: (nodes: readonly HalleyNode[]) => Promise<T>,
-  options: CreateNodeOptions = {}
+  act: (nodes: readonly HalleyNode<Services>[]) => Promise<T>,
+  options: CreateNodeOptions<Services> = {}
 ): Promise<T> {
-  const nodes: HalleyNode[] = []
+  const nodes: HalleyNode<Services>[] = []
   const common = { workers: 1, ...options, tuning: { ...GENEROUS_TIMEOUTS, ...options.tuning } }
   try {
     const first = await createNode(common)

@@ -4,6 +4,7 @@ import { runExample as accessLog } from '../access-log/run.ts'
 import { runExample as agent } from '../agent/run.ts'
 import { runExample as auction } from '../auction/run.ts'
 import { runExample as counter } from '../counter/run.ts'
+import { runExample as gossip } from '../gossip/run.ts'
 import { runExample as lease } from '../lease/run.ts'
 import { runExample as lifetimes } from '../lifetimes/run.ts'
 import { runExample as oneTime } from '../one-time/run.ts'
@@ -26,6 +27,7 @@ const EXAMPLES = {
   agent,
   auction,
   counter,
+  gossip,
   lease,
   lifetimes,
   'one-time': oneTime,
