@@ -1,16 +1,38 @@
 // The types of libp2p that programs see in the options of a node, and in `node.libp2p`.
 import type { webcrypto } from 'node:crypto'
 import type { Identify } from '@libp2p/identify'
-import type { Libp2p, ServiceMap } from '@libp2p/interface'
+import type {
+  ConnectionGater,
+  ContentRouting,
+  Libp2p,
+  NodeInfo,
+  PeerRouting,
+  ServiceMap,
+  Transport,
+  Upgrader
+} from '@libp2p/interface'
+import type { RandomWalk, TransportManager } from '@libp2p/interface-internal'
+import type { KadDHTComponents } from '@libp2p/kad-dht'
 import type { Ping } from '@libp2p/ping'
-import type { Libp2pInit } from 'libp2p'
 
 export type { PrivateKey, ServiceMap } from '@libp2p/interface'
 
-/** What `tcp()` or `memory()` returns. */
-export type TransportFactory = NonNullable<Libp2pInit['transports']>[number]
+/**
+ * What libp2p gives to a factory. The package `libp2p` has this type too, but its declarations include its classes, which stop compiling
+ * when a later version of its interfaces gains a method.
+ */
+export interface Components extends Omit<KadDHTComponents, 'ping'> {
+  nodeInfo: NodeInfo
+  upgrader: Upgrader
+  randomWalk: RandomWalk
+  transportManager: TransportManager
+  connectionGater: ConnectionGater
+  contentRouting: ContentRouting
+  peerRouting: PeerRouting
+}
 
-export type Components = Parameters<TransportFactory>[0]
+/** What `tcp()` or `memory()` returns. */
+export type TransportFactory = (components: Components) => Transport
 
 /** The built-in services that programs may use. */
 type BuiltIn = { identify: Identify; ping: Ping }
