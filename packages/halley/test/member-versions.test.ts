@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { OLDEST_PEER, OWN_FORMS } from '@halley/model'
+import { LATEST_RULES, OLDEST_PEER, OWN_FORMS, RULES } from '@halley/model'
 import { openLmdbStorage } from '@halley/storage'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
@@ -15,6 +15,10 @@ import { Nodes } from './ordered-nodes.ts'
 
 const KINDS = 'export default class Kinds { of(one, other) { return [typeof one, other] } }'
 const FLOW = 'export default async function flow() { return 42 }'
+const ABORTING = `export default async function flow() {
+  await comet.receive('go')
+  return AbortSignal.abort().reason.constructor.name
+}`
 const PRICE = "new Intl.NumberFormat('de').format(1234.5)"
 
 /** Three nodes with a class and a workflow. */
@@ -103,6 +107,37 @@ for (const placement of ['ring', 'xor'] as const)
       'the level to rise'
     )
   })
+
+test('a run that begins while a member has 0.3.0 keeps the rules of that release', async (t) => {
+  await using nodes = new Nodes({ placement: 'ring' })
+  await nodes.start('abc')
+  await nodes.found()
+  const [a, b, older] = [nodes.at('a'), nodes.at('b'), nodes.at('c').id]
+  await a.classes.deploy('flow', { code: await classCode(ABORTING) })
+  const startAt = async (level: number, id: string) => {
+    await until(() => [a, b].every((one) => one.status().programs.readByAll === level), `level ${level}`)
+    await nodes.stop('c')
+    await eventually(() => a.workflow('flow', id).start())
+  }
+
+  await nodes.stop('c')
+  const endDowngrade = announces(t, older, OLDEST_PEER)
+  await nodes.start('c')
+  await startAt(OLDEST_PEER.forms, 'mixed')
+  endDowngrade()
+  await nodes.start('c')
+  await startAt(OWN_FORMS, 'upgraded')
+
+  const finish = async (id: string) => {
+    const run = a.workflow('flow', id)
+    return eventually(async () => {
+      if ((await run.status()).state === 'waiting') await run.signal('go')
+      return [await run.result(), (await run.journal())[0]?.rules]
+    })
+  }
+  assert.deepEqual(await finish('mixed'), ['Error', RULES.first])
+  assert.deepEqual(await finish('upgraded'), ['DOMException', LATEST_RULES])
+})
 
 test('a folder names the classes and objects whose globals a release before 0.3.0 lacks', async () => {
   await using nodes = new Nodes({})

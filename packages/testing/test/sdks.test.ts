@@ -101,7 +101,7 @@ test('fetch refuses what is past a limit where code can catch it, and can be abo
       fetch(url, { method: 'POST', body: new Uint8Array(2 ** 20) }), fetch(url + 'endless')
     ]
     const shown = async (response) => response.status + ' ' + (await response.bytes()).length
-    const outcomes = await Promise.all(attempts.map((one) => one.then(shown).catch((error) => error.code ?? error.name)))
+    const outcomes = await Promise.all(attempts.map((one) => one.then(shown).catch((error) => (error instanceof DOMException ? error.name : error.code))))
     await comet.sleep('5s')
     return outcomes.join(', ')
   }`)
@@ -117,4 +117,15 @@ test('fetch refuses what is past a limit where code can catch it, and can be abo
     await runOf('a').run(),
     'DESTINATION_UNKNOWN, SEND_INVALID, SEND_INVALID, VALUE_TOO_LARGE, SEND_INVALID, TimeoutError, FETCH_FAILED, 302 0, 200 1048576, VALUE_TOO_LARGE'
   )
+})
+
+test('a response can be read into buffers of the caller', async (t) => {
+  const code = await codeWithPackages(`export default async function flow() {
+    const reader = (await fetch('https://api.test/')).body.getReader({ mode: 'byob' })
+    const parts = []
+    for (let read; !(read = await reader.read(new Uint8Array(4))).done; ) parts.push(new TextDecoder().decode(read.value))
+    return parts
+  }`)
+  const { runOf } = await start(t, code, 'https://api.test', () => Response.json('content'))
+  assert.deepEqual(await runOf('a').run(), ['"con', 'tent', '"'])
 })

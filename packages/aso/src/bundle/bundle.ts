@@ -140,7 +140,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   })
   const groups = groupsIn(program)
   const asking = code + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
-  return { className, code: isWorkflow ? asking : withRules(asking, LATEST_RULES), map }
+  return { className, code: withRules(asking, LATEST_RULES), map }
 }
 
 /** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */

@@ -84,6 +84,8 @@ export interface JournalEntry {
   readonly more?: true
   /** Of a start, a signal or a cancellation. */
   readonly caller?: RunCaller
+  /** Of a start: the revision of the engine's rules that the journal follows. Release 0.3.0 has revision 1, and writes none. */
+  readonly rules?: number
   /** The size of the entry. */
   readonly bytes: number
   readonly began: readonly Step[]

@@ -79,13 +79,15 @@ function bundlerWarnings(former: string | undefined, code: string): string[] {
   )
 }
 
-/** The standard refuses some calls that the first rules allow. Only code that makes streams or exceptions itself is likely to have them. */
+/** Signs that code can tell the standards from the first rules: it makes streams or exceptions, or may read the code of an abort. */
+const OWN_STREAMS = /\b(?:new|extends) (?:(?:Readable|Writable|Transform)Stream|DOMException)\b/
+const ABORTS = /\bAbort(?:Signal|Controller)\b/
+
 function streamWarnings(former: string, code: string): string[] {
   const isRevised = declaredRules(former) < RULES.standards && declaredRules(code) >= RULES.standards
-  return isRevised &&
-    /\b(?:new|extends) (?:(?:Readable|Writable|Transform)Stream|DOMException)\b/.test(former)
+  return isRevised && (OWN_STREAMS.test(former) || (ABORTS.test(former) && /\.code\b/.test(former)))
     ? [
-        'streams and DOMException now follow the standard, as in Node.js; check code that has only ever run in Halley'
+        'streams and DOMException now follow the standard, as in Node.js: an abort or a timeout has a number as its code, and a stream refuses invalid calls'
       ]
     : []
 }

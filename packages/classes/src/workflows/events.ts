@@ -1,20 +1,38 @@
 // Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same
 // event for ever. An event that fails through the author's code therefore runs once more, with the failure in its state, and records that the
 // run has failed (sandbox/src/guest/workflows/run.js).
-import { decodeBoxed, encodeValue, type Failure, PLAIN_VALUE_BYTES } from '@halley/model'
+import {
+  decodeBoxed,
+  encodeValue,
+  type Failure,
+  LATEST_RULES,
+  NO_USAGE,
+  PLAIN_VALUE_BYTES
+} from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
+import { rulesFor, sourceUnder } from './rules.ts'
 
 type Outcomes = (Outcome | Waiting)[]
 
 const OF_THE_CODE =
   /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
 
+/** Only a downgrade leads here. The event is repeated, like any that is not its handler's fault. */
+const TOO_NEW: Failure = {
+  code: 'CLASS_UNAVAILABLE',
+  message: 'the run has begun under a later release of Halley, and pauses until this node is upgraded'
+}
+
+/** @param readByAll the lowest protocol level of the members */
 export function evaluateRun(
   asked: Invocation,
+  readByAll: number,
   evaluate: (invocation: Invocation) => Outcomes | Promise<Outcomes>
 ): Outcomes | Promise<Outcomes> {
-  const caller = { ...asked.caller, isVisitor: asked.isVisitor }
-  const invocation = asked.isVisitor ? { ...asked, caller } : asked
+  const rules = rulesFor(asked, readByAll)
+  if (rules > LATEST_RULES) return [{ ok: false, failure: TOO_NEW, usage: NO_USAGE }]
+  const caller = asked.isVisitor ? { ...asked.caller, isVisitor: true } : asked.caller
+  const invocation = { ...asked, caller, source: sourceUnder(asked, rules) }
   const recorded = (outcomes: Outcomes): Outcomes | Promise<Outcomes> => {
     const [outcome] = outcomes
     const stopped = outcome?.ok === false ? stoppedBy(outcome.failure) : undefined

@@ -1,6 +1,14 @@
 // Replays the journal of a run against a workflow's code, without a node, for `halley run replay`. The runtime that the nodes use shows the
 // function one entry after the other, and compares its steps with the recorded ones (sandbox/src/guest/workflows/replay.js). Nothing is sent.
-import { decodeValue, encodeValue, HIGHEST_OBJECT_LIMITS, PLAIN_VALUE_BYTES, type Value } from '@halley/model'
+import {
+  decodeValue,
+  encodeValue,
+  HIGHEST_OBJECT_LIMITS,
+  PLAIN_VALUE_BYTES,
+  RULES,
+  type Value,
+  withRules
+} from '@halley/model'
 import type { Failed, Sandbox, StoredOutcome } from '@halley/sandbox'
 import type { JournalEntry } from 'halley'
 import { NODE } from './network.ts'
@@ -27,8 +35,9 @@ export async function* replayJournal(
   key: string,
   entries: Iterable<JournalEntry>
 ): AsyncGenerator<Replayed, void, void> {
+  const journal = [...entries]
   const common = {
-    code,
+    code: withRules(code, journal[0]?.rules ?? RULES.first),
     key,
     isDeployed: true,
     limits: trialLimits(code, HIGHEST_OBJECT_LIMITS, true),
@@ -36,7 +45,7 @@ export async function* replayJournal(
   }
   let stamp: number | undefined
   let stored: Uint8Array = encodeValue({})
-  for (const entry of entries) {
+  for (const entry of journal) {
     const incoming = { kind: 'replay', entry } as unknown as Value
     const event = { type: 'answer', incoming, time: entry.at, seed: 'replay' } as const
     let outcome = undefined as StoredOutcome | undefined

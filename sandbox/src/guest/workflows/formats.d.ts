@@ -9,6 +9,11 @@ export interface Run {
   caller: Starter
   /** The version of the code. The node writes it (packages/objects/src/events/runs.ts). */
   version?: number
+  /**
+   * The revision of the rules that the journal follows (packages/model/src/rules.ts). The node loads the code under it. Release 0.3.0 writes
+   * none, and neither has a run that is restarting.
+   */
+  rules?: number
   startedAt: number
   /** The time of the latest entry, or of the end. It never falls while the run continues. */
   updatedAt?: number
@@ -101,6 +106,8 @@ export interface Start extends Content, Arguments {
   origin: number
   /** The number of the last step before a restart. */
   lastStep: number
+  /** The run's `rules`, for a replay without the run. */
+  rules?: number
 }
 
 /** Arrays cannot hold undefined, so `value` has null at the indexes in `absent`. */

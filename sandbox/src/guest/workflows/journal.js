@@ -64,8 +64,9 @@ export const readEntry = (index) => {
   return entry
 }
 
-/** @param {number} index */
-export const markRetried = (index) => rows.put(rowKey(index), { ...entryRow(rowKey(index)), isRetried: true })
+/** Adds to an entry what was not known when it was written. @param {number} index @param {{ isRetried: true } | { rules: number }} fields */
+export const amendEntry = (index, fields) =>
+  rows.put(rowKey(index), { ...entryRow(rowKey(index)), ...fields })
 
 /** @param {number} index @param {Effects} effects */
 export const writeEffects = (index, { began, ended, isEnd }) => {

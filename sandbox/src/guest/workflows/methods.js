@@ -1,6 +1,7 @@
 // The methods of a run's instance, which clients, operators and other objects call, and who may call each (docs/build/workflows.md).
 /** @import { NoRun, Outcome, Run, Starter } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
+import { rules } from '../host.js'
 import { workflowComet } from './comet.js'
 import { workflow } from './definition.js'
 import { outcomeOf } from './dispatch.js'
@@ -74,6 +75,7 @@ const startRun = (instance, caller, args) => {
   const initial = {
     state: 'running',
     caller: callerOf(caller),
+    rules,
     startedAt: Date.now(),
     steps: 0,
     sent: 0,

@@ -8,7 +8,7 @@
 /** @import { Effects, Entry, Run, Step } from './formats.js' */
 import { execution, hasThrown } from './execution.js'
 import { applyEntry } from './inputs.js'
-import { markRetried, readEffects, readEntry, writeEffects } from './journal.js'
+import { amendEntry, readEffects, readEntry, writeEffects } from './journal.js'
 import { pending } from './steps.js'
 import { coded, errorOf, real, refuse } from './values.js'
 
@@ -72,7 +72,7 @@ export const retryStep = (run) => {
       'REPLAY_DIFFERS',
       'there is no step to retry: the run did not fail directly on the whole outcome of one'
     )
-  markRetried(run.done)
+  amendEntry(run.done, { isRetried: true })
   run.retry = entry.step
 }
 

@@ -4,11 +4,11 @@
 // An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
 // (packages/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
 /** @import { Arguments, Entry, Input, Run } from './formats.js' */
-import { host } from '../host.js'
+import { host, rules } from '../host.js'
 import { workflow } from './definition.js'
 import { dispatch, notify } from './dispatch.js'
 import { execution, hasThrown } from './execution.js'
-import { append, removeEntry } from './journal.js'
+import { amendEntry, append, removeEntry } from './journal.js'
 import { catchUp } from './replay.js'
 import { pending, unsent } from './steps.js'
 import { earliestDue } from './timers.js'
@@ -59,7 +59,8 @@ export const appendStart = (run, args) => {
     caller: run.caller,
     seed,
     origin: run.startedAt,
-    lastStep: run.steps
+    lastStep: run.steps,
+    rules: run.rules
   })
 }
 
@@ -67,12 +68,19 @@ export const appendStart = (run, args) => {
 const restart = (run, args) => {
   const earliest = run.restartedAt === undefined ? 0 : run.restartedAt + RESTART_MS
   run.restartedAt = run.updatedAt = Math.max(Date.now(), earliest)
+  delete run.rules
   appendStart(run, args)
   for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
   // The next event gives the run the latest code (packages/objects/src/events/runs.ts), and a fresh heap.
   Object.assign(run, { state: 'running', isRestarting: true, isBehind: true, due: undefined })
   real.dropCached('run')
   wake(run, run.restartedAt)
+}
+
+/** Only the event after a restart has the new code, and so knows the rules of the new journal. @param {Run} run */
+const adoptRules = (run) => {
+  run.rules = rules
+  amendEntry(run.first, { rules })
 }
 
 /** Tells the subscribers of a run that has ended, and then waits out its retention. @param {Run} run @param {number} endedAt */
@@ -140,6 +148,7 @@ const execute = (run, fresh) => {
  * @param isTrial whether a replay that differs refuses the event, instead of failing the run
  */
 export const advance = (run, fresh, isTrial = false) => {
+  if (run.isRestarting) adoptRules(run)
   const { stopped } = run
   const place = stopped && { file: stopped.file, line: stopped.line, column: stopped.column }
   try {

@@ -201,7 +201,9 @@ export function evaluateJob(
 ): JobOutcomes | Promise<JobOutcomes> {
   if ('chain' in asked) return resume(sandbox, asked, node).then((outcome) => [outcome])
   const outcomes = isWorkflow(asked.source)
-    ? evaluateRun(asked, (one) => evaluateBatch(sandbox, [one], { ...node, recollections: undefined }))
+    ? evaluateRun(asked, node.readByAll?.() ?? Infinity, (one) =>
+        evaluateBatch(sandbox, [one], { ...node, recollections: undefined })
+      )
     : evaluateBatch(sandbox, batchOf(asked, behind ?? []), node)
   return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
 }

@@ -1,0 +1,57 @@
+// node test/released/journals/record-streams.ts CHECKOUT COMMIT: lets a release run streams.ts, as record.ts does with races.ts, and saves
+// what streams.test.ts needs as COMMIT-streams.json.gz.
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { gzipSync } from 'node:zlib'
+import { toJson, type Value } from '@halley/model'
+import type { TestNode } from '@halley/testing'
+import type { ExportedObject, JournalEntry } from 'halley'
+import { NETWORK } from './plays.ts'
+
+export interface StreamsRecording {
+  /** streams.ts, as the release has compiled it. */
+  readonly code: string
+  /** A run to its end. */
+  readonly entries: readonly JournalEntry[]
+  readonly result: readonly string[]
+  /** The cluster at `time`, with the runs `waiting` and `failed`. */
+  readonly objects: readonly ExportedObject[]
+  readonly time: number
+}
+
+const [checkout, commit] = process.argv.slice(2)
+assert.ok(checkout && commit, 'usage: record-streams.ts CHECKOUT COMMIT')
+const released = <Module>(path: string): Promise<Module> => import(pathToFileURL(join(checkout, path)).href)
+const { createTestNetwork } = await released<typeof import('@halley/testing')>('dist/testing.js')
+const { classCode } = await released<typeof import('../../support/class-code.ts')>(
+  'test/support/class-code.ts'
+)
+
+await using network = await createTestNetwork(NETWORK)
+const [{ classes, workflow, ordered }] = network.nodes as [TestNode]
+const code = await classCode(readFileSync(join(import.meta.dirname, 'streams.ts'), 'utf8'))
+await classes.deploy('streams', { code })
+for (const id of ['ended', 'waiting', 'failed']) await workflow('streams', id).start()
+await network.advance(1_000)
+await workflow('streams', 'failed').signal('next', 'fail')
+const ended = workflow('streams', 'ended')
+await ended.signal('next', 'end')
+const result = (await ended.result()) as string[]
+await network.advance(1_000)
+
+const objects: ExportedObject[] = []
+for (let page = await ordered.export(); ; page = await ordered.export(page.next)) {
+  objects.push(...page.objects)
+  if (page.next === undefined) break
+}
+const recording: StreamsRecording = {
+  code,
+  entries: await ended.journal(),
+  result,
+  objects,
+  time: network.time
+}
+const text = JSON.stringify(toJson(recording as unknown as Value))
+writeFileSync(join(import.meta.dirname, `${commit}-streams.json.gz`), gzipSync(text, { level: 9 }))
