@@ -55,6 +55,7 @@ const FILES = [
   'packages/cli/bin/recent-node.js',
   'packages/cli/template',
   'sandbox/src/guest',
+  'packages/aso/src/guest',
   'packages/lab/experiments',
   'packages/bittorrent/src/feed/feed.aso.js',
   'packages/bittorrent/src/items/item.aso.js',
@@ -99,7 +100,7 @@ if (isPacked()) {
 
 /** @param {string} path */
 function isShipped(path) {
-  return !(path.startsWith(join(ROOT, 'sandbox')) && path.endsWith('.ts'))
+  return !(path.includes(join('src', 'guest'), ROOT.length) && path.endsWith('.ts'))
 }
 
 /** npm names the folder that it makes a package of. Other package managers install nothing but packages. */

@@ -1,4 +1,4 @@
-// What objects import from 'halley-dht/object' at run time: once for Node.js, and once as the source that a bundle gets instead.
+// What objects import from 'halley-dht/object' at run time, in Node.js. A bundle gets guest/object.js instead.
 import type { Comet } from './comet.ts'
 import type { Caller } from './object.ts'
 import type { WorkflowComet } from './workflows/comet.ts'
@@ -26,7 +26,8 @@ export class Refusal extends Error {
   /** @param code at most 64 capitals, digits and underscores, beginning with a capital. The sandbox passes on no other. */
   constructor(code: string, message: string = code) {
     super(message)
-    if (!CODE.test(code)) throw new TypeError(WRONG_CODE)
+    if (!/^[A-Z][A-Z0-9_]{0,63}$/.test(code))
+      throw new TypeError('the first argument of Refusal is a code in capitals, such as SEAT_TAKEN')
     this.code = code
   }
 }
@@ -47,23 +48,3 @@ export function limits(lowered: {
 export function http(): true {
   return true
 }
-
-const CODE = /^[A-Z][A-Z0-9_]{0,63}$/
-const WRONG_CODE = 'the first argument of Refusal is a code in capitals, such as SEAT_TAKEN'
-
-/** Written out, because the text of the class above depends on how Halley was built, and a bundle's hash must not. */
-export const IN_BUNDLE = `
-export const comet = globalThis.comet
-export const limits = (lowered) => lowered
-export const http = () => true
-export { count, indexes, query } from 'halley:queries'
-export { Room } from 'halley:room'
-export { migrations } from 'halley:migrations'
-export class Refusal extends Error {
-  name = 'Refusal'
-  constructor(code, message = code) {
-    super(message)
-    if (!${CODE}.test(code)) throw new TypeError('${WRONG_CODE}')
-    this.code = code
-  }
-}`

@@ -1,5 +1,5 @@
 // What a class imports from 'halley-dht/object' to declare indexes and to query them, with the types that follow from its fields
-// (docs/build/indexes.md). A bundle gets the functions of classes/query-adapter.ts instead.
+// (docs/build/indexes.md). A bundle gets the functions of guest/queries.js instead.
 
 export interface IndexDeclaration {
   /**

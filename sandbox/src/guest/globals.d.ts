@@ -19,6 +19,8 @@ declare class TextDecoder {
   readonly ignoreBOM: boolean
   decode(input?: unknown, options?: { stream: boolean }): string
 }
+declare var Request: new (url: string, options: object) => object
+declare var Response: new () => { status: number; headers: string[][]; bytes(): Promise<Uint8Array> }
 declare var AbortSignal: { timeout(ms: number): object }
 declare class AbortController {
   signal: object

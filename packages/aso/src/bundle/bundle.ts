@@ -24,14 +24,11 @@ import {
 } from '@halley/model'
 import { type BuildFailure, build, type Loader, type Message, type PluginBuild, transform } from 'esbuild'
 import MagicString from 'magic-string'
-import { ADAPTER } from '../classes/adapter.ts'
 import { compileClass } from '../classes/compile.ts'
-import { QUERY_ADAPTER } from '../classes/query-adapter.ts'
 import { mistakeAt, SourceError } from '../errors.ts'
 import { isTypeScript, packageOf } from '../files.ts'
-import { IN_BUNDLE } from '../global.ts'
-import { MIGRATIONS_IN_BUNDLE } from '../migrations.ts'
-import { ROOM_IN_BUNDLE } from '../rooms/in-bundle.ts'
+import { GUEST_CONSTANTS } from '../guest/constants.ts'
+import { readGuestFile } from '../guest/files.ts'
 import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
 import { groupsIn } from './globals.ts'
 import { parseOutput } from './module.ts'
@@ -92,7 +89,8 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   let limits = ''
   let isWorkflow = false
   const setup = (bundler: PluginBuild) => {
-    const api = () => (isWorkflow ? IN_BUNDLE.replace('globalThis.comet', WORKFLOW_COMET) : IN_BUNDLE)
+    const api = () =>
+      readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? WORKFLOW_COMET : '$&')
     generate(bundler, api, async () => {
       const workflow = await compileWorkflow(sources, bundler)
       className = workflow?.name
@@ -179,24 +177,24 @@ function fileName(source: string): string {
   return ownName(source) ?? source.replace(/^.*node_modules\//, '')
 }
 
+/** Supplies the modules that are not the author's: the entry, 'halley-dht/object', and the files of ../guest as `halley:guest/FILE`. */
 function generate(bundler: PluginBuild, api: () => string, entry: () => Promise<string>): void {
-  bundler.onResolve({ filter: /^halley:(entry|queries|room|migrations|adapter)$/ }, ({ path }) => ({
-    path: path.slice('halley:'.length),
-    namespace: GENERATED
-  }))
-  bundler.onResolve({ filter: IS_GENERATED }, () => ({
-    path: 'halley-dht/object',
-    namespace: GENERATED
-  }))
-  bundler.onLoad({ filter: /^entry$/, namespace: GENERATED }, async () => ({ contents: await entry() }))
-  bundler.onLoad({ filter: /^adapter$/, namespace: GENERATED }, () => ({ contents: ADAPTER }))
-  bundler.onLoad({ filter: /^migrations$/, namespace: GENERATED }, () => ({ contents: MIGRATIONS_IN_BUNDLE }))
-  bundler.onLoad({ filter: /^room$/, namespace: GENERATED }, () => ({ contents: ROOM_IN_BUNDLE }))
-  bundler.onLoad({ filter: /^queries$/, namespace: GENERATED }, () => ({ contents: QUERY_ADAPTER }))
-  bundler.onLoad({ filter: /^halley-dht/, namespace: GENERATED }, () => ({
-    contents: api()
-  }))
+  const generated = (path: string) => ({ path, namespace: GENERATED })
+  bundler.onResolve({ filter: /^halley:(?:entry|guest\/\w+\.js)$/ }, ({ path }) =>
+    generated(path.replace(/^.*[:/]/, ''))
+  )
+  bundler.onResolve({ filter: /^\.\//, namespace: GENERATED }, ({ path }) => generated(path.slice(2)))
+  bundler.onResolve({ filter: IS_GENERATED }, () => generated('halley-dht/object'))
+  bundler.onLoad({ filter: /./, namespace: GENERATED }, async ({ path }) => {
+    if (path === 'entry') return { contents: await entry() }
+    if (path === 'halley-dht/object') return { contents: api() }
+    return { contents: path === 'host.js' ? HOST_MODULE : readGuestFile(path) }
+  })
 }
+
+const HOST_MODULE = Object.entries(GUEST_CONSTANTS)
+  .map(([name, value]) => `export const ${name} = ${JSON.stringify(value)}`)
+  .join('\n')
 
 function recordImporters(bundler: PluginBuild, { importers }: Sources): void {
   bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer }) => {

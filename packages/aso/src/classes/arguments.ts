@@ -3,7 +3,7 @@
 // There is no type checker, so a type is followed only through the author's files (types.ts). Whatever cannot be read there, such as a
 // generic or conditional type, accepts every value: a check must never refuse what the compiler accepts.
 //
-// In the generated code, `a` is the array of arguments, and `v` a value under test. The functions that it calls are defined by adapter.ts.
+// In the generated code, `a` is the array of arguments, and `v` a value under test. The functions that it calls are in ../guest/checks.js.
 import type {
   Function as FunctionNode,
   Node,
@@ -34,18 +34,25 @@ const PRIMITIVES: Partial<Record<Node['type'], string>> = {
 
 export class ArgumentChecks {
   /** The declarations that the entries call: one function for each named type. */
-  readonly functions: string[] = []
+  readonly #functions: string[] = []
   readonly #functionNames = new Map<Node, string>()
   readonly #names: TypeNames
   readonly #conversions: Conversions
 
   constructor(names: TypeNames) {
     this.#names = names
-    this.#conversions = new Conversions(names, this.functions, (type, scope) => this.#test(type, 'v', scope))
+    this.#conversions = new Conversions(names, this.#functions, (type, scope) => this.#test(type, 'v', scope))
+  }
+
+  /** The imports and declarations that the entries so far need. */
+  get source(): string {
+    return `import { fromJson, isTable, uncounted } from 'halley:guest/checks.js'
+      import { isRecord } from 'halley:guest/state.js'
+      ${this.#functions.join('\n')}`
   }
 
   /**
-   * The method's entry in the adapter's table (adapter.ts), as source: [parameters as written, fewest arguments, most arguments, check].
+   * The method's entry in the adapter's table (../guest/class.js), as source: [parameters as written, fewest arguments, most arguments, check].
    * `check` returns the index of the first argument with a wrong type. For `book(seat: number)`:
    *
    *   [["seat: number"], 1, 1, (a) => { if (!(typeof a[0] === 'number')) return 0; }]
@@ -259,7 +266,7 @@ export class ArgumentChecks {
     if (name === undefined) {
       name = `isType${this.#functionNames.size}`
       this.#functionNames.set(type, name)
-      this.functions.push(`const ${name} = (v) => ${test()};`)
+      this.#functions.push(`const ${name} = (v) => ${test()};`)
     }
     return `${name}(${value})`
   }

@@ -1,4 +1,4 @@
-// Compiles an author's class, the default export of a file, into an object that nodes can run (adapter.ts). It follows `extends` through
+// Compiles an author's class, the default export of a file, into an object that nodes can run (../guest/class.js). It follows `extends` through
 // the files, because visibility and types exist only in the source: from them come the table of public methods, and the checks of their
 // arguments.
 import { basename } from 'node:path'
@@ -10,7 +10,7 @@ import { IS_GENERATED } from '../bundle/typescript.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { unstorableFields } from './field-types.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
-import { answersHttp, WITH_HTTP } from './http.ts'
+import { answersHttp } from './http.ts'
 import { declaredIndexes } from './indexes.ts'
 import { checkInitialValues } from './initial-values.ts'
 import { declaredLimits } from './limits.ts'
@@ -67,14 +67,17 @@ export async function compileClass(
   const isRoom = chain.some(extendsRoom)
   checkRoom(chain, isRoom, sources)
   const table = await tableOf(false)
-  const methods = answersHttp(chain) ? `(${WITH_HTTP})(Class, ${table})` : table
+  const methods = answersHttp(chain) ? `withHttp(Class, ${table})` : table
   let object = isRoom ? `withRoom(Class, ${methods}, (methods) => ${adapted('methods')})` : adapted(methods)
   if (indexes !== undefined)
     object = `withQueries(adapt, ${object}, Class, ${JSON.stringify(name)}, ${JSON.stringify(indexes)}, ${await tableOf(true)})`
+  // The bundler drops the adapters that are not used.
   const entry = `import Class from 'halley:main'
-    import { adapt, fromJson, isRecord, isTable, uncounted } from 'halley:adapter'
-    ${indexes === undefined ? '' : "import { withQueries } from 'halley:queries'"}${isRoom ? "\nimport { withRoom } from 'halley:room'" : ''}
-    ${checks.functions.join('\n')}
+    import { adapt } from 'halley:guest/class.js'
+    import { withHttp } from 'halley:guest/http.js'
+    import { withQueries } from 'halley:guest/queries.js'
+    import { withRoom } from 'halley:guest/room.js'
+    ${checks.source}
     export default ${object}`
   return { name, entry, limits: declaredLimits(chain) }
 }

@@ -43,7 +43,7 @@ export function hasMore({ body }: Class): boolean {
   )
 }
 
-/** What the source shows about the fields, for upgrades (construction.ts). */
+/** What the source shows about the fields, for upgrades (../guest/upgrade.js). */
 export function declaredFields(chain: readonly Declared[]): { optional: string[]; initialised: string[] } {
   return { optional: optionalFields(chain), initialised: [...new Set(chain.flatMap(initialisedFields))] }
 }

@@ -1,5 +1,5 @@
 // Finds out whether an onUpgrade migrates by changing the objects in `previous`, and not those in `this`. That works only if the two share
-// them. Any other onUpgrade gets a copy, so that it can empty a field and refill it from `previous` (construction.ts).
+// them. Any other onUpgrade gets a copy, so that it can empty a field and refill it from `previous` (../guest/upgrade.js).
 import type { Node } from '@babel/types'
 import { keyOf, walk } from '../bundle/module.ts'
 import type { Declared } from './fields.ts'

@@ -1,4 +1,4 @@
-// The author's side of a room (docs/build/rooms.md): the base class, and what its methods can do. A bundle gets in-bundle.ts instead.
+// The author's side of a room (docs/build/rooms.md): the base class, and what its methods can do. A bundle gets ../guest/room.js instead.
 import type { Caller } from '../object.ts'
 
 /** One client that has joined the instance. A user with two tabs has two connections, and a client that joins again gets a new one. */

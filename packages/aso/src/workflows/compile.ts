@@ -38,8 +38,7 @@ export async function compileWorkflow(
     .replace(/(?<=.)\..*/, '')
     .replace(/\s/g, '-')
   const entry = `import * as exported from 'halley:main'
-    import { fromJson, isRecord, isTable, uncounted } from 'halley:adapter'
-    ${checks.functions.join('\n')}
+    ${checks.source}
     export default ${RUN}.define(exported.default, ${JSON.stringify(name)}, ${checked}, exported)`
   return { name, entry }
 }

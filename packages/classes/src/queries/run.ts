@@ -1,5 +1,5 @@
 // One run of a query function, in the sandbox of the client's node. The function is suspended while the groups answer its queries.
-// aso/src/classes/query-adapter.ts is the other side, in the bundle.
+// aso/src/guest/queries.js is the other side, in the bundle.
 import {
   type Caller,
   CodedError,

@@ -1,0 +1,167 @@
+// Nodes only run objects with handlers such as onGet. This adapter turns an author's class into such an object, whose onGet calls the
+// methods. It is part of each class's bundle, and decides who may call what:
+//
+//   a client               calls the public methods, except those in `static senders`
+//   another object         sends messages to the methods whose `senders` list its class
+//   the run of a workflow  calls through onGet, like a client, and may also call the methods whose `senders` list its workflow
+/** @import { AuthorClass, DeclaredFields, Handlers, Signatures, State } from './types.js' */
+import {
+  afterHook,
+  checkedResult,
+  constructFields,
+  isRecord,
+  migrationHooksOf,
+  replaceFields
+} from './state.js'
+import { upgradeHandlerOf } from './upgrade.js'
+
+/** @type {(code: string, message: string) => never} */
+const refuse = (code, message) => {
+  throw Object.assign(new Error(message), { code })
+}
+
+/** A method that returns `this` does not reveal the fields that were `#private`. @param {unknown} result @param {State} state */
+const shown = (result, state) =>
+  result === state ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#')) : result
+
+/**
+ * Reads `static senders`, and moves the methods that it names from `methods` to `received`. A class adds to the lists of its base classes, and
+ * replaces their entry only for a method that it names.
+ * @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param {boolean} ordered
+ */
+function readSenders(Class, name, methods, ordered) {
+  /** @type {Record<string, string[]>} */
+  const senders = Object.create(null)
+  /** @type {Signatures} */
+  const received = Object.create(null)
+  for (let Owner = Class; Owner !== null; Owner = Object.getPrototypeOf(Owner)) {
+    const { senders: listed = {} } = Object.hasOwn(Owner, 'senders') ? Owner : {}
+    if (!isRecord(listed))
+      throw new TypeError(
+        `${name}.senders must list classes for each method, such as { deposit: ['account'] }`
+      )
+    for (const [method, classes] of Object.entries(listed)) {
+      if (senders[method]) continue
+      if (Owner === Class ? !methods[method] : typeof Class.prototype[method] !== 'function')
+        throw new TypeError(`${name}.senders names ${method}, which is not a public method`)
+      if (!Array.isArray(classes) || classes.some((one) => typeof one !== 'string'))
+        throw new TypeError(
+          `${name}.senders.${method} must be an array of the names of classes, such as ["account"], or ["*"] for all ordered objects`
+        )
+      if (!ordered && listed === Class.senders)
+        throw new TypeError(`${name} has senders, but only ordered classes take messages`)
+      senders[method] = classes
+      if (ordered) received[method] = methods[method] ?? [['...args'], 0, Infinity]
+      delete methods[method]
+    }
+  }
+  return { senders, received }
+}
+
+/** The handlers that create, replace and upgrade the state. @param {AuthorClass} Class @param {DeclaredFields} declared */
+function stateHandlersOf(Class, declared) {
+  const { optional, initialised = [] } = declared
+  const own = Class.prototype
+  const migrating = migrationHooksOf(Class)
+  return {
+    /** @this {State} @param {Caller} caller */
+    onPut(caller) {
+      replaceFields(this, constructFields(Class))
+      const fields = Object.keys(this)
+      migrating.created(this)
+      if (!own.onPut) return
+      return afterHook(own.onPut.call(this, caller), (result) =>
+        checkedResult(Class, 'onPut', result, this, { fields, optional })
+      )
+    },
+    /** @this {State} @param {object | null} incoming @param {Caller} caller */
+    onUpdate(incoming, caller) {
+      if (!own.onUpdate) return null
+      const known = { fields: initialised, optional, incoming: incoming ?? {} }
+      return afterHook(own.onUpdate.call(this, incoming, caller), (result) =>
+        result === incoming ? result : checkedResult(Class, 'onUpdate', result, this, known)
+      )
+    },
+    onUpgrade: upgradeHandlerOf(Class, declared)
+  }
+}
+
+/** The default of an always-writable class. @param {{ state: State, writtenAt: number }[]} siblings */
+const keepEarliestWrite = (siblings) => siblings.reduce((a, b) => (b.writtenAt < a.writtenAt ? a : b)).state
+
+/** @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param {DeclaredFields} fields */
+export function adapt(Class, name, methods, fields) {
+  const own = Class.prototype
+  const { ordered = !own.onMerge } = Class
+  if (typeof ordered !== 'boolean') throw new TypeError(`${name}.ordered must be true or false`)
+  const { senders, received } = readSenders(Class, name, methods, ordered)
+
+  /**
+   * Every call pays for this function, so it reads the signature by index: destructuring an array takes many instructions.
+   * @param {State} state @param {string} method @param {Signature} signature @param {unknown[]} args
+   */
+  const run = (state, method, signature, args) => {
+    while (args.length > signature[2] && args.at(-1) === undefined) args.pop()
+    const wrong = args.length < signature[1] || args.length > signature[2] ? -1 : signature[3]?.(args)
+    if (wrong !== undefined) {
+      const count = `${args.length} argument${args.length === 1 ? '' : 's'}`
+      const given = wrong < 0 ? count : `a wrong value for ${signature[0][wrong]}`
+      refuse('ARGUMENTS_INVALID', `${method}(${signature[0].join(', ')}) was called with ${given}`)
+    }
+    const result = own[method].apply(state, args)
+    return result instanceof Promise ? result.then((value) => shown(value, state)) : shown(result, state)
+  }
+
+  /** The signature of a method with senders, if they include the workflow of the run that calls. @param {string} method @param {Caller} caller */
+  const forRun = (method, { object }) =>
+    object && senders[method]?.some((one) => one === '*' || object.startsWith(one + '/')) && received[method]
+
+  /** @type {Handlers} */
+  const object = {
+    // The sandbox gives the state this prototype. So `this` is an instance of the class in every handler, and nothing is copied.
+    [Symbol.for('halley.prototype')]: own,
+    // It then warns of instances of other classes that lose their methods or private fields, and an unhandled rejection fails the call.
+    [Symbol.for('halley.strict')]: true,
+    ...stateHandlersOf(Class, fields),
+    onGet(caller) {
+      const call = caller.payload
+      if (!Array.isArray(call))
+        return own.onGet
+          ? own.onGet.call(this, caller)
+          : refuse('METHOD_UNKNOWN', `the state of ${name} is not public; call a method`)
+      if (call.length === 0)
+        return {
+          name,
+          ordered,
+          methods: Object.keys(methods).map((name) => ({ name, parameters: methods[name][0] }))
+        }
+      const method = call[0]
+      const signature = typeof method === 'string' && (methods[method] ?? forRun(method, caller))
+      if (!signature)
+        refuse(
+          'METHOD_UNKNOWN',
+          `${name} has no public method ${String(method).slice(0, 64)}; it has ${Object.keys(methods).join(', ') || 'none'}`
+        )
+      return run(this, method, signature, call.slice(1))
+    },
+    /** @this {State} @param {Message} message @param {Caller} caller */
+    onMessage(message, caller) {
+      const { method } = message
+      if (!received[method] && own.onMessage) return own.onMessage.call(this, message, caller)
+      if (!received[method] || !senders[method].some((one) => one === '*' || one === message.class))
+        refuse(
+          'SENDER_REFUSED',
+          `${name} takes no message ${method} from ${message.class ? 'the class ' + message.class : 'objects without a class'}; see its static senders`
+        )
+      // A message omits the undefined arguments at its end.
+      while (message.args.length < received[method][1]) message.args.push(undefined)
+      return run(this, method, received[method], message.args)
+    }
+  }
+  if (Object.keys(received).length === 0 && !own.onMessage) delete object.onMessage
+  if (!ordered) object.onMerge = keepEarliestWrite
+  for (const handler of ['onDelete', 'onTimer', 'onMerge', 'onAnswer', 'selectReplicas'])
+    if (own[handler]) object[handler] = own[handler]
+  migrationHooksOf(Class).adapt?.(object, own, ordered)
+  return object
+}

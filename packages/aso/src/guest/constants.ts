@@ -1,0 +1,23 @@
+// The constants that the guest code of this folder imports from `host.js`. The bundler generates that module, because bundles cannot import
+// the model.
+import {
+  CONNECTIONS_TABLE,
+  HTTP_METHOD,
+  JOIN_METHOD,
+  LEAVE_METHOD,
+  LEAVING_TABLE,
+  MIGRATION_TIMER,
+  ROOM_LIMITS,
+  SESSION_CHARACTERS,
+  TRIAL_PAYLOAD,
+  WARNING_PREFIX
+} from '@halley/model'
+
+export const GUEST_CONSTANTS = {
+  ...{ TRIAL_PAYLOAD, MIGRATION_TIMER, WARNING_PREFIX, HTTP_METHOD },
+  ...{ CONNECTIONS_TABLE, LEAVING_TABLE, JOIN_METHOD, LEAVE_METHOD, SESSION_CHARACTERS },
+  /** The hidden field with the progress of an instance's migrations. */
+  MIGRATIONS_FIELD: '#halley:migrations',
+  ROOM_CONNECTIONS: ROOM_LIMITS.connections,
+  ROOM_EVENT_BYTES: ROOM_LIMITS.eventBytes
+} satisfies typeof import('./host.js')

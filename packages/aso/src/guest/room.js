@@ -1,0 +1,232 @@
+// What a bundle gets for `Room` (../rooms/room.ts), and the adapter that runs a room's hooks. It reaches the connections and sends broadcasts
+// through a second collection of rows (model/src/rooms.ts). A bundle without a room keeps none of this code.
+/** @import { AuthorClass, Description, Handlers, Signatures, State } from './types.js' */
+import {
+  CONNECTIONS_TABLE,
+  JOIN_METHOD,
+  LEAVE_METHOD,
+  LEAVING_TABLE,
+  ROOM_CONNECTIONS,
+  ROOM_EVENT_BYTES,
+  SESSION_CHARACTERS
+} from './host.js'
+
+/** @typedef {Pick<Caller, 'user' | 'claims' | 'address'> & { id: string, info?: unknown }} Connection as the author sees it */
+/** @typedef {Connection & { gateway?: string, joinedAt: number, isListed: boolean, message?: unknown }} StoredConnection */
+/** @typedef {Caller & { connection?: { id: string, event?: 'join' | 'leave' } }} RoomCaller the node adds the connection of the event */
+
+/**
+ * @typedef {object} RoomRows what each method of the rows returns
+ * @property {StoredConnection | undefined} get
+ * @property {{ key: string, value: StoredConnection }[]} list
+ * @property {number} count
+ * @property {void} put
+ * @property {void} delete
+ */
+
+/** @param {string} code @param {string} message */
+function roomError(code, message) {
+  return Object.assign(new Error(message), { code })
+}
+
+/** @template {keyof RoomRows} Name @param {Name} method @param {unknown} [key] @param {unknown} [value] */
+function roomRows(method, key, value) {
+  const rows = globalThis.comet[Symbol.for('halley.room')]
+  if (!rows) throw roomError('ROOMS_UNSUPPORTED', 'this node runs a version of Halley without rooms')
+  return /** @type {RoomRows[Name]} */ (rows(method, key, value))
+}
+
+/** @param {StoredConnection} stored @returns {Connection} */
+function shownConnection(stored) {
+  const { gateway, joinedAt, isListed, message, ...connection } = stored
+  return connection
+}
+
+/** @param {Connection | string | undefined} connection */
+function connectionId(connection) {
+  const id = typeof connection === 'string' ? connection : connection?.id
+  if (typeof id !== 'string') throw new TypeError('a connection is named by itself or by its id')
+  return id
+}
+
+/** @typedef {Connection | string | (Connection | string)[] | undefined} Audience */
+
+/** @param {Audience} audience */
+function connectionIds(audience) {
+  if (audience === undefined) return undefined
+  return Array.isArray(audience) ? audience.map(connectionId) : [connectionId(audience)]
+}
+
+/**
+ * The event's own connection is kept beside its caller, because the variables of a class with a cache outlive the event.
+ * @type {WeakMap<object, Connection>}
+ */
+const roomCallers = /* @__PURE__ */ new WeakMap()
+
+/** `this.room`. */
+const roomContext = {
+  get connection() {
+    const { caller } = globalThis.comet
+    return caller && roomCallers.get(caller)
+  },
+  get size() {
+    return roomRows('count')
+  },
+  connections() {
+    const all = []
+    for (let after = /** @type {string | undefined} */ (undefined); ; ) {
+      const page = roomRows('list', { after, limit: 1000 })
+      for (const { value } of page) all.push(shownConnection(value))
+      if (page.length < 1000) return all
+      after = page[999].key
+    }
+  },
+  /** @param {Connection | string} id */
+  get(id) {
+    const stored = roomRows('get', CONNECTIONS_TABLE + connectionId(id).slice(0, 64))
+    return stored && shownConnection(stored)
+  },
+  /** @param {unknown} name @param {unknown} value @param {{ to?: Audience, except?: Audience }} options */
+  broadcast(name, value, options = {}) {
+    if (typeof name !== 'string')
+      throw new TypeError('broadcast() needs the name of the event, which is text')
+    // What is meant for one connection must not go to all when that one is gone.
+    const to = 'to' in options ? connectionIds(options.to ?? []) : undefined
+    try {
+      roomRows('put', '', { name, value, to, except: connectionIds(options.except ?? undefined) })
+    } catch (thrown) {
+      const error = /** @type {Error} */ (thrown)
+      if (error.code === 'ROW_TOO_LARGE')
+        throw roomError(
+          'VALUE_TOO_LARGE',
+          `the event ${name.slice(0, 64)} takes more than ${ROOM_EVENT_BYTES} bytes`
+        )
+      error.message = error.message.replace('the row.value', 'the event')
+      throw error
+    }
+  },
+  /** @param {Connection | string} connection @param {unknown} message */
+  disconnect(connection, message) {
+    const id = connectionId(connection).slice(0, 64)
+    const stored = roomRows('get', CONNECTIONS_TABLE + id)
+    if (stored === undefined) return false
+    roomRows('delete', CONNECTIONS_TABLE + id)
+    roomRows('put', LEAVING_TABLE + id, { ...stored, message })
+    return true
+  }
+}
+
+// Under its own name, it would make the bundler rename each class of an author that is called Room.
+class HalleyRoom {
+  get room() {
+    return roomContext
+  }
+}
+
+export { HalleyRoom as Room }
+
+/** @param {AuthorClass} Class */
+function roomOptionsOf({ prototype, ordered = !prototype.onMerge, roomOptions = {} }) {
+  const { maxConnections = ROOM_CONNECTIONS, presence = true, ...unknown } = roomOptions
+  if (!ordered)
+    throw new TypeError('a room is ordered, so its class cannot have an onMerge or ordered = false')
+  const isInRange =
+    Number.isInteger(maxConnections) && maxConnections >= 1 && maxConnections <= ROOM_CONNECTIONS
+  if (!isInRange || typeof presence !== 'boolean' || Object.keys(unknown).length > 0)
+    throw new TypeError(
+      `roomOptions has maxConnections, from 1 to ${ROOM_CONNECTIONS}, and presence, true or false`
+    )
+  return { maxConnections, presence }
+}
+
+/** A call through a connection is made by the user who has joined. @param {Caller} caller @param {Connection} connection */
+function actAsConnection(caller, connection) {
+  roomCallers.set(caller, connection)
+  if (caller.user !== undefined || connection.user === undefined) return
+  caller.user = connection.user
+  if (connection.claims) caller.claims = connection.claims
+}
+
+/** @param {AuthorClass} Class @param {Signatures} methods @param {(methods: Signatures) => Handlers} adapt */
+export function withRoom(Class, methods, adapt) {
+  const own = Class.prototype
+  const signature = methods.onJoin
+  delete methods.onJoin
+  delete methods.onLeave
+  const { maxConnections, presence } = roomOptionsOf(Class)
+  const object = adapt(methods)
+  const { onGet } = object
+  /** @param {unknown} result @param {(result: unknown) => unknown} next */
+  const then = (result, next) => (result instanceof Promise ? result.then(next) : next(result))
+
+  /**
+   * Returns false if the join has to be repeated, because the earlier connection of its session is yet to leave.
+   * @param {State} state @param {Caller} caller @param {string} id @param {unknown[]} args
+   */
+  const join = (state, caller, id, args) => {
+    if (roomRows('get', CONNECTIONS_TABLE + id) ?? roomRows('get', LEAVING_TABLE + id))
+      throw roomError('REQUEST_INVALID', 'this connection has joined already')
+    const session = CONNECTIONS_TABLE + id.slice(0, SESSION_CHARACTERS)
+    if (roomRows('list', { after: session, limit: 1 })[0]?.key.startsWith(session)) return false
+    if (roomContext.size >= maxConnections)
+      throw roomError('ROOM_FULL', `the room has ${maxConnections} connections, and takes no more`)
+    const { id: gateway, user, claims, address } = caller
+    const stored = {
+      id,
+      gateway,
+      joinedAt: Date.now(),
+      isListed: presence,
+      ...(user && { user }),
+      ...(claims && { claims }),
+      ...(address && { address })
+    }
+    const connection = shownConnection(stored)
+    const all = [connection, ...args]
+    if (signature && (all.length < signature[1] || signature[3]?.(all) !== undefined))
+      throw roomError(
+        'ARGUMENTS_INVALID',
+        `the arguments of the join do not fit onJoin(${signature[0].join(', ')})`
+      )
+    roomRows('put', CONNECTIONS_TABLE + id, stored)
+    roomCallers.set(caller, connection)
+    return then(own.onJoin?.apply(state, all), (info) => {
+      if (info === false || info === null) throw roomError('REFUSED', 'the room has refused this client')
+      if (info === state)
+        throw new TypeError('onJoin has returned this, which would show the state to all who have joined')
+      // The hook may have disconnected it.
+      if (info !== undefined && info !== true && roomRows('get', CONNECTIONS_TABLE + id))
+        roomRows('put', CONNECTIONS_TABLE + id, { ...stored, info })
+    })
+  }
+
+  /** @param {State} state @param {Caller} caller @param {string} id @param {unknown} reason */
+  const leave = (state, caller, id, reason) => {
+    const joined = roomRows('get', CONNECTIONS_TABLE + id)
+    const stored = joined ?? roomRows('get', LEAVING_TABLE + id)
+    if (stored === undefined) return undefined
+    const connection = shownConnection(stored)
+    roomRows('delete', (joined ? CONNECTIONS_TABLE : LEAVING_TABLE) + id)
+    if (connection.address) caller.address = connection.address
+    actAsConnection(caller, connection)
+    return then(own.onLeave?.call(state, connection, joined ? reason : 'disconnected'), () => {})
+  }
+
+  object.onGet = function (/** @type {RoomCaller & { payload: unknown[] }} */ caller) {
+    const { connection: terms, payload } = caller
+    if (terms === undefined)
+      return payload?.length === 0 && Array.isArray(payload)
+        ? { .../** @type {Description} */ (onGet.call(this, caller)), isRoom: true }
+        : onGet.call(this, caller)
+    delete caller.connection
+    if (terms.event === 'join' && payload[0] === JOIN_METHOD)
+      return join(this, caller, terms.id, payload.slice(1))
+    if (terms.event === 'leave' && payload[0] === LEAVE_METHOD)
+      return leave(this, caller, terms.id, payload[1])
+    const stored = roomRows('get', CONNECTIONS_TABLE + terms.id)
+    if (!stored || stored.gateway !== caller.id || (caller.user ?? stored.user) !== stored.user)
+      throw roomError('NOT_JOINED', 'this connection has left the room, or belongs to another user')
+    actAsConnection(caller, shownConnection(stored))
+    return onGet.call(this, caller)
+  }
+  return object
+}

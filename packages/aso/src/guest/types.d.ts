@@ -1,0 +1,56 @@
+// What the adapters of this folder know of an author's class, and what they make of it. The sandbox declares `comet`, `Caller` and
+// `Signature` (sandbox/src/guest/globals.d.ts).
+
+/** The fields of an instance. */
+export type State = Record<string, unknown>
+
+export type Method = (this: unknown, ...args: unknown[]) => unknown
+
+type Hook = `on${'Get' | 'Put' | 'Update' | 'Upgrade' | 'Message' | 'Timer' | 'Merge' | 'Join' | 'Leave'}`
+
+export type Prototype = Partial<Record<Hook, Method>> & Record<string, Method>
+
+/** Its static members come from the author, so the adapters check them. */
+export interface AuthorClass {
+  new (): State
+  prototype: Prototype
+  ordered?: unknown
+  senders?: Record<string, unknown>
+  roomOptions?: { maxConnections?: number; presence?: unknown }
+  migrations?: { '@halley.migrations'?: MigrationHooks }
+  '@halley.http'?: true
+}
+
+/** The public methods, or the query functions, by their names. It has no prototype. */
+export type Signatures = Record<string, Signature>
+
+/** What the compiler has found out about the fields (../classes/fields.ts). */
+export interface DeclaredFields {
+  /** These may be absent. */
+  optional: string[]
+  /** These get an initial value. Unknown for the classes of releases before 0.3.0. */
+  initialised?: string[]
+  /** Whether onUpgrade relies on `this` and `previous` sharing their objects (../classes/previous.ts). */
+  isShared?: boolean
+}
+
+/** The object that a node runs. It may have further handlers. */
+export interface Handlers {
+  onGet(this: State, caller: Caller): unknown
+  onTimer?(this: State, tick: { name: string }): unknown
+  [handler: PropertyKey]: unknown
+}
+
+/** What a get with an empty call returns. */
+export interface Description {
+  name: string
+  ordered: boolean
+  methods: { name: string; parameters: string[] }[]
+}
+
+export interface MigrationHooks {
+  created(state: State): void
+  upgraded(state: State, previous: State | undefined): void
+  /** Absent if the class has no migrations. */
+  adapt?(object: Handlers, own: Prototype, ordered: boolean): void
+}
