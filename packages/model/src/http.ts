@@ -1,7 +1,7 @@
 // The HTTP requests of a workflow's `fetch` (docs/build/fetch.md). A request is a send like a webhook (mail.ts), but it names a URL, has
 // headers both ways, and every response goes to its sender, a streamed one in several parts.
 //
-// Code in the sandbox has two functions for them, which sandbox/src/guest/fetch.js expects the workflow's runtime to call:
+// Code in the sandbox has two functions for them, which sandbox/src/guest/workflows/calls.js calls:
 //
 //   comet[Symbol.for('halley.request')]({ ...RequestOptions, key, context })    sends it; onAnswer gets one or more `RequestAnswer`s
 //   comet[Symbol.for('halley.abort')](context)                                  closes it; onAnswer gets nothing more. Without a context: all

@@ -4,29 +4,6 @@
 declare var comet: Comet
 declare var local: unknown
 
-// These exist only for code that needs them (../web/globals.ts).
-declare var console: Record<string, (...parts: unknown[]) => void> | undefined
-declare var crypto:
-  | { subtle?: { sign(algorithm: { name?: string }, ...rest: unknown[]): Promise<ArrayBuffer> } }
-  | undefined
-declare class TextEncoder {
-  encode(text: string): Uint8Array
-}
-declare class TextDecoder {
-  constructor(label?: string, options?: object)
-  readonly encoding: string
-  readonly fatal: boolean
-  readonly ignoreBOM: boolean
-  decode(input?: unknown, options?: { stream: boolean }): string
-}
-declare var Request: new (url: string, options: object) => object
-declare var Response: new () => { status: number; headers: string[][]; bytes(): Promise<Uint8Array> }
-declare var AbortSignal: { timeout(ms: number): object }
-declare class AbortController {
-  signal: object
-  abort(reason: unknown): void
-}
-
 interface Comet {
   getSystemTime(): number
   getNodeID(): string | undefined

@@ -18,7 +18,7 @@ export const DOMException:
   | (new (
       message?: string,
       name?: string
-    ) => { name: string; message: string })
+    ) => { name: string; message: string; stack?: string })
   | undefined
 
 /** From the streams, of either kind. */
@@ -51,6 +51,30 @@ export function isLoading(): boolean
 
 /** Runs one of the host's operations (../web/operations.ts). Null means that the input is invalid. */
 export function host(name: 'random', length: number, draw: number): Uint8Array
+export function host(name: 'atob' | 'btoa' | 'encoding', text: string): string | null
+export function host(name: 'encode', text: string): Uint8Array
+export function host(name: 'encodeInto', text: string, room: number): [read: number, bytes: Uint8Array]
+export function host(
+  name: 'decode',
+  bytes: Uint8Array,
+  encoding: string,
+  isFatal: boolean,
+  isStream: boolean
+): [text: string, read: number] | null
+export function host(name: 'parseUrl', url: string, base: string | null): UrlParts | null
+export function host(name: 'changeUrl', url: string, part: keyof UrlParts, value: string): UrlParts | null
+export function host(name: 'parseQuery', query: string): string[][]
+export function host(name: 'writeQuery', pairs: string[][]): string
+export function host(name: 'parseUrlencoded', body: string): ParsedForm
+export function host(name: 'parseMultipart', contentType: string, body: Uint8Array): ParsedForm | null
+export function host(
+  name: 'intl',
+  kind: string,
+  key: string,
+  method: string,
+  operands: unknown[]
+): Settled<unknown>
+export function host<Value>(name: 'subtle', operation: string, request: object): Settled<Value>
 
 // The operations of workflows (../web/runs.ts).
 export function host<Value>(name: 'measure', boxed: { value: Value }, isCopied: boolean): Measured<Value>
@@ -64,3 +88,31 @@ export interface Measured<Value> {
   copy: Value
   digest: string
 }
+
+/** A result, or else the name and the message of an error (../web/services.ts). */
+interface Settled<Value> {
+  value: Value
+  error?: string
+  message: string
+  isOfLibrary?: boolean
+}
+
+export type UrlParts = Record<
+  | 'href'
+  | 'origin'
+  | 'protocol'
+  | 'username'
+  | 'password'
+  | 'host'
+  | 'hostname'
+  | 'port'
+  | 'pathname'
+  | 'search'
+  | 'hash',
+  string
+>
+
+export type ParsedForm = [names: string[], values: (string | ParsedFile)[]]
+
+/** `start` and `end` are offsets in the body. */
+export type ParsedFile = [name: string, type: string, start: number, end: number]

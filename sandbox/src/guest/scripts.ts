@@ -7,13 +7,7 @@ const scripts = new Map<string, string>()
 
 /** @param name the path of the entry, without `.js` */
 export function guestScript(name: string): string {
-  const script = scripts.get(name) ?? load(`${name}.js`)
+  const script = scripts.get(name) ?? linkScript(`${name}.js`, readGuestFile)
   scripts.set(name, script)
   return script
-}
-
-function load(entry: string): string {
-  const text = readGuestFile(entry)
-  // Some scripts are written as one function.
-  return /^export default /m.test(text) ? linkScript(entry, readGuestFile) : text
 }

@@ -1,4 +1,4 @@
-// Parses the body of a form for `formData()` (../guest/http.js). Anybody may send one, and a search in the interpreter would cost
+// Parses the body of a form for `formData()` (../guest/web/forms.js). Anybody may send one, and a search in the interpreter would cost
 // instructions for each byte that looks like the start of a delimiter. Here the price of a file depends on its length alone.
 import type { Value } from '../values/value.ts'
 import type { Services } from './services.ts'

@@ -1,4 +1,4 @@
-// Chooses the web globals that an object's code gets: `console`, `URL`, `TextEncoder` and others. Each group is a script in ../guest, and is
+// Chooses the web globals that an object's code gets: `console`, `URL`, `TextEncoder` and others. Each group is a script in ../guest/web, and is
 // installed only for code that mentions one of its names, so other objects pay nothing. They are ordinary writable globals, which code may
 // replace or shadow.
 //
@@ -54,7 +54,7 @@ export function globalsFor(code: string): Globals {
     isStandard && groups.includes('streams') && (isWorkflow(code) || STREAM_NAMES.test(code))
   const installers = groups.flatMap((group) => {
     if (group === 'streams') return streamsInstallers(hasStandardStreams)
-    return guestScript(group === 'run' ? 'workflows/main' : group)
+    return guestScript(group === 'run' ? 'workflows/main' : `web/${group}`)
   })
   return { installers, rules, hasStandardStreams }
 }

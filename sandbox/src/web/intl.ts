@@ -1,4 +1,4 @@
-// The host's side of `Intl` (../guest/intl.js): runs the methods of formatters, and charges for them. The operands are untrusted, as in
+// The host's side of `Intl` (../guest/web/intl.js): runs the methods of formatters, and charges for them. The operands are untrusted, as in
 // operations.ts. The prices are the slowest measured cost, at 5 ns a step.
 import type { Value } from '../values/value.ts'
 import {

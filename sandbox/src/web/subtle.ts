@@ -1,4 +1,4 @@
-// The host's side of `crypto.subtle` (../guest/subtle.js), for hashes and secret keys. The requests are untrusted, as in operations.ts, and
+// The host's side of `crypto.subtle` (../guest/web/subtle.js), for hashes and secret keys. The requests are untrusted, as in operations.ts, and
 // their bytes have been paid for when they were copied.
 import {
   createCipheriv,

@@ -1,5 +1,5 @@
 // `DOMException`, as Web IDL defines it. The later scripts throw it through `failure`, and scope.js makes it a global.
-import { share } from './host.js'
+import { share } from '../host.js'
 
 /** The legacy codes, from 1 on: the constant of each, and the name of its exception, if that is still in use. */
 const CODES = [
