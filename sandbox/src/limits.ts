@@ -46,10 +46,11 @@ export interface Limits {
   readonly wallClockMs: number
 }
 
-/** The limits of one run. Those of deployed code say so, because they travel to the thread that runs it. */
+/** The limits of one run, and two flags. The flags are here because the limits are already sent to the thread that runs the code. */
 export interface RunLimits extends Limits {
+  /** An operator has deployed the code. Checking its arguments and loading its cache have an allowance of their own (machine/meter.ts). */
   readonly isDeployed?: true
-  /** These are lower than the code's own, to try whether the event is short. If it exceeds them, it runs again. */
+  /** The limits are lowered to SHORT_RUN, to find out whether the event is short. If it exceeds them, it runs again with its own. */
   readonly isShort?: true
 }
 
@@ -105,7 +106,7 @@ function lowerLimits(base: RunLimits, overrides: Partial<Limits> | undefined): R
   return lowered
 }
 
-/** Resolves the limits of invocations. A worker is sent each distinct object of limits once, so frozen overrides always give the same one. */
+/** Resolves the limits of invocations. The result for frozen overrides is cached, because each new object of limits has to be sent to the workers. */
 export class LimitSets {
   readonly #usual: RunLimits
   readonly #deployed: RunLimits
@@ -151,7 +152,7 @@ export const INPUT = {
   stepsPerByte: 128,
   /** A worker gets another `wallClockMs` for each this many bytes of message. */
   wallClockBytes: 25_000,
-  /** The same for characters of code, which it may have to load. */
+  /** A worker also gets another `wallClockMs` for each this many characters of code, which it may have to load. */
   wallClockCharacters: 65_536
 } as const
 
@@ -256,7 +257,7 @@ export const ATTEMPT = {
 } as const
 
 /**
- * The same for deployed code, which may take more of the thread: about a millisecond for the handler, and as much for its input and for its
+ * Limits for an attempt of deployed code, which may take more of the thread: about a millisecond for the handler, and as much for its input and for its
  * output (pool/thread-choice.ts).
  */
 export const DEPLOYED_ATTEMPT = {
@@ -287,7 +288,7 @@ export const BATCH = {
 export const SHORT_RUN = {
   /** The code's own limits apply where they are lower. */
   limits: {
-    /** About 5 ms, each. */
+    /** Either limit is reached in about 5 ms. */
     instructions: 1_000_000,
     steps: 1_000_000,
     memoryBytes: 8_000_000,
@@ -320,7 +321,7 @@ export const LONG_RUNS = {
 
 /** The heaps that objects keep for `comet.cached` (cache/). One may hold as much as a handler may allocate. */
 export const CACHES = {
-  /** Of all of them. The smallest takes 400 KB, and one with a Yjs document of 100,000 characters 8 MB. */
+  /** The size of all kept heaps. The smallest takes 400 KB, and one with a Yjs document of 100,000 characters 8 MB. */
   bytes: 256 * 2 ** 20,
   /** A buffer that has to grow gets this many times what it needs. */
   roomFactor: 1.25,

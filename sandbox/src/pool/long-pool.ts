@@ -1,8 +1,12 @@
 // The workers for long runs (lanes.ts). Each runs one job at a time, and there may be more of them than cores: the operating system then
 // shares the cores among them, so one long run does not have to wait for the end of another.
 //
-// Jobs belong to groups, such as the calls of one class from one address. No group may take the last worker, and a free worker goes to
-// the group that has the fewest. Workers start when they are needed, and end when they have been idle for a while.
+// Jobs belong to groups, such as the calls of one class from one address. Two rules keep the pool fair:
+//
+// 1. No group may have all workers.
+// 2. A free worker goes to the group that has the fewest, and to its oldest job.
+//
+// Workers start when they are needed, and end when they have been idle for a while.
 import { LONG_RUNS } from '../limits.ts'
 import { failed, type Job } from './job.ts'
 import { Slot } from './slot.ts'
@@ -59,21 +63,18 @@ export class LongPool {
     else this.#give(slot, job, group)
   }
 
+  /** Gives idle workers to queued jobs, and starts a worker for each further job that may run. Such a job stays queued until one is ready. */
   #dispatch(): void {
-    const groups = [...this.#running.values()]
-    const workersOf = (group: string): number => groups.filter((other) => other === group).length
+    const served = [...this.#running.values()]
     const slots = [...this.#slots.keys()]
     const idle = new Set(slots.filter((slot) => slot.isIdle))
     let starting = slots.filter((slot) => slot.isStarting).length
-    const left = new Set(this.#queue)
+    const unserved = new Set(this.#queue)
     while (idle.size + starting > 0 || this.#slots.size < this.#max) {
-      let next: Queued | undefined
-      for (const queued of left)
-        if (workersOf(queued.group) < (next === undefined ? this.#max - 1 : workersOf(next.group)))
-          next = queued
+      const next = this.#fairest(unserved, served)
       if (next === undefined) return
-      left.delete(next)
-      groups.push(next.group)
+      unserved.delete(next)
+      served.push(next.group)
       const { hash } = next.job.request
       const slot = [...idle].find((one) => one.knows(hash)) ?? [...idle][0]
       if (slot !== undefined) {
@@ -83,6 +84,18 @@ export class LongPool {
       } else if (starting > 0) starting--
       else this.#start()
     }
+  }
+
+  /** The job that gets the next worker, by the two rules above. @param served has a group once for each of its workers */
+  #fairest(jobs: ReadonlySet<Queued>, served: readonly string[]): Queued | undefined {
+    let fairest: Queued | undefined
+    let fewest = Number.POSITIVE_INFINITY
+    for (const queued of jobs) {
+      const workers = served.filter((group) => group === queued.group).length
+      const wouldTakeAll = workers + 1 >= this.#max
+      if (!wouldTakeAll && workers < fewest) [fairest, fewest] = [queued, workers]
+    }
+    return fairest
   }
 
   #give(slot: Slot, job: Job, group: string): void {

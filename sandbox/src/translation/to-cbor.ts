@@ -1,5 +1,6 @@
 // Translates a state or a reply from QuickJS's format (../values/format.ts) into CBOR in one pass, which also checks it. The result has the
-// same bytes as decoding with ../values/decode.ts and encoding with the model's codec. What either of these would refuse is left to them.
+// same bytes as decoding with ../values/decode.ts and encoding with the model's codec. Anything that those codecs would refuse, or that is
+// rare, counts as unusual: the translation gives up, and the caller uses the codecs, which name what is wrong.
 import type { Position } from '../values/decode.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
 import { Sink } from '../values/sink.ts'
@@ -62,12 +63,12 @@ export function itemToCbor(
   }
 }
 
-// Translations are synchronous, so they share these.
+// Translations are synchronous, so they share these buffers.
 const names = new Sink()
 const out = new Sink()
 const float = new DataView(new ArrayBuffer(4))
 
-/** The rank of a property whose name is no index. It sorts after all indices. */
+/** JavaScript lists the properties that are indices first, in ascending order. So the rank of such a property is its index, and any other has this rank. */
 const NAMED = 2 ** 31
 
 class Translation {
@@ -76,14 +77,18 @@ class Translation {
   readonly #message: Uint8Array
   #buffer: Buffer | undefined
   #at = 0
-  /** The bytes that the output may take. Properties that are left out use them up too, which bounds the work for shared parts. */
+  /**
+   * The most bytes that the output may take. An undefined property is left out, but its name is subtracted here. Otherwise a small message
+   * could refer to one object of undefined properties a million times, and take long to translate without ever reaching this limit.
+   */
   #room: number
   /** Where each name ends in `names`, which has them in CBOR. */
   readonly #nameEnds = [0]
   /** Where each object starts, by the number that references use. */
   #starts: number[] = []
+  /** The number of the next object. */
   #next = 0
-  /** For each property of the open objects: its rank, and where it starts in the output. */
+  /** A stack with two numbers for each property of the open objects: its rank, and where it starts in the output. `#top` is its height. */
   readonly #properties: number[] = []
   #top = 0
 
@@ -154,7 +159,7 @@ class Translation {
       case TAG.reference:
         return this.#shared(depth)
       default:
-        // A cycle ends here too.
+        // This also stops a cycle.
         if (depth >= VALUE_DEPTH) throw UNUSUAL
         this.#starts[this.#next++] = this.#at - 1
         return this.#content(tag, depth + 1)
@@ -342,7 +347,7 @@ class Translation {
     for (let at = end - 1; at >= start; at--) out.byte(message[at]! ^ flip)
   }
 
-  // Translates a shared part again. That meets the same objects in the same order, so numbering restarts at the part's own number.
+  // CBOR has no references, so an object that the message refers to is translated again. The objects inside it keep their numbers.
   #shared(depth: number): void {
     const number = this.#unsigned()
     const [back, next] = [this.#at, this.#next]
