@@ -1,6 +1,7 @@
 // Converts an invocation (contract.ts) into the encoded request that an interpreter runs (machine/outcome.ts): checks and encodes the
 // values, hashes the code, and turns the seed into a number.
 import { createHash } from 'node:crypto'
+import { LRUCache } from 'lru-cache'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
 import type { Running } from './machine/chains.ts'
@@ -8,7 +9,6 @@ import { joinMessages } from './machine/frame.ts'
 import { CREATING_EVENTS, PURE_EVENTS } from './machine/handlers.ts'
 import type { MachineRequest } from './machine/outcome.ts'
 import { EVENT_TYPES } from './pool/jobs.ts'
-import { LruCache } from './pool/lru.ts'
 import { rowChannel } from './rows.ts'
 import { encodeMessages, encodeParts, type Part } from './values/encode.ts'
 import { allocate } from './values/sink.ts'
@@ -20,13 +20,13 @@ const HASHED = 1024
 const LARGE_CHARACTERS = 65_536
 
 export class Hashes {
-  readonly #known = new LruCache<string, { hash: string; weight: number }>(HASHED, ({ weight }) => weight)
+  readonly #known = new LRUCache<string, string>({ maxSize: HASHED })
 
   of(code: string): string {
     const known = this.#known.get(code)
-    if (known !== undefined) return known.hash
+    if (known !== undefined) return known
     const hash = createHash('sha256').update(code).digest('base64url')
-    this.#known.set(code, { hash, weight: 1 + Math.floor(code.length / LARGE_CHARACTERS) })
+    this.#known.set(code, hash, { size: 1 + Math.floor(code.length / LARGE_CHARACTERS) })
     return hash
   }
 }

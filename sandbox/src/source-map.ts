@@ -2,8 +2,8 @@
 //
 // The map is untrusted, like the code. It is read only when an event fails or logs a stack, and one that is malformed is ignored.
 import { decode } from '@jridgewell/sourcemap-codec'
+import { LRUCache } from 'lru-cache'
 import { MODULE_NAME } from './machine/interpreter.ts'
-import { LruCache } from './pool/lru.ts'
 
 /** Lines and columns start at 1. */
 export interface Origin {
@@ -19,11 +19,8 @@ const NAME_CHARACTERS = 200
 const FIELDS = 5
 
 export class SourceMap {
-  /** Decoded maps by their code, up to this many characters of code. */
-  static readonly #known = new LruCache<string, { map: SourceMap | undefined; size: number }>(
-    8_000_000,
-    ({ size }) => size
-  )
+  /** Decoded maps by their code, up to this many characters of code. The largest source fits. */
+  static readonly #known = new LRUCache<string, { map: SourceMap | undefined }>({ maxSize: 9_000_000 })
   readonly #sources: readonly unknown[]
   /** Line, column, source, its line and its column, for each segment in order. Arrays of their own would take ten times the memory. */
   readonly #segments: Int32Array
@@ -42,7 +39,7 @@ export class SourceMap {
     const known = SourceMap.#known.get(code)
     if (known !== undefined) return known.map
     const map = SourceMap.#read(code)
-    SourceMap.#known.set(code, { map, size: code.length + 1_024 })
+    SourceMap.#known.set(code, { map }, { size: code.length + 1_024 })
     return map
   }
 

@@ -6,7 +6,6 @@ import { DEFAULT_LIMITS, type Limits } from '../src/limits.ts'
 import type { MachineReply, MachineRequest } from '../src/machine/outcome.ts'
 import { FairQueue } from '../src/pool/fair-queue.ts'
 import { JobReceiver, JobSender } from '../src/pool/jobs.ts'
-import { LruCache } from '../src/pool/lru.ts'
 import { ReplyReceiver, ReplySender } from '../src/pool/replies.ts'
 import { RingWriter, ringMemory } from '../src/pool/ring.ts'
 import { Watchdog } from '../src/pool/watchdog.ts'
@@ -69,24 +68,6 @@ test('an endless stream of new keys does not keep a line from its turn', () => {
     queue.push(`new ${2 * turns}`, 'new')
     queue.push(`new ${2 * turns + 1}`, 'new')
   } while (queue.shift() !== 'second')
-})
-
-test('a cache forgets what was used longest ago, and says so', () => {
-  const forgotten: number[] = []
-  const cache = new LruCache<string, number>(
-    10,
-    (size) => size,
-    (size) => forgotten.push(size)
-  )
-  cache.set('a', 4)
-  cache.set('b', 3)
-  cache.get('a')
-  cache.set('c', 5)
-  assert.deepEqual([cache.get('a'), cache.get('b'), cache.get('c')], [4, undefined, 5])
-  cache.set('c', 2)
-  cache.set('d', 4)
-  assert.deepEqual([cache.get('a'), cache.get('c'), cache.get('d')], [4, 2, 4])
-  assert.deepEqual(forgotten, [3])
 })
 
 /** Both ends of a ring in one thread. */

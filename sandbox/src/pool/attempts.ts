@@ -12,13 +12,13 @@
 
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { LRUCache } from 'lru-cache'
 import { ATTEMPT, type RunLimits } from '../limits.ts'
 import { type Bounds, DEPLOYED_BOUNDS, STRANGERS_BOUNDS } from '../machine/bounds.ts'
 import type { Running } from '../machine/chains.ts'
 import { Machine } from '../machine/machine.ts'
 import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
 import { selfCheck } from '../machine/self-check.ts'
-import { LruCache } from './lru.ts'
 import { type PlannedJob, ThreadChoice } from './thread-choice.ts'
 
 interface Backoff {
@@ -29,7 +29,7 @@ interface Backoff {
 export class Attempts {
   readonly #machine: Machine
   readonly #now: () => number
-  readonly #backoffs = new LruCache<string, Backoff>(ATTEMPT.resting, () => 1)
+  readonly #backoffs = new LRUCache<string, Backoff>({ max: ATTEMPT.resting })
   readonly #choice: ThreadChoice
   #stepsLeft = MAX_STEPS
   #filledAt: number

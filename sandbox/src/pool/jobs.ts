@@ -1,10 +1,11 @@
 // Encodes jobs (handler runs) into a worker's ring buffer (ring.ts), and decodes them in the worker. Source code and sets of limits repeat,
 // so each is sent once and then referred to by a number. The sending side decides which of them the worker keeps, so both sides always
 // agree.
+
+import { LRUCache } from 'lru-cache'
 import type { Limits } from '../limits.ts'
 import type { EventType, FollowingEvent, MachineRequest, RequestType } from '../machine/outcome.ts'
 import { allocate } from '../values/sink.ts'
-import { LruCache } from './lru.ts'
 import { INLINE_BYTES, type RingEnds, RingReader, RingWriter } from './ring.ts'
 
 export const EVENT_TYPES: readonly EventType[] = [
@@ -75,22 +76,22 @@ const KEPT_LIMITS = 64
 
 export class JobSender {
   readonly #ring: RingWriter<JobParcel>
-  readonly #codes: LruCache<string, SentCode>
-  readonly #limits = new LruCache<Limits, number>(
-    KEPT_LIMITS,
-    () => 1,
-    (number) => this.#forgotten.push(number)
-  )
+  readonly #codes: LRUCache<string, SentCode>
+  readonly #limits = new LRUCache<Limits, number>({
+    max: KEPT_LIMITS,
+    dispose: (number) => this.#forgotten.push(number)
+  })
   #forgotten: number[] = []
   #next = 1
 
   constructor(ends: RingEnds, sourceCharacters = SOURCE_CHARACTERS) {
     this.#ring = new RingWriter(ends)
-    this.#codes = new LruCache(
-      sourceCharacters,
-      ({ characters }) => characters + ENTRY_CHARACTERS,
-      ({ number }) => this.#forgotten.push(number)
-    )
+    this.#codes = new LRUCache({
+      maxSize: sourceCharacters,
+      // The cache would refuse a larger entry, and the worker would never be told to forget it.
+      sizeCalculation: ({ characters }) => Math.min(sourceCharacters, characters + ENTRY_CHARACTERS),
+      dispose: ({ number }) => this.#forgotten.push(number)
+    })
   }
 
   knows(hash: string): boolean {

@@ -8,11 +8,11 @@
 // Starting again is safe, because a run is a pure function of its request, and its counts do not depend on its limits. Strangers' code
 // uses only the short lane: its own limits keep it short.
 import { sourceOf } from '@halley/model'
+import { LRUCache } from 'lru-cache'
 import { LONG_RUNS, type RunLimits, SHORT_RUN } from '../limits.ts'
 import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
 import type { Executor, Job, WorkerId } from './job.ts'
 import { LongPool } from './long-pool.ts'
-import { LruCache } from './lru.ts'
 
 /** A handler that waits for its host. */
 interface Suspended {
@@ -27,7 +27,7 @@ type Length = 'long' | 'endless' | undefined
 export class Lanes implements Executor {
   readonly #short: Executor
   readonly #long: LongPool
-  readonly #lengths = new LruCache<string, { length: Length }>(LONG_RUNS.remembered, () => 1)
+  readonly #lengths = new LRUCache<string, { length: Length }>({ max: LONG_RUNS.remembered })
   readonly #suspended = new Map<number, Suspended>()
 
   /** @param workers of the short lane */

@@ -9,8 +9,8 @@
 import { availableParallelism } from 'node:os'
 import { threadMicros } from '@halley/clock'
 import { TokenBucket } from '@halley/model'
+import { LRUCache } from 'lru-cache'
 import { ATTEMPT, BATCH, DEPLOYED_ATTEMPT, type RunLimits } from '../limits.ts'
-import { LruCache } from './lru.ts'
 
 export interface PlannedJob {
   readonly hash: string
@@ -58,9 +58,9 @@ export class ThreadChoice {
   readonly #now: () => number
   readonly #cpuMicros: () => number | undefined
   /** The estimated steps of each object's next event. */
-  readonly #estimates = new LruCache<string, { steps: number }>(TRACKED_OBJECTS, () => 1)
-  /** By the hash of the code. Null if it does not load in this thread. */
-  readonly #waste = new LruCache<string, TokenBucket | null>(ATTEMPT.resting, () => 1)
+  readonly #estimates = new LRUCache<string, { steps: number }>({ max: TRACKED_OBJECTS })
+  /** By the hash of the code. False if it does not load in this thread. */
+  readonly #waste = new LRUCache<string, TokenBucket | false>({ max: ATTEMPT.resting })
   #window: { readonly since: number; readonly cpu: number; object?: string; isShared: boolean }
   /** The share of jobs that workers get because of the load, and the part of a job that they are owed. */
   #share = 0
@@ -79,7 +79,7 @@ export class ThreadChoice {
     const steps = Math.max(this.#estimates.get(object)?.steps ?? 0, BATCH.stepsPerByte * stateBytes)
     if (steps > EVENT_STEPS || events * steps > JOB_STEPS) return false
     const waste = this.#waste.get(hash)
-    if (waste === null || (waste !== undefined && waste.refill(now) <= 0)) return false
+    if (waste === false || (waste !== undefined && waste.refill(now) <= 0)) return false
     if (events * (steps + FIXED_STEPS) < DISPATCHED_STEPS) return true
     this.#owed += this.#share
     if (this.#owed < 1) return true
@@ -99,9 +99,9 @@ export class ThreadChoice {
 
   /** An attempt has ended without a reply. Steps do not show every reason for that, such as awaiting the host. */
   discarded(hash: string, object: string, steps: number, isUnloaded: boolean): void {
-    if (isUnloaded) return this.#waste.set(hash, null)
+    if (isUnloaded) return void this.#waste.set(hash, false)
     this.measured(object, MAX_ESTIMATE)
-    const waste = this.#waste.get(hash) ?? new TokenBucket(WASTE, this.#now())
+    const waste = this.#waste.get(hash) || new TokenBucket(WASTE, this.#now())
     waste.charge(steps + FIXED_STEPS)
     this.#waste.set(hash, waste)
   }

@@ -2,7 +2,7 @@
 //
 // Each object has one entry, which is used only if its CBOR equals the job's, byte for byte. So an entry is never stale, whatever has
 // happened to the object since.
-import { LruCache } from '../pool/lru.ts'
+import { LRUCache } from 'lru-cache'
 import { fromCbor } from './from-cbor.ts'
 import type { Translated } from './to-cbor.ts'
 
@@ -15,10 +15,13 @@ const ENTRY_BYTES = 512
 const SMALL_BYTES = 256
 
 export class TranslationCache {
-  readonly #states: LruCache<string, Translated>
+  readonly #states: LRUCache<string, Translated>
 
   constructor(maxBytes = MAX_BYTES) {
-    this.#states = new LruCache(maxBytes, ({ cbor, message }) => cbor.length + message.length + ENTRY_BYTES)
+    this.#states = new LRUCache({
+      maxSize: maxBytes,
+      sizeCalculation: ({ cbor, message }) => cbor.length + message.length + ENTRY_BYTES
+    })
   }
 
   /** The message `[state]`, or undefined for an unusual state. */

@@ -2,7 +2,7 @@
 //
 // An event pays for each formatter the first time that it uses it, whether or not the thread has it already. So the steps of an event do not
 // depend on what other objects have run before.
-import { LruCache } from '../pool/lru.ts'
+import { LRUCache } from 'lru-cache'
 
 /** Steps for creating one, together with what its first use prepares. A DateTimeFormat takes 130 to 300 µs, and PluralRules 100 µs. */
 const CREATION_STEPS = {
@@ -42,7 +42,7 @@ const PER_EVENT = 128
  */
 const BALLAST_BYTES = 131_072
 
-const cache = new LruCache<string, { formatter: object; ballast: ArrayBuffer }>(CACHED, () => 1)
+const cache = new LRUCache<string, { formatter: object; ballast: ArrayBuffer }>({ max: CACHED })
 
 export function isKind(name: unknown): name is Kind {
   return typeof name === 'string' && Object.hasOwn(CREATION_STEPS, name)
