@@ -4,6 +4,7 @@ import { describe, it } from 'node:test'
 import { checkCycles } from './cycles.ts'
 import { checkDeclared, checkReasons, LIST } from './dependencies.ts'
 import { checkComments, checkLinks, checkPaths } from './documents.ts'
+import { checkFunctionLengths } from './functions.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { checkLibrary, checkManual, checkTwins } from './layout.ts'
 import { assertNone } from './packages.ts'
@@ -12,6 +13,7 @@ import {
   documents,
   exists,
   namedFiles,
+  programFiles,
   read,
   readAllManifests,
   readAllSources,
@@ -37,6 +39,8 @@ describe('the architecture', () => {
   it('has no clocks, randomness or I/O in pure packages', () => assertNone(checkPurity(sources)))
   it('reads clocks in one package only', () => assertNone(checkClocks(sources)))
   it('has an index.ts in each package for other packages only', () => assertNone(checkIndexImports(sources)))
+  it('has no function of 200 lines', () =>
+    assertNone(programFiles().flatMap((path) => checkFunctionLengths(path, read(path)))))
   it('has no unused exports', () => assertNone(checkUnusedExports(sources, readOuterTests())))
   it('names only existing paths in its documents', () => {
     assertNone(documents().flatMap((path) => checkPaths(path, read(path), exists)))

@@ -31,6 +31,12 @@ export function readAllSources(): Source[] {
   return own.flatMap((path) => readSource(path, read(path)) ?? [])
 }
 
+/** All sources but tests, including guest code and the other files in JavaScript. */
+export function programFiles(): string[] {
+  const paths = PACKAGES.flatMap(({ folder }) => find(`${folder}/**/*.{ts,tsx,js}`))
+  return paths.filter((path) => !/\/(?:test|dist)\/|\.(?:test|d)\.ts$/.test(path))
+}
+
 /** The tests in `test/`, which belong to no package. */
 export function readOuterTests(): Pick<Source, 'path' | 'imports'>[] {
   return find('test/**/*.ts').map((path) => ({ path, imports: importsOf(tokenize(read(path))) }))
