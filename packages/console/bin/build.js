@@ -11,7 +11,7 @@
 // This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
-import { dirname, join, relative } from 'node:path'
+import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
@@ -170,7 +170,7 @@ async function withGuestFiles({ path }) {
   }
 }
 
-/** The same for the library of streams. @param {{ path: string }} module */
+/** Replaces the module that reads the library of streams. @param {{ path: string }} module */
 async function withStreamsLibrary({ path }) {
   const text = await readFile(createRequire(path).resolve('web-streams-polyfill'), 'utf8')
   return { contents: `export const readStreamsLibrary = () => ${JSON.stringify(text)}` }
