@@ -47,7 +47,7 @@ export type Pace = (typeof PACES)[number]
 /** More entries or pairs than any message has. */
 const ITEMS = 10_000
 
-interface Append {
+export interface Append {
   readonly term: number
   /** Echoed by the answer, which thereby confirms the leader for all reads that began before this round (section 6.4). */
   readonly round: number

@@ -116,7 +116,7 @@ export function orUndefined<T>(codec: Codec<T>): Codec<T | undefined> {
   }
 }
 
-interface Optional<T> extends Codec<T | undefined> {
+export interface Optional<T> extends Codec<T | undefined> {
   /** The codec of a value that is present. */
   readonly present: Codec<T>
 }
