@@ -54,6 +54,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/aso/room', 'packages/aso/src/rooms/handle.ts'],
   ['@halley/aso/run', 'packages/aso/src/workflows/run.ts'],
   ['@halley/model/arguments', 'packages/model/src/arguments.ts'],
+  // Its short names, such as `text` and `list`, would crowd the index.
+  ['@halley/model/codecs', 'packages/model/src/wire/codecs.ts'],
   ['@halley/model/entries', 'packages/model/src/entries.ts'],
   ['@halley/model/retries', 'packages/model/src/retries.ts'],
   ['@halley/model/sessions', 'packages/model/src/sessions.ts'],
