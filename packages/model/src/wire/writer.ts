@@ -9,13 +9,16 @@ const SLAB_BYTES = 65_536
 const TAIL_BYTES = 1_024
 
 export class Writer {
+  /** Whether the current message is for release 0.3.0, which needs the old forms (../legacy). */
+  isLegacy = false
   #slab = Buffer.allocUnsafeSlow(SLAB_BYTES)
   /** Where the current message begins. */
   #start = 0
   #at = 0
 
   /** Begins a message. If an encoder failed before, what it had written is dropped. */
-  begin(): this {
+  begin(isLegacy = false): this {
+    this.isLegacy = isLegacy
     this.#at = this.#start
     return this
   }
@@ -69,6 +72,19 @@ export class Writer {
   bytes(bytes: Uint8Array): void {
     this.varint(bytes.length)
     this.raw(bytes)
+  }
+
+  /** Like `bytes`, for what `write` writes. */
+  withLength(write: () => void): void {
+    const offset = this.length
+    write()
+    const length = this.length - offset
+    // The length is written behind the bytes, and then moved in front of them.
+    this.varint(length)
+    const from = this.#start + offset
+    const prefix = Buffer.from(this.#slab.subarray(from + length, this.#at))
+    this.#slab.copyWithin(from + prefix.length, from, from + length)
+    this.#slab.set(prefix, from)
   }
 
   /** The length of the text in UTF-8 bytes, then these bytes. */
