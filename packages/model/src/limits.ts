@@ -81,6 +81,9 @@ export const HANDLERS = 32
 /** Longest name of a handler, in characters. */
 export const HANDLER_CHARACTERS = 64
 
+/** How many removed fields an instance of a class remembers. */
+export const REMOVED_FIELDS = 2_000
+
 /** The maximum number of timers of an object, and the longest name of a timer, in UTF-8 bytes. */
 export const TIMERS = 16
 export const TIMER_NAME_BYTES = 64

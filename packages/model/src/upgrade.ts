@@ -3,9 +3,10 @@
 // A field that is absent from a state may be new, or used up: a method has deleted it, or set it to undefined. The state cannot tell which.
 // So the node asks both versions for their fields, and an instance remembers the fields that its earlier versions had.
 import { classNameOf } from './bundle.ts'
-import { sha256 } from './key.ts'
-import { PLAIN_VALUE_BYTES } from './limits.ts'
+import { mayHave } from './legacy/removed-filter.ts'
+import { PLAIN_VALUE_BYTES, REMOVED_FIELDS } from './limits.ts'
 import { HIGHEST_OBJECT_LIMITS } from './object-limits.ts'
+import type { RemovedFields } from './record/code.ts'
 import { decodeValue, type EncodedValue, encodeValue } from './values/value.ts'
 import { isWorkflow } from './workflow.ts'
 
@@ -49,13 +50,6 @@ export type UpgradePlan = {
   /** Those of both lists whose values no field can have taken over. Unless rows may have, they get their initial values, with a warning. */
   readonly unkept: string[]
 }
-
-/**
- * The fields that only earlier versions of an instance had, oldest first, in ASCII. Each name is URI-encoded, and follows `=` if the field
- * was used up when it left the class, and `+` if it had a value. If there are too many, a Bloom filter in front holds some instead,
- * without their visibility.
- */
-export type RetiredFields = string
 
 /** Undefined if the reply is not that of a trial. */
 export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | undefined {
@@ -122,16 +116,15 @@ export function renamedFields(former: readonly string[], next: readonly string[]
  */
 export function planUpgrade(
   stored: readonly string[],
-  retired: RetiredFields,
+  removed: RemovedFields | undefined,
   former: ClassFields | undefined,
   next: ClassFields
-): { readonly plan: UpgradePlan; readonly retired: RetiredFields } {
-  const { filter, entries } = partsOf(retired)
-  const marks = new Map(entries.map((one) => [one.slice(1), one[0]]))
+): { readonly plan: UpgradePlan; readonly removed: RemovedFields | undefined } {
+  const hadValues = new Map(removed?.fields.map(({ name, hadValue }) => [name, hadValue]))
   const fields = [...next.valued, ...next.empty]
   const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
   // Of two names that fit, one that the instance has had before keeps its own value.
-  const returning = fields.filter((field) => stored.includes(field) || marks.has(encodeURIComponent(field)))
+  const returning = fields.filter((field) => stored.includes(field) || hadValues.has(field))
   const targets = [...returning, ...fields.filter((field) => !returning.includes(field))]
   const renamed = renamedFields(formerFields, targets).filter(
     ([from]) => stored.includes(from) || former?.valued.includes(from)
@@ -163,70 +156,28 @@ export function planUpgrade(
   for (const field of next.valued) {
     const isPresent =
       formerFields.includes(field) || stored.includes(field) || renamed.some(([, to]) => to === field)
-    const was =
-      (isPresent ? undefined : namesOf(field).find((name) => marks.has(encodeURIComponent(name)))) ?? field
+    const was = (isPresent ? undefined : namesOf(field).find((name) => hadValues.has(name))) ?? field
     if (was !== field && stored.includes(was)) renamed.push([was, field])
-    const name = encodeURIComponent(was)
-    const mark = marks.get(name)
-    marks.delete(name)
+    const hadValue = hadValues.get(was)
+    hadValues.delete(was)
     if (stored.includes(field) || former?.valued.includes(field) || renamed.some(([, to]) => to === field))
       continue
     const isOptional = next.optional.includes(field)
     const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
-    if (mark === '+' && !isOptional && !wasDeclared) returns(field, plan.lost)
-    if (mark !== undefined || (isOptional && wasDeclared !== false)) continue
+    if (hadValue && !isOptional && !wasDeclared) returns(field, plan.lost)
+    if (hadValue !== undefined || (isOptional && wasDeclared !== false)) continue
     if (goneSetters.includes(bare(field))) returns(field, plan.converted)
-    // The filter may be wrong, so the author has to decide.
-    else if (mayHave(filter, encodeURIComponent(bare(field)))) plan.lost.push(field)
+    // A filter from 0.3.0 may be wrong, so the author has to decide.
+    else if (mayHave(removed?.filter, field)) plan.lost.push(field)
     else plan.added.push(field)
   }
   const moved = new Map(renamed)
-  for (const from of moved.keys()) marks.delete(encodeURIComponent(from))
+  for (const from of moved.keys()) hadValues.delete(from)
   for (const field of former?.valued ?? []) {
     const name = moved.get(field) ?? field
-    if (!next.valued.includes(name)) marks.set(encodeURIComponent(name), stored.includes(field) ? '+' : '=')
+    if (!next.valued.includes(name)) hadValues.set(name, stored.includes(field))
   }
-  return { plan, retired: filter + Array.from(marks, ([name, mark]) => mark + name).join('') }
-}
-
-/**
- * At most `room` characters, if that is enough for the filter. Names move into the filter until the rest fits. Those that had a value go
- * first, because their return fails in any case if the value is gone.
- */
-export function fitRetired(retired: RetiredFields, room: number): RetiredFields {
-  if (retired.length <= room) return retired
-  const { filter, entries } = partsOf(retired)
-  const digits = Array.from(filter.padEnd(FILTER_CHARACTERS, DIGITS[0]), (digit) => DIGITS.indexOf(digit))
-  const kept = new Set(entries)
-  let length = FILTER_CHARACTERS + retired.length - filter.length
-  for (const entry of ['+', '='].flatMap((mark) => entries.filter((one) => one[0] === mark))) {
-    if (length <= room) break
-    for (const [at, bit] of bitsOf(entry.slice(1).replace(/^(%23|_)/, ''))) digits[at]! |= bit
-    kept.delete(entry)
-    length -= entry.length
-  }
-  return [...digits.map((digit) => DIGITS[digit]), ...kept].join('')
-}
-
-/** With six bits each and four bits a name, the filter mistakes one new name in 7,000 when it holds 100, and one in 140 when it holds 300. */
-const FILTER_CHARACTERS = 590
-const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
-
-function partsOf(retired: RetiredFields): { readonly filter: string; readonly entries: readonly string[] } {
-  const [first = '', ...others] = retired.split(/(?=[+=])/)
-  return /^[+=]/.test(first)
-    ? { filter: '', entries: [first, ...others] }
-    : { filter: first, entries: others }
-}
-
-function mayHave(filter: string, name: string): boolean {
-  return filter !== '' && bitsOf(name).every(([at, bit]) => DIGITS.indexOf(filter.charAt(at)) & bit)
-}
-
-function bitsOf(name: string): [character: number, bit: number][] {
-  const hash = sha256(name)
-  return [0, 8, 16, 24].map((from) => {
-    const number = Number.parseInt(hash.slice(from, from + 8), 16)
-    return [Math.floor(number / 6) % FILTER_CHARACTERS, 1 << (number % 6)]
-  })
+  const remembered = Array.from(hadValues, ([name, hadValue]) => ({ name, hadValue })).slice(-REMOVED_FIELDS)
+  const isEmpty = remembered.length === 0 && removed?.filter === undefined
+  return { plan, removed: isEmpty ? undefined : { ...removed, fields: remembered } }
 }

@@ -7,7 +7,8 @@ import {
   VECTOR_COUNTER,
   VECTOR_ENTRIES
 } from '../limits.ts'
-import { type Content, hasLargeValue, merge, type ObjectRecord } from './record.ts'
+import { CODE_FIELDS, type Code } from './code.ts'
+import { CONTENT_FIELDS, type Content, hasLargeValue, merge, type ObjectRecord } from './record.ts'
 import { SHARED_CODE_CHARACTERS } from './sources.ts'
 
 /**
@@ -22,13 +23,20 @@ export function mergeToFit(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
 }
 
 /** The maximum number of bytes that a sibling can take when it is encoded. */
-export function siblingBytes({ code, state, timers = [], owner = '' }: Content): number {
-  const handlerBytes =
-    code?.handlers.reduce((sum, name) => sum + Buffer.byteLength(name) + NAME_OVERHEAD, 0) ?? 0
-  const codeBytes =
-    code === undefined ? 0 : Buffer.byteLength(code.source) + CODE_OVERHEAD + (code.signature?.length ?? 0)
-  const timerBytes = timers.reduce((sum, { name }) => sum + Buffer.byteLength(name) + TIMER_OVERHEAD, 0)
-  return state.length + codeBytes + handlerBytes + timerBytes + owner.length + SIBLING_OVERHEAD
+export function siblingBytes(content: Content): number {
+  const { code, state, timers = [], owner = '' } = content
+  let bytes = state.length + owner.length + CONTENT_FIELDS.sizeOf(content) + SIBLING_OVERHEAD
+  for (const { name, unknownFields = '' } of timers)
+    bytes += Buffer.byteLength(name) + unknownFields.length + TIMER_OVERHEAD
+  return code === undefined ? bytes : bytes + codeBytes(code)
+}
+
+function codeBytes(code: Code): number {
+  const { source, handlers, signature = '' } = code
+  const handlerBytes = handlers.reduce((sum, name) => sum + Buffer.byteLength(name) + NAME_OVERHEAD, 0)
+  return (
+    Buffer.byteLength(source) + handlerBytes + signature.length + CODE_FIELDS.sizeOf(code) + CODE_OVERHEAD
+  )
 }
 
 /** The same in a message to a node that has the code already (sources.ts). */
@@ -63,7 +71,7 @@ const RECORD_OVERHEAD = 64
 /** For the length of a handler's name. */
 const NAME_OVERHEAD = 3
 
-/** For the times and flags of a timer. They take less than a third of this. */
+/** For the times and flags of a timer. They take less than this, also in the old form of two entries. */
 const TIMER_OVERHEAD = 80
 
 /**

@@ -7,6 +7,8 @@ import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
+import { type Extensible, TaggedFields } from '../wire/fields.ts'
+import type { Code } from './code.ts'
 import { isLater, joinTimes, prune, touch } from './pruning.ts'
 import type { Timer } from './timer.ts'
 import {
@@ -23,21 +25,8 @@ import {
   withDot
 } from './version.ts'
 
-/** The handlers of an object, as its author wrote them. */
-export interface Code {
-  readonly source: string
-  /** The SHA-256 of the source's UTF-8 bytes, in hex. With it, a client can require exactly this code (`pin`). */
-  readonly hash: string
-  /** The names of the handlers that the source defines. With them, no sandbox is needed to find out that an event has no handler. */
-  readonly handlers: readonly string[]
-  /** The signature of an operator who vouches for the code. */
-  readonly signature?: string
-  /** The source is left out, and empty here. Only on the disk and in messages (sources.ts). */
-  readonly isOmitted?: true
-}
-
 /** One version of an object: a value, or a tombstone, which marks that the object was deleted. With code it is an active object. */
-export interface Content {
+export interface Content extends Extensible {
   readonly kind: 'value' | 'tombstone'
   /** Absent for a plain value. */
   readonly code?: Code
@@ -59,6 +48,9 @@ export interface Content {
   /** From this time on the version counts as absent, in milliseconds since 1970. */
   readonly expiresAt?: number
 }
+
+/** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
+export const CONTENT_FIELDS = new TaggedFields<Content>({})
 
 /** A version with the dot, or id, of the write that made it. */
 export interface Sibling extends Content {

@@ -2,7 +2,8 @@
 // sources. The cores only see complete records: the source is put back when a record is read from the disk
 // (halley/src/driver/disk/sources.ts) or arrives from a peer (node/src/source-exchange.ts).
 import { LruMap } from '../collections/lru-map.ts'
-import type { Code, ObjectRecord } from './record.ts'
+import type { Code } from './code.ts'
+import type { ObjectRecord } from './record.ts'
 
 /** Shorter code stays in its record, where it takes little more than a reference and its bookkeeping would. */
 export const SHARED_CODE_CHARACTERS = 512

@@ -9,6 +9,8 @@
 // many followed it.
 import { sha256 } from '../key.ts'
 import type { Millis } from '../time.ts'
+import { PRESENCE, whole } from '../wire/codecs.ts'
+import { type Extensible, TaggedFields } from '../wire/fields.ts'
 
 /**
  * Where a timer runs. `primary`: once for the object, at the first of its homes that is up. `replica`: at each home, to change its
@@ -16,7 +18,7 @@ import type { Millis } from '../time.ts'
  */
 export type TimerPlace = 'primary' | 'replica'
 
-export interface Timer {
+export interface Timer extends Extensible {
   readonly name: string
   /** When it runs next. For a timer at every replica: when its first tick is due. Later ticks are counted from there. */
   readonly due: Millis
@@ -30,6 +32,11 @@ export interface Timer {
   /** This is the default timer of an object that defines `onTimer` and sets no timer itself. */
   readonly given?: true
 }
+
+export const TIMER_FIELDS = new TaggedFields<Timer>({
+  scheduled: { tag: 1, codec: whole() },
+  given: { tag: 2, codec: PRESENCE }
+})
 
 /** What onTimer is told about a tick. */
 export interface Tick {

@@ -2,30 +2,35 @@
 // only once. The hash is never sent with the source, so it cannot be wrong.
 
 import { sha256 } from '../key.ts'
+import { fromLegacyCode, toLegacyHandlers } from '../legacy/code.ts'
 import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
-import type { Code } from '../record/record.ts'
+import { CODE_FIELDS, type Code } from '../record/code.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
-const [SIGNATURE, OMITTED] = [1, 2]
+const [SIGNATURE, OMITTED, FIELDS] = [1, 2, 4]
 
 const HASH_DIGITS = 64
 
-/** flags (signature, omitted) · the source, or its hash if it is omitted · number of handlers · their names · signature */
-export function writeCode(to: Writer, { source, hash, handlers, signature, isOmitted }: Code): void {
-  to.byte((signature === undefined ? 0 : SIGNATURE) | (isOmitted ? OMITTED : 0))
+/** flags (signature, omitted, fields) · the source, or its hash if it is omitted · number of handlers · their names · signature · fields */
+export function writeCode(to: Writer, code: Code): void {
+  const { source, hash, signature, isOmitted } = code
+  const handlers = to.isLegacy ? toLegacyHandlers(code) : code.handlers
+  const hasFields = CODE_FIELDS.areWritten(to, code)
+  to.byte((signature === undefined ? 0 : SIGNATURE) | (isOmitted ? OMITTED : 0) | (hasFields ? FIELDS : 0))
   if (isOmitted) writeHash(to, hash)
   else to.text(source)
   to.varint(handlers.length)
   for (const name of handlers) to.text(name)
   if (signature !== undefined) to.text(signature)
+  if (hasFields) CODE_FIELDS.write(to, code)
 }
 
 /** @param mayOmit whether the caller can put an omitted source back */
 export function readCode(from: Reader, mayOmit = false): Code {
-  const flags = from.flags('the code', mayOmit ? SIGNATURE | OMITTED : SIGNATURE)
+  const flags = from.flags('the code', SIGNATURE | FIELDS | (mayOmit ? OMITTED : 0))
   const code: Mutable<Code> = {
     ...(flags & OMITTED
       ? { source: '', hash: readHash(from), isOmitted: true }
@@ -33,7 +38,13 @@ export function readCode(from: Reader, mayOmit = false): Code {
     handlers: from.list('handlers', HANDLERS, readHandler)
   }
   if (flags & SIGNATURE) code.signature = readSignature(from)
-  return code
+  if (flags & FIELDS) CODE_FIELDS.read(from, code)
+  return fromLegacyCode(code)
+}
+
+/** Whether the bytes that `writeCode` has written end with tagged fields. */
+export function hasCodeFields([flags = 0]: Uint8Array): boolean {
+  return (flags & FIELDS) !== 0
 }
 
 export function writeHash(to: Writer, hash: string): void {

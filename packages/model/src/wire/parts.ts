@@ -3,6 +3,7 @@
 
 import type { Coordinate } from '../coordinate.ts'
 import { type Key, parseKey } from '../key.ts'
+import { fromLegacyTimers, toLegacyTimers } from '../legacy/timers.ts'
 import {
   COORDINATE_DIMENSIONS,
   COORDINATE_MS,
@@ -15,12 +16,11 @@ import {
 } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import { parseQuorum, type Quorum } from '../quorum.ts'
-import type { Timer } from '../record/timer.ts'
+import { TIMER_FIELDS, type Timer } from '../record/timer.ts'
 import type { Actor, Dot, VersionVector } from '../record/version.ts'
 import type { NodeId } from '../request.ts'
 import { type Reader, WireError } from './reader.ts'
 import { TextCache } from './text-cache.ts'
-import { entriesOf, timersOf } from './timer-retries.ts'
 import type { Writer } from './writer.ts'
 
 export const ACTOR_DIGITS = 16
@@ -84,45 +84,43 @@ export function readQuorum(from: Reader): Quorum {
   return parseQuorum({ n: from.byte(), r: from.byte(), w: from.byte() })
 }
 
-const [EVERY, FAILURES] = [1, 2]
+const [EVERY, FAILURES, FIELDS] = [1, 2, 4]
 const PLACES = ['primary', 'replica'] as const
 
-/**
- * number of timers · for each: flags (every, failures) · name · due · place (1 byte) · every · failures
- *
- * Only timers that run once have failures. On a repeating timer, `failures: 1` stands for `given`, which marks the default timer. The first
- * release passes that on unchanged. The failures of a repeating timer are in a further entry (`entriesOf`).
- */
+/** number of timers · for each: flags (every, failures, fields) · name · due · place (1 byte) · every · failures · fields */
 export function writeTimers(to: Writer, timers: readonly Timer[]): void {
-  const entries = entriesOf(timers)
+  const entries = to.isLegacy ? toLegacyTimers(timers) : timers
   to.varint(entries.length)
-  for (const { name, due, every, on, given, failures = given && 1 } of entries) {
-    to.byte((every === undefined ? 0 : EVERY) | (failures === undefined ? 0 : FAILURES))
+  for (const timer of entries) {
+    const { name, due, every, on, failures } = timer
+    const hasFields = TIMER_FIELDS.areWritten(to, timer)
+    to.byte(
+      (every === undefined ? 0 : EVERY) | (failures === undefined ? 0 : FAILURES) | (hasFields ? FIELDS : 0)
+    )
     to.text(name)
     to.varint(due)
     to.byte(PLACES.indexOf(on))
     if (every !== undefined) to.varint(every)
     if (failures !== undefined) to.varint(failures)
+    if (hasFields) TIMER_FIELDS.write(to, timer)
   }
 }
 
 export function readTimers(from: Reader): readonly Timer[] {
-  const entries = from.list('timers', TIMERS, () => {
-    const flags = from.flags('the timer', EVERY | FAILURES)
-    const timer: Mutable<Timer> = {
-      name: from.utf8('the name of a timer', TIMER_NAME_BYTES),
-      due: from.varint('due'),
-      on: from.oneOf('the place of a timer', PLACES)
-    }
-    if (flags & EVERY) timer.every = from.varint('every', TIMER_EVERY_MS)
-    if (flags & FAILURES) {
-      const failures = from.varint('failures', 1)
-      if (timer.every === undefined) timer.failures = failures
-      else timer.given = true
-    }
-    return timer
-  })
-  return timersOf(entries)
+  return fromLegacyTimers(from.list('timers', TIMERS, readTimer))
+}
+
+function readTimer(from: Reader): Timer {
+  const flags = from.flags('the timer', EVERY | FAILURES | FIELDS)
+  const timer: Mutable<Timer> = {
+    name: from.utf8('the name of a timer', TIMER_NAME_BYTES),
+    due: from.varint('due'),
+    on: from.oneOf('the place of a timer', PLACES)
+  }
+  if (flags & EVERY) timer.every = from.varint('every', TIMER_EVERY_MS)
+  if (flags & FAILURES) timer.failures = from.varint('failures', 1)
+  if (flags & FIELDS) TIMER_FIELDS.read(from, timer)
+  return timer
 }
 
 /** the COORDINATE_DIMENSIONS numbers of the vector · height · error. Each is a float32, which holds them exactly; see `roundCoordinate`. */

@@ -13,7 +13,7 @@ import {
 } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
-import type { ObjectRecord, Sibling } from '../record/record.ts'
+import { CONTENT_FIELDS, type ObjectRecord, type Sibling } from '../record/record.ts'
 import { type Actor, compareDots, covers, type EntryTimes, type VersionVector } from '../record/version.ts'
 import { readCode, writeCode } from './code.ts'
 import { ACTOR_DIGITS, readDot, readQuorum, readTimers, writeDot, writeQuorum, writeTimers } from './parts.ts'
@@ -71,22 +71,24 @@ function readEntries(from: Reader): { context: VersionVector; times?: EntryTimes
 /** The latest time of an entry, in seconds since 1970: in the year 2106. */
 const MAX_TIME = 2 ** 32 - 1
 
-const [CODE, TIMERS, QUORUM, OWNER, EXPIRES] = [1, 2, 4, 8, 16]
+const [CODE, TIMERS, QUORUM, OWNER, EXPIRES, FIELDS] = [1, 2, 4, 8, 16, 32]
 const KINDS = ['value', 'tombstone'] as const
 
 /**
- * kind (1 byte) · flags (code, timers, quorum, owner, expiresAt) · dot · born (8 bytes) · writtenAt · state
- * · code · timers · quorum · owner · expiresAt
+ * kind (1 byte) · flags (code, timers, quorum, owner, expiresAt, fields) · dot · born (8 bytes) · writtenAt · state
+ * · code · timers · quorum · owner · expiresAt · fields
  */
 function writeSibling(to: Writer, sibling: Sibling): void {
   const { code, timers, quorum, owner, expiresAt } = sibling
+  const hasFields = CONTENT_FIELDS.areWritten(to, sibling)
   to.byte(KINDS.indexOf(sibling.kind))
   to.byte(
     (code === undefined ? 0 : CODE) |
       (timers === undefined ? 0 : TIMERS) |
       (quorum === undefined ? 0 : QUORUM) |
       (owner === undefined ? 0 : OWNER) |
-      (expiresAt === undefined ? 0 : EXPIRES)
+      (expiresAt === undefined ? 0 : EXPIRES) |
+      (hasFields ? FIELDS : 0)
   )
   writeDot(to, sibling.dot)
   to.hex(sibling.born, INCARNATION_DIGITS)
@@ -97,11 +99,12 @@ function writeSibling(to: Writer, sibling: Sibling): void {
   if (quorum !== undefined) writeQuorum(to, quorum)
   if (owner !== undefined) to.text(owner)
   if (expiresAt !== undefined) to.varint(expiresAt)
+  if (hasFields) CONTENT_FIELDS.write(to, sibling)
 }
 
 function readSibling(from: Reader, mayOmit: boolean): Sibling {
   const kind = from.oneOf('the kind', KINDS)
-  const flags = from.flags('the sibling', CODE | TIMERS | QUORUM | OWNER | EXPIRES)
+  const flags = from.flags('the sibling', CODE | TIMERS | QUORUM | OWNER | EXPIRES | FIELDS)
   const sibling: Mutable<Sibling> = {
     dot: readDot(from),
     kind,
@@ -114,6 +117,7 @@ function readSibling(from: Reader, mayOmit: boolean): Sibling {
   if (flags & QUORUM) sibling.quorum = readQuorum(from)
   if (flags & OWNER) sibling.owner = from.text('the owner', NODE_ID_CHARACTERS)
   if (flags & EXPIRES) sibling.expiresAt = from.varint('expiresAt')
+  if (flags & FIELDS) CONTENT_FIELDS.read(from, sibling)
   return sibling
 }
 

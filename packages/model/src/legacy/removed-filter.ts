@@ -1,0 +1,27 @@
+// The Bloom filter in which 0.3.0 keeps the names of removed fields that it has no room for (code.ts). It knows a name without its
+// visibility, the `#` or `_` in front. The names cannot be recovered, so an instance that has a filter keeps it.
+import { sha256 } from '../key.ts'
+
+/** With six bits each and four bits a name, the filter mistakes one new name in 7,000 when it holds 100, and one in 140 when it holds 300. */
+export const FILTER_CHARACTERS = 590
+const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
+
+export function mayHave(filter: string | undefined, name: string): boolean {
+  return !!filter && bitsOf(name).every(([at, bit]) => DIGITS.indexOf(filter.charAt(at)) & bit)
+}
+
+export function withNames(filter: string | undefined, names: readonly string[]): string {
+  const digits = Array.from({ length: FILTER_CHARACTERS }, (_, at) =>
+    Math.max(0, DIGITS.indexOf(filter?.charAt(at) ?? ''))
+  )
+  for (const [at, bit] of names.flatMap(bitsOf)) digits[at]! |= bit
+  return digits.map((digit) => DIGITS[digit]).join('')
+}
+
+function bitsOf(name: string): [character: number, bit: number][] {
+  const hash = sha256(encodeURIComponent(name.replace(/^[#_]/, '')))
+  return [0, 8, 16, 24].map((from) => {
+    const number = Number.parseInt(hash.slice(from, from + 8), 16)
+    return [Math.floor(number / 6) % FILTER_CHARACTERS, 1 << (number % 6)]
+  })
+}
