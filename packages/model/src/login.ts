@@ -6,6 +6,7 @@
 import { ModelError } from './errors.ts'
 import { CLAIMS_BYTES, USER_BYTES } from './limits.ts'
 import { type EncodedValue, encodeValue, isPlainObject } from './values/value.ts'
+import { bytes, type Codec, checked, flagged, optional, utf8 } from './wire/codecs.ts'
 
 export interface Login {
   readonly user: string
@@ -30,3 +31,8 @@ export function loginOf(user: unknown, claims: unknown): Login {
     throw new ModelError('REQUEST_INVALID', 'claims are an object, such as {"role": "admin"}')
   return { user, claims: encodeValue(claims, 'the set of claims', CLAIMS_BYTES) }
 }
+
+export const LOGIN = flagged({
+  user: checked(utf8(USER_BYTES), isLoginName, 'the name of the user is empty, or looks like a public key'),
+  claims: optional(bytes(CLAIMS_BYTES))
+}) as Codec<Login>
