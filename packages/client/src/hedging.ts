@@ -10,7 +10,6 @@
 
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
-import { elapsedOfRetry } from '@halley/model/sessions'
 import {
   backoffMs,
   Connection,
@@ -217,7 +216,7 @@ class Call {
     const { idempotencyKey, onPart, turn } = this.#terms
     this.#startMs ??= steadyMs()
     const sinceMs = Math.floor(steadyMs() - this.#startMs) + 1
-    const elapsedMs = this.#isInDoubt ? elapsedOfRetry(idempotencyKey ?? '', sinceMs) : 0
+    const elapsedMs = this.#isInDoubt ? sinceMs : 0
     // The whole pipeline would share the fate of a retry or a hedge, so these go alone.
     const isAlone = this.#isAtFront && this.#failures + this.#attempts.size > 0
     const leads = turn !== undefined && (turn.waits || !isAlone)

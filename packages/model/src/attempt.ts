@@ -3,6 +3,7 @@
 // (packages/order/src/objects/receipts.ts).
 import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
+import { toLegacyRequest } from './legacy/conditions.ts'
 import { FINGERPRINT_DIGITS } from './record/receipts.ts'
 import type { Attempt, Caller, ClientRequest, ClientResponse } from './request.ts'
 import { encodeMessage } from './wire/codec.ts'
@@ -47,12 +48,14 @@ export function fingerprintOf(caller: Caller, attempt: Attempt): number {
 
 /**
  * The same for all attempts at a request. Each gateway counts the lifetime from another moment, so the digest covers the lifetime's length,
- * not its end.
+ * not its end. Groups store the digest, so it is that of the form which all releases write.
  */
 export function digestOfRequest(request: ClientRequest, attempt: Attempt): string {
   const hasLifetime = request.op === 'put' && request.expiresAt !== undefined
   const normalized = hasLifetime ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : withoutInstance(request)
-  return sha256(encodeMessage({ type: 'request', id: 0, request: normalized, caller: { id: '' } }))
+  return sha256(
+    encodeMessage({ type: 'request', id: 0, request: toLegacyRequest(normalized), caller: { id: '' } })
+  )
 }
 
 /** A class may get a new version between two attempts. */

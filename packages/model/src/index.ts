@@ -5,6 +5,7 @@
 //   stored/        what a database has besides the records: indexes, and the state of one replica
 //   values/        states, payloads and replies: their types, their bytes, and their form in JSON
 //   wire/          messages and records as bytes
+//   legacy/        the old forms, in which releases up to 0.3.0 write what are tagged fields now
 //   collections/   a few data structures for the cores
 
 export * from './arguments.ts'
@@ -27,6 +28,9 @@ export { FieldReader } from './indexes/fields.ts'
 export { spanOfRange } from './indexes/keys.ts'
 export * from './instance.ts'
 export * from './key.ts'
+export { fromLegacyElapsed } from './legacy/callers.ts'
+export { exportedHandlers, fromLegacyCode, idOfCode } from './legacy/code.ts'
+export * from './legacy/sends.ts'
 export * from './limits.ts'
 export * from './link.ts'
 export * from './login.ts'
@@ -44,6 +48,7 @@ export * from './prng.ts'
 export * from './quorum.ts'
 export * from './quorum-operation.ts'
 export * from './record/capacity.ts'
+export type { Code, RemovedFields } from './record/code.ts'
 export { contentDigest, digestOf } from './record/digests.ts'
 export * from './record/object-timers.ts'
 export * from './record/owned.ts'
@@ -75,19 +80,14 @@ export * from './values/json-text.ts'
 export * from './values/text.ts'
 export * from './values/value.ts'
 export * from './webhook-path.ts'
-export { readCode, writeCode } from './wire/code.ts'
+export { hasCodeFields, readCode, writeCode } from './wire/code.ts'
 export * from './wire/codec.ts'
+export * from './wire/fields.ts'
+export { restoreRequest } from './wire/operations.ts'
 export { readKey, readNode } from './wire/parts.ts'
 export { Reader, WireError } from './wire/reader.ts'
 export { readRecord, writeRecord } from './wire/record.ts'
-export {
-  readCaller,
-  readRequest,
-  restoreRequest,
-  writeCaller,
-  writeRequest
-} from './wire/request.ts'
+export { readRequest, writeRequest } from './wire/request.ts'
 export { readResponse, writeResponse } from './wire/response.ts'
-export { asStored, isCrowded, packedRetryAfter } from './wire/timer-retries.ts'
 export { Writer } from './wire/writer.ts'
 export * from './workflow.ts'

@@ -16,12 +16,13 @@ import type { Dot, VersionVector } from './record/version.ts'
 import type { ConnectionTerms } from './rooms.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
+import type { Extensible } from './wire/fields.ts'
 
 /** A node of the network: its libp2p peer id in base58. */
 export type NodeId = string
 
 /** The node or object that makes a request. */
-export interface Caller {
+export interface Caller extends Extensible {
   /** The node that received the request from its client. The connection proves this id. */
   readonly id: NodeId
   /** The IP address of the client, if it is known. */
@@ -81,7 +82,7 @@ export interface Conditions {
   readonly noneMatch?: '*' | readonly VersionVector[]
 }
 
-export interface PutRequest {
+export interface PutRequest extends Extensible {
   readonly op: 'put'
   readonly key: Key
   /** The source of an ES module with handlers. It makes the object active. */
@@ -116,7 +117,7 @@ export interface PutRequest {
  */
 export type PutMode = 'set' | 'deploy' | 'rehearse'
 
-export interface GetRequest {
+export interface GetRequest extends Extensible {
   readonly op: 'get'
   readonly key: Key
   readonly payload?: EncodedValue
@@ -141,7 +142,7 @@ export interface GetRequest {
  * A call of a method of a class. It is answered with a GetResponse, whose reply is the result. Between nodes, and in a user's proof, it has
  * the form of a get with a payload, which is how all releases send it.
  */
-export interface CallRequest {
+export interface CallRequest extends Extensible {
   readonly op: 'call'
   readonly key: Key
   /** `[method, ...arguments]` */
@@ -160,7 +161,7 @@ export function isGetOrCall<Request extends { readonly op: string }>(
   return request.op === 'call' || request.op === 'get'
 }
 
-export interface DeleteRequest {
+export interface DeleteRequest extends Extensible {
   readonly op: 'delete'
   readonly key: Key
   /** For the handlers, as `caller.payload`. */
@@ -170,7 +171,7 @@ export interface DeleteRequest {
   readonly conditions?: Conditions
 }
 
-export interface InspectRequest {
+export interface InspectRequest extends Extensible {
   readonly op: 'inspect'
   readonly key: Key
 }

@@ -4,14 +4,8 @@
 // The id of a request carries its session, its number, and the session's mark: the sender has finished with all lower numbers.
 //
 //   5e551015-SESSION-NUMBER-DISTANCE      32 random digits, and two numbers; all in hex. The mark is NUMBER minus DISTANCE
-//
-// Nodes of earlier versions take this for an ordinary id. They cannot see the answers of sessions, so they must never run a retry. The
-// elapsed time of a retry is therefore raised by RETRY_MS, which makes them answer that its outcome is unknown.
 
 const ID = /^5e551015-([0-9a-f]{32})-([0-9a-f]{1,12})-([0-9a-f]{1,12})$/
-
-/** Longer than any node keeps a receipt. */
-export const RETRY_MS = 1e14
 
 export interface Numbered {
   readonly session: string
@@ -25,11 +19,6 @@ export function parseNumbered(id: string): Numbered | undefined {
   if (parts === null) return undefined
   const number = Number.parseInt(parts[2] as string, 16)
   return { session: parts[1] as string, number, mark: number - Number.parseInt(parts[3] as string, 16) }
-}
-
-/** The elapsed time that a retry with this id has to report. */
-export function elapsedOfRetry(id: string, elapsedMs: number): number {
-  return elapsedMs < RETRY_MS && ID.test(id) ? RETRY_MS + elapsedMs : elapsedMs
 }
 
 export class Numbering {

@@ -5,7 +5,6 @@ import {
   type Attempt,
   type Caller,
   type ClientResponse,
-  elapsedOfRetry,
   encodeValue,
   NO_USAGE,
   type NodeId,
@@ -38,7 +37,7 @@ function counter(nodes = NODES) {
     )
   const call = (id: string, more: Partial<Attempt> = {}, caller: Partial<Caller> = {}): ClientResponse =>
     send({ address: '10.0.0.1', ...caller, attempt: { id, scope: '', elapsedMs: 0, ...more } })
-  const retry = (id: string, ms = 1): ClientResponse => call(id, { elapsedMs: elapsedOfRetry(id, ms) })
+  const retry = (id: string, ms = 1): ClientResponse => call(id, { elapsedMs: ms })
   const stored = (): string[] => {
     cluster.pass(2_000)
     return [...(cluster.disks.get(via)?.values.keys() ?? [])].filter((key) => key.startsWith('G\0dr'))

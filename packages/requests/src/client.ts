@@ -18,6 +18,7 @@ import {
   encodeContext,
   encodeValue,
   type FailedResponse,
+  fromLegacyElapsed,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
   type InstanceTerms,
@@ -178,7 +179,7 @@ export class Client {
         this.#node.now()
       )
       return {
-        // A put with `over` always has conditions, even if they are empty, because only such a request can carry `over` (model/src/wire/request.ts).
+        // A put with `over` always has conditions, even if they are empty, because 0.3.0 reads `over` only with them (model/src/legacy/conditions.ts).
         conditions: {},
         ...put,
         ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),
@@ -432,7 +433,7 @@ function attemptOf(
       'the time since the first attempt is a whole number of milliseconds'
     )
   const attempt: Mutable<Attempt> = { id, scope }
-  if (elapsedMs !== undefined) attempt.elapsedMs = elapsedMs
+  if (elapsedMs !== undefined) attempt.elapsedMs = fromLegacyElapsed(id, elapsedMs)
   if (after !== undefined) attempt.after = after
   if (ttl !== undefined && ttl !== 'keep') attempt.ttlMs = checked(() => durationMs(ttl))
   return attempt

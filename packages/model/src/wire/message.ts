@@ -1,9 +1,9 @@
 // Wire encoding of messages: the type (1 byte), the id, and then the fields of that type. docs/internals/wire.md has a table of them.
 import { bareKey, parseKey } from '../key.ts'
-import { FRAME_BYTES, KEY_BYTES, RECORD_SIBLINGS, REQUEST_ID_CHARACTERS, VALUE_BYTES } from '../limits.ts'
+import { FRAME_BYTES, KEY_BYTES, REQUEST_ID_CHARACTERS, VALUE_BYTES } from '../limits.ts'
 import type { Message } from '../message.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
-import type { CausalHistory } from '../record/record.ts'
+import { readCapability } from './caller.ts'
 import { readHash, writeHash } from './code.ts'
 import {
   readCompare,
@@ -27,19 +27,10 @@ import {
   writeWatch
 } from './comparison.ts'
 import { readGossipDigest, readMembers, readPartitions, writeMembers } from './members.ts'
-import {
-  readCoordinate,
-  readDot,
-  readKey,
-  readNode,
-  readVector,
-  writeCoordinate,
-  writeDot,
-  writeVector
-} from './parts.ts'
+import { readCoordinate, readKey, readNode, writeCoordinate } from './parts.ts'
 import { type Reader, WireError } from './reader.ts'
 import { readRecord, writeRecord } from './record.ts'
-import { readCaller, readCapability, readRequest, writeCaller, writeRequest } from './request.ts'
+import { readRequest, writeRequest } from './request.ts'
 import { readFailure, readResponse, writeFailure, writeResponse } from './response.ts'
 import type { Writer } from './writer.ts'
 
@@ -95,10 +86,7 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
   to.varint(message.id)
   switch (message.type) {
     case 'request':
-      writeRequest(to, message)
-      writeCaller(to, message.caller, message.knows !== undefined)
-      if (message.knows !== undefined) writeCausalHistory(to, message.knows)
-      return
+      return writeRequest(to, message)
     case 'response':
       return writeResponse(to, message.response)
     case 'confirm':
@@ -179,17 +167,8 @@ export function readMessage(from: Reader, record = readRecord): Message {
   const type = from.byte()
   const id = from.varint('the id')
   switch (type) {
-    case TYPES.request: {
-      const delivered = readRequest(from)
-      const { caller, hasMore } = readCaller(from)
-      return {
-        type: 'request',
-        id,
-        ...delivered,
-        caller,
-        ...(hasMore ? { knows: readCausalHistory(from) } : {})
-      }
-    }
+    case TYPES.request:
+      return { type: 'request', id, ...readRequest(from) }
     case TYPES.response:
       return { type: 'response', id, response: readResponse(from) }
     case TYPES.confirm:
@@ -266,18 +245,6 @@ export function readMessage(from: Reader, record = readRecord): Message {
     default:
       throw new WireError(`${type} is not the type of a message`)
   }
-}
-
-/** context · number of dots · the dots of the versions */
-function writeCausalHistory(to: Writer, { context, siblings }: CausalHistory): void {
-  writeVector(to, context)
-  to.varint(siblings.length)
-  for (const { dot } of siblings) writeDot(to, dot)
-}
-
-function readCausalHistory(from: Reader): CausalHistory {
-  const context = readVector(from)
-  return { context, siblings: from.list('versions', RECORD_SIBLINGS, () => ({ dot: readDot(from) })) }
 }
 
 function readReply(from: Reader, id: number): Message {

@@ -26,7 +26,6 @@ import {
   OUTCOME_UNKNOWN,
   parseNumbered,
   REPLY_LOST,
-  RETRY_MS,
   under,
   VALUE_BYTES
 } from '@halley/model'
@@ -129,7 +128,7 @@ export class Receipts {
   /** The answer to the request, if it must not be run. @throws Damaged */
   find(identified: IdentifiedRequest): ClientResponse | undefined {
     const { caller, attempt, numbered } = identified
-    const { id, elapsedMs = 0 } = attempt
+    const { elapsedMs = 0 } = attempt
     const session = numbered && this.#sessions.get(numbered.session)
     if (numbered !== undefined && session !== undefined) {
       const answer = session.answer(numbered.number)
@@ -141,8 +140,7 @@ export class Receipts {
       // Only a retry can have a receipt from a release before sessions.
       if (elapsedMs === 0 && !session.hasReceipts) return undefined
     }
-    const sinceFirstMs = elapsedMs >= RETRY_MS && parseNumbered(id) ? elapsedMs - RETRY_MS : elapsedMs
-    return this.#findReceipt(identified) ?? (sinceFirstMs >= this.#keptMs ? UNKNOWN : undefined)
+    return this.#findReceipt(identified) ?? (elapsedMs >= this.#keptMs ? UNKNOWN : undefined)
   }
 
   /** Whether the request names no predecessor, or one that has run. @throws Damaged */

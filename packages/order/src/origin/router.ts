@@ -7,14 +7,7 @@
 //         └── `elsewhere`, a broken connection, silence ◄──┘
 //
 // A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
-import {
-  elapsedOfRetry,
-  type Failure,
-  type Millis,
-  mayTakeEffect,
-  type NodeId,
-  OUTCOME_UNKNOWN
-} from '@halley/model'
+import { type Failure, type Millis, mayTakeEffect, type NodeId, OUTCOME_UNKNOWN } from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, Send } from '../group-messages.ts'
 import type { CreationFacts } from '../groups/creation.ts'
@@ -394,7 +387,7 @@ export class Router {
     const { attempt } = query.caller
     const elapsedMs = Math.min(
       Number.MAX_SAFE_INTEGER,
-      elapsedOfRetry(attempt.id, (attempt.elapsedMs ?? 0) + Math.max(1, Math.ceil(this.#init.now() - since)))
+      (attempt.elapsedMs ?? 0) + Math.max(1, Math.ceil(this.#init.now() - since))
     )
     return { ...query, caller: { ...query.caller, attempt: { ...attempt, elapsedMs } } }
   }

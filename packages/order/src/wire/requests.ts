@@ -5,10 +5,8 @@ import {
   type ClientRequest,
   type ClientResponse,
   orderedKey,
-  readCaller,
   readRequest,
   readResponse,
-  writeCaller,
   writeRequest,
   writeResponse
 } from '@halley/model'
@@ -18,12 +16,11 @@ import { type Codec, orUndefined } from './codec.ts'
 /** request, whose key lacks the mark of ordered ones · caller */
 export const REQUEST: Codec<{ readonly request: ClientRequest; readonly caller: Caller }> = {
   write(to, { request, caller }) {
-    writeRequest(to, { request: { ...request, key: bareKey(request.key) } })
-    writeCaller(to, caller, false)
+    writeRequest(to, { request: { ...request, key: bareKey(request.key) }, caller })
   },
   read(from) {
-    const { request } = readRequest(from)
-    return { request: { ...request, key: orderedKey(request.key) }, caller: readCaller(from).caller }
+    const { request, caller } = readRequest(from)
+    return { request: { ...request, key: orderedKey(request.key) }, caller }
   }
 }
 

@@ -7,7 +7,6 @@ import {
   capabilityOf,
   decodeValue,
   type EncodedValue,
-  elapsedOfRetry,
   encodeValue,
   type Failure,
   isOrdered,
@@ -149,8 +148,7 @@ export class OrderedClient {
       if (!isLost) over(response)
     }
     const sentId = this.#sentId
-    const elapsedMs =
-      attempt === 0 ? 0 : elapsedOfRetry(sentId ?? '', Math.ceil(world.agenda.now - start) + 1)
+    const elapsedMs = attempt === 0 ? 0 : Math.ceil(world.agenda.now - start) + 1
     const caller = {
       id: node,
       ...(sentId && {
