@@ -57,8 +57,7 @@ function summary({ dot, kind, code, owner, state, timers, writtenAt, expiresAt }
     kind,
     ...(code === undefined ? {} : { codeHash: code.hash }),
     ...(owner === undefined ? {} : { owner }),
-    // Names in parentheses are the node's own marks.
-    handlers: code?.handlers.filter((name) => !name.startsWith('(')) ?? [],
+    handlers: code?.handlers ?? [],
     stateBytes: state.length,
     ...(timers === undefined ? {} : { timers }),
     writtenAt,

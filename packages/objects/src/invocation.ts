@@ -14,6 +14,7 @@ import {
   type Mail,
   type Millis,
   type NodeId,
+  type RemovedFields,
   type RowUsage,
   type Send,
   type Tick,
@@ -157,6 +158,8 @@ export interface Succeeded {
   readonly broadcasts?: readonly Broadcast[] | undefined
   /** The names of the handlers that the code defines. */
   readonly handlers: readonly string[]
+  /** After the upgrade of a class: the fields to remember with the new code. */
+  readonly removed?: RemovedFields
   /** Names the heap that the run has left, if the object keeps one. */
   readonly cacheStamp?: number
   /** The handler has waited for the network, and has read the clock before or after that. */

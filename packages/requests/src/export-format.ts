@@ -2,12 +2,15 @@
 // that other programs can read and write them, too.
 import {
   type Actor,
+  CONTENT_FIELDS,
   decodeRecord,
   decodeValue,
   distinctSiblings,
   type ExportedRow,
   encodeRecord,
   encodeValue,
+  exportedHandlers,
+  fromLegacyCode,
   type Key,
   liveSiblings,
   type Millis,
@@ -23,7 +26,8 @@ import {
   type Sibling,
   type Timer,
   toJson,
-  type Value
+  type Value,
+  WireError
 } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Collected, Collection } from '@halley/node'
@@ -34,7 +38,7 @@ export interface ExportedVersion {
   /** The state. */
   readonly value: Value
   readonly code?: string
-  /** The names of the handlers in `code`. */
+  /** The names of the handlers in `code`, and the marks in parentheses that every release imports. */
   readonly handlers?: readonly string[]
   readonly signature?: string
   readonly timers?: readonly Timer[]
@@ -46,6 +50,8 @@ export interface ExportedVersion {
   readonly owner?: string
   /** Milliseconds since 1970. */
   readonly expiresAt?: number
+  /** The version's tagged fields, in hex. */
+  readonly fields?: string
 }
 
 /** The rows of an ordered object, or a part of them (rows.ts). */
@@ -207,15 +213,18 @@ export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedO
   return versions.length === 0 ? undefined : { key, versions }
 }
 
-function versionOf({ state, code, timers, quorum, owner, expiresAt }: Sibling): ExportedVersion {
+function versionOf(sibling: Sibling): ExportedVersion {
+  const { state, code, timers, quorum, owner, expiresAt } = sibling
+  const fields = CONTENT_FIELDS.toHex(sibling)
   return {
     value: decodeValue(state, 'the state', PLAIN_VALUE_BYTES),
-    ...(code === undefined ? {} : { code: code.source, handlers: code.handlers }),
+    ...(code === undefined ? {} : { code: code.source, handlers: exportedHandlers(code) }),
     ...(code?.signature === undefined ? {} : { signature: code.signature }),
     ...(timers === undefined ? {} : { timers }),
     ...quorum,
     ...(owner === undefined ? {} : { owner }),
-    ...(expiresAt === undefined ? {} : { expiresAt })
+    ...(expiresAt === undefined ? {} : { expiresAt }),
+    ...(fields === undefined ? {} : { fields })
   }
 }
 
@@ -253,8 +262,8 @@ export function recordOf(
 }
 
 function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'> {
-  const { value, code, handlers, signature, timers, n, r, w, owner, expiresAt } = version
-  for (const [name, text] of Object.entries({ code, signature, owner }))
+  const { value, code, handlers, signature, timers, n, r, w, owner, expiresAt, fields } = version
+  for (const [name, text] of Object.entries({ code, signature, owner, fields }))
     if (text !== undefined && typeof text !== 'string') throw invalid(`"${name}" has to be a string`)
   if (expiresAt !== undefined && !isTime(expiresAt))
     throw invalid('"expiresAt" has to be in milliseconds since 1970')
@@ -264,11 +273,19 @@ function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'>
     throw invalid('"timers" has to be a list as in an export')
   const isQuorum = n !== undefined || r !== undefined || w !== undefined
   return {
+    ...(fields === undefined ? {} : fieldsIn(fields)),
     kind: 'value',
     state: encodeValue(value, 'the value', PLAIN_VALUE_BYTES),
     ...(code === undefined || handlers === undefined
       ? {}
-      : { code: { source: code, hash: '', handlers, ...(signature === undefined ? {} : { signature }) } }),
+      : {
+          code: fromLegacyCode({
+            source: code,
+            hash: '',
+            handlers,
+            ...(signature === undefined ? {} : { signature })
+          })
+        }),
     ...(timers === undefined ? {} : { timers }),
     ...(isQuorum ? { quorum: parseQuorum({ n, r, w }, base) } : {}),
     born: ACTOR,
@@ -278,14 +295,24 @@ function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'>
   }
 }
 
+function fieldsIn(hex: string): Partial<Sibling> {
+  try {
+    return CONTENT_FIELDS.fromHex(hex)
+  } catch (error) {
+    throw error instanceof WireError ? invalid(`"fields" has to be as in an export: ${error.message}`) : error
+  }
+}
+
 function isTimer(timer: Timer): boolean {
-  const { name, due, every, on, failures, scheduled } = timer ?? {}
+  const { name, due, every, on, failures, scheduled, given = true, unknownFields = '' } = timer ?? {}
   return (
     typeof name === 'string' &&
     isTime(due) &&
     (every === undefined || isTime(every)) &&
     (failures === undefined || isTime(failures)) &&
     (scheduled === undefined || (isTime(scheduled) && every !== undefined)) &&
+    given === true &&
+    typeof unknownFields === 'string' &&
     (on === 'primary' || on === 'replica')
   )
 }

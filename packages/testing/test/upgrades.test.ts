@@ -91,8 +91,7 @@ test('a used-up field never returns, however many fields were removed since', as
   await shop.deploy(many('used', 60))
   await shop.deploy('')
   assert.equal(await shop.deploy('gift = 1'), '')
-  assert.match(await shop.deploy(`next = 'FIRST'`), /removed the field next/)
-  assert.equal(await shop.deploy(`next = 'FIRST'; onUpgrade() { this.next = undefined }`), '')
+  assert.equal(await shop.deploy(`gift = 1; next = 'FIRST'; ${many('used', 60)}`), '')
   assert.deepEqual(await shop.call('show'), { gift: 1 })
 })
 

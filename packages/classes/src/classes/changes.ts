@@ -189,7 +189,7 @@ function causeOfLoss(
 }
 
 function planOf(from: Tried, to: Tried) {
-  return planUpgrade(from.fields.valued, '', from.fields, to.fields).plan
+  return planUpgrade(from.fields.valued, undefined, from.fields, to.fields).plan
 }
 
 /** The fields that a new instance of one version needs, and loses in the upgrade to the other. */

@@ -26,7 +26,8 @@ const VERSION = {
   r: 'see `n`',
   w: 'see `n`',
   owner: 'the node whose client put the object',
-  expiresAt: 'in milliseconds since 1970'
+  expiresAt: 'in milliseconds since 1970',
+  fields: 'the version’s [tagged fields](../internals/wire.md#tagged-fields), in hex'
 }
 
 const EXPORT: RouteDescription = {

@@ -3,7 +3,7 @@
 import { setTimeout } from 'node:timers/promises'
 import type { ClassParts, StoredVersion } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
-import { encodeValue, PLAIN_VALUE_BYTES, sha256 } from '@halley/model'
+import { encodeValue, fromLegacyCode, PLAIN_VALUE_BYTES, sha256 } from '@halley/model'
 import type { ExportedVersion, ExportPage } from '@halley/requests'
 import { type Storage, StorageError } from '@halley/storage'
 import { listKeys } from '../api/keys.ts'
@@ -80,5 +80,7 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
 
 function storedVersion({ value, code: source, handlers = [] }: ExportedVersion): StoredVersion {
   const state = encodeValue(value, 'the state', PLAIN_VALUE_BYTES)
-  return source === undefined ? { state } : { state, code: { source, hash: sha256(source), handlers } }
+  return source === undefined
+    ? { state }
+    : { state, code: fromLegacyCode({ source, hash: sha256(source), handlers }) }
 }

@@ -10,20 +10,11 @@ interface Origin {
   readonly options: { readonly isPrivate?: boolean }
 }
 
-/**
- * Marks deployed code. It is stored among the names of the handlers, because every release keeps those as they are, and no client can choose
- * them: the sandbox reports only names that begin with "on", and selectReplicas.
- */
-const DEPLOYED = '(deployed)'
-
-/** The names to store with the code that the request brings. */
-export function storedHandlers({ request, options }: Origin, handlers: readonly string[]): readonly string[] {
-  const isMarked = options.isPrivate === true && deploys(request) && handlers.length < HANDLERS
-  return isMarked ? [...handlers, DEPLOYED] : handlers
-}
-
-export function isDeployed(code: Pick<Code, 'handlers'> | undefined): boolean {
-  return code?.handlers.includes(DEPLOYED) === true
+/** What to store with the code that the request brings. With as many handlers as are allowed, 0.3.0 would have no room for the mark. */
+export function trustOf({ request, options }: Origin, handlers: readonly string[]): Pick<Code, 'isDeployed'> {
+  return options.isPrivate === true && deploys(request) && handlers.length < HANDLERS
+    ? { isDeployed: true }
+    : {}
 }
 
 /** Whether the code has the limits of deployed code. That includes the code that a deploy brings, which is not stored yet. */
@@ -37,6 +28,6 @@ export function hasDeployedLimits(ctx: Origin, source: string): boolean {
 export function isTrusted({ options, live }: Origin, source: string | undefined): boolean {
   if (options.isPrivate !== true) return false
   return (
-    parseStub(source) !== undefined || live.some(({ code }) => isDeployed(code) && code?.source === source)
+    parseStub(source) !== undefined || live.some(({ code }) => code?.isDeployed && code.source === source)
   )
 }

@@ -10,14 +10,10 @@ import {
   classNameOf,
   encodeValue,
   type Failure,
-  fitRetired,
-  HANDLER_CHARACTERS,
-  HANDLERS,
   HEDGE_DECLINED,
   NOT_THE_HANDLERS_FAULT,
   parseStub,
   planUpgrade,
-  type RetiredFields,
   type Sibling,
   TRIAL_PAYLOAD,
   upgradeInput
@@ -26,7 +22,6 @@ import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { type EventContext, invoke, propertiesOf, type Step } from '../step.ts'
 
 export interface Upgraded {
-  /** Its `handlers` are the names to store, which include the instance's retired fields. */
   readonly outcome: Outcome
   /** How many of the event's outcomes the upgrade has used. */
   readonly runs: number
@@ -67,9 +62,9 @@ export function nextUpgradeRun(
   // An earlier release has compiled this code, and it plans the upgrade itself.
   if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
   const previous = propertiesOf(version) ?? {}
-  const { plan, retired } = planUpgrade(
+  const { plan, removed } = planUpgrade(
     Object.keys(previous),
-    retiredIn(formerCode),
+    formerCode?.removed,
     former?.ok ? classFieldsOf(former.reply) : undefined,
     fields
   )
@@ -81,7 +76,7 @@ export function nextUpgradeRun(
     const state = upgradeInput(previous, trial.state, plan, fields)
     return { code, parts: { incoming, state, payload: encodeValue(plan) } }
   }
-  return ended(upgrade.ok ? { ...upgrade, handlers: withRetired(upgrade.handlers, retired) } : upgrade, 2)
+  return ended(upgrade.ok && removed ? { ...upgrade, removed } : upgrade, 2)
 }
 
 export function isClass({ source }: Pick<Code, 'source'>): boolean {
@@ -109,23 +104,3 @@ export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcom
 }
 
 const NO_LOCAL_STATE = encodeValue({})
-
-/**
- * Retired fields are stored in pieces among the names of the handlers, like the mark of deployed code (budgets/trust.ts): every release
- * keeps and exports those as they are, and methods cannot see them.
- */
-const RETIRED = '(had)'
-const PIECE = HANDLER_CHARACTERS - RETIRED.length
-
-function retiredIn(code: Code | undefined): RetiredFields {
-  const pieces = code?.handlers.filter((name) => name.startsWith(RETIRED)) ?? []
-  return pieces.map((piece) => piece.slice(RETIRED.length)).join('')
-}
-
-/** There is room for about 1,200 characters. One name is left for the mark of deployed code. */
-function withRetired(handlers: readonly string[], retired: RetiredFields): readonly string[] {
-  const text = fitRetired(retired, (HANDLERS - 1 - handlers.length) * PIECE)
-  const names = [...handlers]
-  for (let at = 0; at < text.length; at += PIECE) names.push(RETIRED + text.slice(at, at + PIECE))
-  return names.slice(0, HANDLERS)
-}

@@ -22,7 +22,7 @@ import {
   type PutRequest,
   type Sibling
 } from '@halley/model'
-import { isDeployed, storedHandlers } from '../budgets/trust.ts'
+import { trustOf } from '../budgets/trust.ts'
 import { contextAfter, dotsOf } from '../edits.ts'
 import type { Succeeded } from '../invocation.ts'
 import { siblingsFull, tooLargeForHandlers } from '../size-limits.ts'
@@ -59,7 +59,7 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   if (decider?.code !== undefined)
     return invoke(ctx, decider.code, 'update', { state: decider.state, incoming: loaded.state })
 
-  const newCode = { ...code, handlers: storedHandlers(ctx, loaded.handlers) }
+  const newCode = { ...code, handlers: loaded.handlers, ...trustOf(ctx, loaded.handlers) }
   const former = live.filter((version) => isReplaced(version, live, newCode))
   const upgrades: Succeeded[] = []
   let at = 1 + deciders.length
@@ -83,7 +83,7 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
 /** Whether the version gets the new code. A plain value beside versions with code does not: a client meant it as an update for them. */
 function isReplaced({ code }: Sibling, live: readonly Sibling[], newCode: Code): boolean {
   if (code === undefined) return !live.some((other) => other.code !== undefined)
-  const gainsTrust = isDeployed(newCode) && !isDeployed(code)
+  const gainsTrust = newCode.isDeployed === true && !code.isDeployed
   return code.hash !== newCode.hash || code.signature !== newCode.signature || gainsTrust
 }
 
@@ -117,10 +117,13 @@ function contentOf(
 ): Content {
   const { request, caller, now, timerContext } = ctx
   const { handlers, state } = outcome
+  const code = codeOf(request, request.code ?? '')
+  // The same code with a new signature does not upgrade the object.
+  const removed = code.hash === version.code?.hash ? version.code.removed : outcome.removed
   return {
     ...version,
     ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, timerContext),
-    code: { ...codeOf(request, request.code ?? ''), handlers: storedHandlers(ctx, handlers) },
+    code: { ...code, handlers, ...trustOf(ctx, handlers), ...(removed && { removed }) },
     state,
     owner: caller.id,
     writtenAt: now

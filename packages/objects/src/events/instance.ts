@@ -139,14 +139,14 @@ function upgradedVersion(
   outcome: Succeeded,
   terms: ClassVersion
 ): Sibling {
-  const [{ handlers }, state] = [outcome, stateWith(outcome, terms)]
+  const [{ handlers, removed }, state] = [outcome, stateWith(outcome, terms)]
   // Pretend that the former code had an onTimer, so that the upgrade does not add the default timer `tick`.
   const former = {
     timers,
     handlers: [...(version.code?.handlers ?? []), 'onTimer'],
     isInstance: true as const
   }
-  const code = { ...codeOf(terms), handlers }
+  const code = { ...codeOf(terms), handlers, ...(removed && { removed }) }
   return { ...version, ...upgradedTimers(outcome, former, timerContext), code, state, writtenAt: now }
 }
 

@@ -25,7 +25,7 @@ import {
   sha256,
   showDot
 } from '@halley/model'
-import { storedHandlers } from '../budgets/trust.ts'
+import { trustOf } from '../budgets/trust.ts'
 import { contextAfter, dotsOf, newIncarnation, ownEdit } from '../edits.ts'
 import type { Failed, Outcome, Succeeded } from '../invocation.ts'
 import { siblingsFull } from '../size-limits.ts'
@@ -183,7 +183,7 @@ function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Su
     ...(request.code === undefined || code === undefined
       ? {}
       : {
-          code: { ...codeOf(request, request.code), handlers: storedHandlers(ctx, code.handlers) },
+          code: { ...codeOf(request, request.code), handlers: code.handlers, ...trustOf(ctx, code.handlers) },
           ...firstTimers(code, live, ctx.timerContext)
         }),
     state,

@@ -1,16 +1,13 @@
 // Timers of an object's versions: setting them as handlers ask, and their next due times after a tick (one run of a timer, see tick.ts).
 // Timers are part of the version, so they are replicated, superseded and deleted with it.
 import {
-  asStored,
   CONNECTIONS_TABLE,
   type Content,
   type Failure,
-  isCrowded,
   jitterOf,
   type Key,
   type Millis,
   missedBy,
-  packedRetryAfter,
   TIMER_EVERY_MS,
   TIMER_NAME_BYTES,
   TIMERS,
@@ -151,8 +148,7 @@ export function afterFailure(
     return isInstance || failures + 1 < MAX_ATTEMPTS ? withRetry({}) : advance(timers, tick)
   if (!isInstance) return advance(timers, tick)
   const scheduled = tick.due
-  const after = withRetry({ due: Math.min(due, scheduled + every * (tick.missed + 1)), scheduled })
-  return isCrowded(after) ? withRetry({ due: packedRetryAfter(scheduled, now), scheduled }) : after
+  return withRetry({ due: Math.min(due, scheduled + every * (tick.missed + 1)), scheduled })
 }
 
 export function retryPauseMs(wantedMs: Millis): Millis {
@@ -207,9 +203,7 @@ export function timersFull(timers: readonly Timer[] | undefined): Failure | unde
 }
 
 export function sorted(timers: readonly Timer[]): Pick<Content, 'timers'> {
-  return timers.length === 0
-    ? {}
-    : { timers: asStored(timers.toSorted((a, b) => (a.name < b.name ? -1 : 1))) }
+  return timers.length === 0 ? {} : { timers: timers.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
 }
 
 // A timer with on: 'replica' gets no jitter here: each replica adds its own.

@@ -1,0 +1,29 @@
+// What an export has of the tagged fields of a version.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { applyEdits, DEFAULT_QUORUM, EMPTY_RECORD, encodeValue, sha256 } from '@halley/model'
+import { exported, recordOf } from '../src/export-format.ts'
+
+const removed = { fields: [{ name: '#n', hadValue: true }] }
+const code = { source: 's', hash: sha256('s'), handlers: ['onGet'], isDeployed: true, removed } as const
+
+test('an export has the marks that every release imports, and keeps the fields of a later release', () => {
+  const content = {
+    kind: 'value',
+    code,
+    state: encodeValue({}),
+    born: '1'.repeat(16),
+    writtenAt: 1,
+    unknownFields: '640107'
+  } as const
+  const record = applyEdits(EMPTY_RECORD, 'a'.repeat(16), [{ supersedes: [], content }])
+  const { versions = [] } = exported('k', record, 0) ?? {}
+  assert.deepEqual(versions[0]?.handlers, ['onGet', '(had)+%23n', '(deployed)'])
+  const [imported] = recordOf(versions, DEFAULT_QUORUM, 0).siblings
+  assert.deepEqual([imported?.code, imported?.unknownFields], [code, '640107'])
+})
+
+test('an import refuses fields that are malformed, or required and unknown', () => {
+  for (const fields of ['', 'no hex', '6401', '65010700'])
+    assert.throws(() => recordOf([{ value: 1, fields }], DEFAULT_QUORUM, 0), { code: 'REQUEST_INVALID' })
+})
