@@ -5,7 +5,7 @@ import { KEY_BYTES } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
 import type { IndexAnswer, IndexQuestion } from './indexes/format.ts'
 import { INDEX_REQUEST, INDEX_RESULT } from './indexes/format.ts'
-import { PAGE_SENDS } from './outbox/format.ts'
+import { PAGE_SENDS, SEND_ID, SERIAL } from './outbox/format.ts'
 import {
   DEAD_LETTER,
   DEAD_LETTERS_PAGE,
@@ -13,9 +13,7 @@ import {
   DELIVERY,
   RECORDED,
   SAVED_SEND,
-  SEND_ID,
-  SENDS_PAGE,
-  SERIAL
+  SENDS_PAGE
 } from './outbox/wire.ts'
 import { ANNOUNCEMENT, CURSOR, LISTED_CONNECTION, LISTED_CONNECTIONS, ROOM_PAGE } from './rooms/messages.ts'
 import {

@@ -56,7 +56,7 @@ test('failed sends take a tenth of the storage at most, and one destination disp
   send(doomed('rare', 'bank'))
   for (let at = 0; at < 6; at++) send(doomed(`common${at}`))
   assert.deepEqual(
-    kept().map(({ id }) => id.replace('+', '')),
+    kept().map(({ id }) => id),
     ['rare', 'common3', 'common4', 'common5']
   )
   assert.ok(storedBytes() <= before + 6_000)

@@ -22,10 +22,10 @@ import {
   DEAD_BODY,
   DEAD_HEAD,
   ENVELOPE,
-  FLOOR,
-  ID,
+  NAME,
   RECEIVED,
-  ANSWER as SEND_ANSWER
+  ANSWER as SEND_ANSWER,
+  SERIAL
 } from '../src/outbox/format.ts'
 import { PREFIXES, QUESTIONS } from '../src/questions.ts'
 import { decodePacket, encodePackets } from '../src/wire/group-messages.ts'
@@ -34,12 +34,12 @@ const RECORDS: Record<string, Record<string, Format<unknown>>> = {
   disk: { ENTRY, GROUP_SET, LOG_START, MEMBER, PLEDGE, VOTE },
   indexes: { HEAD, INDEX_TOTALS },
   objects: { ANSWER, BYTES, CLOCKS, CODE, OBJECT, PAGE, RECEIPT, RECEIPT_BYTES, TOTALS },
-  outbox: { ANSWER: SEND_ANSWER, CONTENT, DEAD_BODY, DEAD_HEAD, ENVELOPE, FLOOR, ID, RECEIVED }
+  outbox: { ANSWER: SEND_ANSWER, CONTENT, DEAD_BODY, DEAD_HEAD, ENVELOPE, NAME, RECEIVED, SERIAL }
 }
 
 const MESSAGE: Format<GroupMessage | undefined> = {
   encode: (message) =>
-    encodePackets({ groupSet: undefined, messages: [message as GroupMessage] })[0] as Uint8Array,
+    encodePackets({ groupSet: undefined, messages: [message as GroupMessage] }, true)[0] as Uint8Array,
   decode: (bytes) => decodePacket(bytes as Uint8Array)?.messages[0]
 }
 
@@ -68,7 +68,7 @@ test('the bytes of 0.3.0 are read as the same values, and written as the same by
   for (const { name, bytes, value, format } of samples) {
     const read = format.decode(bytes)
     assert.deepEqual(plain(read), value, name)
-    assert.equal(toHex(format.encode(read)), toHex(bytes), name)
+    assert.equal(toHex(format.encode(read, true)), toHex(bytes), name)
   }
 })
 

@@ -1,7 +1,7 @@
 // `node.ordered.failed`: lists, resends and discards the messages and webhooks that have failed for good. Each group keeps those of its
 // objects (order/src/outbox/dead-letters.ts).
 import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
-import { type DeadLettersPage, groupOf, PAGE_SENDS, plainId } from '@halley/node'
+import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/node'
 import { checked, HalleyError } from '@halley/requests'
 import type { Ask } from '../backup/ask.ts'
 import { exportedSend, isSendId } from '../backup/outbox.ts'
@@ -91,7 +91,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
         ({ id: own, envelope }) =>
           (key ?? envelope.from) === envelope.from &&
           (to ?? envelope.to) === envelope.to &&
-          (id ?? plainId(own)) === plainId(own)
+          (id ?? own) === own
       )
       const following = page.next === undefined ? `${group + 1}` : `${group}-${page.next}`
       yield { group, letters, following }
@@ -168,7 +168,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
 function summaryOf({ id, envelope, failedAt }: Letter): FailedSend {
   const { kind, from, to, method, sentAt, attempts, isAnswered } = envelope
   const error = envelope.error as SendError
-  return { id: plainId(id), kind, from, to, method, sentAt, failedAt, attempts, isAnswered, error }
+  return { id, kind, from, to, method, sentAt, failedAt, attempts, isAnswered, error }
 }
 
 function invalid(message: string): HalleyError {

@@ -6,6 +6,7 @@ import {
   EXCHANGE_BYTES,
   encodeValue,
   fromJson,
+  fromLegacyAnswer,
   isPlainObject,
   type Key,
   ModelError,
@@ -17,6 +18,7 @@ import {
   type Send,
   type SendError,
   toJson,
+  toLegacyError,
   type Value,
   WEBHOOK_ATTEMPTS,
   type WebhookContent
@@ -27,10 +29,7 @@ import {
   type DeadLetter,
   type DeadLettersPage,
   groupOf,
-  heardId,
-  isHeard,
   PAGE_SENDS,
-  plainId,
   type Recorded,
   type SavedSend,
   type SendsPage,
@@ -81,7 +80,7 @@ async function failedPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typ
   const { letters, next: after } = await outboxes.dead(from.group, from.after)
   const sends = letters.filter(isNeeded).map((letter) => ({
     ...exportedSend(letter),
-    send: FAILED + plainId(letter.id),
+    send: FAILED + letter.id,
     failure: { ...(letter.envelope.error as SendError), at: letter.failedAt }
   }))
   const isAtFailed = after !== undefined
@@ -99,7 +98,7 @@ async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<ty
     records.set(to, recorded)
     const answer = answerTo(send.serial, await recorded)
     // A message that has failed again gives its sender no second answer. It fails once more after the import.
-    return answer === undefined || (answer.error && isHeard(send.id)) ? send : answered(send, answer)
+    return answer === undefined || (answer.error && send.wasTold) ? send : answered(send, answer)
   })
   const sends = (await Promise.all(resolved)).filter(isNeeded).map(exportedSend)
   const next = {
@@ -123,7 +122,7 @@ export function flawOf({ hasMessages, damaged }: SendsCursor, isAtCut: boolean):
   return 'the ordered objects were not read as of one moment, so a message between them may be lost or repeated'
 }
 
-export function exportedSend({ id, envelope, content, context, answer }: SavedSend): ExportedSend {
+export function exportedSend({ id, wasTold, envelope, content, context, answer }: SavedSend): ExportedSend {
   const { kind, from, isInstance, to, method, wantsAnswer, allowance, sentAt, attempts } = envelope
   const request = kind !== 'message' && { ...(decoded(content) as WebhookContent), method }
   const options = {
@@ -131,16 +130,17 @@ export function exportedSend({ id, envelope, content, context, answer }: SavedSe
     ...(kind === 'webhook' && { attempts: envelope.maxAttempts }),
     ...(context && { context: decoded(context) })
   }
+  const error = answer && toLegacyError(answer)
   return {
-    ...{ send: plainId(id), kind, from, isInstance, to, method },
-    ...(isHeard(id) && { hasFailedBefore: true }),
+    ...{ send: id, kind, from, isInstance, to, method },
+    ...(wasTold && { hasFailedBefore: true }),
     ...(kind === 'message' && { args: toJson(decoded(content)) }),
     ...{ options: toJson(options), wantsAnswer, allowance, sentAt, attempts },
     ...(answer && {
       answer: {
         ...(answer.status !== undefined && { status: answer.status }),
         ...(answer.value && { value: toJson(decoded(answer.value)) }),
-        ...(answer.error && { error: answer.error })
+        ...(error && { error })
       }
     })
   }
@@ -222,7 +222,7 @@ function savedSend(line: ExportedSend): SavedSend {
     ...{ allowance, sentAt, maxAttempts, attempts, isAnswered: answer !== undefined, error: undefined },
     bytes: content.length + (context?.length ?? 0)
   }
-  const saved = { id: hasFailedBefore ? heardId(id) : id, envelope, content, context }
+  const saved = { id, ...(hasFailedBefore && { wasTold: true as const }), envelope, content, context }
   return { ...saved, answer: answer === undefined ? undefined : savedAnswer(answer, kind) }
 }
 
@@ -241,7 +241,7 @@ function savedAnswer(answer: NonNullable<ExportedSend['answer']>, kind: Send['ki
   const isError =
     error === undefined || (typeof error?.code === 'string' && typeof error.message === 'string')
   if (!isError || !isWhole(status ?? 0, 999)) throw invalid(NOT_AS_EXPORTED)
-  return {
+  return fromLegacyAnswer({
     status: status ?? undefined,
     // The body of a response is limited before it is encoded.
     value:
@@ -249,7 +249,7 @@ function savedAnswer(answer: NonNullable<ExportedSend['answer']>, kind: Send['ki
         ? undefined
         : encodeValue(fromJson(value), 'the answer', kind === 'request' ? EXCHANGE_BYTES : 2 * SEND_BYTES),
     error: error && sendError(error.code, error.message)
-  }
+  })
 }
 
 const NOT_AS_EXPORTED = 'a send has to have the properties and types that it has in an export'

@@ -60,19 +60,12 @@ export function unlessDamaged<T>(read: () => T): T | undefined {
 
 /** How one kind of value is stored. `decode` throws Damaged. */
 export interface Format<T> {
-  encode(value: T): Uint8Array
+  /** @param isLegacy whether release 0.3.0 has to read the bytes */
+  encode(value: T, isLegacy?: boolean): Uint8Array
   decode(bytes: Uint8Array | undefined): T
 }
 
 const writer = new Writer()
-
-/** `write` and `read` are for a value that is a part of a message. */
-export function format<T>(
-  write: (to: Writer, value: T) => void,
-  read: (from: Reader) => T
-): Format<T> & { readonly write: typeof write; readonly read: typeof read } {
-  return { ...stored({ write, read }), write, read }
-}
 
 /** The format of a value that is stored by itself. It is still a codec, so that it can also be a part of a message. */
 export function stored<Declared extends Codec<unknown>>(
@@ -80,8 +73,8 @@ export function stored<Declared extends Codec<unknown>>(
 ): Declared & Format<TypeOf<Declared>> {
   return {
     ...codec,
-    encode(value) {
-      codec.write(writer.begin(), value)
+    encode(value, isLegacy) {
+      codec.write(writer.begin(isLegacy), value)
       return writer.copied()
     },
     decode(bytes) {

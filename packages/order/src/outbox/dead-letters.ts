@@ -15,7 +15,6 @@ import {
   OUTBOX_KEYS,
   PAGE_BYTES,
   PAGE_SENDS,
-  plainId,
   type Serial
 } from './format.ts'
 import type { OutboxParts } from './parts.ts'
@@ -65,7 +64,7 @@ export class DeadLetters {
   }
 
   has(id: string): boolean {
-    return this.#byId.has(plainId(id))
+    return this.#byId.has(id)
   }
 
   /** Undefined if it is not kept. @throws Damaged */
@@ -106,10 +105,10 @@ export class DeadLetters {
   }
 
   /** The sender has not learnt of this letter's failure after all, so it is told whatever becomes of a resend. */
-  unheard(id: string): Change[] {
-    const key = OUTBOX_KEYS.deadHead + this.#byId.get(plainId(id))?.serial
+  untell(id: string): Change[] {
+    const key = OUTBOX_KEYS.deadHead + this.#byId.get(id)?.serial
     const head = unlessDamaged(() => DEAD_HEAD.decode(this.#parts.store.view.read(key)))
-    return head === undefined ? [] : [[key, DEAD_HEAD.encode({ ...head, id: plainId(id) })]]
+    return head === undefined ? [] : [[key, DEAD_HEAD.encode({ ...head, wasTold: undefined })]]
   }
 
   /** Empty if it is not kept. */
@@ -117,7 +116,7 @@ export class DeadLetters {
     const head = unlessDamaged(() =>
       DEAD_HEAD.decode(this.#parts.store.view.read(OUTBOX_KEYS.deadHead + serial))
     )
-    const letter = head && this.#byId.get(plainId(head.id))
+    const letter = head && this.#byId.get(head.id)
     return letter?.serial === serial ? this.#remove(letter) : []
   }
 
@@ -146,7 +145,7 @@ export class DeadLetters {
     const kind = envelope.isAnswered || envelope.kind === 'request' ? 'answer' : envelope.kind
     const queue = kind === 'webhook' ? `to ${envelope.to}` : kind
     const bytes = envelope.bytes + HEAD_BYTES
-    const letter = { serial, id: plainId(id), from: envelope.from, kind, queue, failedAt, bytes } as const
+    const letter = { serial, id, from: envelope.from, kind, queue, failedAt, bytes } as const
     const own = this.#queues.get(queue) ?? { letters: new Set(), bytes: 0 }
     this.#queues.set(queue, own)
     own.letters.add(letter)

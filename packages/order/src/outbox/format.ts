@@ -5,28 +5,48 @@
 //   q serial          a send that waits: its envelope
 //   b serial          its content and context;  `b serial a`: its answer, until onAnswer has run
 //   f serial          the envelope of a send that has failed for good
-//   n serial          the id of a webhook, or of a send that was imported or resent
-//   d serial          a dead letter: its id, its envelope and when it failed;  `k serial`: its content, context and answer
+//   n serial          the name of a webhook, or of a send that was imported or resent
+//   d serial          a dead letter: its name, its envelope and when it failed;  `k serial`: its content, context and answer
 //   m group key       the answers to the latest messages from that group to this object
 //   j group           the floor (low-water mark) of that group: it has recorded the answers to all its messages below this serial number
 //   M group key, J group   the same in a cluster with more than 256 groups, where a group's number takes two bytes
 import {
   type EncodedValue,
   EXCHANGE_BYTES,
+  type Extensible,
+  fromLegacyAnswer,
+  fromLegacySendId,
   type Key,
   METHOD_CHARACTERS,
   type Millis,
-  type Reader,
-  readKey,
+  type MissingBody,
   SEND_ALLOWANCE,
-  SEND_BYTES,
   SEND_KINDS,
   type Send,
   type SendError,
-  type Writer
+  TaggedFields,
+  toLegacyError,
+  toLegacySendId,
+  WireError
 } from '@halley/model'
-import { format } from '../disk/layout.ts'
-import { readBoolean, readOptional, writeList, writeOptional } from '../wire/raft.ts'
+import { stored } from '../disk/layout.ts'
+import {
+  BOOLEAN,
+  bytes,
+  type Codec,
+  hex,
+  KEY,
+  list,
+  merged,
+  oneOf,
+  optional,
+  orUndefined,
+  PRESENCE,
+  pair,
+  struct,
+  text,
+  whole
+} from '../wire/codec.ts'
 
 export const OUTBOX_KEYS = {
   envelope: 'q',
@@ -51,7 +71,7 @@ export function serialOf(index: number, position: number): Serial {
 }
 
 /** What the leader keeps in memory of a send. */
-export interface Envelope extends Pick<Send, 'kind' | 'to' | 'method'> {
+export interface Envelope extends Pick<Send, 'kind' | 'to' | 'method'>, Extensible {
   /** The sender's key as clients see it, and its incarnation. A later object with that key gets no answer. */
   readonly from: string
   readonly born: string
@@ -79,18 +99,24 @@ export function answerKey(serial: Serial): string {
   return `${OUTBOX_KEYS.content}${serial}a`
 }
 
+export function isAnswerKey(key: string): boolean {
+  return key === answerKey(key.slice(1, 1 + SERIAL_DIGITS))
+}
+
 /** A message on its way to the receiver's group. */
 export interface Letter extends Pick<Envelope, 'from' | 'isInstance' | 'method' | 'allowance'> {
   readonly serial: Serial
   readonly args: EncodedValue
 }
 
-export interface Answer {
+export interface Answer extends Extensible {
   /** The HTTP status of a webhook's response. */
   readonly status?: number | undefined
   /** What the method returned, the body of a webhook's response, or the head and the body of a request's. */
   readonly value?: EncodedValue | undefined
   readonly error?: SendError | undefined
+  /** Why a webhook that has succeeded has no body. */
+  readonly missingBody?: MissingBody | undefined
   /** The receiver has sent something itself, and so has used the allowance of the message. */
   readonly hasSent?: boolean
 }
@@ -111,9 +137,15 @@ export interface Delivered {
   readonly obstacle?: SendError | undefined
 }
 
-/** A send with all that it needs to continue in another cluster. */
-export interface SavedSend {
+/** What stays with a send when it is resent, exported or kept as a dead letter. */
+export interface SendName extends Extensible {
   readonly id: string
+  /** Its sender has been told that it failed, and is not told so again. */
+  readonly wasTold?: true | undefined
+}
+
+/** A send with all that it needs to continue in another cluster. */
+export interface SavedSend extends SendName {
   /** Its `born` has no meaning in another cluster. If the sender is gone, `wantsAnswer` is false. */
   readonly envelope: Envelope
   readonly content: EncodedValue
@@ -131,24 +163,6 @@ export interface DeadLettersPage {
   readonly letters: readonly (DeadLetter & { readonly serial: Serial })[]
   /** Present if more follow: the serial number of the last one. */
   readonly next?: Serial | undefined
-}
-
-const ID_CHARACTERS = 64
-
-/** Ends the stored id of a send whose sender has been told that it failed. An envelope has no room for a flag that earlier releases read. */
-const HEARD = '+'
-
-export function heardId(id: string): string {
-  return plainId(id).slice(0, ID_CHARACTERS - HEARD.length) + HEARD
-}
-
-export function isHeard(id: string): boolean {
-  return id.endsWith(HEARD)
-}
-
-/** The id as objects, destinations and operators see it. */
-export function plainId(id: string): string {
-  return isHeard(id) ? id.slice(0, -HEARD.length) : id
 }
 
 export interface SendsPage {
@@ -197,149 +211,118 @@ export function sendError(code: string, message: string): SendError {
   return { code: code.slice(0, CODE_CHARACTERS), message: message.slice(0, ERROR_CHARACTERS).toWellFormed() }
 }
 
-export function writeError(to: Writer, { code, message }: SendError): void {
-  to.text(code)
-  to.text(message)
-}
+export const ERROR: Codec<SendError> = struct({
+  code: text(CODE_CHARACTERS),
+  message: text(ERROR_CHARACTERS)
+})
 
-export function readError(from: Reader): SendError {
-  return { code: from.text('the code', CODE_CHARACTERS), message: from.text('the error', ERROR_CHARACTERS) }
-}
+export const SERIAL = stored(hex(SERIAL_DIGITS))
 
-function writeSerial(to: Writer, serial: Serial): void {
-  to.hex(serial, SERIAL_DIGITS)
-}
+export const METHOD = text(METHOD_CHARACTERS)
 
-function readSerial(from: Reader): Serial {
-  return from.hex(SERIAL_DIGITS / 2)
-}
+export const ADDRESS = struct({ kind: oneOf(SEND_KINDS), to: KEY, method: METHOD })
 
-export function writeAddress(to: Writer, send: Pick<Send, 'kind' | 'to' | 'method'>): void {
-  to.byte(SEND_KINDS.indexOf(send.kind))
-  to.text(send.to)
-  to.text(send.method)
-}
+const BODY = bytes(EXCHANGE_BYTES)
 
-export function readAddress(from: Reader): Pick<Send, 'kind' | 'to' | 'method'> {
-  return { kind: from.oneOf('the kind', SEND_KINDS), to: readKey(from), method: readMethod(from) }
-}
+export const CONTENT = stored(struct({ content: BODY, context: optional(BODY) }))
 
-function readMethod(from: Reader): string {
-  return from.text('the method', METHOD_CHARACTERS)
-}
+// ── formats with tagged fields. A new field is declared in its table ──
 
-function writeBytes(to: Writer, bytes: Uint8Array): void {
-  to.bytes(bytes)
-}
+const NAME_FIELDS = new TaggedFields<SendName>({ wasTold: { tag: 1, codec: PRESENCE } })
 
-function readBytes(from: Reader): Uint8Array {
-  return from.bytes('the content', EXCHANGE_BYTES)
-}
+const ENVELOPE_FIELDS = new TaggedFields<Envelope>({})
 
-export function writeLetter(to: Writer, { serial, from, isInstance, method, allowance, args }: Letter): void {
-  writeSerial(to, serial)
-  to.text(from)
-  to.byte(Number(isInstance))
-  to.text(method)
-  to.varint(allowance)
-  to.bytes(args)
-}
+const ANSWER_FIELDS = new TaggedFields<Answer>({
+  missingBody: { tag: 1, codec: oneOf(['too-large', 'cut-off']) }
+})
 
-export function readLetter(from: Reader): Letter {
-  return {
-    serial: readSerial(from),
-    from: readKey(from),
-    isInstance: readBoolean(from, 'instance'),
-    method: readMethod(from),
-    allowance: from.varint('the allowance', 0, SEND_ALLOWANCE),
-    args: from.bytes('the content', 2 * SEND_BYTES)
+export const SEND_ID = text(64)
+
+/** if there are tagged fields: a 0, with which no id begins, and the fields · id */
+export const NAME = stored<Codec<SendName>>({
+  write(to, name) {
+    if (NAME_FIELDS.areWritten(to, name)) {
+      to.byte(0)
+      NAME_FIELDS.write(to, name)
+    }
+    to.text(to.isLegacy ? toLegacySendId(name) : name.id)
+  },
+  read(from) {
+    const fields = { id: SEND_ID.read(from, 'id') }
+    const hasFields = fields.id === ''
+    if (hasFields) NAME_FIELDS.read(from, fields)
+    const name = { ...fields, ...fromLegacySendId(hasFields ? SEND_ID.read(from, 'id') : fields.id) }
+    if (name.id === '') throw new WireError('the id is empty')
+    return name
   }
-}
+})
 
-function writeAnswer(to: Writer, { status, value, error, hasSent = false }: Answer): void {
-  writeOptional(to, status, (_, number) => to.varint(number))
-  writeOptional(to, value, writeBytes)
-  writeOptional(to, error, writeError)
-  to.byte(Number(hasSent))
-}
+const FIXED_ENVELOPE = struct({
+  ...ADDRESS.fields,
+  from: KEY,
+  born: text(16),
+  isInstance: BOOLEAN,
+  wantsAnswer: BOOLEAN,
+  isAnswered: BOOLEAN,
+  allowance: whole(0, SEND_ALLOWANCE),
+  sentAt: whole(),
+  bytes: whole(0, 2 * EXCHANGE_BYTES),
+  maxAttempts: whole(),
+  attempts: whole(0, 2 ** 40)
+})
 
-function readAnswer(from: Reader): Answer {
-  return {
-    status: readOptional(from, () => from.varint('the status')),
-    value: readOptional(from, readBytes),
-    error: readOptional(from, readError),
-    hasSent: readBoolean(from, 'sent')
+/** The flags of an envelope, and those of an answer. */
+const [HAS_ERROR, HAS_SENT, HAS_FIELDS] = [1, 1, 2]
+
+/** the fixed fields · flags (error, fields) · error · fields */
+export const ENVELOPE = stored<Codec<Envelope>>({
+  write(to, envelope) {
+    const hasFields = ENVELOPE_FIELDS.areWritten(to, envelope)
+    FIXED_ENVELOPE.write(to, envelope)
+    to.byte((envelope.error ? HAS_ERROR : 0) | (hasFields ? HAS_FIELDS : 0))
+    if (envelope.error) ERROR.write(to, envelope.error)
+    if (hasFields) ENVELOPE_FIELDS.write(to, envelope)
+  },
+  read(from, name) {
+    const fixed = FIXED_ENVELOPE.read(from, name)
+    const flags = from.flags('the envelope', HAS_ERROR | HAS_FIELDS)
+    const envelope = { ...fixed, error: flags & HAS_ERROR ? ERROR.read(from, 'error') : undefined }
+    if (flags & HAS_FIELDS) ENVELOPE_FIELDS.read(from, envelope)
+    return envelope
   }
-}
+})
 
-export const ENVELOPE = format<Envelope>(
-  (to, envelope) => {
-    const { allowance, sentAt, bytes, maxAttempts, attempts } = envelope
-    writeAddress(to, envelope)
-    to.text(envelope.from)
-    to.text(envelope.born)
-    for (const flag of [envelope.isInstance, envelope.wantsAnswer, envelope.isAnswered]) to.byte(Number(flag))
-    for (const number of [allowance, sentAt, bytes, maxAttempts, attempts]) to.varint(number)
-    writeOptional(to, envelope.error, writeError)
+const FIXED_ANSWER = struct({
+  status: orUndefined(whole()),
+  value: orUndefined(BODY),
+  error: orUndefined(ERROR)
+})
+
+/** the fixed fields · flags (hasSent, fields) · fields */
+export const ANSWER = stored<Codec<Answer>>({
+  write(to, answer) {
+    const { status, value, error, hasSent } = answer
+    const hasFields = ANSWER_FIELDS.areWritten(to, answer)
+    FIXED_ANSWER.write(to, { status, value, error: to.isLegacy ? toLegacyError(answer) : error })
+    to.byte((hasSent ? HAS_SENT : 0) | (hasFields ? HAS_FIELDS : 0))
+    if (hasFields) ANSWER_FIELDS.write(to, answer)
   },
-  (from) => ({
-    ...readAddress(from),
-    from: readKey(from),
-    born: from.text('the incarnation', 16),
-    isInstance: readBoolean(from, 'instance'),
-    wantsAnswer: readBoolean(from, 'wants an answer'),
-    isAnswered: readBoolean(from, 'answered'),
-    allowance: from.varint('the allowance', 0, SEND_ALLOWANCE),
-    sentAt: from.varint('sentAt'),
-    bytes: from.varint('the bytes', 0, 2 * EXCHANGE_BYTES),
-    maxAttempts: from.varint('the most attempts'),
-    attempts: from.varint('the attempts', 0, 2 ** 40),
-    error: readOptional(from, readError)
-  })
-)
+  read(from, name) {
+    const fixed = FIXED_ANSWER.read(from, name)
+    const flags = from.flags('the answer', HAS_SENT | HAS_FIELDS)
+    const answer = { ...fixed, hasSent: (flags & HAS_SENT) !== 0 }
+    if (flags & HAS_FIELDS) ANSWER_FIELDS.read(from, answer)
+    return fromLegacyAnswer(answer)
+  }
+})
 
-export const CONTENT = format<Pick<Send, 'content' | 'context'>>(
-  (to, { content, context }) => {
-    to.bytes(content)
-    writeOptional(to, context, writeBytes)
-  },
-  (from) => ({ content: readBytes(from), context: readOptional(from, readBytes) })
-)
+// ── formats that contain those ──
 
-export const ANSWER = format(writeAnswer, readAnswer)
+export const DEAD_HEAD = stored(merged(NAME, struct({ envelope: ENVELOPE, failedAt: whole() })))
 
-export const ID = format<string>(
-  (to, id) => to.text(id),
-  (from) => from.text('the id', ID_CHARACTERS)
-)
-
-export const DEAD_HEAD = format<Pick<DeadLetter, 'id' | 'envelope' | 'failedAt'>>(
-  (to, { id, envelope, failedAt }) => {
-    ID.write(to, id)
-    ENVELOPE.write(to, envelope)
-    to.varint(failedAt)
-  },
-  (from) => ({ id: ID.read(from), envelope: ENVELOPE.read(from), failedAt: from.varint('failedAt') })
-)
-
-export const DEAD_BODY = format<Pick<DeadLetter, 'content' | 'context' | 'answer'>>(
-  (to, letter) => {
-    CONTENT.write(to, letter)
-    writeOptional(to, letter.answer, ANSWER.write)
-  },
-  (from) => ({ ...CONTENT.read(from), answer: readOptional(from, ANSWER.read) })
-)
-
-export const FLOOR = format(writeSerial, readSerial)
+export const DEAD_BODY = stored(struct({ ...CONTENT.fields, answer: optional(ANSWER) }))
 
 /** In the order of their serial numbers. */
 export type Received = readonly (readonly [Serial, Answer])[]
 
-export const RECEIVED = format<Received>(
-  (to, received) =>
-    writeList(to, received, (_, [serial, answer]) => {
-      writeSerial(to, serial)
-      writeAnswer(to, answer)
-    }),
-  (from) => from.list('answers', LETTERS, () => [readSerial(from), readAnswer(from)] as const)
-)
+export const RECEIVED = stored(list(pair(SERIAL, ANSWER), LETTERS))

@@ -33,12 +33,12 @@ import {
   type Answer,
   type Delivered,
   type Delivery,
-  FLOOR,
   type Letter,
   OUTBOX_KEYS,
   RECEIVED,
   type Received,
   type Recorded,
+  SERIAL,
   type Serial,
   sendError
 } from './format.ts'
@@ -116,7 +116,7 @@ export class Inbox {
       known = { received: letters.map(({ serial }) => [serial, FORGOTTEN]), floor: batch.floor }
       store.append([
         [batch.name, RECEIVED.encode(known.received)],
-        [floorKey(batch.group, groups), FLOOR.encode(known.floor)]
+        [floorKey(batch.group, groups), SERIAL.encode(known.floor)]
       ])
     }
     for (const letter of letters.slice(answers.length)) {
@@ -220,7 +220,7 @@ export class Inbox {
     }
     if (changes.length === 0) return
     if (floor > (unlessDamaged(() => floorIn(store.view, group, groups)) ?? ''))
-      changes.push([floorKey(group, groups), FLOOR.encode(floor)])
+      changes.push([floorKey(group, groups), SERIAL.encode(floor)])
     store.append(changes)
   }
 }
@@ -257,7 +257,7 @@ function recordKey(key: Key, senders: number, groups: number): string {
 /** @throws Damaged */
 function floorIn(view: Readable, group: number, groups: number): Serial {
   const bytes = view.read(floorKey(group, groups))
-  return bytes === undefined ? '' : FLOOR.decode(bytes)
+  return bytes === undefined ? '' : SERIAL.decode(bytes)
 }
 
 function floorKey(group: number, groups: number): string {

@@ -54,14 +54,11 @@ import {
   type Answer,
   type DeadLetter,
   type Delivered,
-  heardId,
-  isHeard,
   LETTERS,
   type Letter,
   lent,
   OUTBOX_KEYS,
   PAGE_BYTES,
-  plainId,
   type SavedSend,
   sendError,
   serialOf
@@ -69,7 +66,7 @@ import {
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isPassing, type OutboxParts, type WebhookResult } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
-import { attemptsAt, BACKOFF, backoffMs, judge, meaningOf } from './retries.ts'
+import { attemptsAt, BACKOFF, backoffMs, judge } from './retries.ts'
 
 type Done = Parameters<Serve<Entry>>[1]
 
@@ -181,9 +178,7 @@ export class Outbox {
     const borns = sends.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
     const known = this.pending.idsFrom(sends)
     const added = sends.flatMap((send, at) =>
-      known.has(plainId(send.id))
-        ? []
-        : this.pending.restore(send, borns[at] as string, serialOf(index(), at))
+      known.has(send.id) ? [] : this.pending.restore(send, borns[at] as string, serialOf(index(), at))
     )
     store.append(added.flatMap(({ changes }) => changes))
     this.#afterCommit(() => {
@@ -223,17 +218,16 @@ export class Outbox {
     })
     if (this.#isRetiring) return RETIRING
     const waiting = pending.idsFrom(found)
-    const letters = found.filter(({ id }) => !waiting.has(plainId(id)))
+    const letters = found.filter(({ id }) => !waiting.has(id))
     const entries: Entry[] = []
     const changes: Change[] = []
     let bytes = 0
     for (const [position, letter] of letters.entries()) {
       const serial = serialOf(index(), position)
       const isRenamed = withNewIds && letter.envelope.kind === 'webhook' && letter.answer === undefined
-      const name = isRenamed ? pending.newId(serial) : plainId(letter.id)
+      const id = isRenamed ? pending.newId(serial) : letter.id
       const envelope = { ...letter.envelope, sentAt: store.time, attempts: 0, error: undefined }
-      const send = { ...letter, envelope, id: isHeard(letter.id) ? heardId(name) : name }
-      const added = pending.restore(send, envelope.born, serial)
+      const added = pending.restore({ ...letter, envelope, id }, envelope.born, serial)
       entries.push(added.entry)
       changes.push(...dead.remove(letter.serial), ...pending.forgetFailure(letter.serial), ...added.changes)
       bytes += envelope.bytes
@@ -500,7 +494,7 @@ export class Outbox {
     const changes = settled.flatMap(([entry, answer]) => {
       if (entry.isRemoved) return []
       const { wantsAnswer, allowance } = entry.envelope
-      const { error } = meaningOf(answer)
+      const { error } = answer
       // A workflow handles the failure of its request, so no operator has to.
       const isKept = entry.envelope.kind !== 'request'
       // For a run, a method that throws is no failed send at all.
@@ -521,7 +515,7 @@ export class Outbox {
     this.#afterCommit(() => {
       for (const [entry, answer] of settled) {
         const { kind } = entry.envelope
-        if (meaningOf(answer).error === undefined)
+        if (answer.error === undefined)
           counts.add(kind === 'message' ? 'messagesDelivered' : 'webhooksDelivered')
         lane.delete(entry)
         this.#unanswered.delete(entry)
@@ -608,8 +602,7 @@ export class Outbox {
         EXCHANGE_BYTES
       )
     }
-    const stored = this.pending.answerOf(entry)
-    const { status, value } = stored
+    const { status, value, error, missingBody } = this.pending.answerOf(entry)
     const [sent, own, got] = [content, context, value].map(decoded)
     const parts =
       kind === 'message'
@@ -623,7 +616,8 @@ export class Outbox {
       ...parts,
       context: own,
       ...(this.pending.isResent(entry) && { resent: true }),
-      ...meaningOf(stored)
+      ...(error && { error }),
+      ...(missingBody && { missingBody })
     }
     return encodeValue(answer, 'the answer', PLAIN_VALUE_BYTES)
   }
@@ -653,8 +647,8 @@ export class Outbox {
   #keep(entry: Entry, error: SendError): Change[] {
     const { pending, dead } = this
     const { isAnswered, attempts } = entry.envelope
-    const id = pending.storedIdOf(entry)
-    if (dead.has(id)) return isAnswered ? dead.unheard(id) : []
+    const name = pending.nameOf(entry)
+    if (dead.has(name.id)) return isAnswered ? dead.untell(name.id) : []
     const body = unlessDamaged(() => ({
       ...pending.contentOf(entry),
       answer: isAnswered ? pending.answerOf(entry) : undefined
@@ -662,7 +656,13 @@ export class Outbox {
     if (body === undefined) return []
     const envelope = { ...entry.envelope, attempts: attempts + 1, error }
     const failedAt = this.#parts.store.time
-    return dead.keep(entry.serial, { ...body, id: isAnswered ? id : heardId(id), envelope, failedAt })
+    return dead.keep(entry.serial, {
+      ...name,
+      ...(!isAnswered && { wasTold: true }),
+      ...body,
+      envelope,
+      failedAt
+    })
   }
 
   /** Undefined if the records are damaged. */

@@ -26,17 +26,16 @@ import {
   CONTENT,
   ENVELOPE,
   type Envelope,
-  ID,
-  isHeard,
+  NAME,
   OUTBOX_KEYS,
-  plainId,
   type SavedSend,
+  type SendName,
   type Serial,
   SHOWN,
   serialOf
 } from './format.ts'
 import type { OutboxParts } from './parts.ts'
-import { idFrom, sendId } from './saved.ts'
+import { idFrom, nameOfSend } from './saved.ts'
 
 /** A send that waits, as the leader holds it in memory. */
 export interface Entry {
@@ -108,16 +107,16 @@ export class Pending {
   }
 
   idOf(entry: Entry): string {
-    return plainId(this.storedIdOf(entry))
+    return this.nameOf(entry).id
   }
 
-  storedIdOf({ serial }: Entry): string {
-    return sendId(this.#parts.store.view, this.#parts, serial)
+  nameOf({ serial }: Entry): SendName {
+    return nameOfSend(this.#parts.store.view, this.#parts, serial)
   }
 
   /** Whether it was resent after its sender was told that it had failed. */
   isResent(entry: Entry): boolean {
-    return isHeard(this.storedIdOf(entry))
+    return this.nameOf(entry).wasTold === true
   }
 
   /** The ids of what these objects have waiting. */
@@ -188,7 +187,7 @@ export class Pending {
       this.#enter(entry)
       changes.push(...this.update(entry, {}), [OUTBOX_KEYS.content + entry.serial, CONTENT.encode(send)])
       if (kind !== 'message')
-        changes.push([OUTBOX_KEYS.id + entry.serial, ID.encode(this.newId(entry.serial))])
+        changes.push([OUTBOX_KEYS.id + entry.serial, NAME.encode({ id: this.newId(entry.serial) })])
       return entry
     })
     return { entries, changes }
@@ -196,7 +195,7 @@ export class Pending {
 
   /** Takes over a send from an export, or a dead letter. @param born of the object that gets its answer */
   restore(send: SavedSend, born: string, serial: Serial): { entry: Entry; changes: Change[] } {
-    const { id, envelope, answer } = send
+    const { envelope, answer } = send
     const entry = {
       serial,
       isInherited: true as const,
@@ -206,7 +205,7 @@ export class Pending {
     const changes: Change[] = [
       ...this.update(entry, {}),
       [OUTBOX_KEYS.content + serial, CONTENT.encode(send)],
-      [OUTBOX_KEYS.id + serial, ID.encode(id)]
+      [OUTBOX_KEYS.id + serial, NAME.encode(send)]
     ]
     if (answer !== undefined) changes.push([answerKey(serial), ANSWER.encode(answer)])
     return { entry, changes }

@@ -41,9 +41,8 @@ export function judge(
       ...(result.isFinal ? {} : { retryInMs: 0 })
     }
   const { status, body: value, missingBody, retryAfterMs } = result
-  const missing = missingBody && MISSING[missingBody]
-  const said = `the destination answered ${status}${missing?.message ?? ''}`
-  if (isSuccess(status)) return { answer: { status, value, error: missing && sendError(missing.code, said) } }
+  if (status >= 200 && status < 300) return { answer: { status, value, missingBody } }
+  const said = `the destination answered ${status}${missingBody ? MISSING[missingBody] : ''}`
   // The IETF's draft for Idempotency-Key has a destination answer 409 while it works on an earlier request with the same key.
   const isRunning = status === 409 && (mayOverlap || retryAfterMs !== undefined)
   const redirect = status >= 300 && status < 400 ? '; redirects are not followed' : ''
@@ -53,19 +52,7 @@ export function judge(
   return mayPass ? { answer, retryInMs: Math.min(retryAfterMs ?? 0, RETRY_AFTER_MS) } : { answer }
 }
 
-/** Stored answers and exports have no field for a missing body. So a success carries it as an error, which `meaningOf` takes out again. */
-const MISSING: Record<MissingBody, SendError> = {
-  'too-large': { code: 'VALUE_TOO_LARGE', message: `, with a body of more than ${SEND_BYTES} bytes` },
-  'cut-off': { code: 'WEBHOOK_FAILED', message: ', with a body that was cut off' }
-}
-
-/** Why the send has failed, or why a webhook that has succeeded has no body. */
-export function meaningOf({ status, error }: Answer): { error?: SendError; missingBody?: MissingBody } {
-  if (error === undefined) return {}
-  if (!isSuccess(status ?? 0)) return { error }
-  return { missingBody: error.code === MISSING['too-large'].code ? 'too-large' : 'cut-off' }
-}
-
-function isSuccess(status: number): boolean {
-  return status >= 200 && status < 300
+const MISSING: Record<MissingBody, string> = {
+  'too-large': `, with a body of more than ${SEND_BYTES} bytes`,
+  'cut-off': ', with a body that was cut off'
 }

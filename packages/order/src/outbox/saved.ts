@@ -13,12 +13,13 @@ import {
   CONTENT,
   ENVELOPE,
   type Envelope,
-  ID,
   lent,
+  NAME,
   OUTBOX_KEYS,
   PAGE_BYTES,
   PAGE_SENDS,
   type SavedSend,
+  type SendName,
   type SendsPage,
   type Serial
 } from './format.ts'
@@ -30,9 +31,9 @@ export interface GroupName {
 }
 
 /** The same under every leader. A message has no stored id, nor has a webhook that an earlier release accepted. */
-export function sendId(view: Readable, { actor, group }: GroupName, serial: Serial): string {
+export function nameOfSend(view: Readable, { actor, group }: GroupName, serial: Serial): SendName {
   const stored = view.read(OUTBOX_KEYS.id + serial)
-  return (stored && unlessDamaged(() => ID.decode(stored))) ?? idFrom(`${actor} ${group} ${serial}`)
+  return (stored && unlessDamaged(() => NAME.decode(stored))) ?? { id: idFrom(`${actor} ${group} ${serial}`) }
 }
 
 export function idFrom(text: string): string {
@@ -56,7 +57,7 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
     last = key.slice(OUTBOX_KEYS.envelope.length)
     const send = unlessDamaged(() => savedSend(view, last, ENVELOPE.decode(value)))
     if (send === undefined) damaged++
-    else sends.push({ ...send, id: sendId(view, name, last), serial: last })
+    else sends.push({ ...send, ...nameOfSend(view, name, last), serial: last })
     bytes += (send?.envelope.bytes ?? 0) + (send?.answer?.value?.length ?? 0)
   }
   return { sends, damaged, hasReceived }

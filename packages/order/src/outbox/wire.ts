@@ -1,8 +1,9 @@
 // The parts of group messages (../questions.ts) that concern messages and webhooks.
-import type { OutboxSummary } from '@halley/model'
+import { type OutboxSummary, SEND_ALLOWANCE, SEND_BYTES } from '@halley/model'
 import { GROUP } from '../disk/layout.ts'
 import {
   BOOLEAN,
+  bytes,
   type Codec,
   KEY,
   list,
@@ -12,13 +13,12 @@ import {
   optional,
   orUndefined,
   struct,
-  text,
   whole
 } from '../wire/codec.ts'
 import {
+  ADDRESS,
   ANSWER,
   type Backlog,
-  CONTENT,
   DEAD_BODY,
   DEAD_HEAD,
   type DeadLetter,
@@ -26,32 +26,35 @@ import {
   type Delivered,
   type Delivery,
   ENVELOPE,
-  FLOOR,
-  ID,
+  ERROR,
   LETTERS,
+  type Letter,
+  METHOD,
+  NAME,
   PAGE_SENDS,
   RECEIVED,
   type Recorded,
-  readAddress,
-  readError,
-  readLetter,
   type SavedSend,
+  SEND_ID,
+  SERIAL,
   type SendsPage,
-  SHOWN,
-  writeAddress,
-  writeError,
-  writeLetter
+  SHOWN
 } from './format.ts'
 
-export const SERIAL = FLOOR
-export const SEND_ID = ID
-const ERROR = { write: writeError, read: readError }
+const LETTER: Codec<Letter> = struct({
+  serial: SERIAL,
+  from: KEY,
+  isInstance: BOOLEAN,
+  method: METHOD,
+  allowance: whole(0, SEND_ALLOWANCE),
+  args: bytes(2 * SEND_BYTES)
+})
 
 export const DELIVERY: Codec<Delivery> = struct({
   key: ORDERED_KEY,
   group: GROUP,
   floor: SERIAL,
-  letters: list({ write: writeLetter, read: readLetter }, LETTERS)
+  letters: list(LETTER, LETTERS)
 })
 
 export const DELIVERED: Codec<Delivered> = struct({
@@ -59,10 +62,7 @@ export const DELIVERED: Codec<Delivered> = struct({
   obstacle: optional(ERROR)
 })
 
-export const SAVED_SEND: Codec<SavedSend> = merged(
-  struct({ id: ID, envelope: ENVELOPE }),
-  merged(CONTENT, struct({ answer: optional(ANSWER) }))
-)
+export const SAVED_SEND: Codec<SavedSend> = merged(NAME, struct({ envelope: ENVELOPE, ...DEAD_BODY.fields }))
 
 export const DEAD_LETTER: Codec<DeadLetter> = merged(DEAD_HEAD, DEAD_BODY)
 
@@ -90,10 +90,14 @@ export const RECORDED: Codec<Recorded> = struct({
 export const BACKLOG: Codec<Backlog> = struct({ sends: whole(), oldest: KEY, oldestMs: whole() })
 
 const SUMMARIES = list(
-  merged(
-    merged(struct({ id: text(64) }), { write: writeAddress, read: readAddress }),
-    struct({ sentAt: whole(), attempts: whole(), isAnswered: BOOLEAN, error: optional(ERROR) })
-  ),
+  struct({
+    id: SEND_ID,
+    ...ADDRESS.fields,
+    sentAt: whole(),
+    attempts: whole(),
+    isAnswered: BOOLEAN,
+    error: optional(ERROR)
+  }),
   SHOWN
 )
 
