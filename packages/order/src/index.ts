@@ -1,4 +1,6 @@
 // @halley/order: ordered (linearizable) objects, replicated by Raft. Start reading at order.ts.
+
+export { toLegacyChange } from './disk/downgrade.ts'
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
 export { FEW_GROUPS, MAX_GROUPS } from './disk/layout.ts'
 export type { GroupMessage, MemberState } from './group-messages.ts'
@@ -23,10 +25,7 @@ export type { GroupMember, GroupView } from './origin/status-poll.ts'
 export {
   type DeadLetter,
   type DeadLettersPage,
-  heardId,
-  isHeard,
   PAGE_SENDS,
-  plainId,
   type Recorded,
   type SavedSend,
   type SendsPage,

@@ -25,6 +25,7 @@ import {
   createPrng,
   type Deadline,
   type Failure,
+  FORMS,
   type Key,
   LruMap,
   type Message,
@@ -378,7 +379,8 @@ export class Order {
       this.#members?.flush()
     } while (this.#ownMessages.length > 0)
     for (const to of this.#urgent) {
-      for (const body of encodePackets({ groupSet: this.#groupSet, messages: this.#outbox.get(to) ?? [] }))
+      const packet = { groupSet: this.#groupSet, messages: this.#outbox.get(to) ?? [] }
+      for (const body of encodePackets(packet, !this.#init.placement.versions.reads(to, FORMS.fields)))
         emit({ type: 'message.send', to, message: { type: 'ordered', id: 0, body } })
       this.#outbox.delete(to)
     }

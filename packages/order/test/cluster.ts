@@ -96,6 +96,8 @@ export class Cluster {
   readonly unproved = new Set<NodeId>()
   readonly misfits = new Set<NodeId>()
   readonly forgetful = new Set<NodeId>()
+  /** The nodes that announce the protocol level of 0.3.0. */
+  readonly older = new Set<NodeId>()
   /** The nodes whose disks refuse every write. */
   readonly readOnly = new Set<NodeId>()
   listOf: (group: number) => NodeId[] = () => this.list
@@ -139,7 +141,7 @@ export class Cluster {
       disk,
       placement: {
         list: (group, found) => found(this.listOf(group)),
-        versions: { readByAll: () => OWN_FORMS },
+        versions: { readByAll: () => OWN_FORMS, reads: (node) => !this.older.has(node) },
         hasLeft: (node) => this.left.has(node),
         hasProved: (node) => !this.unproved.has(node),
         isMisfit: () => this.misfits.has(self)

@@ -37,7 +37,7 @@ function start(stored = new Map<string, Uint8Array>()) {
     placement: {
       list: (_, found) => found(['self', 'peer']),
       hasProved: () => true,
-      versions: { readByAll: () => OWN_FORMS },
+      versions: { readByAll: () => OWN_FORMS, reads: () => true },
       hasLeft: () => false,
       isMisfit: () => false
     },

@@ -1,5 +1,5 @@
 // The one answer to "can the others read this?". A release that adds formats of messages or records has a new protocol
-// level (model/src/peer-version.ts). A node uses these formats only once `readByAll` has reached that level.
+// level (model/src/peer-version.ts). A node sends these formats to a peer that `reads` them, and stores them once `readByAll` has that level.
 //
 // A node counts with the level that it announced last, so a downgrade lowers it. The members' levels are stored, so neither their being
 // down nor a restart of this node changes an answer. These are the members:
@@ -51,6 +51,11 @@ export class PeerVersions {
   /** The highest protocol level that this node and all other members have. */
   readByAll(): number {
     return this.#summarize().readByAll
+  }
+
+  /** Whether the node has announced this protocol level, or a higher one. */
+  reads(node: NodeId, form: number): boolean {
+    return (this.of(node) ?? OLDEST_PEER).forms >= form
   }
 
   /** The other members. */

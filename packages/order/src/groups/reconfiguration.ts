@@ -20,6 +20,7 @@ export interface Placement extends Topology {
   readonly versions: {
     /** The highest protocol level that all members read (packages/membership/src/peers/versions.ts). */
     readByAll(): number
+    reads(node: NodeId, form: number): boolean
   }
   /** Whether the node has left the ring or is leaving it, or is a visitor of the overlay. */
   hasLeft(node: NodeId): boolean

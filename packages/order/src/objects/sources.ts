@@ -1,7 +1,7 @@
 // Deduplicates the source code of a Raft group's objects. Each distinct source is stored once, with a reference count, and objects name it
 // by an id (format.ts has the keys). These keys sort before the objects, so even a partial snapshot, from which a recovery may continue,
 // has the code of all its objects.
-import { type Code, LruMap, type Sibling, sha256 } from '@halley/model'
+import { type Code, idOfCode, LruMap, type Sibling } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import { BYTES, CODE, HIGHEST_SUM, KEYS, readVersion } from './format.ts'
@@ -26,7 +26,7 @@ export class Codes {
   }
 
   idOf(code: Code): string {
-    const id = this.#ids.get(code) ?? sha256(JSON.stringify([code.hash, code.handlers, code.signature]))
+    const id = this.#ids.get(code) ?? idOfCode(code)
     this.#ids.set(code, id)
     return id
   }
@@ -35,6 +35,8 @@ export class Codes {
   read(id: string): Code {
     const code = this.#cache.get(id) ?? this.#load(id)
     this.#cache.set(id, code)
+    // Another release may have stored it under an id that this one would not compute.
+    this.#ids.set(code, id)
     return code
   }
 

@@ -2,10 +2,11 @@
 //
 // ../order.ts defines member, group set and epoch.
 import { LARGE_RECORD_BYTES, ModelError, Reader, WireError, Writer } from '@halley/model'
+import { toLegacyRaftMessage } from '../disk/downgrade.ts'
 import { GROUP, GROUP_SET, type GroupSet } from '../disk/layout.ts'
 import { GROUP_MESSAGES, type GroupMessage } from '../group-messages.ts'
 import { COUNTER } from '../raft/entries.ts'
-import { type Codec, orUndefined } from './codec.ts'
+import type { Codec } from './codec.ts'
 
 export interface Packet {
   /** Undefined if the sender does not know that the groups were created. */
@@ -16,15 +17,25 @@ export interface Packet {
 /** A packet is closed at this size, so that it stays on the connection's lane for small messages. */
 const PACKET_BYTES = 16 * 1024
 
-const PACKET_HEAD = orUndefined<GroupSet>(GROUP_SET)
+/**
+ * The flags of a packet. `UNCONVERTED`: its entries or snapshots may have tagged fields. A node that has just been downgraded to 0.3.0 would
+ * store those without reading them. The flag makes it drop the packet, and the leader sends the data again once it knows the node's level.
+ */
+const [HAS_GROUP_SET, UNCONVERTED] = [1, 2]
 
 const writer = new Writer()
 
-/** optional group set · messages up to the end, each: type (1 byte) · group · epoch · its fields */
-export function encodePackets({ groupSet, messages }: Packet): Uint8Array[] {
+/**
+ * flags (group set, unconverted) · group set · messages up to the end, each: type (1 byte) · group · epoch · its fields
+ * @param isLegacy whether the receiver runs release 0.3.0
+ */
+export function encodePackets({ groupSet, messages: given }: Packet, isLegacy = false): Uint8Array[] {
+  const messages = isLegacy ? given.map(toLegacyMessage) : given
+  const flags = (groupSet ? HAS_GROUP_SET : 0) | (!isLegacy && messages.some(carriesValues) ? UNCONVERTED : 0)
   const packets: Uint8Array[] = []
   for (let at = 0; at < messages.length; ) {
-    PACKET_HEAD.write(writer.begin(), groupSet)
+    writer.begin(isLegacy).byte(flags)
+    if (groupSet) GROUP_SET.write(writer, groupSet)
     do writeGroupMessage(writer, messages[at++] as GroupMessage)
     while (at < messages.length && writer.length < PACKET_BYTES)
     packets.push(writer.shared())
@@ -32,11 +43,21 @@ export function encodePackets({ groupSet, messages }: Packet): Uint8Array[] {
   return packets
 }
 
+function toLegacyMessage(message: GroupMessage): GroupMessage {
+  return message.type === 'raft' ? { ...message, rpc: toLegacyRaftMessage(message.rpc) } : message
+}
+
+function carriesValues(message: GroupMessage): boolean {
+  if (message.type !== 'raft') return false
+  return message.rpc.type === 'snapshot' || (message.rpc.type === 'append' && message.rpc.entries.length > 0)
+}
+
 /** Undefined if the bytes are malformed. */
 export function decodePacket(bytes: Uint8Array): Packet | undefined {
   try {
     const from = new Reader(bytes)
-    const groupSet = PACKET_HEAD.read(from, 'groupSet')
+    const flags = from.flags('the packet', HAS_GROUP_SET | UNCONVERTED)
+    const groupSet = flags & HAS_GROUP_SET ? GROUP_SET.read(from, 'groupSet') : undefined
     const messages: GroupMessage[] = []
     while (from.at < bytes.length) {
       if (from.at > PACKET_BYTES) throw new WireError('the packet has too many messages')

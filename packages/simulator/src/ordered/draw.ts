@@ -3,6 +3,7 @@
 import { createPrng, type Millis, type NodeId, orderedKey, type Prng, VALUE_BYTES } from '@halley/model'
 import type { NodeOptions } from '@halley/node'
 import { withOddKeys } from '../plan/draw/extremes.ts'
+import { withOlderPeers } from '../plan/draw/older-peers.ts'
 import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { CLASS } from '../world/programs.ts'
@@ -31,7 +32,7 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
       : isSingle
         ? [drawSingleFault(prng.fork('faults'), nodes)]
         : drawFaults(prng.fork('faults'), { nodes, founders, spanMs, isRing, fair })
-  const plan = withOddKeys(prng.fork('odd keys'), {
+  const drawn = withOddKeys(prng.fork('odd keys'), {
     seed,
     nodes,
     founders,
@@ -43,6 +44,7 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     watchers: prng.chance(0.3) ? [{ node: prng.pick(nodes), key: prng.pick(keys).key }] : [],
     faults
   })
+  const plan = withOlderPeers(prng.fork('older peers'), drawn)
   const unmarked = prng.chance(0.15) ? plan.keys.slice(1, 2) : []
   if (hasLeague(seed))
     return withMarks({ ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] }, unmarked)

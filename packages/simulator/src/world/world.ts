@@ -9,6 +9,7 @@ import {
   createPrng,
   decodeMessage,
   encodeMessage,
+  FORMS,
   type GetRequest,
   type IndexMark,
   type Key,
@@ -486,8 +487,10 @@ export class World {
       this.trace.add(to, { type: 'dropped', from, message, why: 'behind NAT' })
       return this.presence.undeliverable(from, to)
     }
-    if (!this.#options.bytes) return this.links.send(from, to, message)
-    const bytes = encodeMessage(message)
+    const { forms } = this.#options.presence
+    const isLegacy = [from, to].some((node) => (forms?.[node] ?? FORMS.fields) < FORMS.fields)
+    if (!this.#options.bytes && !isLegacy) return this.links.send(from, to, message)
+    const bytes = encodeMessage(message, isLegacy)
     try {
       this.links.send(from, to, decodeMessage(bytes))
     } catch (error) {
