@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ownPeerVersion } from '@halley/model'
 import manifest from '../../package.json' with { type: 'json' }
-import { FORMAT_WITH_SHARED_CODE } from '../../packages/storage/src/format.ts'
+import { LATEST_FORMAT } from '../../packages/storage/src/format.ts'
 import { pageOf } from './blocks.ts'
 
 test('the table of versions ends with this release, which has a number of its own', () => {
   const { text } = pageOf('docs/operate/versions.md')
   const rows = [...text.matchAll(/^\| (\d[\d.]+)[^|]*\| (\d+) \| (\d+) \|/gm)].map((row) => row.slice(1))
   const { version, forms } = ownPeerVersion(manifest.version)
-  assert.deepEqual(rows.pop(), [version, String(forms), String(FORMAT_WITH_SHARED_CODE)])
+  assert.deepEqual(rows.pop(), [version, String(forms), String(LATEST_FORMAT)])
   assert.ok(rows.length >= 3 && rows.every(([earlier]) => earlier !== version))
 })

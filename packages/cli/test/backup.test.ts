@@ -72,7 +72,7 @@ test('revisions stay above those of the source, also for a deleted key and a res
   }
 })
 
-test('an import through the library or HTTP raises the revisions, and a downgrade is then refused', async (t) => {
+test('an import through the library or HTTP raises the revisions, and a downgrade warns of that', async (t) => {
   const folder = temporaryFolder(t)
   let source = await startNode(t, join(folder, 'first'))
   const imports = {
@@ -102,7 +102,7 @@ test('an import through the library or HTTP raises the revisions, and a downgrad
     const { revision = 0 } = await source.node.ordered.set('lock', 'Ben')
     assert.ok(revision > last, `${revision} follows ${last}`)
   }
-  assert.match((await downgrade('http')).err, /would hand out lower ones.*DOWNGRADE_UNSAFE/)
+  assert.match((await downgrade('http')).err, /would hand out lower ones/)
   assert.equal((await captured('downgrade', join(folder, 'http'), '--force')).code, 0)
 })
 
@@ -215,7 +215,7 @@ test('a backup that fails leaves nothing behind', async (t) => {
   assert.match((await run('restore', join(folder, 'monday'))).err, /there is no backup in/)
 })
 
-test('a downgrade names what earlier versions would remove, and needs --force to lose objects', async (t) => {
+test('a downgrade names what versions before 0.3.0 would remove, and needs --force to lose objects', async (t) => {
   const data = join(temporaryFolder(t), 'data')
   const first = await startNode(t, data)
   await first.node.put('small', { code: 'export default {}' })
@@ -224,11 +224,10 @@ test('a downgrade names what earlier versions would remove, and needs --force to
   await first.node.stop()
   const refused = await captured('downgrade', data)
   assert.deepEqual([refused.code, refused.out], [1, ''])
-  assert.match(
-    refused.err,
-    /--max-code .*\n {2}long-code\nVersion 0\.1\.0 .*\n {2}long-value\n.*DOWNGRADE_UNSAFE/
-  )
-  assert.match((await captured('downgrade', data, '--force')).out, /losses listed above; .* back: 1\nOrdered/)
+  assert.match(refused.err, /DOWNGRADE_UNSAFE/)
+  const { out, err: warning } = await captured('downgrade', data, '--force')
+  assert.match(out, /^version 0\.3\.0 can open .* rewritten: 1$/)
+  assert.match(warning, /--max-code .*\n {2}long-code\nVersion 0\.1\.0 .*\n {2}long-value$/)
 
   const second = await startNode(t, data)
   await second.node.delete('long-code')
@@ -236,5 +235,5 @@ test('a downgrade names what earlier versions would remove, and needs --force to
   await second.node.stop()
   const { code, err } = await captured('downgrade', data)
   assert.equal(code, 0)
-  assert.match(err, /^Version 0\.1\.0 .*\n {2}long-value$/)
+  assert.match(err, /^Do not go back further .*\nVersion 0\.1\.0 .*\n {2}long-value$/)
 })

@@ -17,7 +17,7 @@ async function start(t: TestContext, data: string, orderedGroups: number) {
   return { node, stop, run: (...words: string[]) => captured(...words, '--node', gateway.url) }
 }
 
-test('objects move from 4 groups to 300, which a restart keeps and a downgrade refuses', async (t) => {
+test('objects move from 4 groups to 300, which a restart keeps and a downgrade warns of', async (t) => {
   const folder = temporaryFolder(t)
   const [file, data] = [join(folder, 'all.jsonl'), join(folder, 'new')]
   const ids = Array.from({ length: 40 }, (_, at) => `${at + 1}`).sort()
@@ -44,5 +44,5 @@ test('objects move from 4 groups to 300, which a restart keeps and a downgrade r
     ids.slice(0, 30).map((id) => `counter/${id}`)
   )
   await stop()
-  assert.match((await captured('downgrade', data)).err, /more than 64 groups.*DOWNGRADE_UNSAFE/)
+  assert.match((await captured('downgrade', data)).err, /more than 64 groups/)
 })

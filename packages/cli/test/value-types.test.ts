@@ -142,7 +142,7 @@ test('dates, maps and sets outside a node', async (t) => {
     await target.stop()
   })
 
-  await t.test('a downgrade names the objects that have them, and needs --force', async () => {
+  await t.test('a downgrade names the objects that have them', async () => {
     await node.classes.call('notes', 'sender', 'send', [])
     await stop()
     await nodes.stop()
@@ -157,7 +157,6 @@ test('dates, maps and sets outside a node', async (t) => {
       'notes/sender',
       'plain'
     ])
-    assert.ok(code !== 0 && err.includes('DOWNGRADE_UNSAFE'))
-    assert.equal((await captured('downgrade', nodes.folderOf('a'), '--force')).code, 0)
+    assert.equal(code, 0)
   })
 })

@@ -125,9 +125,9 @@ export const CLI_ERRORS = {
   },
   DOWNGRADE_UNSAFE: {
     means:
-      '`halley downgrade` has found objects that versions below [protocol level](../operate/versions.md) 13 would remove as damaged, objects that versions before 0.3.0 could not read, or revisions that versions before 0.3.0 would lower, and nothing was changed; details: keys',
+      '`halley downgrade` has found objects that versions below [protocol level](../operate/versions.md) 20 would remove as damaged, and nothing was changed; details: keys',
     advice:
-      'Start the node, export the objects, and delete or shrink them. `--force` accepts their loss, and lower revisions. It is safe if you go back only to 0.3.0.',
+      'Version 0.3.0 keeps them, so add `--force` to go back to it. To go back further, first export the objects, and delete or shrink them. It is safe if you go back only to 0.3.0.',
     retry: false
   },
   STOP_UNSAFE: {

@@ -4,23 +4,26 @@
 //   frames (log/frame.ts)                  with all entries of the snapshot, and the actor as their salt
 //   a frame without entries                so that a copy that was cut off is noticed
 //
+// The version is 2 if the database has FIELDS_MARK. Releases before 0.4.0 do not know that mark, and would save the copy with a format
+// number that lets them open it.
+//
 // The values keep their checksums, so a value that was damaged at the source is still detected when it is read.
 import type { Engine, Snapshot } from './engine.ts'
 import { StorageError } from './errors.ts'
 import { SCAN_CHUNK_BYTES, SCAN_CHUNK_ENTRIES } from './limits.ts'
 import { announcedLength, frameLength, readChanges, readFrame, writeFrame } from './log/frame.ts'
-import { type Change, SPACES } from './port.ts'
+import { type Change, FIELDS_MARK, SPACES } from './port.ts'
 
-const TITLE = 'halley copy 1 '
-const ACTOR_DIGITS = 16
-const TITLE_BYTES = TITLE.length + ACTOR_DIGITS + 1
+const TITLE = /^halley copy [12] ([\da-f]{16})\n$/
+const TITLE_BYTES = 31
 
 export function* packCopy(engine: Engine, actor: string): Generator<Uint8Array, void> {
   const snapshot = engine.snapshot()
+  const version = engine.get('meta', FIELDS_MARK) === undefined ? 1 : 2
   const salt = Buffer.from(actor, 'hex')
   let sequence = 0
   try {
-    yield Buffer.from(`${TITLE}${actor}\n`)
+    yield Buffer.from(`halley copy ${version} ${actor}\n`)
     for (const changes of changesOf(snapshot)) yield frameOf(changes, salt, ++sequence)
     yield frameOf([], salt, ++sequence)
   } finally {
@@ -65,9 +68,8 @@ export async function unpackCopy(
     if (arrived.length > 1) bytes = Buffer.concat(arrived)
   }
   await fill(TITLE_BYTES)
-  const title = bytes.toString('latin1', 0, TITLE_BYTES)
-  const actor = title.slice(TITLE.length, -1)
-  if (!title.startsWith(TITLE) || !/^[\da-f]{16}$/.test(actor)) throw damaged('it has another beginning')
+  const [, actor] = TITLE.exec(bytes.toString('latin1', 0, TITLE_BYTES)) ?? []
+  if (actor === undefined) throw damaged('it has another beginning')
   bytes = bytes.subarray(TITLE_BYTES)
   const salt = Buffer.from(actor, 'hex')
 

@@ -1,25 +1,34 @@
 // The format number of a database, which keeps an older version of Halley from opening data that it cannot read. The number is raised only
 // once the database uses the newer feature, so a downgrade stays possible until then.
 import type { LmdbEngine } from './lmdb/engine.ts'
-import { type Change, SHARED_CODE_MARK } from './port.ts'
+import { type Change, FIELDS_MARK, SHARED_CODE_MARK } from './port.ts'
 
 export const FORMAT = 4
 
 /** Format 3 is format 4 without a write-ahead log, so such a database becomes format 4 when it is opened. */
 export const FORMAT_WITHOUT_LOG = 3
 
-/** Format 4 with SHARED_CODE_MARK, the entry that says that records may name their code by its hash. */
-export const FORMAT_WITH_SHARED_CODE = 5
+export const LATEST_FORMAT = 6
+
+/** The keys in `meta` that raise the format while they exist. */
+const MARKS = [
+  { key: SHARED_CODE_MARK, format: 5 },
+  { key: FIELDS_MARK, format: LATEST_FORMAT }
+]
 
 export function isMark({ space, key }: Change): boolean {
-  return space === 'meta' && Buffer.compare(key, SHARED_CODE_MARK) === 0
+  return space === 'meta' && MARKS.some((mark) => Buffer.compare(key, mark.key) === 0)
 }
 
-/** Writes the format number, unless the database has it. Must not be called during a commit. */
-export async function noteFormat(
-  engine: LmdbEngine,
-  isMarked = engine.has('meta', SHARED_CODE_MARK)
-): Promise<void> {
-  const format = String(isMarked ? FORMAT_WITH_SHARED_CODE : FORMAT)
+/**
+ * Writes the format number, unless the database has it. Must not be called during a commit.
+ * @param coming the changes of the next commit, whose marks count already
+ */
+export async function noteFormat(engine: LmdbEngine, coming: readonly Change[] = []): Promise<void> {
+  const added = coming.filter((change) => isMark(change) && change.value !== null)
+  const marks = MARKS.filter(
+    ({ key }) => engine.has('meta', key) || added.some((change) => Buffer.compare(change.key, key) === 0)
+  )
+  const format = String(Math.max(FORMAT, ...marks.map((mark) => mark.format)))
   if (engine.notes.get('format') !== format) await engine.notes.set('format', format)
 }

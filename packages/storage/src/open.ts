@@ -21,7 +21,7 @@ import { messageOf, REMEDY, StorageError, type StorageErrorCode } from './errors
 import { type Claim, claimFolder } from './folder/claim.ts'
 import { prepareFolder, removeFile, renameFile } from './folder/files.ts'
 import { isBackup, isCopied, stampAsBackup, stampFile } from './folder/stamp.ts'
-import { FORMAT, FORMAT_WITH_SHARED_CODE, FORMAT_WITHOUT_LOG, noteFormat } from './format.ts'
+import { FORMAT, FORMAT_WITHOUT_LOG, LATEST_FORMAT, noteFormat } from './format.ts'
 import { MAP_BYTES } from './limits.ts'
 import { checkDatabaseFile } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
@@ -191,11 +191,11 @@ async function checkFormat(file: string, engine: LmdbEngine): Promise<string> {
   if (actor !== undefined && engine.notes.get('format') === String(FORMAT_WITHOUT_LOG))
     await engine.notes.set('format', String(FORMAT))
   const format = Number(engine.notes.get('format'))
-  const isKnown = format === FORMAT || format === FORMAT_WITH_SHARED_CODE
+  const isKnown = Number.isInteger(format) && format >= FORMAT && format <= LATEST_FORMAT
   if (Number.isInteger(format) && format > 0 && !isKnown) {
     const code = format > FORMAT ? 'NEWER_FORMAT' : 'OLDER_FORMAT'
-    const message = `${file} has format ${format}; this version knows only formats ${FORMAT} and ${FORMAT_WITH_SHARED_CODE}`
-    throw new StorageError(code, message, { found: format, known: FORMAT_WITH_SHARED_CODE })
+    const message = `${file} has format ${format}; this version knows only formats ${FORMAT} to ${LATEST_FORMAT}`
+    throw new StorageError(code, message, { found: format, known: LATEST_FORMAT })
   }
   if (isKnown && actor !== undefined) return actor
   throw new StorageError('NOT_A_DATABASE', `${file} is an LMDB database, but not one of Halley's`)

@@ -22,6 +22,9 @@ export type Space = (typeof SPACES)[number]
 /** A key in `meta`. While it exists, records may name their code by its hash, and versions that cannot read that refuse the database. */
 export const SHARED_CODE_MARK: Uint8Array = new TextEncoder().encode('shared-code')
 
+/** A key in `meta`. While it exists, stored values may have tagged fields, and versions before 0.4.0 refuse the database. */
+export const FIELDS_MARK: Uint8Array = new TextEncoder().encode('tagged-fields')
+
 /** One change of a batch. The value `null` removes the key. It is not an error if the key does not exist. */
 export interface Change {
   readonly space: Space

@@ -156,7 +156,7 @@ describe('the database file', () => {
     }))
 
   for (const [code, found] of [
-    ['NEWER_FORMAT', 6],
+    ['NEWER_FORMAT', 7],
     ['OLDER_FORMAT', 2]
   ] as const)
     it(`${code}: written by ${found < 4 ? 'an earlier' : 'a later'} version of ours, and left as it is`, () =>

@@ -14,14 +14,13 @@ import {
   keyFromBytes,
   ModelError,
   mergeToFit,
-  type ObjectRecord,
-  omittedSources
+  type ObjectRecord
 } from '@halley/model'
 import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/node'
 import { type ExportedObject, type ExportPage, exported, HalleyError, publicError } from '@halley/requests'
 import type { Change, Entry, Storage } from '@halley/storage'
 import { readCopy, writeCopy } from '../driver/disk/disk.ts'
-import { orderDisk } from '../driver/disk/order-disk.ts'
+import { orderDisk, orderDowngrades } from '../driver/disk/order-disk.ts'
 import { diskSources } from '../driver/disk/sources.ts'
 import { forgetVersions } from '../driver/disk/versions-file.ts'
 import { exportSends, FIRST_SENDS, flawOf } from './outbox.ts'
@@ -311,42 +310,51 @@ function needsNewerGlobals(source: string | undefined): boolean {
   )
 }
 
-/** A downgrade writes this much at a time. */
-const BATCH = { copies: 1_000, bytes: 8 * 1024 * 1024 }
-
 /**
- * Prepares the data folder of a stopped node for an earlier version, which needs the code in each copy. If this is interrupted, the folder
- * stays usable by this version. Damaged copies stay as they are.
+ * Prepares the data folder of a stopped node for an earlier version: everything gets its old form (model/src/legacy), and each copy gets its
+ * code back. If this is interrupted, the folder stays usable by this version. Damaged copies stay as they are.
  * @returns how many copies were rewritten
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, DISK_FULL, …
  */
 export async function downgradeFolder(folder: string): Promise<number> {
-  const { openLmdbStorage } = await import('@halley/storage')
+  const { FIELDS_MARK, openLmdbStorage } = await import('@halley/storage')
   let storage: Storage | undefined
   try {
     storage = await openLmdbStorage({ folder })
-    const batch: Change[] = []
-    let [copies, bytes] = [0, 0]
-    for (const { key, value } of storage.scan('record', { onCorrupt: () => {} })) {
-      const [whole] = intactCopy(storage, keyFromBytes(key), new Set(), value)
-      if (whole === undefined) continue
-      const { record, mark } = readCopy(value)
-      if (omittedSources(record).length === 0) continue
-      const rewritten = writeCopy(whole, mark)
-      batch.push({ space: 'record', key, value: rewritten })
-      copies++
-      bytes += rewritten.length
-      if (batch.length < BATCH.copies && bytes < BATCH.bytes) continue
-      await storage.write(batch.splice(0))
-      bytes = 0
-    }
-    await storage.write(batch)
+    const copies = await writeInBatches(storage, copyDowngrades(storage))
+    await writeInBatches(storage, orderDowngrades(storage))
     await diskSources(storage).clear()
     await forgetVersions(storage)
+    await storage.write([{ space: 'meta', key: FIELDS_MARK, value: null }])
     return copies
   } catch (error) {
     throw publicError(error)
   } finally {
     await storage?.close()
   }
+}
+
+function* copyDowngrades(storage: Storage): Generator<Change> {
+  for (const { key, value } of storage.scan('record', { onCorrupt: () => {} })) {
+    const [whole] = intactCopy(storage, keyFromBytes(key), new Set(), value)
+    const rewritten = whole && writeCopy(whole, readCopy(value).mark, true)
+    if (rewritten && Buffer.compare(rewritten, value) !== 0) yield { space: 'record', key, value: rewritten }
+  }
+}
+
+const BATCH = { changes: 1_000, bytes: 8 * 1024 * 1024 }
+
+/** Resolves to the number of changes. */
+async function writeInBatches(storage: Storage, changes: Iterable<Change>): Promise<number> {
+  const batch: Change[] = []
+  let [count, bytes] = [0, 0]
+  for (const change of changes) {
+    count++
+    bytes += change.value?.length ?? 0
+    if (batch.push(change) < BATCH.changes && bytes < BATCH.bytes) continue
+    await storage.write(batch.splice(0))
+    bytes = 0
+  }
+  await storage.write(batch)
+  return count
 }

@@ -11,6 +11,7 @@ import {
   decodeMessage,
   encodeMessage,
   encodeMessageInPieces,
+  FORMS,
   type GetRequest,
   type Key,
   LruMap,
@@ -45,6 +46,7 @@ import { isBatched, RequestQueue } from './call-queue.ts'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './clock.ts'
 import { storeDebts } from './disk/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './disk/disk.ts'
+import { diskForm } from './disk/disk-form.ts'
 import { feedIndex } from './disk/disk-index.ts'
 import type { MembershipFile } from './disk/membership-file.ts'
 import { orderEvent, writeOrder } from './disk/order-disk.ts'
@@ -144,6 +146,7 @@ export class Driver {
   /** @param first inputs that the node gets before all others */
   start(network: Network, ...first: readonly Input[]): void {
     this.#network = network
+    diskForm(this.#init.storage).mayBegin = () => this.#init.node.peers.versions.readByAll() >= FORMS.fields
     void diskSources(this.#init.storage).checkAll()
     this.#inputs.prepend([...first, ...startupInputs(this.#init)])
     this.feed({ type: 'placement.changed' })
@@ -216,7 +219,7 @@ export class Driver {
     for (const { id, connected } of this.#network?.peers() ?? []) if (connected) this.#announceTo(id)
   }
 
-  /** Sends a message of which the cores know nothing. */
+  /** Sends a message of which the cores know nothing, and which has no tagged fields. */
   tell(peer: NodeId, message: Message): void {
     this.#network?.send(peer, encodeMessage(message))
   }
@@ -472,7 +475,8 @@ export class Driver {
     const traceMessage = this.#tracer.sent(to, message, request)
     this.#init.counters.add('messagesSent', traceMessage === undefined ? 1 : 2)
     if (traceMessage !== undefined) network.send(to, encodeMessage(traceMessage))
-    if (network.send(to, ...encodeMessageInPieces(message))) return
+    const isLegacy = !this.#init.node.peers.versions.reads(to, FORMS.fields)
+    if (network.send(to, ...encodeMessageInPieces(message, isLegacy))) return
     const substitute = undeliverable(to, message, { code: 'BUSY', message: `too many bytes wait for ${to}` })
     if (substitute.type === 'message.send') network.send(to, encodeMessage(substitute.message))
     else this.feed(substitute)

@@ -95,8 +95,7 @@ class LoggedEngine implements Engine {
     this.#isCommitting = true
     try {
       if (this.#broken !== undefined) throw this.#broken
-      const mark = changes.findLast(isMark)
-      if (mark !== undefined) return await this.#commitMark(changes, mark)
+      if (changes.some(isMark)) return await this.#commitMark(changes)
       this.#log ??= await this.#beginLog()
       if (this.#log === undefined || !(await this.#append(this.#log, changes))) {
         await this.#flush()
@@ -109,9 +108,9 @@ class LoggedEngine implements Engine {
   }
 
   /** The format number rises before the mark is written, and falls after it is removed. So no crash leaves it too low. */
-  async #commitMark(changes: readonly Change[], mark: Change): Promise<void> {
+  async #commitMark(changes: readonly Change[]): Promise<void> {
     await this.#flush()
-    if (mark.value !== null) await noteFormat(this.#base, true)
+    await noteFormat(this.#base, changes)
     await this.#base.commit(changes)
     await noteFormat(this.#base)
   }

@@ -22,6 +22,7 @@ import type { Counters } from '@halley/requests'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import { recentCopies } from '../caches/recent-copies.ts'
 import { loadDebts } from './debts.ts'
+import { diskForm } from './disk-form.ts'
 import { list, markOf, noteN } from './disk-index.ts'
 import { diskSources } from './sources.ts'
 
@@ -120,13 +121,14 @@ function write(storage: Storage, change: Store, before: Copy | undefined): Promi
   const { key, index, forgotten } = change
   // Undefined if the change does not replace the record: a record is only written together with its index entry.
   const record = forgotten ? EMPTY_RECORD : index && change.record
-  if (record === undefined) return storage.write(changesOf(change))
+  if (record === undefined) return storage.write(changesOf(change, false))
   return diskSources(storage).write(
     key,
     record,
     () =>
       before?.record.siblings.every(({ code }) => code === undefined) ? [] : sourcesUsedBy(storage, key),
-    (stored) => changesOf(stored === record ? change : { ...change, record: stored })
+    (stored) =>
+      changesOf(stored === record ? change : { ...change, record: stored }, diskForm(storage).isLegacy)
   )
 }
 
@@ -144,7 +146,7 @@ function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
   }
 }
 
-function changesOf(change: Store): Change[] {
+function changesOf(change: Store, isLegacy: boolean): Change[] {
   // The prefix "un" names what is removed. `schedule` is the due time of an entry in the index of timers. `forgotten`: the whole copy is dropped.
   const { key, record, local, hints, unhints, index, unindex, schedule, unschedule, forgotten, epoch } =
     change
@@ -158,7 +160,7 @@ function changesOf(change: Store): Change[] {
   if (schedule !== undefined)
     changes.push({ space: 'timer', key: timerEntryKey({ due: schedule, key }), value: NOTHING })
   if (record !== undefined && index !== undefined)
-    changes.push({ space: 'record', key: name, value: writeCopy(record, index) })
+    changes.push({ space: 'record', key: name, value: writeCopy(record, index, isLegacy) })
   if (forgotten === true) changes.push({ space: 'record', key: name, value: null })
   if (local !== undefined || forgotten === true)
     changes.push({ space: 'local', key: name, value: local ?? null })
@@ -215,8 +217,12 @@ export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH_KEY, UPTIME_KEY, FUL
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5
 
-export function writeCopy(record: ObjectRecord, { n, epoch }: Pick<IndexMark, 'n' | 'epoch'>): Uint8Array {
-  const body = encodeRecord(record)
+export function writeCopy(
+  record: ObjectRecord,
+  { n, epoch }: Pick<IndexMark, 'n' | 'epoch'>,
+  isLegacy: boolean
+): Uint8Array {
+  const body = encodeRecord(record, isLegacy)
   const bytes = Buffer.allocUnsafe(HEAD_BYTES + body.length)
   bytes[0] = n
   bytes.writeUInt32BE(epoch, 1)

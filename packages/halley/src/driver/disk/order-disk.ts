@@ -1,9 +1,17 @@
 // The storage adapter for ordered objects (packages/order/src/disk). Their keys are stored under a prefix in the `meta` space. Earlier
 // versions keep unknown keys there, so a node can be rolled back and upgraded again without losing its memberships of Raft
 // groups.
-import { type Effect, type Input, type OrderChange, type OrderDisk, withoutMembers } from '@halley/node'
+import {
+  type Effect,
+  type Input,
+  type OrderChange,
+  type OrderDisk,
+  toLegacyChange,
+  withoutMembers
+} from '@halley/node'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
+import { diskForm } from './disk-form.ts'
 
 const PREFIX = 'order/'
 
@@ -53,7 +61,8 @@ export async function writeOrder(
   { changes }: Effect & { type: 'order.write' }
 ): Promise<Input> {
   try {
-    await storage.write(changes.map(changeOf))
+    const form = diskForm(storage)
+    await form.write((form.isLegacy ? changes.map(toLegacyChange) : changes).map(changeOf))
     return { type: 'order.written' }
   } catch (error) {
     // health/disk-health.ts reports the cause.
@@ -73,6 +82,14 @@ export async function dropMembers(storage: Storage): Promise<number> {
   const changes = withoutMembers(orderDisk(storage))
   await storage.write(changes.map(changeOf))
   return changes.length
+}
+
+/** The changes that put the data of all groups into the forms that 0.3.0 reads. */
+export function* orderDowngrades(storage: Storage): Generator<Change> {
+  for (const pair of orderDisk(storage).scan({ after: '', before: '\xff' })) {
+    const change = toLegacyChange(pair)
+    if (change !== pair) yield changeOf(change)
+  }
 }
 
 /** The line for the log. */

@@ -22,6 +22,7 @@ import {
 } from '@halley/model'
 import type { StoredSources } from '@halley/node'
 import { type Change, SHARED_CODE_MARK, type Storage, StorageError } from '@halley/storage'
+import { diskForm } from './disk-form.ts'
 
 const [SOURCE, USE, CHECK] = ['code ', 'code-use ', 'code-check ']
 const NOTHING = new Uint8Array(0)
@@ -81,7 +82,7 @@ class DiskSources implements StoredSources {
     // A copy whose source is damaged counts as a new use, so that its repair stores the source again.
     const added = after.filter((hash) => !before.includes(hash) || this.read(hash) === undefined)
     const ended = before.filter((hash) => !after.includes(hash))
-    if (added.length + ended.length === 0) return this.#storage.write(batch(stored))
+    if (added.length + ended.length === 0) return diskForm(this.#storage).write(batch(stored))
 
     const changes = [...batch(stored)]
     if (!this.#hasSharedCode) changes.push({ space: 'meta', key: SHARED_CODE_MARK, value: NOTHING })
@@ -92,7 +93,7 @@ class DiskSources implements StoredSources {
         changes.push(entry(SOURCE + hash, Buffer.from(sourceIn(record, hash))))
     }
     for (const hash of ended) changes.push(entry(USE + hash + key, null), entry(CHECK + hash, NOTHING))
-    return this.#storage
+    return diskForm(this.#storage)
       .write(changes)
       .then(() => {
         this.#hasSharedCode = true
