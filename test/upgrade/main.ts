@@ -17,6 +17,7 @@ import { LAUNCHER } from '../support/program.ts'
 import { upgradeApplications } from './applications.ts'
 import { Classes } from './classes.ts'
 import { Clients, type Tally } from './clients.ts'
+import { downgradeFields } from './fields.ts'
 import { exchangeFolder } from './folder.ts'
 import { downgradeIndex } from './indexes.ts'
 import { Ledger } from './ledger.ts'
@@ -105,6 +106,7 @@ async function upgrade(
     await skipReleases(processes, placement, launcher)
     say(`${commit}, placement ${placement}: its nodes are refused, and their folders open`)
   }
+  if (isModern(launcher) && !isOneWay) await downgradeFields(processes, placement, launcher)
   const faults = await exchangeFolder(processes, placement, [CURRENT, released])
   if (hasClasses(launcher)) {
     faults.push(...(await downgradeSession(processes, `session-${placement}`, launcher)))

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { SHARED_CODE_CHARACTERS } from '@halley/model'
 import type { Processes } from '../force/processes.ts'
+import { LAUNCHER } from '../support/program.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -27,7 +28,7 @@ export async function releasedLauncher(name: string, signal: AbortSignal): Promi
   return join(folder, 'packages/cli/bin/halley.js')
 }
 
-/** Whether the launcher is of 0.3.0 or later, which have workflows, sessions and today's format of folders. */
+/** Whether the launcher is of 0.3.0 or later, which have workflows and sessions. */
 export function isModern(launcher: string): boolean {
   const { version } = JSON.parse(readFileSync(join(launcher, '../../../../package.json'), 'utf8'))
   return version.localeCompare('0.3.0', 'en', { numeric: true }) >= 0
@@ -40,7 +41,7 @@ export function hasClasses(launcher: string): boolean {
 /** Does what the manual asks for before an earlier version starts on a node's folder. */
 export async function prepareFolder(processes: Processes, name: string, launcher: string): Promise<void> {
   const folder = processes.folderOf(name)
-  if (isModern(launcher) || !existsSync(folder)) return
+  if (launcher === LAUNCHER || !existsSync(folder)) return
   const { code, err } = await processes.run('downgrade', folder)
   if (code !== 0) throw new Error(`halley downgrade failed for ${name}: ${err}`)
 }

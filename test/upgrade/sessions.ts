@@ -1,11 +1,11 @@
 // Downgrades a killed node between a numbered call and its retry. The earlier version must not run the call again, even if it cannot
 // see the session's answer.
-import { elapsedOfRetry, Numbering } from '@halley/model'
+import { Numbering } from '@halley/model'
 import type { Processes } from '../force/processes.ts'
 import { counterCode } from '../support/class-code.ts'
 import { LAUNCHER } from '../support/program.ts'
 import { eventually } from '../support/wait.ts'
-import { isModern } from './released.ts'
+import { isModern, prepareFolder } from './released.ts'
 
 const ALONE = ['--n', '1', '--r', '1', '--w', '1']
 
@@ -18,6 +18,7 @@ export async function downgradeSession(
   let node = await processes.start(name, [], ALONE)
   const replace = async (launcher: string): Promise<void> => {
     await processes.kill(node)
+    await prepareFolder(processes, name, launcher)
     node = await processes.start(name, [], ALONE, { launcher })
   }
   const ask = (method: string, path: string, headers: Record<string, string>, body: string) =>
@@ -36,7 +37,8 @@ export async function downgradeSession(
     )
     return value ?? error?.outcome ?? JSON.stringify(error)
   }
-  const retry = (id: string): Promise<unknown> => add(id, elapsedOfRetry(id, 1))
+  // The client of 0.3.0 adds this to the elapsed time of a retry.
+  const retry = (id: string): Promise<unknown> => add(id, 1e14 + 1)
   await ask('PUT', '', { 'content-type': 'text/javascript' }, await counterCode(1, ''))
   const session = new Numbering('1'.repeat(32))
   const [first, second] = [session.begin().id, session.begin().id]

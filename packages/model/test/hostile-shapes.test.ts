@@ -103,7 +103,7 @@ describe('a record is refused', () => {
 
   it('with a flag that nobody knows', () => {
     const bytes = encodeRecord({ ...GOOD, siblings: [sibling('a2=x@9')] })
-    assert.throws(() => decodeRecord(changed(bytes, 16, 48)), /unknown flags: 48/)
+    assert.throws(() => decodeRecord(changed(bytes, 16, 80)), /unknown flags: 80/)
   })
 
   it('but accepted at its bounds', () => {
@@ -149,7 +149,7 @@ describe('a message is refused', () => {
       'with a hint that is too long',
       { type: 'write', id: 1, key: 'k', record: record('{} '), hint: 'x'.repeat(129) }
     ],
-    ['with an unknown request', request({ op: 'drop', key: 'k' })],
+    ['that keeps a lifetime without being a set', request({ op: 'put', key: 'k', keeps: 'lifetime' })],
     ['with too long a signature', request({ op: 'put', key: 'k', code: 'x', signature: 'x'.repeat(161) })],
     ['of an object without a key', from({ object: '' })],
     ['with too long a capability', from({ capability: 'x'.repeat(161) })],

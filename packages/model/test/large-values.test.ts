@@ -15,7 +15,7 @@ import {
   encodeMessageInPieces,
   encodeRecord
 } from '../src/wire/codec.ts'
-import { restoreRequest } from '../src/wire/request.ts'
+import { restoreRequest } from '../src/wire/operations.ts'
 import { actor, life } from './words.ts'
 
 describe('values without code may be larger', () => {
@@ -72,7 +72,7 @@ describe('values without code may be larger', () => {
     const record = holding(plain(VALUE_BYTES + 1), plain(3))
     const copy = (id: number): Message => ({ type: 'write', id, key: 'k', record })
     const [to, by] = [copy(1), copy(2)]
-    const pieces = [to, by].map(encodeMessageInPieces)
+    const pieces = [to, by].map((message) => encodeMessageInPieces(message))
     assert.equal(pieces[0]?.[1], pieces[1]?.[1])
     assert.equal(pieces[0]?.[1], encodeRecord(record))
     for (const [at, [head, rest]] of pieces.entries()) {

@@ -2,9 +2,12 @@
 
 import type { Member } from '../src/member.ts'
 import type { Message } from '../src/message.ts'
+import type { Code } from '../src/record/code.ts'
+import type { ObjectRecord } from '../src/record/record.ts'
 import { withoutSources } from '../src/record/sources.ts'
 import { encodeValue } from '../src/values/value.ts'
-import { restoreRequest } from '../src/wire/request.ts'
+import type { Extensible } from '../src/wire/fields.ts'
+import { restoreRequest } from '../src/wire/operations.ts'
 import { dot, record, sourceOf, vector } from './words.ts'
 
 const caller = { id: '12D3KooWNode', address: '10.0.0.1' }
@@ -27,7 +30,42 @@ const MEMBER: Member = {
 }
 const LEFT: Member = { id: 'B', status: 'left', stamp: 2 ** 40, weight: 1_000, addresses: [] }
 
+/** A record with one version that has all known tagged fields, and these unknown ones. */
+function withTaggedFields(unknown: Extensible = {}): ObjectRecord {
+  const plain = record('{a1} a1=x!get.timer')
+  const timer = {
+    name: 'a',
+    due: 9,
+    on: 'primary',
+    every: 500,
+    failures: 2,
+    scheduled: 5,
+    given: true
+  } as const
+  const removed = { fields: [{ name: '#n', hadValue: true }], filter: 'AB' }
+  const siblings = plain.siblings.map((sibling) => ({
+    ...sibling,
+    ...unknown,
+    code: { ...(sibling.code as Code), isDeployed: true as const, removed, ...unknown },
+    timers: [{ ...timer, ...unknown }]
+  }))
+  return { ...plain, siblings }
+}
+
+const UNKNOWN = { unknownFields: '640107' }
+
 export const MESSAGES: readonly (readonly [string, Message])[] = [
+  ['a write with tagged fields', { type: 'write', id: 1, key: 'k', record: withTaggedFields() }],
+  ['a write of a later release', { type: 'write', id: 1, key: 'k', record: withTaggedFields(UNKNOWN) }],
+  [
+    'a get of a later release',
+    {
+      type: 'request',
+      id: 1,
+      request: { op: 'get', key: 'k', ...UNKNOWN },
+      caller: { ...caller, ...UNKNOWN }
+    }
+  ],
   [
     'a get from somewhere',
     { type: 'request', id: 1, request: { op: 'get', key: 'k' }, caller: { ...caller, coordinates } }

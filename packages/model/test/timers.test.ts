@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { createPrng } from '../src/prng.ts'
 import { dueTimesOf, earliestDue, mergeTimers } from '../src/record/object-timers.ts'
 import type { ObjectRecord } from '../src/record/record.ts'
 import { dueAtReplica, jitterOf, missedBy, type Timer } from '../src/record/timer.ts'
@@ -10,7 +9,6 @@ import { packLocal, unpackLocal, unpackTicks } from '../src/stored/local-state.t
 import { compareTimerEntries, readTimerEntry, timerEntryKey } from '../src/stored/timer-entry.ts'
 import { encodeValue } from '../src/values/value.ts'
 import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
-import { asStored, entriesOf, packedRetryAfter, timersOf } from '../src/wire/timer-retries.ts'
 import { life, record } from './words.ts'
 
 function timer(name: string, due: number, every?: number, on: Timer['on'] = 'primary'): Timer {
@@ -113,41 +111,11 @@ describe('timers on the disk', () => {
     const timers = [
       timer('a', 5, 1_000, 'replica'),
       { ...timer('b', 7), failures: 2 },
-      { ...timer('c', 7, 1_000), given: true as const }
+      { ...timer('c', 7, 1_000), given: true as const },
+      { ...timer('d', 9_000, 60_000), failures: 3, scheduled: 5 }
     ]
     const object = timed('{a1} a1=x!timer', timers)
     assert.deepEqual(decodeRecord(encodeRecord(object)).siblings[0]?.timers, timers)
-  })
-
-  it('keep the retry of a repeating timer in an entry that earlier releases never run', () => {
-    const failing = { ...timer('a', 9_000, 60_000), failures: 3, scheduled: 5 }
-    const object = timed('{a1} a1=x!timer', [failing, timer('b', 7)])
-    assert.deepEqual(decodeRecord(encodeRecord(object)), object)
-    const [retry, ...known] = entriesOf([failing])
-    assert.deepEqual(known, [timer('a', 5, 60_000)])
-    assert.ok(retry !== undefined && retry.due > Date.UTC(4000, 0) && retry.every === undefined)
-    assert.deepEqual(timersOf([retry, timer('a', 60_005, 60_000)]), [timer('a', 60_005, 60_000)])
-  })
-
-  it('keep all retries however many timers there are', () => {
-    const prng = createPrng('retries')
-    for (let round = 0; round < 100; round++) {
-      const timers = Array.from({ length: 9 + prng.below(8) }, (_, at): Timer => {
-        const scheduled = 1_800_000_000_000 + prng.below(1e9)
-        const now = scheduled + prng.below(prng.pick([1e4, 1e6, 1e9])) * prng.pick([1, 1_000])
-        const due = packedRetryAfter(scheduled, now)
-        assert.ok(due > now && due - now <= Math.max(300_000, (now - scheduled) / 10))
-        return { ...timer(`t${at}`, due, 60_000), failures: 1, scheduled }
-      })
-      const read = decodeRecord(encodeRecord(timed('{a1} a1=x!timer', timers))).siblings[0]?.timers ?? []
-      assert.deepEqual(read, asStored(timers))
-      assert.deepEqual(
-        read.map((one) => ({ ...one, failures: 1 })),
-        timers
-      )
-    }
-    const never = [8.64e15, Number.MAX_SAFE_INTEGER].map((due) => timer('a', due, 60_000))
-    assert.deepEqual(timersOf(never), never)
   })
 
   it('are refused if they are malformed', () => {

@@ -98,7 +98,7 @@ describe('messages in one slab', () => {
           const data = new Uint8Array(length).fill(id)
           return { type: 'reply', id, key: 'k', capability: 'c', data }
         })
-        const bytes = messages.map(encodeMessage)
+        const bytes = messages.map((message) => encodeMessage(message))
         assert.deepEqual(bytes.map(decodeMessage), messages)
       }),
       { seed: 63, numRuns: 20 }
@@ -160,7 +160,7 @@ describe('golden bytes', () => {
         ...{ type: 'request', id: 2, caller: { id: 'A' } },
         request: { op: 'delete', key: 'k', context: vector('a1'), conditions: { match: [vector('a2')] } }
       },
-      `01 02 01 01 6b 44 18 02 01 01 01 ${A} 02 02 01 ${A} 01 ${'6966'.repeat(16)} 00 01 41`
+      `01 02 42 01 6b 02 01 ${A} 01 03 0c 01 01 01 ${A} 02 00 00 01 41`
     ],
     [
       'response',
