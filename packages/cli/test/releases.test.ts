@@ -37,7 +37,7 @@ test('the page of a project', async (t) => {
     }
   }
   const settings = (page: string) => ({ 'package.json': `\uFEFF${JSON.stringify({ halley: { page } })}\r\n` })
-  const { attempt, halley, page, add } = await cluster(t)
+  const { node, attempt, halley, page, add } = await cluster(t)
   const deploy = (...flags: string[]) => halley('deploy', folder, ...saves, ...flags)
 
   await t.test('leaves hidden files behind', async () => {
@@ -84,6 +84,22 @@ test('the page of a project', async (t) => {
     assert.equal(await page(), 'four')
     await halley('undo', '--yes', ...saves)
     assert.deepEqual([await add(), await page()], [[2, 3], 'two'])
+  })
+
+  await t.test('returns with an undo although another class was deployed since, which stays', async () => {
+    write({ 'other.ts': counter(1), 'counter.ts': counter(2), 'out/site/index.html': 'two' })
+    await deploy()
+    write({ 'counter.ts': counter(5, 'onUpgrade() { this.count = 0 }'), 'out/site/index.html': 'five' })
+    await deploy()
+    write({ 'other.ts': counter(6) })
+    await halley('deploy', join(folder, 'other.ts'), ...saves)
+    const undone = await halley('undo', '--yes', ...saves)
+    const editions = async () => [await add(), await node.object('other', 'a').add!(), await page()]
+    assert.deepEqual(await editions(), [[2, 4], [6, 1], 'two'])
+    await halley('undo', /"halley undo (\S+)"/.exec(undone)?.[1] ?? assert.fail(undone), '--yes', ...saves)
+    assert.deepEqual(await editions(), [[5, 1], [6, 2], 'five'])
+    await halley('rollback')
+    assert.equal(await page(), 'two')
   })
 
   await t.test('moves to another cluster with an export', async (t) => {

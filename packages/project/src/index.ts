@@ -15,6 +15,7 @@ export {
   ownerOf,
   RELEASES_PATH,
   releasesAt,
+  returnToRelease,
   showPage,
   upload
 } from './deploy/release.ts'

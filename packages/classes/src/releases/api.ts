@@ -35,6 +35,8 @@ export interface ReleaseOptions extends Ownership {
   readonly classes?: readonly string[]
   /** `null` for none. Default: the current page. */
   readonly page?: readonly PageFile[] | null
+  /** The number of an earlier release, whose page becomes the current one. The later releases count as rolled back. Default: none. */
+  readonly returnTo?: number
 }
 
 export interface Release {

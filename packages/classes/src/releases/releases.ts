@@ -79,13 +79,20 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
     return { hash, files: all.length, bytes: all.reduce((sum, one) => sum + one.bytes, 0) }
   }
 
-  async function add({ classes: names = [], page: given, ...ownership }: ReleaseOptions): Promise<Release> {
+  async function add({
+    classes: names = [],
+    page: given,
+    returnTo,
+    ...ownership
+  }: ReleaseOptions): Promise<Release> {
     const deployed = (await classes.list()).filter(({ state }) => state !== 'removing')
     const unknown = names.find((name) => !deployed.some((view) => view.name === name))
     if (unknown !== undefined)
       throw new HalleyError('CLASS_UNKNOWN', `there is no class ${JSON.stringify(unknown)}`)
     const stored = given ? await storePage(given) : undefined
-    const { before, after } = await update((releases) => {
+    const { before, after } = await update((found) => {
+      if (returnTo !== undefined) checkOwner(parts, WHAT, ownedRelease(found), ownership)
+      const releases = returnTo === undefined ? found : returnedTo(found, returnTo)
       const current = releases.findLast(isInForce)
       const included = new Set([...names, ...(current?.classes ?? []).map(({ name }) => name)])
       const code = deployed.filter(({ name }) => included.has(name)).map(stableCodeOf)
@@ -94,7 +101,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
         current &&
         JSON.stringify([current.classes, current.page?.hash]) === JSON.stringify([code, page?.hash])
       )
-        return undefined
+        return releases === found ? undefined : releases
       checkOwner(parts, WHAT, ownedRelease(releases), ownership)
       const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
@@ -177,6 +184,17 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
 
 function isInForce({ isRolledBack }: Release): boolean {
   return isRolledBack === undefined
+}
+
+/** The list with that release as the current one. @throws HalleyError RELEASE_UNKNOWN */
+function returnedTo(releases: readonly Release[], number: number): Release[] {
+  if (!releases.some((one) => one.number === number))
+    throw new HalleyError('RELEASE_UNKNOWN', `there is no release ${number} to return to`)
+  return releases.map((one) => {
+    if (one.number < number) return one
+    const { isRolledBack: _, ...inForce } = one
+    return one.number === number ? inForce : { ...one, isRolledBack: true }
+  })
 }
 
 function piecesOf(files: readonly PageFile[]): Set<string> {

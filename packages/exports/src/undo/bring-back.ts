@@ -5,10 +5,9 @@
 // Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, orderedKey } from '@halley/model'
-import { earlierRelease, RELEASES_PATH } from '@halley/project'
+import { earlierRelease, returnToRelease } from '@halley/project'
 import type { Terminal } from '@halley/shell'
 import {
-  ask,
   CliError,
   checkComplete,
   checkOwner,
@@ -101,8 +100,7 @@ export async function bringBack(
   const saved = [...classes, ...code]
   for (const view of saved) checkKind(view, now(view))
   // The new page would call methods that the earlier code lacks.
-  const release =
-    action === 'undo' && saved.length > 0 ? await earlierRelease(options, [...saved, ...present]) : undefined
+  const release = action === 'undo' ? await earlierRelease(options, saved) : undefined
   const plan = {
     at: contents.at,
     classes: effects,
@@ -141,7 +139,7 @@ export async function bringBack(
     const quiet = { ...terminal, out: () => {} }
     if (contents.keys.values().some(isInScope))
       await storeObjects(renumbered(lines(), deployed), { ...options, keys: [], isPartial: true }, quiet)
-    if (release !== undefined) await ask(options, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
+    if (release !== undefined) await returnToRelease(options, release, terminal)
   } catch (error) {
     const cause =
       error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details

@@ -48,6 +48,10 @@ const UPLOAD: RouteDescription = {
 const ADD: RouteDescription = {
   does: 'Makes a page the current one, and records which code goes with it.',
   right: 'operate',
+  query: {
+    returnTo:
+      'the number of an earlier release, whose page becomes the current one. The later releases count as rolled back'
+  },
   headers: OWNER_HEADER,
   body: {
     classes: 'names of classes and workflows that are deployed already, besides those of the current release',
@@ -55,7 +59,7 @@ const ADD: RouteDescription = {
   },
   statuses: { 200: 'all nodes serve it from now on' },
   answer: RELEASE,
-  errors: ['a body', 'a class', 'VALUE_TOO_LARGE', 'NOT_OWNER'],
+  errors: ['a body', 'a class', 'VALUE_TOO_LARGE', 'RELEASE_UNKNOWN', 'NOT_OWNER'],
   example: `http://127.0.0.1:7070/v1/releases ${JSON_BODY} '{"classes": ["lot"]}'`
 }
 
@@ -86,7 +90,13 @@ export function releaseRoutes(releases: Releases): Route[] {
         throw invalid('"classes" has to be a list of names')
       if (page !== undefined && page !== null && !Array.isArray(page))
         throw invalid('"page" has to be a list of files, or null')
-      return releases.add({ classes, ...readOwner(call), ...(page !== undefined && { page }) })
+      const { returnTo } = readQuery(call)
+      return releases.add({
+        classes,
+        ...readOwner(call),
+        ...(page !== undefined && { page }),
+        ...(returnTo !== undefined && { returnTo: Number(returnTo) })
+      })
     }),
     route('POST', `${path}/rollback`, ROLLBACK, (call) => releases.rollback(readOwner(call)))
   ]

@@ -60,22 +60,52 @@ export async function addRelease(target: Target, classes: readonly string[], pag
   return (await ask(target, { method: 'POST', path: RELEASES_PATH, body })).body as unknown as Release
 }
 
-/**
- * Undefined unless these classes have the code of the release before the current one, which then has to be taken back too.
- * @param classes of two with one name, the first counts
- */
-export async function earlierRelease(target: Target, classes: readonly ClassView[]) {
+export interface EarlierRelease {
+  readonly number: number
+  readonly hasOtherPage: boolean
+  /** It comes right before the current one. */
+  readonly isPrevious: boolean
+}
+
+/** The latest release that has the code which these classes get back. Undefined if that is the current one, or there is none. */
+export async function earlierRelease(
+  target: Target,
+  classes: readonly ClassView[]
+): Promise<EarlierRelease | undefined> {
   const releases = (await releasesAt(target)) ?? []
-  const [current, earlier] = releases.filter((one) => !one.isRolledBack).reverse()
-  if (current === undefined || earlier === undefined) return undefined
-  if (!(await mayChange(target, ownerOf(releases)))) return undefined
-  const runs = (release: Release): boolean =>
-    release.classes.every(
-      ({ name, hash }) => classes.find((view) => view.name === name)?.versions.at(-1)?.hash === hash
+  const inForce = releases.filter((one) => !one.isRolledBack)
+  const current = inForce.at(-1)
+  if (current === undefined || !(await mayChange(target, ownerOf(releases)))) return undefined
+  const hashIn = (release: Release, name: string) => release.classes.find((one) => one.name === name)?.hash
+  const named = classes.filter(({ name }) => hashIn(current, name) !== undefined)
+  const fits = (release: Release): boolean =>
+    named.every(
+      ({ name, versions, stable }) =>
+        hashIn(release, name) === versions.find(({ version }) => version === stable)?.hash
     )
-  return runs(current) || !runs(earlier)
-    ? undefined
-    : { hasOtherPage: current.page?.hash !== earlier.page?.hash }
+  // The undo of an undo returns to a release that was rolled back.
+  const earlier = inForce.findLast(fits) ?? releases.findLast(fits)
+  if (earlier === undefined || earlier === current) return undefined
+  const hasOtherPage = current.page?.hash !== earlier.page?.hash
+  return { number: earlier.number, hasOtherPage, isPrevious: earlier === inForce.at(-2) }
+}
+
+/** Serves the page of that release again. Classes keep the code that they have. */
+export async function returnToRelease(
+  target: Target,
+  { number, isPrevious }: EarlierRelease,
+  terminal: Terminal
+): Promise<void> {
+  try {
+    await ask(target, { method: 'POST', path: `${RELEASES_PATH}?returnTo=${number}`, body: {} })
+  } catch (error) {
+    if (!(error instanceof CliError && error.message.includes('unknown query parameter'))) throw error
+    if (isPrevious) await ask(target, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
+    else
+      terminal.err(
+        'note: the page stays, because a node of 0.3.0 can go back only one release; deploy it again'
+      )
+  }
 }
 
 export function showPage({ files, bytes }: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {
