@@ -12,6 +12,7 @@ export {
   bringBackCode,
   Contents,
   deployedClasses,
+  honoursPauses,
   isReserved,
   type Line,
   markedKeyOf,

@@ -153,6 +153,8 @@ export class FakeNode implements HalleyNode {
     runs: noClass,
     countRuns: noClass,
     rollback: noClass,
+    pause: noClass,
+    resume: noClass,
     remove: noClass,
     status: noClass,
     instances: noClass,

@@ -112,7 +112,7 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
       ...under('GET /v1/tracker/', 'swarms', 'lists/:list', 'keys', 'keys/:passkey', 'feed'),
       ...under('POST /v1/', 'ordered/:key/cancel', 'cuts', 'compact', 'repair', 'leave', 'recover', 'import'),
       ...under('POST /v1/sends', '', '/failed/resend', '/failed/discard'),
-      ...under('POST /v1/classes/:class/', 'try-upgrade', 'rollback'),
+      ...under('POST /v1/classes/:class/', 'try-upgrade', 'rollback', 'pause', 'resume'),
       ...under('POST /v1/releases', '', '/missing', '/pieces', '/rollback'),
       ...under('POST /v1/tracker/', 'settings', 'lists/:list', 'keys'),
       ...under('PUT /v1/', 'classes/:class', 'tracker/lists/:list'),

@@ -1,7 +1,7 @@
 // An instance of a class is an ordinary object under the key `CLASS/ID`. Its code is a stub that names a version of the class, and the hash of
 // that version's source. So records stay small, and storage, repair and export need to know nothing about classes.
 import { ModelError } from './errors.ts'
-import { type Key, parseKey } from './key.ts'
+import { type Key, parseKey, sha256 } from './key.ts'
 import type { Dot } from './record/version.ts'
 
 export interface ClassVersion {
@@ -50,6 +50,11 @@ export function parseClassName(name: unknown): string {
 /** @throws ModelError KEY_INVALID, REQUEST_INVALID */
 export function instanceKey(name: string, id: string): Key {
   return parseKey(`${parseClassName(name)}/${parseKey(id)}`)
+}
+
+/** Whether a rollout to this share of the instances includes the key. The first 32 bits of its hash put it into one of 100 buckets. */
+export function isInShare(key: string, percent: number): boolean {
+  return percent === 100 || Number.parseInt(sha256(key).slice(0, 8), 16) % 100 < percent
 }
 
 const STUB = /^throw 'version (\d{1,15}) of a class with the source ([0-9a-f]{64}) needs a newer Halley'$/

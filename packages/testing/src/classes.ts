@@ -91,6 +91,8 @@ export function awaited(classes: Classes, time: Time): Classes {
     runs: during(classes.runs),
     countRuns: during(classes.countRuns),
     rollback: during(rollback),
+    pause: during(classes.pause),
+    resume: during(classes.resume),
     remove: during(remove),
     list: during(list),
     status: during(status),

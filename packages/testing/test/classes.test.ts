@@ -122,6 +122,30 @@ for (const { kind, members, placement } of KINDS) {
     assert.deepEqual(new Set(await editions()), new Set([1]))
   })
 
+  it('a paused rollout reaches no further instance until it is resumed, and hinders no removal', async () => {
+    await using world = await start()
+    const { network, a } = world
+    const editions = () => Promise.all(ids(8).map((id) => counter(a, id).edition()))
+    const addToAll = () => Promise.all(ids(8).map((id) => counter(a, id).add()))
+    await addToAll()
+    await assert.rejects(a.classes.pause('counter'), { message: /no rollout in progress/ })
+    await world.deploy(2, 'onUpgrade() { if (this.count < 2) throw new Error("not yet") }', 70)
+    await untilSwept(network)
+    await a.classes.pause('counter')
+    await addToAll()
+    await network.advance('20s')
+    assert.deepEqual(new Set(await editions()), new Set([1]))
+    await a.classes.resume('counter')
+    await untilSwept(network)
+    assert.deepEqual(new Set(await editions()), new Set([1, 2]))
+
+    await a.classes.pause('counter')
+    await a.classes.remove('counter')
+    await untilSwept(network)
+    await world.deploy(1)
+    assert.deepEqual((await a.classes.instances('counter')).instances, [])
+  })
+
   it('another node finishes the sweep of one that dies', async () => {
     await using world = await start()
     const { network } = world

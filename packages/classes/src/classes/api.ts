@@ -27,6 +27,13 @@ export interface Classes extends IndexReader, RoomCommands {
    * @param version default: the one before the rollout, unless that was rolled back itself
    */
   rollback(name: string, version?: number, ownership?: Ownership): Promise<ClassView>
+  /**
+   * Stops a rollout where it is. Instances that have the new version keep it, and no other gets it.
+   * @throws HalleyError REQUEST_INVALID if no rollout is in progress; NOT_OWNER
+   */
+  pause(name: string, ownership?: Ownership): Promise<ClassView>
+  /** Continues a rollout that was paused. @throws HalleyError NOT_OWNER */
+  resume(name: string, ownership?: Ownership): Promise<ClassView>
   /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
   remove(name: string, ownership?: Ownership): Promise<void>
   list(): Promise<readonly ClassView[]>
@@ -173,6 +180,8 @@ export interface VersionView {
   readonly hash: string
   /** Milliseconds since 1970. */
   readonly deployedAt: number
+  /** The share of the instances that it had reached when the next version replaced it, unless that was all. */
+  readonly percent?: number
   /** A rollback has taken this code back. */
   readonly isRolledBack?: true
   /** It has changed an index, and all groups have built the new one. */
@@ -195,6 +204,8 @@ export interface ClassView {
   readonly percent: number
   /** The version that the other instances get; the latest if there are none. */
   readonly stable: number
+  /** The rollout is paused: instances that lack the latest version get `stable`. */
+  readonly isPaused?: true
   /** The public methods of the latest version. */
   readonly methods: readonly MethodView[]
   /** Its query functions, if it has indexes. */

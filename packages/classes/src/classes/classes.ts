@@ -49,6 +49,8 @@ import {
   type Description,
   deployed,
   latestOf,
+  paused,
+  resumed,
   rollbackTarget,
   rolledBack,
   takesCalls,
@@ -95,6 +97,8 @@ export class NodeClasses {
       deploy: (name, options) => this.#deploy(name, options),
       tryUpgrade: (name, options) => this.#tryUpgrade(name, options),
       rollback: (name, version, ownership) => this.#rollback(name, version, ownership),
+      pause: (name, ownership) => this.#changeRollout(name, (record) => paused(name, record), ownership),
+      resume: (name, ownership) => this.#changeRollout(name, resumed, ownership),
       remove: (name, ownership) => this.#remove(name, ownership),
       list: () => this.#list(),
       status: (name) => this.#status(name),
@@ -264,6 +268,20 @@ export class NodeClasses {
       'CLASS_UNKNOWN',
       `the class ${name} has no ${wanted}; its versions are ${versions.map((one) => one.version).join(', ')}`
     )
+  }
+
+  async #changeRollout(
+    name: string,
+    change: (record: ClassRecord) => ClassRecord,
+    ownership?: Ownership
+  ): Promise<ClassView> {
+    await this.#findRecord(name)
+    const changed = await this.catalog.update(name, (found) => {
+      const record = usable(name, found, this.catalog.records)
+      checkOwner(this.#parts, `the class ${name}`, record, ownership)
+      return change(record)
+    })
+    return viewOf(name, changed)
   }
 
   async #remove(name: string, ownership?: Ownership): Promise<void> {

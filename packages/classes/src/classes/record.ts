@@ -1,9 +1,10 @@
 // The record of one class in the catalog (catalog.ts), and the pure functions by which deploys, rollbacks and imports change it.
 //
 // A rollout gives the latest version to `percent` of the instances, chosen by the hash of their keys; the rest keep the `stable` version. A
-// "sweep" upgrades idle instances in the background (sweep.ts). Instead of the class's source, an instance stores a "stub" with the
+// "sweep" upgrades idle instances in the background (sweep.ts). While a rollout is paused, `stable` is the target of all instances. None
+// ever goes back, so those that have the latest version keep it. Instead of the class's source, an instance stores a "stub" with the
 // version's number and hash.
-import { type ClassVersion, sha256, stubOf } from '@halley/model'
+import { type ClassVersion, isInShare, sha256, stubOf } from '@halley/model'
 import { HalleyError } from '@halley/requests'
 import type { ClassView, FailedUpgrade, VersionView } from './api.ts'
 
@@ -16,6 +17,8 @@ export interface ClassRecord
   /** Of an unfinished sweep. Older nodes carry it into another rollout, so it names its own. */
   readonly progress?: Progress & { readonly rollout: string }
   readonly stall?: Stall
+  /** Until a rollout to all instances has ended: the version that becomes `stable` again if it is paused. */
+  readonly former?: number
   /** Counts how often the sweep of this version was begun again (arrivals.ts). */
   readonly round?: number
   /** The sweep of this round waits for an import. */
@@ -105,9 +108,8 @@ export function unlessRemoved(record: ClassRecord | undefined): ClassRecord | un
 
 /** The version that an instance should have at least. */
 export function targetOf(record: ClassRecord, key: string): ClassVersion {
-  const { versions, percent, stable } = record
-  // The first 32 bits of the key's hash put each instance into one of 100 buckets.
-  const getsLatest = percent === 100 || Number.parseInt(sha256(key).slice(0, 8), 16) % 100 < percent
+  const { versions, percent, stable, isPaused } = record
+  const getsLatest = !isPaused && isInShare(key, percent)
   const { version, hash } =
     (getsLatest ? undefined : versions.find((one) => one.version === stable)) ?? latestOf(record)
   return { version, hash }
@@ -157,7 +159,8 @@ export function deployed(
   const isKnownVersion = latestOf(before).hash === hash
   // No instance goes back to an earlier version, so a share cannot shrink.
   if (isKnownVersion && percent <= before.percent) return before
-  const versions = isKnownVersion ? before.versions : [...before.versions, added]
+  const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
+  const versions = isKnownVersion ? before.versions : [...before.versions.slice(0, -1), replaced, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
   const { owner } = before
   return {
@@ -166,15 +169,38 @@ export function deployed(
     versions,
     percent,
     stable,
+    ...(percent === 100 && { former: formerOf(before) ?? before.stable }),
     state: 'upgrading',
     failures: []
   }
 }
 
+/** The version before a rollout that has not reached all instances. Undefined if there is no such rollout. */
+function formerOf({ percent, isPaused, stable, state, former }: ClassRecord): number | undefined {
+  if (percent < 100 || isPaused) return stable
+  return state === 'upgrading' ? former : undefined
+}
+
+/** The record with its rollout paused. @throws HalleyError REQUEST_INVALID */
+export function paused(name: string, record: ClassRecord): ClassRecord {
+  if (record.isPaused) return record
+  const stable = formerOf(record)
+  if (stable !== undefined) return { ...record, stable, isPaused: true }
+  const message = `the class ${name} has no rollout in progress; "halley undo" and "halley class rollback" take back one that has ended`
+  throw new HalleyError('REQUEST_INVALID', message)
+}
+
+export function resumed(record: ClassRecord): ClassRecord {
+  const { isPaused, ...rest } = record
+  if (!isPaused) return record
+  const whole = record.percent === 100 && { stable: latestOf(record).version, former: record.stable }
+  return reopened({ ...rest, ...whole }, false)
+}
+
 /** The version that a rollback goes to by default. Skipping those that were rolled back keeps a second rollback from undoing the first. */
 export function rollbackTarget(record: ClassRecord): number | undefined {
-  const { versions, percent, stable } = record
-  if (percent < 100) return stable
+  const { versions, percent, stable, isPaused } = record
+  if (percent < 100 || isPaused) return stable
   return versions.findLast(({ hash, isRolledBack }) => hash !== latestOf(record).hash && !isRolledBack)
     ?.version
 }
@@ -273,7 +299,8 @@ export function swept(before: ClassRecord, pass: Progress): ClassRecord {
     ({ version }, at, all) =>
       at >= all.length - KEPT_VERSIONS || version === record.stable || inUse.has(version)
   )
-  return { ...record, versions, state: 'current', failures }
+  const { former: _former, ...ended } = record
+  return { ...ended, versions, state: 'current', failures }
 }
 
 /** Whether both ask for the same sweep. */
@@ -282,7 +309,7 @@ export function isSameRollout(a: ClassRecord, b: ClassRecord | undefined): boole
 }
 
 export function rolloutOf(record: ClassRecord): string {
-  return `${record.state} ${record.percent} ${latestOf(record).version} ${record.round ?? 0}`
+  return `${record.state} ${record.percent} ${latestOf(record).version} ${record.round ?? 0}${record.isPaused ? ' paused' : ''}`
 }
 
 /** @param own what has stopped this node's sweep. It may have been unable to write that into the catalog */
@@ -293,6 +320,7 @@ export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassVie
     ...{ name, ordered, methods, versions, percent, stable },
     ...(record.isWorkflow && { isWorkflow: true }),
     ...(record.owner && { owner: record.owner }),
+    ...(record.isPaused && { isPaused: true }),
     ...(queries && { queries }),
     state: state === 'removed' ? 'removing' : state,
     ...(stalled !== undefined && { stalled })

@@ -14,6 +14,7 @@ import type { ClassParts, Scan, ScannedPage } from './parts.ts'
 import {
   type ClassRecord,
   isSameRollout,
+  latestOf,
   MAX_REPORTED_FAILURES,
   progressOf,
   rolloutOf,
@@ -65,9 +66,8 @@ export async function visit(
   record: ClassRecord,
   key: string
 ): Promise<FailedUpgrade | undefined> {
-  const terms = takesCalls(record)
-    ? { ...targetOf(record, key), mode: 'upgrade' as const }
-    : { ...targetOf({ ...record, percent: 100 }, key), mode: 'remove' as const }
+  const { version, hash } = takesCalls(record) ? targetOf(record, key) : latestOf(record)
+  const terms = { version, hash, mode: takesCalls(record) ? 'upgrade' : 'remove' } as const
   try {
     await clientOf(parts, record).get(key, {}, terms)
     return undefined

@@ -1,9 +1,10 @@
-// halley class …: lists deployed classes and their instances, shows the progress of a rollout, rolls one back, and removes a class.
+// halley class …: lists deployed classes and their instances, shows the progress of a rollout, pauses it or rolls it back, and
+// removes a class.
 //
 // A rollout moves instances to a new version of their class. An instance upgrades when it is next called, or when the background job that
 // visits all instances (the sweep) reaches it.
 import { setTimeout } from 'node:timers/promises'
-import { confirm, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
+import { confirm, honoursPauses, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
 import type { IndexStatus } from '@halley/model'
 import {
   ask,
@@ -50,7 +51,7 @@ export function addClass(program: Command, terminal: Terminal): void {
   const parent = program
     .command('class')
     .description('Manage classes: their versions, rollouts and instances. "halley deploy FILE" deploys one.')
-  for (const add of [addList, addStatus, addInstances, addRollback, addRemove])
+  for (const add of [addList, addStatus, addInstances, addPause, addResume, addRollback, addRemove])
     withNode(add(parent, terminal))
   example(parent, 'halley class list', 'halley class status seats')
 }
@@ -131,6 +132,44 @@ function addInstances(parent: Command, terminal: Terminal): Command {
       }
     })
   return example(command, 'halley class instances seats', 'halley class instances seats --outdated --json')
+}
+
+function addPause(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('pause')
+    .description(
+      'Stop a rollout where it is. Instances that have the new version keep it, and no other gets it.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .action(async (name: string, options: NodeOptions) => {
+      const retries = new Retries(options, terminal)
+      const { body } = await retries.ask({ method: 'POST', path: classPath(name, 'pause') })
+      const view = body as unknown as ClassView
+      terminal.out(
+        options.json
+          ? JSON.stringify(view)
+          : `no further instance of ${name} gets version ${latestVersion(view)}. "halley class resume ${name}" continues, and "halley undo" or "halley class rollback ${name}" takes it back`
+      )
+      if (!(await honoursPauses(retries)))
+        terminal.err('note: some nodes run 0.3.0, and those continue the rollout; roll it back to stop them')
+    })
+  return example(withOwnerKey(command), 'halley class pause seats')
+}
+
+function addResume(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('resume')
+    .description('Continue a rollout that was paused.')
+    .argument('<class>', 'name of the class', classArgument)
+    .action(async (name: string, options: NodeOptions) => {
+      const path = classPath(name, 'resume')
+      const { body } = await new Retries(options, terminal).ask({ method: 'POST', path })
+      const view = await withStall(options, body as unknown as ClassView)
+      if (options.json) return terminal.out(JSON.stringify(view))
+      terminal.out(`the rollout of ${name} continues\n${showClass(view)}`)
+      warnOfStall(terminal, view)
+    })
+  return example(withOwnerKey(command), 'halley class resume seats')
 }
 
 function addRollback(parent: Command, terminal: Terminal): Command {

@@ -30,7 +30,7 @@ function latestOf({ versions }: ClassView): number {
 /** `version 3 for 10 %, upgrading` */
 export function summaryOf(view: ClassView): string {
   const { percent, state } = view
-  return `version ${latestOf(view)}${percent < 100 ? ` for ${percent} %` : ''}${state === 'current' ? '' : `, ${state}`}`
+  return `version ${latestOf(view)}${percent < 100 ? ` for ${percent} %` : ''}${view.isPaused ? ', paused' : ''}${state === 'current' ? '' : `, ${state}`}`
 }
 
 interface Props {

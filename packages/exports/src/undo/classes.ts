@@ -3,10 +3,19 @@
 // A restored instance names the version that it had. Left like that, it would upgrade to the latest one again, through the very onUpgrade
 // that may have spoilt it. So the earlier code is deployed first, as a new version, and the instances are stored with that number.
 import { setTimeout } from 'node:timers/promises'
-import { fromJson, orderedKey, parseStub, RESERVED_PREFIX, sha256, stubOf, type Value } from '@halley/model'
+import {
+  FORMS,
+  fromJson,
+  orderedKey,
+  parseStub,
+  RESERVED_PREFIX,
+  sha256,
+  stubOf,
+  type Value
+} from '@halley/model'
 import type { Retries } from '@halley/shell'
 import { ask, CliError, classPath, latestVersion, type Target } from '@halley/shell'
-import type { ClassView, VersionView } from 'halley'
+import type { ClassView, Status, VersionView } from 'halley'
 import type { Remark, SendToStore } from '../import/sends.ts'
 import { isRowsPart, type ObjectToStore } from '../import/store-objects.ts'
 
@@ -150,16 +159,25 @@ export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<Cl
   }
 }
 
+/** Whether a pause stops a rollout at all nodes. Those of 0.3.0 ignore it. */
+export async function honoursPauses(retries: Retries): Promise<boolean> {
+  const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+  return (programs?.readByAll ?? 0) >= FORMS.fields
+}
+
 /** The versions that instances get: the stable one, and the latest if a rollout is at a part of them. */
 export function targetsOf(view: ClassView): VersionView[] {
   const latest = view.versions.at(-1) as VersionView
-  const stable =
-    view.percent < 100 ? view.versions.findLast(({ version }) => version === view.stable) : undefined
-  return stable === undefined ? [latest] : [stable, latest]
+  const stable = view.versions.findLast(({ version }) => version === view.stable)
+  if (stable !== undefined && view.isPaused) return [stable]
+  return stable !== undefined && view.percent < 100 ? [stable, latest] : [latest]
 }
 
 export function hasSameCode(one: ClassView, other: ClassView | undefined): boolean {
-  const codeOf = (view: ClassView) => `${view.percent} ${targetsOf(view).map(({ hash }) => hash)}`
+  const codeOf = (view: ClassView) =>
+    `${view.isPaused ? 100 : view.percent} ${targetsOf(view).map(({ hash }) => hash)}`
+  // Some instances still have the version that was paused.
+  if (other?.isPaused && latestVersion(other) !== latestVersion(one)) return false
   return other !== undefined && other.state !== 'removing' && codeOf(one) === codeOf(other)
 }
 
@@ -219,10 +237,10 @@ export async function* renumbered(
 
 export function showCode(saved: ClassView, now: ClassView | undefined): string {
   if (hasSameCode(saved, now)) return 'its code stays'
-  const share = saved.percent < 100 ? `, at ${saved.percent} %` : ''
+  const share = targetsOf(saved).length > 1 ? `, at ${saved.percent} %` : ''
   const from =
     now === undefined || now.state === 'removing'
       ? 'comes back with'
       : `goes from version ${latestVersion(now)} back to`
-  return `it ${from} the code of version ${latestVersion(saved)}${share}`
+  return `it ${from} the code of version ${targetsOf(saved).at(-1)?.version}${share}`
 }

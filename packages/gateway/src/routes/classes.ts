@@ -21,6 +21,7 @@ const VIEW = {
     'of each, the latest last: `version`, `hash` (SHA-256 of the code), `deployedAt` (milliseconds since 1970), and any `indexes`',
   percent: 'the share of the instances that get the latest version',
   stable: 'the version that the others get',
+  isPaused: '`true` while the rollout is [paused](../build/deploying.md#pausing-a-rollout)',
   methods: 'of each public method: `name` and `parameters`',
   queries: 'for a class with indexes: the same of each query function',
   state: '`current`, or `upgrading` or `removing` until the sweep has finished',
@@ -85,6 +86,24 @@ const ROLLBACK: RouteDescription = {
   answer: DEPLOYED,
   errors: ['a body', 'a class', 'NOT_OWNER'],
   example: "http://127.0.0.1:7070/v1/classes/seats/rollback -H 'content-type: application/json' -d '{}'"
+}
+
+const PAUSE: RouteDescription = {
+  does: 'Stops the rollout of a class where it is. Instances that have the new version keep it, and no other gets it.',
+  right: 'operate',
+  path: PATH,
+  headers: OWNER_HEADER,
+  statuses: { 200: 'the rollout is paused', 400: 'no rollout is in progress' },
+  answer: VIEW,
+  errors: ['a class', 'NOT_OWNER'],
+  example: '-X POST http://127.0.0.1:7070/v1/classes/seats/pause'
+}
+
+const RESUME: RouteDescription = {
+  ...PAUSE,
+  does: 'Continues a rollout that was paused.',
+  statuses: { 200: 'the rollout is not paused' },
+  example: '-X POST http://127.0.0.1:7070/v1/classes/seats/resume'
 }
 
 const LIST: RouteDescription = {
@@ -165,6 +184,8 @@ export function classRoutes(classes: Classes): Route[] {
     route('POST', `${path}/rollback`, ROLLBACK, (name, _, call) =>
       classes.rollback(name, readVersion(call), readOwner(call))
     ),
+    route('POST', `${path}/pause`, PAUSE, (name, _, call) => classes.pause(name, readOwner(call))),
+    route('POST', `${path}/resume`, RESUME, (name, _, call) => classes.resume(name, readOwner(call))),
     route('GET', '/v1/classes', LIST, async () => ({ classes: await classes.list() })),
     route('GET', path, STATUS, (name) => classes.status(name)),
     route('GET', `${path}/instances`, INSTANCES, (name, query) =>

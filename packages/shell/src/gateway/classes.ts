@@ -46,7 +46,8 @@ export function latestVersion({ versions }: ClassView): number {
 
 /** `3`, or during a rollout `3 for 10 % of the instances, 2 for the others`. */
 export function showVersion(view: ClassView): string {
-  const { percent, stable } = view
+  const { percent, stable, isPaused } = view
+  if (isPaused) return `${latestVersion(view)} is paused; those that lack it get ${stable}`
   const share =
     percent === 100
       ? ''
