@@ -165,7 +165,7 @@ describe('the database file', () => {
         const engine = await openLmdbEngine(file, 1_000_000)
         await engine.notes.set('format', `${found}`)
         await engine.close()
-        const refusal = { code, details: { found, known: 5 } }
+        const refusal = { code, details: { found, known: 6 } }
         await assert.rejects(openLmdbStorage({ folder }), refusal)
         await assert.rejects(openLmdbStorage({ folder, replaceDamaged: true }), refusal)
         assert.equal(existsSync(`${file}.damaged-1`), false)

@@ -6,6 +6,7 @@ import {
   type Attachments,
   bareKey,
   CONNECTIONS_TABLE,
+  CONTENT_FIELDS,
   type Content,
   entryOfRevision,
   type Failure,
@@ -491,7 +492,8 @@ function isSameSize(a: Sibling, b: Sibling): boolean {
     a.code === b.code &&
     a.timers === b.timers &&
     a.born === b.born &&
-    a.owner === b.owner
+    a.owner === b.owner &&
+    CONTENT_FIELDS.sizeOf(a) === CONTENT_FIELDS.sizeOf(b)
   )
 }
 
