@@ -146,14 +146,18 @@ function runBootstrap(
   }
   // The host can pass only a list of arguments, and a script takes an object.
   const names = [...Object.keys(HOST), 'MAX_ACTIONS', 'MAX_TEXT'].join()
-  const main = evaluateOwn(interpreter, `(${names}) => (${guestScript('bootstrap/main')})({ ${names} })`)
-  const functions = call(interpreter, main, interpreter.undefinedValue, [
+  const toObject = evaluateOwn(interpreter, `(${names}) => ({ ${names} })`)
+  const given = call(interpreter, toObject, interpreter.undefinedValue, [
     ...Object.entries(HOST).map(([name, id]) =>
       native.newFunction(context, writeText(instance, name), 0, 0, id)
     ),
     native.newFloat64(context, MAX_ACTIONS),
     native.newFloat64(context, MAX_TEXT)
   ])
+  const script = evaluateOwn(interpreter, guestScript('bootstrap/main'))
+  const functions = call(interpreter, script, interpreter.undefinedValue, [given])
+  // A function keeps its source. The heap must stay small, because QuickJS collects garbage again only when it has grown by half.
+  for (const used of [toObject, given, script]) native.freeValue(context, used)
   if (native.resolveException(context, functions) !== 0) throw new InterpreterFault('the bootstrap failed')
   const entries = Object.entries(BOOTSTRAP).map(([name, index]) => [
     name,

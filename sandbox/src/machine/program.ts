@@ -20,6 +20,7 @@ import {
   evaluateOwn,
   type Interpreter,
   type Pointer,
+  release,
   same,
   serialise,
   thrownBy
@@ -112,9 +113,11 @@ function guardLocales(interpreter: Interpreter, code: string): void {
 function provideGlobals(interpreter: Interpreter, { installers, rules }: Globals): void {
   const { bootstrap, undefinedValue, instance, context } = interpreter
   for (const installer of installers) {
-    const operands = [evaluateOwn(interpreter, installer), instance.native.newFloat64(context, rules)]
+    const script = evaluateOwn(interpreter, installer)
+    const operands = [script, instance.native.newFloat64(context, rules)]
     const result = call(interpreter, bootstrap.provide, undefinedValue, operands)
     if (thrownBy(interpreter, result) !== 0) throw new InterpreterFault('a web global could not be installed')
+    release(interpreter, script)
   }
 }
 
