@@ -13,13 +13,22 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
     .argument('<folder>', 'data folder that no node uses')
     .option(
       '--force',
-      'continue although versions before 0.3.0 would remove objects that are too large for them'
+      'continue although runs of workflows may fail on 0.3.0, or versions before it would remove large objects'
     )
     .action(async (folder: string, { force }: { force?: boolean }) => {
       if (!hasDatabase(folder))
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
       // Loaded only here, because other commands need no database.
-      const { downgradeFolder, findOversized } = await import('halley')
+      const { downgradeFolder, findNewerRuns, findOversized } = await import('halley')
+      const runs = await findNewerRuns(folder)
+      if (runs.length > 0)
+        terminal.err(
+          listed('These runs have begun with streams and errors that 0.3.0 lacks:', runs).join('\n')
+        )
+      if (runs.length > 0 && !force) {
+        const message = `version 0.3.0 may replay ${plural(runs.length, 'run')} differently, so nothing was changed; start the node and finish or cancel what is listed, or add --force`
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: runs })
+      }
       const oversized = await findOversized(folder)
       const losses = await lossesBefore030(folder, oversized)
       if (losses.length > 0) terminal.err(['Do not go back further than 0.3.0.', ...losses].join('\n'))

@@ -141,7 +141,7 @@ export function surveyCopies(
   })
 }
 
-async function* withStorages<T>(
+export async function* withStorages<T>(
   folders: readonly string[],
   read: (storages: readonly Storage[]) => Iterable<T> | AsyncIterable<T>
 ): AsyncGenerator<T> {

@@ -1,0 +1,41 @@
+// Finds the runs of workflows that release 0.3.0 cannot be trusted to continue, for `halley downgrade`. It knows only the first rules
+// (model/src/rules.ts), and would replay any journal under them.
+import { decodeBoxed, hasRunHandlers, PLAIN_VALUE_BYTES, parseStub, RULES, type Sibling } from '@halley/model'
+import { recordsOnDisks } from '@halley/node'
+import type { Storage } from '@halley/storage'
+import { orderDisk } from '../driver/disk/order-disk.ts'
+import { withStorages } from './folder.ts'
+
+/** Code that has streams, or may catch a `DOMException`. Other code does the same under both rules. */
+const DEPENDS_ON_RULES =
+  /^\/\/ halley globals: .*\bstreams\b|\b(?:DOMException|AbortSignal|AbortController|atob|btoa|structuredClone|crypto)\b/m
+
+/**
+ * The keys of such runs in the data folder of a stopped node. Runs that have failed count, because they may be resumed.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export function findNewerRuns(folder: string): Promise<string[]> {
+  const found = withStorages([folder], function* (storages) {
+    const dependence = new Map<string, boolean>()
+    for (const [key, record] of recordsOnDisks(storages.map(orderDisk))) {
+      const instance = record?.siblings[0]
+      const hash = parseStub(instance?.code?.source)?.hash
+      if (instance === undefined || hash === undefined || !isNewerRun(instance)) continue
+      if (!dependence.has(hash)) dependence.set(hash, dependsOnRules(storages[0] as Storage, hash))
+      if (dependence.get(hash)) yield key
+    }
+  })
+  return Array.fromAsync(found)
+}
+
+function isNewerRun({ code, state }: Sibling): boolean {
+  if (state === undefined || !hasRunHandlers(code?.handlers)) return false
+  const run = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as { state?: string; rules?: number }
+  return (run.rules ?? RULES.first) > RULES.first && run.state !== 'completed' && run.state !== 'cancelled'
+}
+
+/** A node keeps a copy of each source that is in use (start/class-parts.ts). If one is missing, nothing is known about the code. */
+function dependsOnRules(storage: Storage, hash: string): boolean {
+  const source = storage.read('meta', Buffer.from(`class ${hash}`))
+  return source === undefined || DEPENDS_ON_RULES.test(Buffer.from(source).toString())
+}
