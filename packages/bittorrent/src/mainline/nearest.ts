@@ -101,6 +101,7 @@ export class Nearest {
 }
 
 const MAX_TARGETS = 10_000
+const TRANSMISSION_FIND_NODE = Buffer.from('fn\0\0')
 
 function compactNodes(contacts: readonly Contact[], family: Family): Buffer {
   const bytes = Buffer.alloc(contacts.length * NODE_BYTES[family])
@@ -111,9 +112,9 @@ function compactNodes(contacts: readonly Contact[], family: Family): Buffer {
   return bytes
 }
 
-/** Recognizes Transmission's `find_node`. It does not name its program, but its transaction ids are `fn` and two more bytes. */
-function isFromTransmission({ transaction }: Query): boolean {
-  return transaction.length === 4 && transaction[0] === 0x66 && transaction[1] === 0x6e
+/** Recognizes Transmission's `find_node`. It does not name its program, but always uses the same transaction id. */
+function isFromTransmission({ method, transaction }: Query): boolean {
+  return method === 'find_node' && TRANSMISSION_FIND_NODE.equals(transaction)
 }
 
 function wants(wanted: Bencoded | undefined, name: string): boolean {

@@ -37,6 +37,7 @@ test('with proximity only gateways are named, except to Transmission, which need
   const { named } = await nodeWith(5, true)
   const [usual, transmission] = [await named(), await named('10.9.0.1', 'fn\0\0')]
   assert.deepEqual([usual.gateways, usual.all, transmission.gateways, transmission.all], [5, 5, 5, 8])
+  assert.equal((await named('10.9.0.1', 'fn42')).all, 5, 'a random id of aria2 may begin in the same way')
 })
 
 test('a gateway is named once, at the best address that answers, and to a public client only at a public one', async () => {
