@@ -31,7 +31,7 @@ const SLOW: readonly string[] = [
   'packages/testing/test/workflow-faults.test.ts',
   'test/open/*.test.ts',
   'test/queries/simulated.test.ts',
-  'test/released/journals/continue.test.ts',
+  'test/released/journals/{continue,streams}.test.ts',
   'test/pages/classes.test.ts'
 ]
 
