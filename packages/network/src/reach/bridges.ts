@@ -178,9 +178,9 @@ export class Bridges {
 function familiesOf(addresses: readonly (Multiaddr | string)[]): Set<IpFamily> {
   const families = new Set<IpFamily>()
   for (const address of addresses.map(String)) {
-    if (isRelayed(address)) continue
-    if (/^\/(dns4\/|ip4\/(?!127\.))/.test(address)) families.add('IPv4')
-    if (/^\/(dns6\/|ip6\/(?!::1\/))/.test(address)) families.add('IPv6')
+    const [, version, host = ''] = /^\/(?:ip|dns)([46])\/([^/]+)/.exec(address) ?? []
+    const isLoopback = /^(127\.|::1$|localhost$)/.test(host)
+    if (version !== undefined && !isLoopback && !isRelayed(address)) families.add(`IPv${version}` as IpFamily)
   }
   return families
 }

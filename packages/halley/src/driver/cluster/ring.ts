@@ -103,8 +103,8 @@ export function ringView(node: Node, self: string, n: number): RingView | undefi
 // Addresses that are valid on other machines come first. One with a long host name fits without the node's id, which the ring has anyway.
 function advertisable(addresses: readonly string[]): string[] {
   const shortened = (address: string): string =>
-    address.length > MEMBER_ADDRESS_CHARACTERS
-      ? address.replace(/^(\/dns(?:(?!\/p2p).)*)\/p2p\/\w+$/, '$1')
+    address.length > MEMBER_ADDRESS_CHARACTERS && !address.includes('/p2p-circuit')
+      ? address.replace(/\/p2p\/\w+$/, '')
       : address
   return addresses
     .map(shortened)
