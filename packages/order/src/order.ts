@@ -257,7 +257,8 @@ export class Order {
 
   #askAboutIndex(question: IndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
     if (this.groups === undefined) return done(NO_GROUPS)
-    askAllGroups(this.#router, this.#indexServer, this.groups, question, (answer) =>
+    const types = this.#init.placement.versions.readByAll() >= FORMS.fields ? question.types : undefined
+    askAllGroups(this.#router, this.#indexServer, this.groups, { ...question, types }, (answer) =>
       done('all' in answer ? answer : failureOf(answer))
     )
   }

@@ -149,6 +149,35 @@ test('a change of the leader keeps the index, but a downgrade below 0.3.0 makes 
   assert.equal(keysAt('a').length, before.length)
 })
 
+test('a group counts the versions and the wrong types, and counts again after a leader of 0.3.0', () => {
+  const { cluster, put, answer } = start()
+  const census = () => {
+    const { versions, count, unindexed } = answer({ op: 'count', id, span, types: ['number'] })
+    return [versions?.map(({ version }) => version), count, unindexed]
+  }
+  const restart = (): void => {
+    for (const node of NODES) cluster.start(node)
+    assert.ok(put('bob', 1).ok)
+  }
+  assert.ok(put('cy', 'many').ok)
+  restart()
+  assert.deepEqual(census(), [[1], 2, 1])
+
+  // Such a leader keeps the index, and leaves the census as it was.
+  const censusKeys = (values: Map<string, Uint8Array>) =>
+    [...values].filter(([key]) => /^G.dY.{6}[bc]/s.test(key))
+  cluster.pass(5_000)
+  const stale = [...cluster.disks.values()].map(({ values }) => [values, censusKeys(values)] as const)
+  assert.ok(stale.every(([, pairs]) => pairs.length === 3))
+  restart()
+  assert.ok(put('ann', 'few').ok)
+  cluster.pass(5_000)
+  for (const [values, pairs] of stale) for (const [key, value] of pairs) values.set(key, value)
+  restart()
+  cluster.pass(2_000)
+  assert.deepEqual(census(), [[1], 1, 2])
+})
+
 test('a recovery builds the index again, since it may continue from a part of a snapshot', () => {
   const { cluster, ids, keysAt } = start()
   cluster.disks.get('a')?.values.delete(keysAt('a').find((key) => key.endsWith('ann')) as string)
@@ -203,6 +232,8 @@ test('a long count continues where it has stopped', () => {
   const { put, answer } = start({ orderedGroups: 2 })
   const scores = Array.from({ length: 1_000 }, (_, at) => at)
   for (let at = 0; at < 40; at++) assert.ok(put(`p${at}`, scores).ok)
+  for (let at = 0; at < 6; at++) assert.ok(put(`odd${at}`, {}).ok)
   const range = spanOfRange(SCORES, { where: { score: { gte: 10 } } })
-  assert.equal(answer({ op: 'count', id, span: range }, 'b').count, 40 * 990)
+  const { count, unindexed } = answer({ op: 'count', id, span: range }, 'b')
+  assert.deepEqual([count, unindexed], [40 * 990, 6])
 })

@@ -13,6 +13,9 @@ export const INDEX_TYPES = ['boolean', 'number', 'bigint', 'date', 'string'] as 
 
 export type IndexType = (typeof INDEX_TYPES)[number]
 
+/** The type of each field of a key, in turn. Undefined where it is not known, or the value is null. */
+export type KeyTypes = readonly (IndexType | undefined)[]
+
 export interface IndexDefinition {
   /**
    * The fields by which the entries are sorted. A dot leads into an object: `address.city`. One field may be an array or a Set, which gives
@@ -91,8 +94,8 @@ export interface IndexPage {
   /** The cursor of the next page. Absent on the last one. */
   readonly next?: string
   /**
-   * How many instances the index cannot hold, if any. A call cannot store such a state, but it may be older than the index, or imported.
-   * `IndexStatus` names them.
+   * How many instances the index cannot hold, if any, such as those with a key of the wrong type. A call cannot store such a state, but it
+   * may be older than the index, or imported. `IndexStatus` names them.
    */
   readonly unindexed?: number
 }
@@ -112,6 +115,8 @@ export interface IndexStatus {
   readonly scanned: number
   /** Why the build does not continue at present. */
   readonly stalled?: string
+  /** Why queries of it fail although it is built: some instances have a version with other fields. */
+  readonly blocked?: string
   readonly entries: number
   readonly bytes: number
   /** The instances that it cannot hold, and the first few of them. */
@@ -119,6 +124,10 @@ export interface IndexStatus {
   readonly failures: readonly { readonly id: string; readonly reason: string }[]
   /** On an open network: the groups that refused this node, as `group 3`. The state and the counts are those of the others. */
   readonly silent?: readonly string[]
+}
+
+export function declaredTypes({ key, types = {} }: IndexDefinition): KeyTypes {
+  return key.map((field) => (Object.hasOwn(types, field) ? types[field] : undefined))
 }
 
 /** Checks definitions from an untrusted source. @throws ModelError REQUEST_INVALID */

@@ -15,7 +15,8 @@ import {
   type IndexDefinition,
   type IndexRange,
   type IndexType,
-  type IndexValue
+  type IndexValue,
+  type KeyTypes
 } from './definition.ts'
 
 const TAGS = { null: '\x01', boolean: '\x02', number: '\x03', bigint: '\x04', date: '\x05', string: '\x06' }
@@ -73,6 +74,19 @@ export function splitPosition(position: string, fields: number): { values: Index
     } else throw malformed()
   }
   return { values, rest: position.slice(at) }
+}
+
+/** The first field of a position whose value is neither null nor of its declared type. @throws ModelError MESSAGE_INVALID */
+export function mistypedField(
+  position: string,
+  declared: KeyTypes
+): { at: number; type: string } | undefined {
+  const { values } = splitPosition(position, declared.length)
+  for (const [at, value] of values.entries()) {
+    const type = indexTypeOf(value) ?? 'null'
+    if (type !== 'null' && type !== (declared[at] ?? type)) return { at, type }
+  }
+  return undefined
 }
 
 /** The positions of the entries in a range. @throws ModelError REQUEST_INVALID */

@@ -10,14 +10,14 @@ import {
   type IndexResult,
   type PartialAnswer
 } from './format.ts'
-import { merged, NAMED_FAILURES } from './reads.ts'
+import { distinctVersions, merged, NAMED_FAILURES } from './reads.ts'
 import type { IndexServer } from './server.ts'
 
 export function askAllGroups(
   router: Router,
   server: IndexServer,
   count: number,
-  question: IndexQuestion,
+  { types, ...question }: IndexQuestion,
   done: (answer: IndexAnswer | Outcome) => void
 ): void {
   const results: IndexResult[] = []
@@ -46,7 +46,7 @@ export function askAllGroups(
     const isUrgent = groups.some((group) => !stamps[group])
     urgent += Number(isUrgent)
     const cancel = router.ask(
-      { kind: 'index', groups, terms: server.termsOf(groups), question: own, resume },
+      { kind: 'index', groups, terms: server.termsOf(groups), question: own, resume, types },
       () => groups[0] as number,
       (outcome) => {
         cancels.delete(cancel)
@@ -95,7 +95,12 @@ function isRefusal(outcome: Outcome): boolean {
 }
 
 function joined(question: IndexQuestion, results: readonly IndexResult[]): PartialAnswer {
-  const answer = { ...EMPTY_ANSWER, stalled: results.find(({ stalled }) => stalled)?.stalled }
+  const versions = distinctVersions(results.map((result) => result.versions))
+  const answer = {
+    ...EMPTY_ANSWER,
+    stalled: results.find(({ stalled }) => stalled)?.stalled,
+    ...(versions && { versions })
+  }
   for (const result of results)
     for (const name of ['ready', 'count', 'unindexed', 'scanned', 'bytes'] as const)
       answer[name] += result[name]

@@ -2,14 +2,18 @@
 // earlier one can be swept meanwhile.
 //
 //   X slot              the head: what is indexed, and how far the build is
+//   Y slot b            how far the census is (census.ts)
+//   Y slot c kind       the number of such instances
 //   Y slot e position   an entry (model/src/indexes/entries.ts)
 //   Y slot f id         why the index cannot hold this instance
-//   Y slot t            the totals of these two
+//   Y slot t            the totals of entries and failures
 import {
   ENTRY_VALUE_BYTES,
   INDEX_LIMITS,
+  INDEX_TYPES,
   type IndexDefinition,
   KEY_BYTES,
+  type KeyTypes,
   POSITION_BYTES,
   parseIndexDefinition
 } from '@halley/model'
@@ -19,6 +23,7 @@ import {
   BOOLEAN,
   checked,
   DEFAULT_FALSE,
+  flagged,
   ID,
   latin1,
   list,
@@ -26,7 +31,9 @@ import {
   merged,
   oneOf,
   optional,
+  orUndefined,
   pair,
+  SHA_256,
   struct,
   type TypeOf,
   text,
@@ -37,7 +44,7 @@ import {
 } from '../wire/codec.ts'
 
 export const INDEX_KEYS = { head: 'X', content: 'Y' } as const
-export const [ENTRIES, FAILURES, TOTALS] = ['e', 'f', 't']
+export const [CENSUS, COUNTS, ENTRIES, FAILURES, TOTALS] = ['b', 'c', 'e', 'f', 't']
 
 /** The indexes that the node's copy of the catalog asks for. It is replaced as a whole when the catalog changes. */
 export interface IndexCatalog {
@@ -99,6 +106,19 @@ export type IndexTotals = TypeOf<typeof INDEX_TOTALS>
 
 export const NO_INDEX_TOTALS: IndexTotals = { entries: 0, expiring: 0, unindexed: 0, bytes: 0 }
 
+export const CENSUS_HEAD = stored(
+  struct({
+    /** Of the last leader that has kept the census. */
+    term: whole(),
+    isComplete: BOOLEAN,
+    cursor: latin1(KEY_BYTES)
+  })
+)
+
+export type CensusHead = TypeOf<typeof CENSUS_HEAD>
+
+export const CENSUS_COUNT = stored(COUNTER)
+
 // ── questions ──
 
 export const REASON_CHARACTERS = 400
@@ -125,7 +145,8 @@ const INDEX_QUESTION = merged(
   })
 )
 
-export type IndexQuestion = TypeOf<typeof INDEX_QUESTION>
+/** With `types`, it also asks for the census. A count then leaves out the entries with other types, and `unindexed` includes their instances. */
+export type IndexQuestion = TypeOf<typeof INDEX_QUESTION> & { readonly types?: KeyTypes | undefined }
 
 /** Says that a member is in a term, or asks whether it is. `nonce` is the beginning of the member's id, without its node. */
 const TERM_CHECK = struct({ group: GROUP, epoch: COUNTER, term: COUNTER, nonce: ID })
@@ -135,22 +156,31 @@ export type TermCheck = TypeOf<typeof TERM_CHECK>
 export const TERM_CHECKS = list(TERM_CHECK, 2 * MAX_GROUPS)
 
 /** Asks a node about several groups, which it is thought to lead. It is routed by the first. A watch has only their stamps, in turn. */
-export const INDEX_REQUEST = struct({
-  groups: checked(
-    GROUPS,
-    (groups) => groups.length > 0 && new Set(groups).size === groups.length,
-    'the groups are wrong'
-  ),
-  /** The terms in which the asking node's own members of these groups were, after the query had begun. */
-  terms: TERM_CHECKS,
-  /** Of a count: the position after which the first group continues. */
-  resume: optional(BOUND),
-  question: INDEX_QUESTION
-})
+export const INDEX_REQUEST = merged(
+  struct({
+    groups: checked(
+      GROUPS,
+      (groups) => groups.length > 0 && new Set(groups).size === groups.length,
+      'the groups are wrong'
+    ),
+    /** The terms in which the asking node's own members of these groups were, after the query had begun. */
+    terms: TERM_CHECKS
+  }),
+  flagged({
+    /** Of a count: the position after which the first group continues. */
+    resume: optional(BOUND),
+    /** Those of the question. Release 0.3.0 cannot read them. */
+    types: optional(list(orUndefined(oneOf(INDEX_TYPES)), INDEX_LIMITS.keyFields)),
+    question: INDEX_QUESTION
+  })
+)
 
 export type IndexRequest = { readonly kind: 'index' } & TypeOf<typeof INDEX_REQUEST>
 
-export const INDEX_RESULT = struct({
+/** An answer names at most this many versions of the class. */
+export const NAMED_VERSIONS = 1_000
+
+const SUMS = struct({
   /** How many of the groups have built the index. A page or a count means nothing unless all have. */
   ready: whole(0, MAX_GROUPS),
   count: COUNTER,
@@ -163,14 +193,21 @@ export const INDEX_RESULT = struct({
   rest: GROUPS,
   /** Of a watch. */
   stamps: STAMPS,
-  resume: optional(BOUND),
+  resume: optional(BOUND)
+})
+
+const FINDINGS = flagged({
   /** Why a build does not continue. */
   stalled: optional(text(REASON_CHARACTERS)),
+  /** The versions that the instances have, if the request has `types` and all these groups have counted them. */
+  versions: optional(list(struct({ version: whole(), hash: SHA_256 }), NAMED_VERSIONS)),
   /** The range has further entries. */
   hasMore: BOOLEAN,
   /** Of a page: the first entries, in its direction. Of a status: some ids of instances that are not indexed, with the reasons. */
   entries: list(pair(BOUND, view(ENTRY_VALUE_BYTES)), INDEX_LIMITS.page)
 })
+
+export const INDEX_RESULT = merged(SUMS, FINDINGS)
 
 export type IndexResult = { readonly kind: 'indexed' } & TypeOf<typeof INDEX_RESULT>
 

@@ -32,6 +32,7 @@ import { ENTRY_ROOM, type EntrySize, isWithin, sizeOf } from '../raft/entry-size
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import type { Background } from './background.ts'
+import { Census, kindOf } from './census.ts'
 import {
   ENTRIES,
   FAILURES,
@@ -70,6 +71,8 @@ export interface Slot {
   head: Head
   totals: IndexTotals
   readonly indexer: Indexer
+  /** It is never ahead of the build, and a build that has ended has completed it, unless release 0.3.0 has led the group since. */
+  readonly census: Census
   /** The index of the last log entry that may have changed it. */
   stamp: number
   stalled?: string | undefined
@@ -109,7 +112,8 @@ export class GroupIndexes {
       else {
         const isSound = totals !== undefined && head.epoch === epoch && isUnchangedSince(log, head.term)
         const slot = this.#add(name, { ...head, term: leader.term }, totals ?? NO_INDEX_TOTALS)
-        changes.push(isSound ? headChange(slot) : this.#drop(slot))
+        if (isSound) changes.push(headChange(slot), ...slot.census.resume(store.view, head.term))
+        else changes.push(this.#drop(slot))
       }
     }
     if (changes.length > 0) store.append(changes)
@@ -178,7 +182,8 @@ export class GroupIndexes {
         cursor: '',
         scanned: 0
       } as const
-      store.append([headChange(this.#add(numberKey(log.last.index + 1), head, NO_INDEX_TOTALS))])
+      const slot = this.#add(numberKey(log.last.index + 1), head, NO_INDEX_TOTALS)
+      store.append([headChange(slot), slot.census.advance(state === 'ready' ? undefined : '')])
     }
     this.#catalog = catalog
     this.#work()
@@ -236,7 +241,12 @@ export class GroupIndexes {
       const own = changes.length
       size ??= sizeOf(changes)
       const totals = difference(changes, slot, slot.totals, id, was, is)
-      if (totals === undefined) continue
+      const [left, joined] = [kindOf(before, was.types), kindOf(after, is.types)]
+      if (left !== joined && slot.census.covers(id)) {
+        const hasOtherKinds = [slot.census.add(changes, left, -1), slot.census.add(changes, joined, 1)]
+        if (hasOtherKinds.includes(true)) this.#touch(slot)
+      }
+      if (changes.length === own) continue
       if (isWithin(sizeOf(changes.slice(own), size), ENTRY_ROOM)) this.#commit(changes, slot, totals)
       else changes.splice(own, changes.length, this.#drop(slot))
       size = sizeOf(changes.slice(own), size)
@@ -256,7 +266,9 @@ export class GroupIndexes {
 
   #add(name: string, head: Head, totals: IndexTotals): Slot {
     const indexer = new Indexer(head.definition)
-    const slot: Slot = { name, head, totals, indexer, stamp: 0, recent: [], pages: new LruMap(CACHED.pages) }
+    const census = new Census(name, head.term)
+    const pages: Slot['pages'] = new LruMap(CACHED.pages)
+    const slot: Slot = { name, head, totals, indexer, census, stamp: 0, recent: [], pages }
     this.#byId.set(head.id, slot)
     this.#byClass.set(head.className, [...(this.#byClass.get(head.className) ?? []), slot])
     this.#touch(slot)
@@ -308,14 +320,16 @@ export class GroupIndexes {
   // ── in the background ──
 
   get #building(): Slot | undefined {
-    return this.#byId.values().find(({ head }) => head.state === 'building')
+    return this.#byId.values().find(({ census }) => !census.isComplete)
   }
 
   #work(): void {
-    const { indexing, hasRoom, leader } = this.#init
+    const { indexing, hasRoom, leader, store } = this.#init
     if (this.#isWorking || (this.#dropped.size === 0 && this.#building === undefined)) return
     this.#isWorking = true
     indexing.background.add((committed) => {
+      // A step must see all that precedes its entry.
+      if (!this.#isOver) store.seal()
       const [[dropped], building] = [this.#dropped, this.#building]
       this.#isWorking = !this.#isOver && (dropped ?? building) !== undefined
       if (!this.#isWorking) return 'done'
@@ -327,32 +341,36 @@ export class GroupIndexes {
     })
   }
 
-  /** Indexes the next instances. Returns false if there is no room for their entries. */
+  /** Counts the next instances, and indexes those that the build has not passed. Returns false if there is no room for their entries. */
   #build(slot: Slot): boolean {
     const { store } = this.#init
-    const { className } = slot.head
+    const { head, census } = slot
     const codes = new Codes(store.view)
     const changes: Change[] = []
-    let { totals } = slot
-    let { cursor, scanned } = slot.head
-    let [bytes, isLast] = [0, true]
-    for (const [key, value] of store.view.scan(instancesAfter(className, cursor))) {
-      isLast =
-        scanned - slot.head.scanned < STEP.instances && changes.length < STEP.keys && bytes < STEP.bytes
+    const kinds = new Map<string | undefined, number>()
+    let [{ totals }, { cursor }, { scanned }] = [slot, census, head]
+    let [read, bytes, isLast] = [0, 0, true]
+    for (const [key, value] of store.view.scan(instancesAfter(head.className, cursor))) {
+      isLast = read++ < STEP.instances && changes.length < STEP.keys && bytes < STEP.bytes
       if (!isLast) break
-      cursor = key.slice(KEYS.object.length + className.length + 1)
+      cursor = key.slice(KEYS.object.length + head.className.length + 1)
       const [id, version] = [keyText(cursor), unlessDamaged(() => readVersion(codes, value))]
       const indexed = version === undefined ? DAMAGED : indexedIn(slot, id, version)
-      totals = difference(changes, slot, totals, id, NOT_INDEXED, indexed) ?? totals
+      const kind = kindOf(version, indexed.types)
+      kinds.set(kind, (kinds.get(kind) ?? 0) + 1)
       // Most of a large state is not looked at.
       bytes += indexed.bytes + value.length / 8
+      if (head.state === 'ready' || cursor <= head.cursor) continue
+      totals = difference(changes, slot, totals, id, NOT_INDEXED, indexed) ?? totals
       scanned++
     }
     slot.stalled = store.growthFailure(changes, totals.bytes - slot.totals.bytes)?.message
     if (slot.stalled !== undefined) return false
-    slot.head = { ...slot.head, scanned, ...(isLast ? { state: 'ready', cursor: '' } : { cursor }) }
+    if (isLast) slot.head = { ...head, scanned, state: 'ready', cursor: '' }
+    else if (scanned > head.scanned) slot.head = { ...head, scanned, cursor }
+    for (const [kind, instances] of kinds) census.add(changes, kind, instances)
     this.#commit(changes, slot, totals)
-    store.append([...changes, headChange(slot)])
+    store.append([...changes, census.advance(isLast ? undefined : cursor), headChange(slot)])
     return true
   }
 

@@ -1,5 +1,12 @@
 // Answers a question about an index from the groups that one node leads, and merges the pages of several groups or nodes.
-import { expiryOfEntry, type Span } from '@halley/model'
+import {
+  type ClassVersion,
+  expiryOfEntry,
+  type KeyTypes,
+  ModelError,
+  mistypedField,
+  type Span
+} from '@halley/model'
 import { changeBytes, type Pair } from '../disk/journal.ts'
 import {
   EMPTY_ANSWER,
@@ -7,6 +14,7 @@ import {
   FAILURES,
   type IndexRequest,
   type IndexResult,
+  NAMED_VERSIONS,
   type PartialAnswer
 } from './format.ts'
 import type { GroupIndexes, Slot } from './group-indexes.ts'
@@ -33,12 +41,18 @@ const EVERYTHING: Span = { after: '', before: '\xff' }
 
 export function answerFrom(
   sources: readonly Source[],
-  { question, resume }: IndexRequest
+  { question, resume, types }: IndexRequest
 ): PartialAnswer & Partial<Pick<IndexResult, 'rest' | 'resume'>> {
   const built = sources.filter((source): source is Built => source.slot?.head.state === 'ready')
   const sum = (of: (slot: Slot) => number): number =>
     sources.reduce((all, { slot }) => all + (slot ? of(slot) : 0), 0)
-  const answer = { ...EMPTY_ANSWER, ready: built.length, unindexed: sum(({ totals }) => totals.unindexed) }
+  const versions = types && versionsIn(sources)
+  const answer = {
+    ...EMPTY_ANSWER,
+    ready: built.length,
+    unindexed: sum((slot) => unindexedIn(slot, types)),
+    ...(versions && { versions })
+  }
   if (question.op === 'status')
     return {
       ...answer,
@@ -62,9 +76,32 @@ export function answerFrom(
           question.span.reverse === true,
           question.limit
         )
-      : counted(built, question.span, resume, scan)
+      : counted(built, question.span, resume, types, scan)
   for (const { indexes, slot } of damaged) indexes.rebuild(slot)
   return damaged.size > 0 ? EMPTY_ANSWER : { ...answer, ...found }
+}
+
+/** Undefined unless all groups have counted their instances. */
+function versionsIn(sources: readonly Source[]): ClassVersion[] | undefined {
+  return distinctVersions(
+    sources.map(({ slot }) => (slot?.census.isComplete ? slot.census.versions : undefined))
+  )
+}
+
+/** The versions in all these lists, each once. Undefined if a list is missing, or if an answer cannot hold them. */
+export function distinctVersions(
+  lists: readonly (readonly ClassVersion[] | undefined)[]
+): ClassVersion[] | undefined {
+  const distinct = new Map<string, ClassVersion>()
+  for (const list of lists) {
+    if (list === undefined) return undefined
+    for (const one of list) distinct.set(`${one.version} ${one.hash}`, one)
+  }
+  return distinct.size > NAMED_VERSIONS ? undefined : [...distinct.values()]
+}
+
+function unindexedIn({ totals, census }: Slot, types: KeyTypes = []): number {
+  return totals.unindexed + census.mistyped(types)
 }
 
 function* failuresOf({ indexes, slot }: Source): Iterable<Pair> {
@@ -87,23 +124,40 @@ function counted(
   sources: readonly Built[],
   span: Span,
   resume: string | undefined,
+  types: KeyTypes | undefined,
   scan: (source: Built, span: Span) => Iterable<Pair>
 ): Pick<IndexResult, 'count'> & Partial<IndexResult> {
   const isWhole = span.after === EVERYTHING.after && span.before === EVERYTHING.before
   let [count, read] = [0, 0]
   for (const [at, source] of sources.entries()) {
-    const unfinished = () => ({ count, ready: at, rest: sources.slice(at).map(({ group }) => group) })
+    const unfinished = () => ({
+      count,
+      ready: at,
+      unindexed: sources.slice(0, at).reduce((all, { slot }) => all + unindexedIn(slot, types), 0),
+      rest: sources.slice(at).map(({ group }) => group)
+    })
+    const isMixed = types !== undefined && source.slot.census.mistyped(types) > 0
     const after = at === 0 ? resume : undefined
-    if (isWhole && after === undefined && source.slot.totals.expiring === 0)
+    if (isWhole && after === undefined && source.slot.totals.expiring === 0 && !isMixed)
       count += source.slot.totals.entries
     else if (read >= COUNTED.least) return unfinished()
     else
       for (const [position] of scan(source, { after: after ?? span.after, before: span.before })) {
-        count++
+        if (!isMixed || hasTypes(position, types)) count++
         if (++read === COUNTED.most) return { ...unfinished(), resume: position }
       }
   }
   return { count }
+}
+
+/** The types come from another node, and may be more than the key has fields. */
+function hasTypes(position: string, types: KeyTypes): boolean {
+  try {
+    return mistypedField(position, types) === undefined
+  } catch (error) {
+    if (error instanceof ModelError) return false
+    throw error
+  }
 }
 
 /** The first entries of several sorted lists. It reads little more of each than it takes. */

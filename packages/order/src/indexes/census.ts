@@ -1,0 +1,114 @@
+// Counts the instances of one index in one group, by the version of their class and by the types of their keys. From that, the asking node
+// knows whether a query would read a shape that its code does not know, and whether any value has the wrong type.
+//
+// The log entry that changes an instance also changes the counts. Instances that are older than the census are counted by the scan that
+// builds the index (group-indexes.ts). A leader of release 0.3.0 keeps an index without its census, so the census begins again after one.
+import {
+  type ClassVersion,
+  INDEX_TYPES,
+  type IndexType,
+  type KeyTypes,
+  parseStub,
+  type Sibling,
+  textKey,
+  under
+} from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
+import type { View } from '../objects/view.ts'
+import { CENSUS, CENSUS_COUNT, CENSUS_HEAD, type CensusHead, COUNTS, INDEX_KEYS } from './format.ts'
+
+/**
+ * What is counted together: `VERSION HASH TYPES`. The types are a character for each field of the key, which is the type's position in
+ * INDEX_TYPES, or `-` for null.
+ */
+type Kind = string
+
+/** Undefined unless the object is an instance. */
+export function kindOf(object: Sibling | undefined, types: KeyTypes): Kind | undefined {
+  const stub = parseStub(object?.code?.source)
+  return stub && `${stub.version} ${stub.hash} ${Array.from(types, characterOf).join('')}`
+}
+
+function characterOf(type: IndexType | undefined): string {
+  return type === undefined ? '-' : String(INDEX_TYPES.indexOf(type))
+}
+
+export class Census {
+  /** Begins the keys of the index. */
+  readonly #start: string
+  readonly #counts = new Map<Kind, number>()
+  #head: CensusHead
+
+  /** @param slot the name of the index's slot */
+  constructor(slot: string, term: number) {
+    this.#start = INDEX_KEYS.content + slot
+    this.#head = { term, cursor: '', isComplete: false }
+  }
+
+  get isComplete(): boolean {
+    return this.#head.isComplete
+  }
+
+  /** The instances up to this id, in UTF-8 bytes, are counted. */
+  get cursor(): string {
+    return this.#head.cursor
+  }
+
+  /** The versions that the instances have. One may occur several times. */
+  get versions(): ClassVersion[] {
+    return Array.from(this.#counts.keys(), (kind) => {
+      const [version, hash = ''] = kind.split(' ')
+      return { version: Number(version), hash }
+    })
+  }
+
+  /** How many instances have a value of another type in their key. */
+  mistyped(declared: KeyTypes): number {
+    let instances = 0
+    for (const [kind, count] of this.#counts) {
+      const found = kind.slice(kind.lastIndexOf(' ') + 1)
+      const isWrong = (type: IndexType | undefined, at: number): boolean =>
+        type !== undefined && (found[at] ?? '-') !== '-' && found[at] !== characterOf(type)
+      if (declared.some(isWrong)) instances += count
+    }
+    return instances
+  }
+
+  covers(id: string): boolean {
+    return this.#head.isComplete || textKey(id) <= this.#head.cursor
+  }
+
+  /**
+   * Continues the stored census, unless that is damaged or was not kept. Returns the changes for the leader's first entry.
+   * @param lastTerm the term of the last leader that has kept the index
+   */
+  resume(view: View, lastTerm: number): Change[] {
+    const head = unlessDamaged(() => CENSUS_HEAD.decode(view.read(this.#start + CENSUS)))
+    const prefix = this.#start + COUNTS
+    const stored = Array.from(view.scan(under(prefix)), ([key, bytes]) => {
+      return { key, count: unlessDamaged(() => CENSUS_COUNT.decode(bytes)) }
+    })
+    if (head?.term !== lastTerm || stored.some(({ count }) => count === undefined))
+      return [...stored.map(({ key }): Change => [key, null]), this.advance('')]
+    for (const { key, count = 0 } of stored) this.#counts.set(key.slice(prefix.length), count)
+    return [this.advance(head.isComplete ? undefined : head.cursor)]
+  }
+
+  /** Notes how far the scan is. @param cursor undefined at its end */
+  advance(cursor: string | undefined): Change {
+    this.#head = { term: this.#head.term, cursor: cursor ?? '', isComplete: cursor === undefined }
+    return [this.#start + CENSUS, CENSUS_HEAD.encode(this.#head)]
+  }
+
+  /** Adds to a count, and adds the change to `changes`. Returns whether the first instance of the kind has come, or the last has gone. */
+  add(changes: Change[], kind: Kind | undefined, instances: number): boolean {
+    if (kind === undefined) return false
+    const former = this.#counts.get(kind) ?? 0
+    const count = former + instances
+    if (count > 0) this.#counts.set(kind, count)
+    else this.#counts.delete(kind)
+    changes.push([this.#start + COUNTS + kind, count > 0 ? CENSUS_COUNT.encode(count) : null])
+    return former === 0 || count <= 0
+  }
+}
