@@ -19,6 +19,7 @@ import {
   globalsLine,
   LATEST_RULES,
   limitsLine,
+  upgradeLine,
   warningLines,
   withRules
 } from '@halley/model'
@@ -86,7 +87,7 @@ function textOf({ className, code, map }: Built, warnings: readonly BundleWarnin
 
 async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> {
   let className: string | undefined
-  let limits = ''
+  let classLines = ''
   let isWorkflow = false
   const setup = (bundler: PluginBuild) => {
     const api = () =>
@@ -98,7 +99,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
       if (workflow !== undefined) return workflow.entry
       const compiled = await compileClass(sources, bundler)
       className = compiled?.name
-      limits = limitsLine(compiled?.limits ?? {})
+      classLines = limitsLine(compiled?.limits ?? {}) + upgradeLine(compiled?.upgrade)
       return compiled?.entry ?? "export { default } from 'halley:main'"
     })
     recordImporters(bundler, sources)
@@ -130,7 +131,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   const { code, map } = await transform(text, {
     ...OUTPUT,
     banner:
-      (isWorkflow ? WORKFLOW_BANNER : limits) +
+      (isWorkflow ? WORKFLOW_BANNER : classLines) +
       PRELUDES.flatMap(([sign, prelude]) => (text.includes(sign) ? prelude : [])).join(''),
     minifyWhitespace: true,
     treeShaking: true,

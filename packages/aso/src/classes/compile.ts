@@ -2,7 +2,7 @@
 // the files, because visibility and types exist only in the source: from them come the table of public methods, and the checks of their
 // arguments.
 import { basename } from 'node:path'
-import type { ClassLimits } from '@halley/model'
+import type { ClassLimits, UpgradeNotes } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
 import { type Binding, keyOf, type Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
@@ -17,6 +17,7 @@ import { declaredLimits } from './limits.ts'
 import { changesPrevious } from './previous.ts'
 import { surprisesIn } from './surprises.ts'
 import { TypeNames } from './types.ts'
+import { upgradeNotes } from './upgrade-notes.ts'
 import { publicMethods } from './visibility.ts'
 import { catchVoided } from './voided.ts'
 
@@ -25,6 +26,7 @@ export interface CompiledClass {
   /** The module that the bundle starts from. */
   readonly entry: string
   readonly limits: ClassLimits
+  readonly upgrade: UpgradeNotes | undefined
 }
 
 /**
@@ -79,7 +81,7 @@ export async function compileClass(
     import { withRoom } from 'halley:guest/room.js'
     ${checks.source}
     export default ${object}`
-  return { name, entry, limits: declaredLimits(chain) }
+  return { name, entry, limits: declaredLimits(chain), upgrade: upgradeNotes(chain) }
 }
 
 /** Only the imported class has this meaning. */
