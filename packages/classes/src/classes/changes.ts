@@ -112,10 +112,11 @@ export async function fieldsOf(
   return (await tried(parts, name, version))?.fields
 }
 
-async function tried(
+/** Runs the constructor of a version. Undefined if its code is gone, or does not tell its fields. */
+export async function tried(
   { self, wall, evaluate, isPrivate }: Parts,
   name: string,
-  { code, ordered }: Version
+  { code, ordered }: Pick<Version, 'code' | 'ordered'>
 ): Promise<Tried | undefined> {
   if (code === undefined) return undefined
   const source = withCurrentUpgrade(code)

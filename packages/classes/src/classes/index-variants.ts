@@ -1,0 +1,62 @@
+// The definitions that the indexes of a class have at present, by its record in the catalog.
+//
+// A changed definition is a new index. The earlier one is kept, and serves, until all groups have built the new one. Any node that sees
+// this marks the latest version in the catalog as `isIndexed` (indexes.ts), and the groups then drop the earlier one.
+import {
+  type IndexDefinition,
+  type IndexDefinitions,
+  indexId,
+  ModelError,
+  parseIndexDefinitions
+} from '@halley/model'
+import type { VersionView } from './api.ts'
+import { type ClassRecord, latestOf, takesCalls } from './record.ts'
+
+/** One definition of an index. */
+export interface Variant {
+  readonly id: string
+  readonly definition: IndexDefinition
+  /** The latest version that declares it. */
+  readonly version: VersionView
+}
+
+/** By the names of the indexes. The latest definition comes first. */
+export type Variants = ReadonlyMap<string, readonly Variant[]>
+
+/** Any admitted node can write the catalog, so malformed definitions count as none. */
+export function definitionsOf({ indexes = {} }: Pick<VersionView, 'indexes'>): IndexDefinitions {
+  try {
+    return parseIndexDefinitions(indexes)
+  } catch (error) {
+    if (error instanceof ModelError) return {}
+    throw error
+  }
+}
+
+export function variantsOf(className: string, record: ClassRecord): Variants {
+  const variants = new Map<string, Variant[]>()
+  if (!takesCalls(record) || !record.ordered) return variants
+  const add = (name: string, definition: IndexDefinition, version: VersionView): void => {
+    const [id, known] = [indexId(className, definition), variants.get(name) ?? []]
+    if (!known.some((one) => one.id === id)) variants.set(name, [...known, { id, definition, version }])
+  }
+  // Earlier definitions count as far back as the index has had its name, and until one is known to be built.
+  let names = Object.keys(definitionsOf(latestOf(record)))
+  for (const version of record.versions.toReversed()) {
+    const definitions = definitionsOf(version)
+    names = names.filter((name) => Object.hasOwn(definitions, name))
+    for (const [name, definition] of Object.entries(definitions))
+      if (names.includes(name) || version.version === record.stable) add(name, definition, version)
+    if (version.isIndexed) names = []
+  }
+  return variants
+}
+
+export function withIndexed(record: ClassRecord, version: number): ClassRecord {
+  const at = record.versions.findIndex((one) => one.version === version && !one.isIndexed)
+  if (at < 0) return record
+  return {
+    ...record,
+    versions: record.versions.with(at, { ...(record.versions[at] as VersionView), isIndexed: true })
+  }
+}
