@@ -144,8 +144,9 @@ export const FAILURES = {
     advice: 'The message names the field. Check the arguments in the method.'
   },
   INDEX_BUILDING: {
-    means: 'some groups have not built the index yet; details: ready, groups',
-    advice: '`halley class status` shows how far the build is.'
+    means:
+      'some groups have not built the index yet, or some instances have a version with [other fields](../build/indexes.md#changing-an-indexed-field); details: ready and groups, or version',
+    advice: '`halley class status` shows how far the build and the upgrades are.'
   },
   INDEX_UNSUPPORTED: {
     means:

@@ -40,6 +40,7 @@ export function testClasses(
   const listsAll = mayExport(parts.trust, parts.self) || simulation.nodes.length <= parts.quorum.n
   return new NodeClasses({
     ...parts,
+    readByAll: () => simulation.readByAll(parts.self),
     isPrivate: parts.trust.isPrivate,
     ...(!parts.trust.isPrivate && { open: { limits: parts.limits, exporters: parts.trust.exporters } }),
     cache: {

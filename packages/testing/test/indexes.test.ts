@@ -50,6 +50,9 @@ async function start(indexes = INDEXES, options: TestNetworkOptions = {}) {
   return { network, a, b, deploy, call, set, ids, fill, [Symbol.asyncDispose]: network.close }
 }
 
+/** What release 0.3.0 hands out after the lot l0, in the index `price`. */
+const RELEASED_CURSOR = 'a2d67855BgADgAAAAAAAAABsMA'
+
 const upTo = (length: number) => Array.from({ length }, (_, at) => `l${at}`)
 
 test('queries and counts equal a scan, at a node that is no member of most groups', async () => {
@@ -168,6 +171,50 @@ test('a query that does not fit is refused', async () => {
     })
 })
 
+test('a cursor belongs to its query, and those of 0.3.0 still work', async () => {
+  await using world = await start(`${INDEXES}, closed: { where: { open: false }, key: ['seller', 'price'] }`)
+  await world.fill(3)
+  const page = (query: IndexQuery, index = 'price') =>
+    world.b.classes.query('lot', index, { limit: 1, ...query })
+  const where = { seller: '', price: { gte: 0 } }
+  const { next: after } = await page({ where })
+  assert.equal((await page({ where: { ...where, price: { gte: 0.5 } }, after, limit: 5 })).items[0]?.id, 'l1')
+  for (const other of [
+    () => page({ where, after }, 'closed'),
+    () => page({ where, after, reverse: true }),
+    () => page({ where: { ...where, seller: 'ann' }, after }),
+    () => page({ where: { seller: { prefix: 'a' } }, after }),
+    () => page({ after })
+  ])
+    await assert.rejects(other, {
+      code: 'REQUEST_INVALID',
+      message: /not the "next" of a page of this query/
+    })
+
+  assert.equal((await page({ where, after: RELEASED_CURSOR })).items[0]?.id, 'l1')
+})
+
+test('a value of the wrong type is reported, and is on no page and in no count', async () => {
+  await using world = await start('')
+  await world.fill(4)
+  const odd = { text: { price: 'free' }, flag: { price: true }, number: { seller: 7 } }
+  for (const [id, fields] of Object.entries(odd)) await world.set(id, fields)
+  await world.deploy(`${INDEXES}, best: { key: ['price'] }`)
+  const { classes } = world.b
+  const top = await classes.query('lot', 'best', { reverse: true, limit: 2 })
+  assert.deepEqual([top.items.map(({ id }) => id), top.unindexed], [['l3', 'l2'], 2])
+  assert.deepEqual(await world.ids('price', { limit: 1 }), upTo(4))
+  assert.deepEqual(await world.ids('price', { limit: 3, reverse: true }), upTo(4).reverse())
+  assert.deepEqual(await classes.countEntries('lot', 'price'), { count: 4, unindexed: 3 })
+  assert.deepEqual((await classes.indexes('lot'))[0]?.failures, [
+    { id: 'text', reason: 'price must be a number, and is a string' },
+    { id: 'flag', reason: 'price must be a number, and is a boolean' },
+    { id: 'number', reason: 'seller must be a string, and is a number' }
+  ])
+  await world.set('text', { price: 9 })
+  assert.deepEqual(await classes.countEntries('lot', 'price'), { count: 5, unindexed: 2 })
+})
+
 test('an index is built while the class serves, and names the instances that it cannot hold', async () => {
   await using world = await start('')
   await world.fill(900)
@@ -215,6 +262,10 @@ test('an index follows upgrades, failed upgrades, imports and the end of a lifet
     `onUpgrade() { this.price = -this.price; if (this.price === -2) throw new Error('no') }`
   )
   await world.network.until(async () => (await world.a.classes.status('lot')).state === 'current')
+  await assert.rejects(world.ids('price'), { code: 'INDEX_BUILDING', message: /changes price in onUpgrade/ })
+  assert.equal(await world.b.classes.count('lot', 'tags'), 0)
+  await world.set('l2', { price: -2 })
+  await world.call('l2', 'read')
   assert.deepEqual(await world.ids('price'), ['l3', 'l1', 'l0', 'l2'])
   const { versions } = (await world.a.ordered.exportOne('lot/l0')).objects[0]!
   await world.a.ordered.import('lot/brief', [

@@ -60,6 +60,7 @@ import {
   viewOf
 } from './record.ts'
 import { Seeds } from './seeds.ts'
+import { ShapeChecks } from './shape-checks.ts'
 import { Sources } from './sources.ts'
 import { Stragglers } from './stragglers.ts'
 import { hashesIn, Sweeps, scan, scannerOf } from './sweep.ts'
@@ -77,6 +78,7 @@ export class NodeClasses {
   readonly api: Classes
   readonly #parts: ClassParts
   readonly #queries: Queries
+  readonly #shapes: ShapeChecks
   readonly #sweeps: Sweeps
 
   constructor(parts: ClassParts) {
@@ -86,7 +88,8 @@ export class NodeClasses {
     this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
     this.arrivals = new Arrivals(parts, this.catalog, new Seeds(parts, this.catalog, this.sources))
     this.stragglers = new Stragglers(parts, this.catalog)
-    this.indexes = new Indexes(parts, this.catalog)
+    this.#shapes = new ShapeChecks(parts, this.sources)
+    this.indexes = new Indexes(parts, this.catalog, this.#shapes)
     const { call, watch } = new Calls(parts, this.catalog)
     this.rooms = new NodeRooms(roomPartsOf(parts, call), this.catalog)
     this.#queries = new Queries(parts, this.catalog, this.sources, this.indexes)
@@ -160,9 +163,11 @@ export class NodeClasses {
     const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
     const next = { ...description, code }
     const changes = await changesOf(this.#parts, name, former, next)
+    const aboutQueries = takesCalls(before) ? await this.#shapes.warnings(before, after, code) : []
     const record = dryRun ? after : await this.sources.store(code, () => this.catalog.update(name, change))
     const warnings = [
       ...(changes.warnings ?? []),
+      ...aboutQueries,
       ...openWarnings(this.#parts, next, former === undefined, record.owner)
     ]
     return { ...viewOf(name, record), ...changes, warnings }

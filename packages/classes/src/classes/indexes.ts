@@ -1,14 +1,14 @@
 // The indexes of classes at one node: it tells the groups that the node leads which indexes the catalog asks for, and queries all groups
 // (docs/internals/raft.md).
 //
-// A changed definition is a new index. The earlier one is kept, and serves, until all groups have built the new one. Any node that sees
-// this marks the latest version in the catalog as `isIndexed`, and the groups then drop the earlier one.
+// An answer is used only if all groups have built the index, and if the asking code knows the shapes of all instances (shapes.ts).
 import {
   CodedError,
+  declaredTypes,
+  FORMS,
   INDEX_LIMITS,
   type IndexCount,
   type IndexDefinition,
-  type IndexDefinitions,
   type IndexPage,
   type IndexQuery,
   type IndexRange,
@@ -16,40 +16,48 @@ import {
   indexId,
   isPlainObject,
   itemOfEntry,
-  keyText,
-  ModelError,
-  POSITION_BYTES,
+  mistypedField,
+  OWN_FORMS,
   parseClassName,
-  parseIndexDefinitions,
-  type Span,
-  sha256,
-  spanOfRange
+  spanOfRange,
+  type Value
 } from '@halley/model'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/node'
 import { checked, errorOf, HalleyError } from '@halley/requests'
 import { usable } from '../calls/calls.ts'
 import type { VersionView } from './api.ts'
 import type { Catalog } from './catalog.ts'
+import { cursorAt, spanOfPage } from './index-cursors.ts'
 import type { IndexReader } from './index-reader.ts'
+import { indexStatus } from './index-status.ts'
+import { definitionsOf, type Variant, type Variants, variantsOf, withIndexed } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, latestOf, takesCalls } from './record.ts'
+import { type ClassRecord, isSameRollout, latestOf, reopened } from './record.ts'
+import type { ShapeChecks } from './shape-checks.ts'
 
-/** One definition of an index. */
-interface Variant {
-  readonly id: string
-  readonly definition: IndexDefinition
-  /** Begins its cursors. It is the same for all definitions whose entries are in the same order. */
-  readonly order: string
+/** An index, and the code that asks for it. Without code, any definition that serves will do. */
+interface Asked {
+  readonly className: string
+  readonly index: string
+  readonly only: IndexDefinition | undefined
+  readonly version: VersionView | undefined
 }
 
-/** By the names of the indexes. The latest definition comes first. */
-type Variants = ReadonlyMap<string, readonly Variant[]>
+interface Found {
+  readonly definition: IndexDefinition
+  readonly answer: IndexAnswer
+  /** The values of the fields that instances lack until they are upgraded. */
+  readonly missing: Readonly<Record<string, Value>>
+}
 
-/** How long a query waits for an index that is being built, and its pauses meanwhile. */
+/** How long a query waits for a build or for upgrades, and its pauses meanwhile. */
 const BUILD_WAIT_MS = 5_000
 /** How long after its deploy new code waits for a changed index, so that a small class never shows the earlier code. */
 const FALLBACK_MS = 1_000
 const RETRY_MS = { first: 10, longest: 250 }
+
+/** A query that has waited this long for an outdated instance begins the sweep again, unless this node has done that lately. */
+const RESWEEP_MS = { after: 1_000, every: 60_000 }
 
 /** Between the notices to watchers, and after a poll that has failed. */
 const NOTICE_MS = 200
@@ -62,14 +70,18 @@ export class Indexes {
   readonly api: IndexReader
   readonly #parts: ClassParts
   readonly #catalog: Catalog
+  readonly #shapes: ShapeChecks
   readonly #variants = new WeakMap<ClassRecord, Variants>()
   #wanted: IndexCatalog & { readonly of?: unknown } = { revision: 0, indexes: new Map() }
   /** The classes whose builds this node waits for. */
   readonly #replacing = new Set<string>()
   /** The listeners of each polled index, by its id. */
   readonly #polls = new Map<string, Set<() => void>>()
+  /** When this node last began the sweep of a class again. */
+  readonly #resweptAt = new Map<string, number>()
 
-  constructor(parts: ClassParts, catalog: Catalog) {
+  constructor(parts: ClassParts, catalog: Catalog, shapes: ShapeChecks) {
+    this.#shapes = shapes
     this.#parts = parts
     this.#catalog = catalog
     this.api = {
@@ -118,51 +130,32 @@ export class Indexes {
 
   async statusOf(className: string, record: ClassRecord): Promise<IndexStatus[]> {
     const all = [...this.#variantsOf(className, record)].flatMap(([name, variants]) =>
-      variants.map(async ({ id, definition }, at): Promise<IndexStatus> => {
-        const {
-          ready,
-          all,
-          count,
-          scanned,
-          bytes,
-          unindexed,
-          stalled,
-          entries,
-          refused = []
-        } = await this.#ask({
-          op: 'status',
-          id
-        })
-        return {
-          ...{
-            name,
-            definition,
-            state: at > 0 ? 'replaced' : ready + refused.length === all ? 'ready' : 'building'
-          },
-          ...{ groups: { ready, all }, scanned, entries: count, bytes, unindexed },
-          ...(stalled !== undefined && { stalled }),
-          ...(refused.length > 0 && { silent: refused.map((group) => `group ${group}`) }),
-          failures: entries.map(([id, reason]) => ({
-            id: keyText(id),
-            reason: Buffer.from(reason).toString()
-          }))
-        }
-      })
+      variants.map((variant, at) =>
+        indexStatus(
+          (question) => this.#ask(question),
+          (versions) => this.#shapes.check(record, name, variant.version, versions),
+          { ...variant, name, isReplaced: at > 0 }
+        )
+      )
     )
     return Promise.all(all)
   }
 
   // ── queries ──
 
-  /** @param only the definition that the asking code was written for. Default: any that serves */
+  /**
+   * @param only the definition that the asking code was written for. Default: any that serves
+   * @param version the version of that code. Default: the latest that has the definition
+   */
   async query(
     className: string,
     index: string,
     query: IndexQuery,
-    only?: IndexDefinition
+    only?: IndexDefinition,
+    version?: VersionView
   ): Promise<IndexPage> {
     checkOptions(query, ['where', 'reverse', 'limit', 'after'])
-    const { reverse = false, limit = INDEX_LIMITS.defaultPage, after } = query
+    const { reverse = false, limit = INDEX_LIMITS.defaultPage } = query
     if (!Number.isInteger(limit) || limit < 1 || limit > INDEX_LIMITS.page)
       throw new HalleyError(
         'REQUEST_INVALID',
@@ -170,24 +163,31 @@ export class Indexes {
       )
     if (typeof reverse !== 'boolean')
       throw new HalleyError('REQUEST_INVALID', '"reverse" must be true or false')
-    const [{ definition, order }, { entries, hasMore, unindexed }] = await this.#read(
-      className,
-      index,
-      only,
-      (variant) => {
-        const span = { ...spanOfRange(variant.definition, query), reverse }
-        return {
-          op: 'page',
-          id: variant.id,
-          limit,
-          span: after === undefined ? span : continued(span, variant, after)
-        }
-      }
-    )
-    const last = hasMore ? entries.at(-1) : undefined
+    const read = async (limit: number) => {
+      const found = await this.#read({ className, index, only, version }, ({ id, definition }) => {
+        return { op: 'page', id, limit, span: spanOfPage({ className, index, definition, query }) }
+      })
+      const types = declaredTypes(found.definition)
+      const typed = checked(() =>
+        found.answer.entries.filter(([position]) => !mistypedField(position, types))
+      )
+      return { ...found, typed, mistyped: found.answer.entries.length - typed.length }
+    }
+    let found = await read(limit)
+    // Entries with a value of the wrong type are left out, so further ones have to fill the page.
+    if (found.mistyped > 0 && found.answer.hasMore && limit < INDEX_LIMITS.page) {
+      const spare = isCounted(found.answer) ? found.answer.unindexed : INDEX_LIMITS.page
+      found = await read(Math.min(limit + spare, INDEX_LIMITS.page))
+    }
+
+    const { definition, answer, missing, typed, mistyped } = found
+    const items = checked(() => typed.slice(0, limit).map((entry) => itemOfEntry(definition, entry)))
+    const last = typed.length > limit ? typed[limit - 1] : answer.hasMore ? answer.entries.at(-1) : undefined
+    const isLegacy = (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields
+    const unindexed = answer.unindexed + (isCounted(answer) ? 0 : mistyped)
     return {
-      items: checked(() => entries.map((entry) => itemOfEntry(definition, entry))),
-      ...(last && { next: order + Buffer.from(last[0], 'latin1').toString('base64url') }),
+      items: items.map(({ id, fields }) => ({ id, fields: { ...missing, ...fields } })),
+      ...(last && { next: cursorAt(last[0], { className, index, definition, query }, isLegacy) }),
       ...(unindexed > 0 && { unindexed })
     }
   }
@@ -200,68 +200,104 @@ export class Indexes {
     className: string,
     index: string,
     range: IndexRange,
-    only?: IndexDefinition
+    only?: IndexDefinition,
+    version?: VersionView
   ): Promise<IndexCount> {
     checkOptions(range, ['where'])
-    const [, { count, unindexed }] = await this.#read(className, index, only, ({ id, definition }) => {
+    const { answer } = await this.#read({ className, index, only, version }, ({ id, definition }) => {
       return { op: 'count', id, span: spanOfRange(definition, range) }
     })
-    return { count, ...(unindexed > 0 && { unindexed }) }
+    return { count: answer.count, ...(answer.unindexed > 0 && { unindexed: answer.unindexed }) }
   }
 
-  /** Asks the latest definition that all groups have built, and that the query fits. */
-  async #read(
-    className: string,
-    index: string,
-    only: IndexDefinition | undefined,
-    questionFor: (variant: Variant) => IndexQuestion
-  ): Promise<[Variant, IndexAnswer]> {
-    const { steady, wall, sleep, announce } = this.#parts
-    const since = steady()
-    const onlyId = only && indexId(className, only)
+  /** Waits a few seconds for an index that cannot answer yet. */
+  async #read(asked: Asked, questionFor: (variant: Variant) => IndexQuestion): Promise<Found> {
+    const { steady, sleep, announce } = this.#parts
+    const [since, first] = [steady(), this.#catalog.records.get(asked.className)]
     for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)) {
-      let progress: { ready: number; groups: number } | undefined
-      let misfit: unknown
-      const variants = await this.#find(className, index)
-      for (const variant of variants.filter(({ id }) => id === (onlyId ?? id))) {
-        let question: IndexQuestion
-        try {
-          question = checked(() => questionFor(variant))
-        } catch (error) {
-          misfit ??= error
-          continue
-        }
-        const answer = await this.#ask(question)
-        if (answer.ready === answer.all) return [variant, answer]
-        progress ??= { ready: answer.ready, groups: answer.all }
-      }
-      if (progress === undefined)
-        throw misfit ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
-      // If another definition serves, the code of its version can answer instead (queries/queries.ts).
-      const deployedAt = this.#catalog.records.get(className)?.versions.at(-1)?.deployedAt ?? 0
-      const hasFallback = only !== undefined && variants.length > 1 && wall() - deployedAt >= FALLBACK_MS
-      if (hasFallback || steady() - since >= BUILD_WAIT_MS) {
-        const message = `the index ${index} of the class ${className} is being built; "halley class status ${className}" shows how far it is`
-        throw new HalleyError('INDEX_BUILDING', message, progress)
-      }
+      const found = await this.#readOnce(asked, questionFor)
+      if (!(found instanceof HalleyError)) return found
+      if (steady() - since >= BUILD_WAIT_MS || !(await this.#isWorthWaiting(asked, found))) throw found
       // This node or a leader may have missed a deploy.
       if (pauseMs === 4 * RETRY_MS.first) {
         await this.#catalog.read()
         announce(this.#catalog.revision)
       }
+      if (isBlocked(found) && first?.state === 'current' && steady() - since >= RESWEEP_MS.after)
+        await this.#sweepAgain(asked.className, first)
       await sleep(pauseMs)
     }
   }
 
-  async #find(className: string, index: string): Promise<readonly Variant[]> {
+  /** Asks the latest definition that can answer, and that the query fits. Returns the reason if none can answer yet. */
+  async #readOnce(
+    asked: Asked,
+    questionFor: (variant: Variant) => IndexQuestion
+  ): Promise<Found | HalleyError> {
+    const { className, index, only } = asked
+    const onlyId = only && indexId(className, only)
+    const [record, variants] = await this.#find(asked)
+    let obstacle: HalleyError | undefined
+    let misfit: unknown
+    for (const variant of variants.filter(({ id }) => id === (onlyId ?? id))) {
+      const [definition, version] = [only ?? variant.definition, asked.version ?? variant.version]
+      let question: IndexQuestion
+      try {
+        question = checked(() => questionFor({ ...variant, definition }))
+      } catch (error) {
+        misfit ??= error
+        continue
+      }
+      const answer = await this.#ask({ ...question, types: declaredTypes(definition) })
+      if (answer.ready < answer.all) {
+        obstacle ??= building(asked, answer)
+        continue
+      }
+      // An instance that is ahead of this node's catalog shows that the node has missed a deploy.
+      if (answer.versions?.some((one) => one.version > latestOf(record).version)) await this.#catalog.read()
+      const now = this.#catalog.records.get(className) ?? record
+      const fit = await this.#shapes.check(now, index, version, answer.versions)
+      if ('missing' in fit) return { definition, answer, missing: fit.missing }
+      obstacle ??= blocked(asked, fit.misfit, fit.version)
+    }
+    if (obstacle !== undefined) return obstacle
+    throw misfit ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
+  }
+
+  async #isWorthWaiting({ className, index, version }: Asked, obstacle: HalleyError): Promise<boolean> {
+    const record = this.#catalog.records.get(className)
+    if (record === undefined) return false
+    const latest = latestOf(record)
+    if (version !== undefined && version.hash !== latest.hash) return false
+    // A share, and an upgrade that has failed, stay as they are until the next deploy.
+    if (isBlocked(obstacle)) return record.percent === 100 && record.failures.length === 0
+    // If another definition serves, the code of its version may answer instead (queries/queries.ts).
+    const earlier = this.#variantsOf(className, record).get(index)?.[1]
+    if (version === undefined || earlier === undefined) return true
+    if (this.#parts.wall() - latest.deployedAt < FALLBACK_MS) return true
+    return 'misfit' in (await this.#shapes.check(record, index, earlier.version, [latest]))
+  }
+
+  /** A node that had missed a deploy can create an instance of the earlier version after the sweep, and nothing else would upgrade that. */
+  async #sweepAgain(className: string, record: ClassRecord): Promise<void> {
+    const now = this.#parts.steady()
+    if (now - (this.#resweptAt.get(className) ?? -Infinity) < RESWEEP_MS.every) return
+    this.#resweptAt.set(className, now)
+    await this.#catalog.update(className, (own) =>
+      own && isSameRollout(record, own) ? reopened(own, false) : own
+    )
+  }
+
+  async #find({ className, index }: Asked): Promise<[ClassRecord, readonly Variant[]]> {
     checked(() => parseClassName(className))
     const cached = await this.#catalog.find(className)
     const known = cached && this.#variantsOf(className, cached).get(index)
-    if (known !== undefined) return known
+    if (cached && known) return [cached, known]
     const { records } = await this.#catalog.read()
-    const all = this.#variantsOf(className, usable(className, records.get(className), records))
+    const record = usable(className, records.get(className), records)
+    const all = this.#variantsOf(className, record)
     const variants = all.get(index)
-    if (variants !== undefined) return variants
+    if (variants !== undefined) return [record, variants]
     const others = all.size === 0 ? 'it has none' : `it has ${[...all.keys()].join(', ')}`
     const name = JSON.stringify(String(index).slice(0, 80))
     throw new HalleyError('INDEX_UNKNOWN', `the class ${className} has no index ${name}; ${others}`)
@@ -362,56 +398,24 @@ export class Indexes {
   }
 }
 
-/** Any admitted node can write the catalog, so malformed definitions count as none. */
-function definitionsOf({ indexes = {} }: VersionView): IndexDefinitions {
-  try {
-    return parseIndexDefinitions(indexes)
-  } catch (error) {
-    if (error instanceof ModelError) return {}
-    throw error
-  }
+/** Whether all groups have a census, so that `unindexed` includes the instances with a value of the wrong type. */
+function isCounted({ versions }: IndexAnswer): boolean {
+  return versions !== undefined
 }
 
-function variantsOf(className: string, record: ClassRecord): Variants {
-  const variants = new Map<string, Variant[]>()
-  if (!takesCalls(record) || !record.ordered) return variants
-  const add = (name: string, definition: IndexDefinition): void => {
-    const [id, known] = [indexId(className, definition), variants.get(name) ?? []]
-    const order = sha256(JSON.stringify([className, definition.key])).slice(0, 8)
-    if (!known.some((one) => one.id === id)) variants.set(name, [...known, { id, definition, order }])
-  }
-  // Earlier definitions count as far back as the index has had its name, and until one is known to be built.
-  let names = Object.keys(definitionsOf(latestOf(record)))
-  for (const version of record.versions.toReversed()) {
-    const definitions = definitionsOf(version)
-    names = names.filter((name) => Object.hasOwn(definitions, name))
-    for (const [name, definition] of Object.entries(definitions))
-      if (names.includes(name) || version.version === record.stable) add(name, definition)
-    if (version.isIndexed) names = []
-  }
-  return variants
+function building({ className, index }: Asked, { ready, all }: IndexAnswer): HalleyError {
+  const message = `the index ${index} of the class ${className} is being built; "halley class status ${className}" shows how far it is`
+  return new HalleyError('INDEX_BUILDING', message, { ready, groups: all })
 }
 
-function withIndexed(record: ClassRecord, version: number): ClassRecord {
-  const at = record.versions.findIndex((one) => one.version === version && !one.isIndexed)
-  if (at < 0) return record
-  return {
-    ...record,
-    versions: record.versions.with(at, { ...(record.versions[at] as VersionView), isIndexed: true })
-  }
+function blocked({ className, index }: Asked, why: string, version: number): HalleyError {
+  const message = `the index ${index} of the class ${className} cannot answer until its instances are upgraded: ${why}. "halley class status ${className}" shows which are left`
+  return new HalleyError('INDEX_BUILDING', message, { version })
 }
 
-/** The part of a span that follows a cursor. */
-function continued(span: Span, { order }: Variant, cursor: string): Span {
-  const isOwn = typeof cursor === 'string' && cursor.startsWith(order) && /^[\w-]{9,2000}$/.test(cursor)
-  const position = isOwn ? Buffer.from(cursor.slice(order.length), 'base64url').toString('latin1') : ''
-  if (position === '' || position.length > POSITION_BYTES)
-    throw new HalleyError(
-      'REQUEST_INVALID',
-      '"after" is not the "next" of a page of this index, or a deploy has changed its key. Begin with the first page'
-    )
-  if (span.reverse) return position < span.before ? { ...span, before: position } : span
-  return position > span.after ? { ...span, after: position } : span
+/** Whether an error INDEX_BUILDING is due to the shapes of instances, and not to a build. */
+export function isBlocked({ details }: HalleyError): boolean {
+  return details.version !== undefined
 }
 
 /** A misspelled option would otherwise widen the query. */

@@ -30,7 +30,7 @@ export interface ClassParts {
   readonly isPrivate?: boolean
   /** On an open network: the limits of all code, and the nodes that may list all copies. */
   readonly open?: { readonly limits: ObjectLimits; readonly exporters: readonly string[] }
-  /** @deprecated Ignored: every member of a cluster has all that classes need. */
+  /** The latest protocol level that all members read. Default: this node's own. */
   readonly readByAll?: () => number
   /** Texts that survive a restart. A failed write only costs the next start a read over the network. */
   readonly cache: {

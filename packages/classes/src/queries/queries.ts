@@ -23,7 +23,7 @@ import {
 import { usable } from '../calls/calls.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
 import type { Catalog } from '../classes/catalog.ts'
-import type { Indexes } from '../classes/indexes.ts'
+import { type Indexes, isBlocked } from '../classes/indexes.ts'
 import type { ClassParts, QueryParts } from '../classes/parts.ts'
 import { type ClassRecord, latestOf } from '../classes/record.ts'
 import type { Sources } from '../classes/sources.ts'
@@ -176,15 +176,21 @@ export class Queries {
 
   /**
    * Runs the latest version of a function. If that needs a changed index which is still being built, an earlier version runs instead:
-   * new code would misread the earlier index, which may have another order, other fields and other instances.
+   * new code would misread the earlier index, which may have another order, other fields and other instances. No earlier version runs in
+   * place of one that waits for upgrades.
    */
   readonly #run: WatchesInit['run'] = async (call, surroundings) => {
+    /** What the last attempt has met: whether an index could not answer, and which one if it is being built. */
+    let isRefused = false
     let building: string | undefined
     const attempt = (version: VersionView): Promise<Result> => {
+      isRefused = false
       building = undefined
       const answer = async (question: Question): Promise<Answer> => {
         const found = await surroundings.answer(question)
-        if ('error' in found && found.error.code === 'INDEX_BUILDING') building = question.index
+        if (!('error' in found) || found.error.code !== 'INDEX_BUILDING') return found
+        isRefused = true
+        if (!isBlocked(found.error)) building = question.index
         return found
       }
       return this.#runVersion(call, version, { ...surroundings, answer })
@@ -200,10 +206,10 @@ export class Queries {
         later = version
         const earlier = await attempt(version)
         if ('error' in earlier && PERMANENT_ERRORS.test(earlier.error.code)) break
-        if (building === undefined) return 'value' in earlier ? { ...earlier, isFleeting: true } : earlier
+        if (!isRefused) return 'value' in earlier ? { ...earlier, isFleeting: true } : earlier
       }
-      // The build may have ended between the attempts.
-      const now = building === undefined ? record : await this.#recordFor(call)
+      // The build may have ended between the attempts, or the node may have learnt of a later version.
+      const now = isRefused ? await this.#recordFor(call) : record
       return now === record ? result : await attempt(latestOf(now))
     } catch (error) {
       if (!(error instanceof HalleyError)) throw error
@@ -213,14 +219,14 @@ export class Queries {
 
   async #runVersion(
     call: FunctionCall,
-    { hash, indexes = {} }: VersionView,
+    version: VersionView,
     surroundings: Parameters<WatchesInit['run']>[1]
   ): Promise<Result> {
     const { run, secret } = this.#queryParts
-    const source = await this.#sources.get(hash)
+    const source = await this.#sources.get(version.hash)
     const seed = sha256(`${secret} ${this.#runs++}`)
     const trust = this.#parts.isPrivate ? { isDeployed: true as const } : {}
-    return runFunction(run, call, { ...surroundings, ...trust, source, hash, indexes, seed: () => seed })
+    return runFunction(run, call, { ...surroundings, ...trust, source, version, seed: () => seed })
   }
 
   /** @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN */

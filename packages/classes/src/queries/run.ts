@@ -9,7 +9,6 @@ import {
   type Failure,
   FieldReader,
   type IndexDefinition,
-  type IndexDefinitions,
   type IndexItem,
   type IndexQuery,
   PLAIN_VALUE_BYTES,
@@ -18,6 +17,7 @@ import {
 } from '@halley/model'
 import { type Call, type CallResult, hasSideEffects, type Invocation, priceOf } from '@halley/objects'
 import { errorOf, HalleyError, methodError } from '@halley/requests'
+import type { VersionView } from '../classes/api.ts'
 import type { Indexes } from '../classes/indexes.ts'
 import type { QueryParts } from '../classes/parts.ts'
 
@@ -41,7 +41,8 @@ export interface FunctionCall {
 export interface Question {
   readonly kind: 'query' | 'count'
   readonly index: string
-  /** As the function's version of the class has it. */
+  /** The function's version of the class, and the index as that declares it. */
+  readonly version: VersionView
   readonly definition: IndexDefinition
   /** Equal for equal questions. */
   readonly id: string
@@ -60,8 +61,8 @@ export type Result =
   | { readonly needs: readonly Personal[] }
 
 /** What a run gets from the call or the watch that it belongs to. */
-export interface Surroundings extends Pick<Invocation, 'source' | 'hash' | 'isDeployed' | 'time' | 'seed'> {
-  readonly indexes: IndexDefinitions
+export interface Surroundings extends Pick<Invocation, 'source' | 'isDeployed' | 'time' | 'seed'> {
+  readonly version: VersionView
   answer(question: Question): Promise<Answer>
   /** Is told the price of the function itself, in milliseconds of CPU. */
   charge(ms: number): void
@@ -75,14 +76,23 @@ export function keyOf(className: string): string {
 export async function runFunction(
   run: QueryParts['run'],
   { className, name, payload, caller, hidden }: FunctionCall,
-  { indexes, answer, charge, ...code }: Surroundings
+  { version, answer, charge, ...code }: Surroundings
 ): Promise<Result> {
   const state = encodeValue({ hidden })
-  const invocation: Invocation = { ...code, key: keyOf(className), event: 'get', caller, payload, state }
+  const { hash } = version
+  const invocation: Invocation = {
+    ...code,
+    hash,
+    key: keyOf(className),
+    event: 'get',
+    caller,
+    payload,
+    state
+  }
   const failures: HalleyError[] = []
   const resultOf = async (call: Call): Promise<CallResult> => {
     const { id } = call
-    const question = questionOf(call, indexes, code.hash)
+    const question = questionOf(call, version)
     if (question === undefined) return { id, ok: false, failure: ONLY_QUERIES }
     const found = await answer(question)
     if ('value' in found) return { id, ok: true, answer: { value: found.value } }
@@ -134,18 +144,15 @@ const ONLY_QUERIES: Failure = {
   message: 'a query function can only use query() and count(); it cannot reach objects'
 }
 
-function questionOf(
-  { type, key: kind, payload }: Call,
-  indexes: IndexDefinitions,
-  hash: string
-): Question | undefined {
+function questionOf({ type, key: kind, payload }: Call, version: VersionView): Question | undefined {
+  const { hash, indexes = {} } = version
   if (type !== 'get' || (kind !== 'query' && kind !== 'count') || payload === undefined) return undefined
   const { index, range } = {
     ...(decodeBoxed(payload, 'the query') as { index?: unknown; range?: IndexQuery })
   }
   if (typeof index !== 'string' || !Object.hasOwn(indexes, index)) return undefined
   const id = `${hash} ${kind} ${Buffer.from(payload).toString('latin1')}`
-  return { kind, index, definition: indexes[index] as IndexDefinition, id, range: range ?? {} }
+  return { kind, index, version, definition: indexes[index] as IndexDefinition, id, range: range ?? {} }
 }
 
 /** Prices in milliseconds of CPU, over all nodes: of asking the groups, of a byte of the answer, and of an entry that is counted. */
@@ -156,10 +163,11 @@ const COUNTED_MS = 0.000_5
 export async function ask(
   indexes: Indexes,
   className: string,
-  { kind, index, definition, range }: Question
+  { kind, index, version, definition, range }: Question
 ): Promise<Answer> {
   try {
-    const found = await indexes[kind === 'count' ? 'countEntries' : kind](className, index, range, definition)
+    const method = kind === 'count' ? 'countEntries' : kind
+    const found = await indexes[method](className, index, range, definition, version)
     const missing = Object.fromEntries((definition.with ?? []).map((field) => [field, null]))
     const completed = ({ id, fields }: IndexItem) => ({ id, fields: { ...missing, ...fields } })
     const shown = 'items' in found ? { ...found, items: found.items.map(completed) } : found

@@ -45,24 +45,27 @@ export function Indexes(props: Props) {
               </tr>
             </thead>
             <tbody>
-              {all.map(({ name, definition, state, groups, scanned, stalled, entries, bytes: size }) => (
-                <tr key={`${name} ${state}`}>
-                  <th scope="row">
-                    <Name text={name} />
-                  </th>
-                  <td>
-                    <Name text={definition.key.join(', ')} />
-                  </td>
-                  <td>
-                    {unseen === groups.all ? 'unknown' : state}
-                    {state === 'building' &&
-                      `: ${groups.ready} of ${plural(groups.all, 'group')}, ${plural(scanned, 'instance')} read`}
-                    {stalled !== undefined && <Name text={`; stalled: ${stalled}`} />}
-                  </td>
-                  <td>{grouped(entries)}</td>
-                  <td>{bytes(size)}</td>
-                </tr>
-              ))}
+              {all.map(
+                ({ name, definition, state, groups, scanned, stalled, blocked, entries, bytes: size }) => (
+                  <tr key={`${name} ${state}`}>
+                    <th scope="row">
+                      <Name text={name} />
+                    </th>
+                    <td>
+                      <Name text={definition.key.join(', ')} />
+                    </td>
+                    <td>
+                      {unseen === groups.all ? 'unknown' : state}
+                      {state === 'building' &&
+                        `: ${groups.ready} of ${plural(groups.all, 'group')}, ${plural(scanned, 'instance')} read`}
+                      {stalled !== undefined && <Name text={`; stalled: ${stalled}`} />}
+                      {blocked !== undefined && <Name text={`; queries fail: ${blocked}`} />}
+                    </td>
+                    <td>{grouped(entries)}</td>
+                    <td>{bytes(size)}</td>
+                  </tr>
+                )
+              )}
             </tbody>
           </table>
         </div>

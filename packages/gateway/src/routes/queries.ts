@@ -69,7 +69,7 @@ const STATUS: RouteDescription = {
   statuses: { 200: 'there is such a class' },
   answer: {
     indexes:
-      'of each: `name`, `definition`, `state` (`building`, `ready`, or `replaced` for an earlier definition that still serves), `groups` (how many are `ready` of `all`), the instances `scanned`, why it is `stalled` if it is, `entries`, `bytes`, the number of `unindexed` instances, and the first of these as `failures`. On an open network, `silent` names the groups that refused this node, and the rest describes the others'
+      'of each: `name`, `definition`, `state` (`building`, `ready`, or `replaced` for an earlier definition that still serves), `groups` (how many are `ready` of `all`), the instances `scanned`, why it is `stalled` if it is, why queries are `blocked` if they are, `entries`, `bytes`, the number of `unindexed` instances, and the first of these as `failures`. On an open network, `silent` names the groups that refused this node, and the rest describes the others'
   },
   errors: ['a class', 'an index'],
   example: 'http://127.0.0.1:7070/v1/indexes/lot'

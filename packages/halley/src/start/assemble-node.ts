@@ -250,6 +250,7 @@ function createClients(
     }),
     ...scans,
     askIndex: (question) => ask({ kind: 'index', question }),
+    readByAll: () => node.peers.versions.readByAll(),
     self: identity.id,
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),

@@ -153,13 +153,13 @@ export function indexNames({ versions }: ClassView): string | undefined {
 export function showIndexes(indexes: readonly IndexStatus[]): string[] {
   if (indexes.length === 0) return []
   const rows = indexes.map(
-    ({ name, definition, state, groups, scanned, stalled, entries, bytes, silent }) => {
+    ({ name, definition, state, groups, scanned, stalled, blocked, entries, bytes, silent }) => {
       const progress = {
         building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
         replaced: indexes.some((one) => one.name === name && one.state === 'building')
           ? 'serves until the new one is built'
           : 'replaced; removed when no version needs it',
-        ready: 'ready'
+        ready: blocked === undefined ? 'ready' : `queries fail: ${blocked}`
       }[state]
       const seen = groups.all - (silent?.length ?? 0)
       const shown = silent
