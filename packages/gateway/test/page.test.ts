@@ -7,13 +7,15 @@ import { request } from 'node:http'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { PAGE_LIMITS, parsePageFiles, sha256 } from '@halley/model'
 import fc from 'fast-check'
-import { createNode, type HalleyNode } from 'halley'
+import { createNode, HalleyError, type HalleyNode, type Release, type Releases } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { isFingerprinted } from '../src/page/answer.ts'
+import { Site } from '../src/page/site.ts'
 import { startGateway } from '../src/start.ts'
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 }
@@ -181,6 +183,20 @@ test('a page is served without a token by every node, and without a majority by 
   assert.equal(JSON.parse((await get(gateway.pageUrl, '/halley.json')).text).token, 'fedcba9876543210')
   await Promise.all(nodes.slice(0, 2).map((node) => node.stop()))
   assert.equal((await get(gateway.pageUrl, '/')).text, 'hello')
+})
+
+test('a node serves its known page only if the list of releases cannot be read, not if it is slow', async () => {
+  const listOf = (hash: string) => [{ page: { hash } }] as Release[]
+  let list = async () => listOf('first')
+  const releases = { list: () => list(), files: async (path: string) => [{ path }] }
+  const site = new Site(releases as unknown as Releases)
+  const served = async () => [...((await site.current())?.keys() ?? [])]
+  assert.deepEqual(await served(), ['first'])
+  // Longer than a node without a majority waits.
+  list = () => setTimeout(600, listOf('second'))
+  assert.deepEqual(await served(), ['second'])
+  list = () => Promise.reject(new HalleyError('NO_MAJORITY', 'no leader'))
+  assert.deepEqual(await served(), ['second'])
 })
 
 test('only names with a hash are cached for good', () => {

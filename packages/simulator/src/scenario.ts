@@ -132,6 +132,8 @@ export interface Simulation {
   groups(node: NodeId): number | undefined
   /** The latest form that all members read, as the node sees it. */
   readByAll(node: NodeId): number
+  /** Whether the node runs, and takes that peer to be up. */
+  reaches(node: NodeId, peer: NodeId): boolean
   /** Lets time pass, or ends earlier if `stop` returns true. */
   advance(ms: Millis, stop?: () => boolean): void
   /**
@@ -323,6 +325,7 @@ export function createSimulation({
     },
     groups: (node) => world.host(node).groups,
     readByAll: (node) => world.host(node).readByAll,
+    reaches: (node, peer) => world.host(node).reaches(peer),
     advance: (ms, stop) => world.agenda.run(world.agenda.now + ms, stop),
     skip,
     clock: (node) => world.host(node).reading,

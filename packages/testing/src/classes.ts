@@ -29,6 +29,7 @@ export function testClasses(
     | 'scanOrdered'
     | 'listRows'
     | 'hasGroups'
+    | 'reachesMostGroups'
     | 'askIndex'
     | 'rooms'
     | 'queries'
@@ -66,6 +67,10 @@ export function testClasses(
             }
       })
       return { objects, silent: simulation.nodes.filter((node) => !nodes.includes(node)) }
+    },
+    others: () => {
+      const peers = simulation.nodes.filter((node) => node !== parts.self)
+      return new Map(peers.map((peer) => [peer, simulation.reaches(parts.self, peer)]))
     },
     // The story shows the requests that failed.
     warn: () => {},

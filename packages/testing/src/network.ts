@@ -229,12 +229,27 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   })
   time.begin(simulation)
   const logs = new Map(names.map((id) => [id, new Logs(() => simulation.clock(id))]))
-  const announce = (revision: number): void => {
-    for (const { classes } of made.values()) classes.catalog.heard(revision)
+  const announceFrom = (id: string, revision: number): void => {
+    for (const { classes } of made.values()) classes.catalog.heard(revision, id)
+  }
+  // Real nodes announce their catalogs whenever they connect.
+  const reconnected = (): void => {
+    for (const [id, { classes }] of made) announceFrom(id, classes.catalog.revision)
   }
   const made = new Map(
     [...logs].map(([id, kept]) => {
-      const parts = { id, simulation, time, quorum, limits: ofObjects, logs: kept, announce, trust }
+      const announce = (revision: number): void => announceFrom(id, revision)
+      const parts = {
+        id,
+        simulation,
+        time,
+        quorum,
+        limits: ofObjects,
+        logs: kept,
+        announce,
+        reconnected,
+        trust
+      }
       const facts = { id, address: addressOf(id) }
       return [id, testNode({ ...parts, evaluate: (invocation) => evaluate(sandbox, invocation, facts) })]
     })
@@ -280,6 +295,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     heal: () => {
       simulation.heal()
       simulation.lose(names, 0)
+      reconnected()
     },
     ...views((key) => key),
     ordered: views(orderedKey),

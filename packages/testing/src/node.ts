@@ -75,6 +75,8 @@ export interface TestNodeInit {
   readonly logs: Logs
   readonly evaluate: ClassParts['evaluate']
   readonly announce: ClassParts['announce']
+  /** Is called after a restart. */
+  readonly reconnected?: () => void
 }
 
 export function testNode(init: TestNodeInit): { readonly node: TestNode; readonly classes: NodeClasses } {
@@ -218,7 +220,10 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       return simulation.isReachable(id)
     },
     crash: (how) => simulation.crash(id, how),
-    restart: () => simulation.restart(id),
+    restart: () => {
+      simulation.restart(id)
+      init.reconnected?.()
+    },
     pause: (ms) => {
       awakeAt = Math.max(awakeAt, simulation.now + ms)
       simulation.stall(id, ms)

@@ -36,9 +36,13 @@ const CREATORS = 10_000
 /** Errors that waiting cannot cure, so they end a watch. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
 
+const WATCH_RETRY_MS = 1_000
+
 const NO_RESULT = encodeValue(null)
 
 type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
+
+type Seen = Partial<Pick<Change, 'value' | 'revision' | 'error'>>
 
 export class Calls {
   readonly #parts: ClassParts
@@ -135,10 +139,12 @@ export class Calls {
   }
 
   /** Restarts the watch with each new version of the class, because an instance that does not exist yet would not notice the deploy. */
-  async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Change> {
+  async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Seen> {
     for (;;) {
       const key = checked(() => instanceKey(name, id))
-      const { client, terms, isWorkflow } = this.#route(name, key, await this.#catalog.find(name))
+      const found = yield* this.#recordToWatch(name, options.signal)
+      if (options.signal?.aborted) return
+      const { client, terms, isWorkflow } = this.#route(name, key, found)
       const outdated = new AbortController()
       const check = (): void => {
         const record = this.#catalog.records.get(name)
@@ -160,6 +166,22 @@ export class Calls {
       }
       if (!outdated.signal.aborted || options?.signal?.aborted) return
     }
+  }
+
+  /** A watch outlasts an outage, so it reports that the catalog cannot be read, and tries again. */
+  async *#recordToWatch(name: string, signal?: AbortSignal): AsyncGenerator<Seen, ClassRecord | undefined> {
+    const { sleep, stopping } = this.#parts
+    while (!signal?.aborted) {
+      try {
+        return await this.#catalog.find(name)
+      } catch (error) {
+        const isKnown = takesCalls(this.#catalog.records.get(name))
+        if (!(error instanceof HalleyError) || !isKnown || stopping.aborted) throw error
+        yield { error }
+        await sleep(WATCH_RETRY_MS)
+      }
+    }
+    return undefined
   }
 
   #payloadOf(method: string, args: readonly (Value | undefined)[]): EncodedValue {

@@ -2,8 +2,8 @@
 // deploys in the same order. Each node caches it on disk: a call then needs no extra read, and instances of always-writable classes keep
 // working without a majority.
 //
-// A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog, and their
-// calls wait for that. In case an announcement is lost, a call also refreshes a copy that has not been checked for a while.
+// A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog.
+// Announcements can be lost or late, so a lease says how long calls may use the copy (catalog-lease.ts).
 import {
   bareKey,
   type ClassVersion,
@@ -17,6 +17,7 @@ import {
 } from '@halley/model'
 import type { WriteResult } from '@halley/requests'
 import { HalleyError } from '@halley/requests'
+import { CatalogLease } from './catalog-lease.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, imported, isClassRecord, takesCalls, targetOf } from './record.ts'
 
@@ -25,32 +26,29 @@ export type Records = ReadonlyMap<string, ClassRecord>
 export const CATALOG_KEY = `${RESERVED_PREFIX}classes`
 const CACHE_KEY = 'catalog'
 
-/** A call refreshes the cached copy if it was last checked this long ago. */
-const CHECK_MS = 10_000
-/** How long calls wait for an announced revision. After that they use the copy, because the majority may be out of reach. */
-const ANNOUNCED_WAIT_MS = 1_000
 const RETRY_MS = { first: 250, longest: 5_000 }
 
 export class Catalog {
   readonly #parts: ClassParts
   readonly #onChange: (before: Records) => Promise<void>
   readonly #listeners = new Set<() => void>()
+  readonly #lease: CatalogLease
   #records: Records = new Map()
   #revision = 0
-  #checkedAt = Number.NEGATIVE_INFINITY
+  /** Of the last read. */
+  #context: string | undefined
   /** The read in flight, and the one that follows it. */
   #reading: Promise<unknown> = Promise.resolve()
   #nextRead: Promise<Snapshot> | undefined
   #isRefreshing = false
   #isRefreshWanted = false
   #hasFailed = false
-  /** What calls wait for after an announcement. */
-  #announcedRead: Promise<unknown> | undefined
 
   /** @param changed is called with each new revision, before that is written to the disk */
   constructor(parts: ClassParts, changed: (before: Records) => Promise<void>) {
     this.#parts = parts
     this.#onChange = changed
+    this.#lease = new CatalogLease(parts, this)
     const cached = parts.cache.read(CACHE_KEY)
     if (cached === undefined) return
     const { revision, records } = JSON.parse(cached) as { revision: number; records: object }
@@ -68,14 +66,11 @@ export class Catalog {
     return this.#revision
   }
 
-  /** The record for a call. Returns synchronously if the cached copy is fresh enough. */
+  /** The record for a call, as of the last deploy that was answered. Returns synchronously while the lease holds. */
   find(name: string): ClassRecord | undefined | Promise<ClassRecord | undefined> {
     const record = this.#records.get(name)
-    if (record === undefined || record.state === 'removed' || record.state === 'removing')
-      return this.read().then(({ records }) => records.get(name))
-    if (this.#announcedRead !== undefined) return this.#announcedRead.then(() => this.#records.get(name))
-    if (!this.#isRefreshing && this.#parts.steady() - this.#checkedAt > CHECK_MS) void this.refresh()
-    return record
+    if (!takesCalls(record)) return this.read().then(({ records }) => records.get(name))
+    return this.#lease.wait(record.ordered)?.then(() => this.#records.get(name)) ?? record
   }
 
   /** The version that an instance under this key should have, by this node's copy. Undefined if no class has the key. */
@@ -100,15 +95,9 @@ export class Catalog {
   }
 
   /** A peer has announced this revision. */
-  heard(revision: number): void {
-    if (revision <= this.#revision) return
-    void this.refresh()
-    if (this.#hasFailed) return
-    const read = this.read().catch(() => 'refresh reports it')
-    const awaited = Promise.race([read, this.#parts.sleep(ANNOUNCED_WAIT_MS)]).then(() => {
-      if (this.#announcedRead === awaited) this.#announcedRead = undefined
-    })
-    this.#announcedRead = awaited
+  heard(revision: number, from?: string): void {
+    this.#lease.heard(revision, from)
+    if (revision > this.#revision) void this.refresh()
   }
 
   /** Reads the catalog in the background, until that succeeds. */
@@ -133,6 +122,14 @@ export class Catalog {
       }
     }
     this.#isRefreshing = false
+  }
+
+  /** Brings the copy up to date. The catalog can be large, so it is read only if it has changed. */
+  async check(): Promise<void> {
+    const renew = this.#lease.renewal()
+    const { context } = await this.#parts.clients.ordered.inspect(CATALOG_KEY)
+    if (context === this.#context) renew()
+    else await this.read()
   }
 
   /** The catalog as it is now. Reads are made one at a time, so that an earlier one cannot overwrite a later one. */
@@ -160,12 +157,19 @@ export class Catalog {
     }
   }
 
+  /** Resolves when no node's calls use an earlier revision than this node's. @throws HalleyError STOPPING */
+  spread(): Promise<void> {
+    return this.#lease.spread()
+  }
+
   /** Adds the classes of an exported catalog. Replacing it would drop later classes, and count versions twice. */
   async import(value: Value, change?: Change): Promise<WriteResult> {
     for (;;) {
       const { records, context } = await this.read()
       const written = await this.#write(merged(records, value, change), context)
-      if (written !== undefined) return written
+      if (written === undefined) continue
+      if (records.size > 0) await this.spread()
+      return written
     }
   }
 
@@ -183,11 +187,13 @@ export class Catalog {
   }
 
   async #read(): Promise<Snapshot> {
-    const { clients, steady } = this.#parts
+    const { clients } = this.#parts
+    const renew = this.#lease.renewal()
     const { found, value = {}, revision = 0, context } = await clients.ordered.get(CATALOG_KEY)
-    this.#checkedAt = steady()
     if (found ? revision !== this.#revision : this.#revision !== 0)
       this.#adopt(found ? revision : 0, value as object)
+    this.#context = context
+    renew()
     return { records: this.#records, context }
   }
 

@@ -170,6 +170,8 @@ export class NodeClasses {
       ...aboutQueries,
       ...openWarnings(this.#parts, next, former === undefined, record.owner)
     ]
+    // A node that does not know a class reads the catalog at each call.
+    if (!dryRun && latestOf(record).version > 1) await this.catalog.spread()
     return { ...viewOf(name, record), ...changes, warnings }
   }
 
@@ -286,6 +288,7 @@ export class NodeClasses {
       checkOwner(this.#parts, `the class ${name}`, record, ownership)
       return change(record)
     })
+    await this.catalog.spread()
     return viewOf(name, changed)
   }
 
@@ -297,6 +300,7 @@ export class NodeClasses {
         ? record
         : { ...usable(name, record, this.catalog.records), state: 'removing' }
     })
+    await this.catalog.spread()
   }
 
   async #list(): Promise<readonly ClassView[]> {

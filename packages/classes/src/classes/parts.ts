@@ -22,6 +22,10 @@ export interface ClassParts {
   readonly leavesSweeps?: boolean
   /** Whether the cluster has ordered objects. Asking does not create their Raft groups. */
   readonly hasGroups: () => Promise<boolean>
+  /** Asks the other nodes whether most groups have a leader. Default: no. */
+  readonly reachesMostGroups?: () => Promise<boolean>
+  /** The other nodes that this one knows, and whether each is up. Default: none. */
+  readonly others?: () => ReadonlyMap<string, boolean>
   /** Runs an invocation in this node's sandbox. */
   readonly evaluate: (invocation: Invocation) => Outcome | Waiting | Promise<Outcome | Waiting>
   /** If absent, query functions cannot run here. */

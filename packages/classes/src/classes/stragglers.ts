@@ -3,7 +3,7 @@
 // - It looks through them when it starts, and when it learns that a sweep has ended. So a node that was away catches up.
 // - It notices an outdated copy when it stores one, as in a hand-over or a repair.
 //
-// Ordered instances are listed once more some time after a sweep, because a node that had not yet heard of the deploy may have created one.
+// Ordered instances are listed once more some time after a sweep, because a call that began before the deploy may have created one.
 import { CodedError, type Key, LruMap, type ObjectRecord, parseStub } from '@halley/model'
 import type { Catalog, Records } from './catalog.ts'
 import type { ClassParts, ScannedPage } from './parts.ts'
@@ -20,7 +20,7 @@ import { PAUSE_MS, scan, visit } from './sweep.ts'
 
 /** Lets the writes in flight reach the disk. */
 const SETTLE_MS = 1_000
-/** By then a node that serves calls has checked its copy of the catalog (catalog.ts). */
+/** By then the calls that began before the deploy have ended. */
 const RELIST_MS = 15_000
 const REMEMBERED_FAILURES = 10_000
 

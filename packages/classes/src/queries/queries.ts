@@ -104,7 +104,10 @@ export class Queries {
     const asked = await asking
     const claimed = await this.#callerOf(options)
     const caller = this.#proven(asked, claimed)
-    await this.#recordFor(asked)
+    // An outage does not end the watch. Its first run reports it.
+    await this.#recordFor(asked).catch((error: unknown) => {
+      if (!(error instanceof HalleyError) || PERMANENT_ERRORS.test(error.code)) throw error
+    })
 
     // A reader that is slow gets only the latest result.
     let latest: Parameters<Watcher['show']>[0] | undefined

@@ -12,8 +12,8 @@ export type Encoding = 'br' | 'gzip' | 'identity'
 
 export type Files = ReadonlyMap<string, PageFile>
 
-/** A node that knows a release waits this long to hear whether there is a newer one. */
-const FRESH_MS = 500
+/** A node that knows a release, and has last failed to read the list, waits this long to hear whether there is a newer one. */
+const RETRY_MS = 500
 
 const COMPRESS: Record<Exclude<Encoding, 'identity'>, (bytes: Uint8Array) => Promise<Buffer>> = {
   // The highest quality would take seconds for each megabyte, while the first visitor waits.
@@ -25,6 +25,7 @@ export class Site {
   readonly #releases: Releases
   /** The files of the current page, and then those of the other releases. Undefined until they are first read. */
   #pages: { readonly current: Files | undefined; readonly others: readonly string[] } | undefined
+  #hasFailed = false
   #reading: Promise<void> | undefined
   #nextReading: Promise<void> | undefined
   readonly #files = new LRUCache<string, Files>({
@@ -55,8 +56,12 @@ export class Site {
   async current(): Promise<Files | undefined> {
     const reading = this.#refresh()
     if (this.#pages === undefined) await reading
-    // The failure is not this visitor's: health and metrics report the lost majority.
-    else await Promise.race([reading.catch(() => {}), setTimeout(FRESH_MS, undefined, { ref: false })])
+    else {
+      // A reading that is only slow, as after a pause, may bring a deploy that was answered long ago.
+      const patience = this.#hasFailed ? [setTimeout(RETRY_MS, undefined, { ref: false })] : []
+      // The failure is not this visitor's: health and metrics report the lost majority.
+      await Promise.race([reading.catch(() => {}), ...patience])
+    }
     return this.known
   }
 
@@ -76,9 +81,13 @@ export class Site {
   /** A reading that began before the request could miss a deploy that has been answered. So all who arrive during one share the next. */
   #refresh(): Promise<void> {
     if (this.#reading === undefined) {
-      this.#reading = this.#readReleases().finally(() => {
-        this.#reading = undefined
-      })
+      this.#reading = this.#readReleases().then(
+        () => this.#ended(false),
+        (error: unknown) => {
+          this.#ended(true)
+          throw error
+        }
+      )
       return this.#reading
     }
     const next = (): Promise<void> => {
@@ -87,6 +96,11 @@ export class Site {
     }
     this.#nextReading ??= this.#reading.then(next, next)
     return this.#nextReading
+  }
+
+  #ended(hasFailed: boolean): void {
+    this.#reading = undefined
+    this.#hasFailed = hasFailed
   }
 
   async #readReleases(): Promise<void> {

@@ -62,7 +62,7 @@ export function orderedApi({
   groups: knownGroupCount
 }: OrderedParts): { readonly api: OrderedObjects } & Pick<
   ClassParts,
-  'scanOrdered' | 'listRows' | 'hasGroups'
+  'scanOrdered' | 'listRows' | 'hasGroups' | 'reachesMostGroups'
 > {
   const ask = throwingFailures(askLeader)
   const client = clientWith(unreserved)
@@ -149,7 +149,11 @@ export function orderedApi({
     recover
   }
   const scanOrdered: Scan = (...asked) => listing.scan(...asked)
-  return { api, scanOrdered, listRows: api.rows, hasGroups }
+  const reachesMostGroups = async (): Promise<boolean> => {
+    const all = await groups()
+    return 2 * all.filter(({ state }) => state === 'serving').length > all.length
+  }
+  return { api, scanOrdered, listRows: api.rows, hasGroups, reachesMostGroups }
 }
 
 function checkedOrderedKey(key: string): Key {

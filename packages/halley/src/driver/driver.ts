@@ -264,7 +264,7 @@ export class Driver {
     if (notice !== undefined && this.#network !== undefined)
       this.#send(from, notice, this.#network, undefined)
     const request = this.#tracer.received(from, message)
-    if (message.type === 'catalog') this.#init.classes?.().catalog.heard(message.revision)
+    if (message.type === 'catalog') this.#init.classes?.().catalog.heard(message.revision, from)
     else if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
   }
 

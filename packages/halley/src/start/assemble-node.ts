@@ -271,6 +271,7 @@ function createClients(
       count: (name) => counters.add(name)
     },
     tally: activity.tally,
+    others: () => driver.others(),
     announce: () => driver.announce()
   }
   return { client, ordered, deployedLimits, classParts }

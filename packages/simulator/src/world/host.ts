@@ -43,6 +43,7 @@ export interface NodeLike {
   readonly waysTaken?: ReadonlySet<Way>
   readonly peers?: {
     readonly coordinates: { readonly own: Coordinate | undefined }
+    readonly liveness: { isDown(node: NodeId): boolean }
     readonly versions: PeerVersions
   }
 }
@@ -114,6 +115,11 @@ export class Host {
   /** The latest form that all members read. A node that is down refuses requests for that reason, not for their forms. */
   get readByAll(): number {
     return this.#node?.peers?.versions.readByAll() ?? OWN_FORMS
+  }
+
+  /** Whether the node runs, and takes that peer to be up. */
+  reaches(peer: NodeId): boolean {
+    return this.#node?.peers?.liveness.isDown(peer) === false
   }
 
   /** Whether the node takes part without storing, by its operator's choice. */
