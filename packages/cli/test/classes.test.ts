@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { eventually } from '../../../test/support/wait.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import { run } from '../src/program.ts'
 import { captured, GREETING, running } from './captured.ts'
 import { badGateway, startProxy } from './proxy.ts'
@@ -147,6 +147,31 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
     assert.equal((await halley('class', 'status', 'counter', '--wait')).code, 0)
     const { out: listed } = await halley('class', 'instances', 'counter')
     assert.deepEqual(listed.split('\n').sort(), ['a\tversion 3', 'b\tversion 3'])
+  })
+
+  await t.test('status, --wait and health show a migration until it has ended', async () => {
+    const deployShop = async (members: string) => {
+      const shop = `import { comet, migrations } from 'halley-dht/object'
+        export default class Shop {
+          ${members}
+          fill() { for (const key of 'abc') comet.rows.put(key, 1) }
+        }`
+      await halley('deploy', await classFile(t, shop), '--name', 'shop')
+    }
+    const migration = (each: string) =>
+      `static migrations = migrations({ cents: { batch: 1, each({ key }) { ${each} } } })`
+    await deployShop('')
+    await halley('call', 'shop', 'paris', 'fill')
+    await deployShop(migration("if (key === 'c') throw new Error('not c')"))
+    const { code, out, err } = await halley('class', 'status', 'shop', '--wait')
+    assert.match(out, /0 yet to upgrade, 1 migrating\n.*\n +paris +cents +b\n/s)
+    assert.deepEqual([code, /a migration fails in 1 instance/.test(err)], [1, true])
+    assert.match((await halley('health')).out, /migrations of the class shop have not ended in 1 /)
+    await deployShop(migration(''))
+    assert.equal((await halley('class', 'status', 'shop', '--wait')).code, 0)
+    assert.doesNotMatch((await halley('health')).out, /migration/)
+    await halley('class', 'remove', 'shop', '--yes')
+    await until(async () => (await node.classes.list()).every(({ name }) => name !== 'shop'), 'the removal')
   })
 
   await t.test('status and inspect show a timer that fails', async () => {

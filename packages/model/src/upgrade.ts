@@ -18,9 +18,6 @@ export function isEarlierClass(code: string): boolean {
   return classNameOf(code) !== undefined && !isWorkflow(code) && !code.includes(TRIAL_PAYLOAD)
 }
 
-/** The timer that takes the next step of an instance's migrations (aso/src/guest/migrations.js). */
-export const MIGRATION_TIMER = 'halley:migration'
-
 export interface ClassFields {
   /** The fields that get an initial value. */
   readonly valued: readonly string[]

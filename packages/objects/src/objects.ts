@@ -53,6 +53,7 @@ import { withoutVoidEffects } from './events/class-upgrade.ts'
 import { namesUnknownVersions } from './events/conditions.ts'
 import { enforceRestriction, shouldDecline } from './events/direct.ts'
 import { DECLINED, needsNoHandler } from './events/get.ts'
+import { withProgressKept } from './events/migrations.ts'
 import { withoutLocal } from './events/ordered.ts'
 import { checkSends, sendingOf } from './events/outbox.ts'
 import { checkSelection } from './events/select.ts'
@@ -314,7 +315,7 @@ export class Objects {
     const checked = checkSends(
       turn,
       invocation,
-      checkOutcome(invocation, outcome, options),
+      withProgressKept(invocation, checkOutcome(invocation, outcome, options)),
       options.destinations
     )
     if (invocation.event === 'get' && !trigger.isTrusted && checked.ok && hasSideEffects(checked))

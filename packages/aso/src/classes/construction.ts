@@ -1,5 +1,5 @@
 // Gives the classes that earlier releases have compiled today's way to construct and upgrade their state (../guest/upgrade.js).
-import { isEarlierClass, linkScript } from '@halley/model'
+import { hasMigrations, isEarlierClass, linkScript, TRIAL_PAYLOAD } from '@halley/model'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 
@@ -14,8 +14,13 @@ const EARLIER_END =
 const EMPTIES_A_FIELD =
   /this[.[][\w$."#[\]]+\.(?:length=0|splice\()|delete this(?:\.[\w$]+|\["#[\w$]+"\])[.[]/
 
+/** Only the bundles of 0.3.0 have this text. */
+const MIGRATES_AS_0_3 = '"halley.migrations")]?.adapt('
+const EXPORT = /export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
+
 /** A class that an earlier release has compiled, with the onUpgrade of this one. Any other code is returned as it is. */
 export function withCurrentUpgrade(code: string): string {
+  if (hasMigrations(code) && code.includes(MIGRATES_AS_0_3)) return withMigrationsInTrial(code)
   if (!isEarlierClass(code)) return code
   return code.replace(EARLIER_END, (end, optional, object) => {
     const own = `${object}[globalThis.Symbol.for('halley.prototype')]`
@@ -24,4 +29,20 @@ export function withCurrentUpgrade(code: string): string {
     const handlerOf = `(({ ${GLOBALS} }) => ${script})(globalThis)`
     return `${end}${object}.onUpgrade = ${handlerOf}(${own}.constructor, ${fields})\n`
   })
+}
+
+/** The trial of the constructor marks the migrations as finished, from which the node learns their names. */
+function withMigrationsInTrial(code: string): string {
+  return code.replace(
+    EXPORT,
+    (
+      end,
+      object
+    ) => `${end}${object}.onUpgrade = (({ onUpgrade }, { Symbol }) => function (previous, caller) {
+  const isTrial = caller?.payload === '${TRIAL_PAYLOAD}'
+  const result = onUpgrade.call(this, previous, caller)
+  if (isTrial) ${object}[Symbol.for('halley.prototype')].constructor.migrations?.[Symbol.for('halley.migrations')]?.created(this)
+  return result
+})(${object}, globalThis)\n`
+  )
 }

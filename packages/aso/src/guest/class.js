@@ -70,9 +70,14 @@ function stateHandlersOf(Class, declared) {
       const fields = Object.keys(this)
       migrating.created(this)
       if (!own.onPut) return
-      return afterHook(own.onPut.call(this, caller), (result) =>
-        checkedResult(Class, 'onPut', result, this, { fields, optional })
-      )
+      return afterHook(own.onPut.call(this, caller), (result) => {
+        const returned = checkedResult(Class, 'onPut', result, this, { fields, optional })
+        if (returned === null || !migrating.adapt) return returned
+        // The hook may have replaced the state, and with it the progress of the migrations.
+        const state = { ...(returned ?? this) }
+        migrating.created(state)
+        return state
+      })
     },
     /** @this {State} @param {object | null} incoming @param {Caller} caller */
     onUpdate(incoming, caller) {

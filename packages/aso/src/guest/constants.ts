@@ -7,6 +7,7 @@ import {
   LEAVE_METHOD,
   LEAVING_TABLE,
   MIGRATION_TIMER,
+  MIGRATIONS_FIELD,
   ROOM_LIMITS,
   SESSION_CHARACTERS,
   TRIAL_PAYLOAD,
@@ -14,10 +15,8 @@ import {
 } from '@halley/model'
 
 export const GUEST_CONSTANTS = {
-  ...{ TRIAL_PAYLOAD, MIGRATION_TIMER, WARNING_PREFIX, HTTP_METHOD },
+  ...{ TRIAL_PAYLOAD, MIGRATION_TIMER, MIGRATIONS_FIELD, WARNING_PREFIX, HTTP_METHOD },
   ...{ CONNECTIONS_TABLE, LEAVING_TABLE, JOIN_METHOD, LEAVE_METHOD, SESSION_CHARACTERS },
-  /** The hidden field with the progress of an instance's migrations. */
-  MIGRATIONS_FIELD: '#halley:migrations',
   ROOM_CONNECTIONS: ROOM_LIMITS.connections,
   ROOM_EVENT_BYTES: ROOM_LIMITS.eventBytes
 } satisfies typeof import('./host.js')

@@ -1,5 +1,6 @@
 // Runs the migrations of a class (../migrations.ts), a few rows in each event. The progress is a hidden field of the instance, and a timer takes
-// the next step. Both commit with the rows of each step, so a crash repeats nothing and skips nothing.
+// the next step. Both commit with the rows of each step, so a crash repeats nothing and skips nothing. The node guards the field against
+// other handlers (objects/src/events/migrations.ts).
 /** @import { MigrationHooks, State } from './types.js' */
 import { MIGRATION_TIMER, MIGRATIONS_FIELD } from './host.js'
 
@@ -77,8 +78,7 @@ export function migrations(declared) {
       }
       if (progress[name] !== true) break
     }
-    const begun = names.filter((name) => name in progress)
-    state[MIGRATIONS_FIELD] = Object.fromEntries(begun.map((name) => [name, progress[name]]))
+    state[MIGRATIONS_FIELD] = { ...progress }
     if (pending(state).length > 0) comet.setTimer(MIGRATION_TIMER, { after: 1 })
     else comet.clearTimer(MIGRATION_TIMER)
   }

@@ -94,10 +94,10 @@ export const checkedResult = (Class, hook, result, state, { fields, optional, in
 export const migrationHooksOf = (Class) =>
   Class.migrations?.[Symbol.for('halley.migrations')] ?? {
     created() {},
-    // After a rollback, methods write the old shape again. So the migration has to begin anew when it returns.
-    upgraded(state) {
-      if (!Object.hasOwn(state, MIGRATIONS_FIELD)) return
-      delete state[MIGRATIONS_FIELD]
+    // A migration stops while it is not declared, and continues if it returns.
+    upgraded(state, previous) {
+      if (previous?.[MIGRATIONS_FIELD] === undefined) return
+      state[MIGRATIONS_FIELD] = previous[MIGRATIONS_FIELD]
       globalThis.comet.clearTimer(MIGRATION_TIMER)
     }
   }

@@ -51,7 +51,7 @@ const classMember = (Class, name) => {
     if (Object.hasOwn(at, name) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, name)
 }
 
-/** Puts the initial values into the state, and answers with the ClassFields. @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state */
+/** Makes the state that of a new instance, and answers with the ClassFields. @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state */
 const answerTrial = (Class, { optional, initialised }, state) => {
   /** @type {State} */
   let fields = {}
@@ -64,6 +64,7 @@ const answerTrial = (Class, { optional, initialised }, state) => {
     failure = 'the constructor threw ' + error
   }
   replaceFields(state, fields)
+  migrationHooksOf(Class).created(state)
   const valued = (initialised ?? []).filter(
     (field) => Object.hasOwn(fields, field) || !classMember(Class, field)
   )

@@ -212,12 +212,28 @@ export interface ClassView {
   readonly queries?: readonly MethodView[]
   /** `upgrading`, `removing`: the sweep has not finished. */
   readonly state: 'current' | 'upgrading' | 'removing'
+  /** Present while the sweep waits for [migrations](../build/deploying.md#migrating-many-rows). A status counts afresh. */
+  readonly migrating?: Migrating
   /** Why the sweep cannot finish at present. It keeps trying. */
   readonly stalled?: string
   /** From a deploy or a rollback: the public methods that the version before did not have. A first version has none. */
   readonly newMethods?: readonly string[]
   /** From a deploy or a rollback: what might surprise the author in this step, each with advice. */
   readonly warnings?: readonly string[]
+}
+
+export interface Migrating {
+  /** The instances that have not finished their migrations, and those of them whose last step has failed. */
+  readonly instances: number
+  readonly failing: number
+}
+
+export interface RunningMigration {
+  /** Of the instance. */
+  readonly id: string
+  readonly name: string
+  /** The key of the last row that it has taken. */
+  readonly after: string
 }
 
 export interface FailedUpgrade {
@@ -246,6 +262,8 @@ export interface ClassStatus extends ClassView {
   /** The number of timers whose last tick has failed, and up to 20 of them. */
   readonly timersFailing: number
   readonly failingTimers: readonly FailingTimer[]
+  /** With `migrating`: how far up to 20 instances have got. */
+  readonly migrations?: readonly RunningMigration[]
   /** Its indexes with the progress of their builds, if it has any. */
   readonly indexes?: readonly IndexStatus[]
   /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */

@@ -1,8 +1,9 @@
-// Begins the sweep of a class again (sweep.ts) when an import or a recovery may have brought back instances of earlier versions.
+// Begins the sweep of a class again (sweep.ts) when an import or a recovery may have brought back instances of earlier versions, or
+// unfinished migrations.
 //
 // The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can come after
 // the instance. The importing node says in the catalog that it is at work, and renews that. If it dies, the other nodes stop waiting.
-import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
+import { CodedError, isPlainObject, migrationTimerOf, orderedKey, parseStub, type Value } from '@halley/model'
 import type { ExportedVersion, WriteResult } from '@halley/requests'
 import type { Ownership } from './api.ts'
 import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
@@ -116,9 +117,9 @@ export class Arrivals {
     const target = this.#catalog.classOf(key)
     if (target === undefined) return undefined
     const stubs = versions.flatMap(({ code }) => parseStub(code) ?? [])
-    return stubs.some(({ version, hash }) => version !== target.version || hash !== target.hash)
-      ? this.#catalog.nameOf(key)
-      : undefined
+    const isOther = stubs.some(({ version, hash }) => version !== target.version || hash !== target.hash)
+    const isMigrating = versions.some(({ timers }) => migrationTimerOf(timers))
+    return isOther || isMigrating ? this.#catalog.nameOf(key) : undefined
   }
 
   #add(names: Iterable<string>): void {

@@ -10,6 +10,7 @@ import {
   decodeValue,
   encodeValue,
   hasIntl,
+  migrationProgressOf,
   NO_ATTACHMENTS,
   orderedKey,
   PLAIN_VALUE_BYTES,
@@ -60,6 +61,7 @@ export async function changesOf(
     warnings.push(
       ...addedEffects(before.outcome, after.outcome),
       ...removedHandlers(before.outcome, after.outcome),
+      ...removedMigrations(before.outcome, after.outcome),
       ...(await fieldWarnings(before, after))
     )
   return { newMethods, warnings }
@@ -157,6 +159,14 @@ function removedHandlers(before: Succeeded, after: Succeeded): string[] {
   }
   return without(before.handlers, after.handlers).flatMap((handler) =>
     handler in advice ? `${handler} is gone, so ${advice[handler]}` : []
+  )
+}
+
+function removedMigrations(before: Succeeded, after: Succeeded): string[] {
+  const namesIn = ({ state }: Succeeded) => Object.keys(migrationProgressOf(state) ?? {})
+  return without(namesIn(before), namesIn(after)).map(
+    (name) =>
+      `the migration ${name} is gone, and the rows that it has changed stay so; if it returns it takes no row again, so rows that get the old shape meanwhile need a migration with another name`
   )
 }
 

@@ -9,6 +9,7 @@ import {
   DEPLOYED_CLASS_BYTES,
   decodeValue,
   encodeValue,
+  hasMigrations,
   isWorkflow,
   parseClassName,
   parseIndexDefinitions,
@@ -41,6 +42,7 @@ import { changesOf, type Version } from './changes.ts'
 import { NOTHING_TRIED, tryUpgrade } from './dry-run.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
+import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
 import { openWarnings, partialMark } from './open-network.ts'
 import { checkOwner, newOwner } from './owners.ts'
 import type { ClassParts } from './parts.ts'
@@ -49,6 +51,7 @@ import {
   type Description,
   deployed,
   latestOf,
+  migratingOf,
   paused,
   resumed,
   rollbackTarget,
@@ -121,6 +124,16 @@ export class NodeClasses {
   receiverOf(key: string, query?: QueryLetter): ReturnType<typeof receiverOf> {
     if (query !== undefined) return answerStep(this.#queries, this.catalog.nameOf(key), query)
     return receiverOf(this.catalog, key)
+  }
+
+  /** For the health of the node: the migrations that have not ended, by its copy of the catalog. */
+  get warnings(): string[] {
+    return [...this.catalog.records].flatMap(([name, record]) => {
+      if (record.state !== 'upgrading') return []
+      const migrating = migratingOf(record)
+      const mayMigrate = migrating ?? hasMigrations(this.sources.peek(latestOf(record).hash) ?? '')
+      return mayMigrate ? migrationWarning(name, migrating) : []
+    })
   }
 
   /** A node that knew classes before its restart catches up, and resumes their sweeps. */
@@ -318,10 +331,12 @@ export class NodeClasses {
     const counts = new Map<number, number>()
     const failures: FailedUpgrade[] = []
     const failingTimers = new FailingTimers()
+    const migrations = new UnfinishedMigrations()
     const silent = new Set<string>()
     let [instances, outdated] = [0, 0]
     for await (const page of this.#instancePages(name, record, undefined, true)) {
       failingTimers.add(name, page.objects)
+      migrations.add(name, page.objects)
       for (const node of page.silent) silent.add(node)
       for (const { id, version, isOutdated } of page.instances) {
         counts.set(version, (counts.get(version) ?? 0) + 1)
@@ -333,13 +348,15 @@ export class NodeClasses {
     }
     const indexes = await this.indexes.statusOf(name, record)
     const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
+    const { migrating: _, ...view } = viewOf(name, record, this.#sweeps.stallOf(name))
     return {
-      ...viewOf(name, record, this.#sweeps.stallOf(name)),
+      ...view,
       versions,
       instances,
       outdated,
       failures,
       ...failingTimers.status,
+      ...migrations.status,
       ...(indexes.length > 0 && { indexes }),
       silent: [...silent],
       ...partialMark(this.#parts, [...silent])

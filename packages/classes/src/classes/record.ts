@@ -6,10 +6,10 @@
 // version's number and hash.
 import { type ClassVersion, isInShare, sha256, stubOf } from '@halley/model'
 import { HalleyError } from '@halley/requests'
-import type { ClassView, FailedUpgrade, VersionView } from './api.ts'
+import type { ClassView, FailedUpgrade, Migrating, VersionView } from './api.ts'
 
 export interface ClassRecord
-  extends Omit<ClassView, 'name' | 'state' | 'stalled' | 'newMethods' | 'warnings'> {
+  extends Omit<ClassView, 'name' | 'state' | 'stalled' | 'migrating' | 'newMethods' | 'warnings'> {
   /** A removed class keeps its latest version, so that a new class of that name continues the count. */
   readonly state: ClassView['state'] | 'removed'
   /** The instances that the last sweep failed to upgrade. */
@@ -17,6 +17,8 @@ export interface ClassRecord
   /** Of an unfinished sweep. Older nodes carry it into another rollout, so it names its own. */
   readonly progress?: Progress & { readonly rollout: string }
   readonly stall?: Stall
+  /** What the sweep of that rollout waits for. */
+  readonly migrating?: Migrating & { readonly rollout: string }
   /** Until a rollout to all instances has ended: the version that becomes `stable` again if it is paused. */
   readonly former?: number
   /** Counts how often the sweep of this version was begun again (arrivals.ts). */
@@ -62,6 +64,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     failures,
     progress,
     stall,
+    migrating,
     owner = '',
     round = 1
   } = {
@@ -76,6 +79,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     typeof owner === 'string' &&
     [percent, stable, round, versions?.length].every(isNumber) &&
     (!stall || typeof stall.reason === 'string') &&
+    (!migrating || [migrating.instances, migrating.failing].every(Number.isInteger)) &&
     ['current', 'upgrading', 'removing', 'removed'].some((known) => known === state) &&
     isList(
       versions,
@@ -274,13 +278,19 @@ export function stallOf(record: ClassRecord, stall = record.stall): string | und
   return stall?.rollout === rolloutOf(record) ? stall.reason : undefined
 }
 
+export function migratingOf(record: ClassRecord): Migrating | undefined {
+  const { migrating } = record
+  if (migrating?.rollout !== rolloutOf(record)) return undefined
+  return { instances: migrating.instances, failing: migrating.failing }
+}
+
 export function progressOf(record: ClassRecord): Progress | undefined {
   return record.progress?.rollout === rolloutOf(record) ? record.progress : undefined
 }
 
 /** The record after one more pass. The sweep is complete when each node or group was listed by some pass. */
 export function swept(before: ClassRecord, pass: Progress): ClassRecord {
-  const { progress: _, stall: __, ...record } = before
+  const { progress: _, stall: __, migrating: ___, ...record } = before
   const earlier = progressOf(before)
   const missing = pass.missing.filter((part) => earlier?.missing.includes(part) ?? true)
   const nodes = [...new Set([...(earlier?.nodes ?? []), ...pass.nodes])]
@@ -316,6 +326,7 @@ export function rolloutOf(record: ClassRecord): string {
 export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassView {
   const { ordered, methods, queries, versions, percent, stable, state } = record
   const stalled = stallOf(record) ?? stallOf(record, own)
+  const migrating = migratingOf(record)
   return {
     ...{ name, ordered, methods, versions, percent, stable },
     ...(record.isWorkflow && { isWorkflow: true }),
@@ -323,6 +334,7 @@ export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassVie
     ...(record.isPaused && { isPaused: true }),
     ...(queries && { queries }),
     state: state === 'removed' ? 'removing' : state,
+    ...(migrating && { migrating }),
     ...(stalled !== undefined && { stalled })
   }
 }

@@ -61,6 +61,11 @@ export class Sources {
     return code
   }
 
+  /** The source if it is in memory, as those of current versions are. */
+  peek(hash: string): string | undefined {
+    return this.#inMemory.get(hash)
+  }
+
   /** @throws HalleyError, in the promise */
   get(hash: string): string | Promise<string> {
     const known = this.#inMemory.get(hash) ?? this.#fetching.get(hash)

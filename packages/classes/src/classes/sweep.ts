@@ -1,21 +1,23 @@
 // A sweep is the background job that upgrades the idle instances of a class after a deploy, or deletes all instances after a removal. Every
 // node that knows of an unfinished sweep tries to take its lease, so another node continues if the holder dies. Each step is idempotent:
-// the lease only avoids duplicate work.
+// the lease only avoids duplicate work. An upgrade may begin migrations, and the sweep lasts until these have ended, too.
 //
 // In an open network a node may list only its own groups and copies. The nodes then take turns: each visits what it can list, and notes in
 // the catalog what is still missing (record.ts). The sweep ends when nothing is.
-import { CodedError, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
+import { CodedError, hasMigrations, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
 import { HalleyError } from '@halley/requests'
 import { clientOf } from '../calls/calls.ts'
-import type { FailedUpgrade } from './api.ts'
+import type { FailedUpgrade, Migrating } from './api.ts'
 import type { Catalog } from './catalog.ts'
 import { fieldsOf } from './changes.ts'
+import { UnfinishedMigrations } from './migrations.ts'
 import type { ClassParts, Scan, ScannedPage } from './parts.ts'
 import {
   type ClassRecord,
   isSameRollout,
   latestOf,
   MAX_REPORTED_FAILURES,
+  migratingOf,
   progressOf,
   rolloutOf,
   type Stall,
@@ -32,6 +34,8 @@ import { unlessUnmet } from './unmet.ts'
 const LEASE_MS = 15_000
 /** Instances that are upgraded at a time. The limit leaves most of a node's capacity to its clients. */
 const CONCURRENCY = 16
+/** Between two notes in the catalog of how many instances still migrate. Every node reads each. */
+const NOTE_MS = 5_000
 /** Nodes or groups in a message. */
 const NAMED = 3
 /** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
@@ -224,6 +228,7 @@ export class Sweeps {
       }
     }
     if (retryableError !== undefined) throw retryableError
+    if (!(await this.#awaitMigrations(name, record, lease))) return
     // The update wakes the other nodes, and the next one needs the lease.
     await lease.release()
     this.turns.add(name)
@@ -247,11 +252,55 @@ export class Sweeps {
     }
   }
 
-  async #keepFields(name: string, record: ClassRecord, hash: string): Promise<void> {
-    const code = await Promise.resolve(this.#sources.get(hash)).catch((error: HalleyError) => {
+  /** Resolves to false if the class has changed meanwhile, or another node has the lease. */
+  async #awaitMigrations(name: string, record: ClassRecord, lease: Lease): Promise<boolean> {
+    // Listing the timers is expensive.
+    if (!takesCalls(record) || !record.ordered || !(await this.#mayMigrate(record))) return true
+    const { scanOrdered, steady } = this.#parts
+    const isMine = async () => isSameRollout(record, this.#recordToSweep(name)) && (await lease.hold())
+    const unfinished = new UnfinishedMigrations()
+    for await (const { objects } of scan(scanOrdered, name, undefined, true)) {
+      if (!(await isMine())) return false
+      unfinished.add(name, objects)
+    }
+    let notedAt = Number.NEGATIVE_INFINITY
+    return unfinished.follow(this.#parts, async (count) => {
+      if (steady() - notedAt >= NOTE_MS) {
+        notedAt = steady()
+        await this.#noteMigrating(name, record, count)
+      }
+      return isMine()
+    })
+  }
+
+  /** Whether a version that instances get has migrations. Code that is lost runs none. */
+  async #mayMigrate({ versions, stable }: ClassRecord): Promise<boolean> {
+    for (const { version, hash } of versions)
+      if (version >= stable && hasMigrations((await this.#codeOf(hash)) ?? '')) return true
+    return false
+  }
+
+  async #noteMigrating(name: string, record: ClassRecord, count: Migrating): Promise<void> {
+    await this.#catalog.update(name, (now) => {
+      if (now === undefined || !isSameRollout(record, now)) return now
+      const noted = migratingOf(now)
+      if (noted?.instances === count.instances && noted.failing === count.failing) return now
+      // A sweep that has got this far is no longer stalled.
+      const { stall: _, ...rest } = now
+      return { ...rest, migrating: { ...count, rollout: rolloutOf(record) } }
+    })
+  }
+
+  /** Undefined if the cluster no longer has it. */
+  #codeOf(hash: string): Promise<string | undefined> {
+    return Promise.resolve(this.#sources.get(hash)).catch((error: HalleyError) => {
       if (error.code !== 'CLASS_UNKNOWN') throw error
       return undefined
     })
+  }
+
+  async #keepFields(name: string, record: ClassRecord, hash: string): Promise<void> {
+    const code = await this.#codeOf(hash)
     const fields = await fieldsOf(this.#parts, name, { ...record, code })
     if (fields !== undefined) await this.#sources.keepFields(hash, fields)
   }

@@ -75,19 +75,15 @@ function addStatus(parent: Command, terminal: Terminal): Command {
   const command = parent
     .command('status')
     .description(
-      'Count the instances of a class by version, name those whose upgrade or timers fail, and show the progress of its indexes. The exit code is 1 if an upgrade failed, or if nodes did not answer. On an open network, the answer may be marked as partial instead.'
+      'Count the instances of a class by version, name those whose upgrade or timers fail, and show the progress of its migrations and indexes. The exit code is 1 if an upgrade failed, or if nodes did not answer. On an open network, the answer may be marked as partial instead.'
     )
     .argument('<class>', 'name of the class', classArgument)
-    .option('--wait', 'first wait until the idle instances have been upgraded, and the indexes are built')
+    .option(
+      '--wait',
+      'first wait until the idle instances have been upgraded, their migrations have ended, and the indexes are built; the exit code is 1 if a migration fails'
+    )
     .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
-      const retries = new Retries(options, terminal)
-      for (let said: string | undefined; options.wait; await setTimeout(POLL_MS)) {
-        const view = (await listClasses(retries)).find((one) => one.name === name)
-        if (view === undefined || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) break
-        if (view.stalled !== said) warnOfStall(terminal, view)
-        said = view.stalled
-      }
-      const status = await statusOf(options, name)
+      const status = await (options.wait ? finalStatusOf(options, name, terminal) : statusOf(options, name))
       terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
       for (const { runs } of status.isWorkflow && !options.json ? await countRuns(options, name) : [])
         terminal.out(`\n${showCounts(runs)}. "halley run list ${name}" lists them.`)
@@ -95,6 +91,10 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       const { failures, outdated } = status
       if (failures.length > 0) {
         const message = `${plural(outdated, 'instance keeps', 'instances keep')} an earlier version; deploy a correction, or roll back`
+        throw new CliError('UPGRADE_FAILED', message, { outdated })
+      }
+      if (options.wait && status.migrating !== undefined) {
+        const message = `a migration fails in ${plural(status.migrating.failing, 'instance')}; deploy a correction`
         throw new CliError('UPGRADE_FAILED', message, { outdated })
       }
       reportMissing(terminal, [status])
@@ -233,6 +233,25 @@ async function listClasses(retries: Retries): Promise<ClassView[]> {
   return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
 }
 
+/** The status once there is nothing left to wait for. A migration that fails waits for a deploy. */
+async function finalStatusOf(options: NodeOptions, name: string, terminal: Terminal): Promise<ClassStatus> {
+  const retries = new Retries(options, terminal)
+  const isStuck = ({ migrating }: ClassView) => migrating && migrating.failing === migrating.instances
+  for (let said = ''; ; await setTimeout(POLL_MS)) {
+    let view = (await listClasses(retries)).find((one) => one.name === name)
+    if (view === undefined) return statusOf(options, name)
+    if (isStuck(view) || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) {
+      // The sweep of a node of 0.3.0 does not wait for migrations, so only the status can tell.
+      const status = await statusOf(options, name)
+      if (status.migrating === undefined ? !isStuck(view) : isStuck(status)) return status
+      view = status
+    }
+    const news = JSON.stringify([view.stalled, view.migrating])
+    if (news !== said) warnOfStall(terminal, view)
+    said = news
+  }
+}
+
 async function isBuilding(retries: Retries, view: ClassView): Promise<boolean> {
   if (view.state === 'removing' || indexNames(view) === undefined) return false
   const { body } = await retries.ask({ method: 'GET', path: `/v1/indexes/${view.name}` })
@@ -245,7 +264,7 @@ async function statusOf(target: Target, name: string): Promise<ClassStatus> {
 }
 
 function showStatus(status: ClassStatus): string {
-  const { name, instances, outdated, state, versions, failures } = status
+  const { name, instances, outdated, state, versions, failures, migrating } = status
   const noun = status.isWorkflow ? 'run' : 'instance'
   const progress = {
     current: outdated === 0 ? '' : `, ${grouped(outdated)} outdated`,
@@ -260,7 +279,7 @@ function showStatus(status: ClassStatus): string {
   ])
   const failed = failures.map(({ id, code, message }) => [id, `${message} (${code})`].map(printableLine))
   return [
-    `${name} has ${status.isPartial ? 'at least ' : ''}${plural(instances, noun)}${progress}`,
+    `${name} has ${status.isPartial ? 'at least ' : ''}${plural(instances, noun)}${progress}${migrating ? `, ${grouped(migrating.instances)} migrating` : ''}`,
     showClass(status),
     '',
     columns([['version', `${noun}s`, 'deployed', 'code'], ...rows]),
@@ -269,8 +288,14 @@ function showStatus(status: ClassStatus): string {
       ? [`"halley class instances ${name} --outdated" lists all.`]
       : []),
     ...(status.indexes?.length ? ['', ...showIndexes(status.indexes)] : []),
+    ...showMigrations(status),
     ...showFailingTimers(status)
   ].join('\n')
+}
+
+function showMigrations({ migrations = [] }: ClassStatus): string[] {
+  const rows = migrations.map(({ id, name, after }) => [id, name, after].map(printableLine))
+  return rows.length === 0 ? [] : ['', columns([['instance', 'migration', 'has reached the row'], ...rows])]
 }
 
 /** Nodes of earlier versions do not report them. */

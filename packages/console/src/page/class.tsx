@@ -159,7 +159,7 @@ function Rollout({ view }: { readonly view: ClassView }) {
 }
 
 function Progress({ status }: { readonly status: ClassStatus }) {
-  const { versions, instances, outdated, percent, stable, state, failures, stalled } = status
+  const { versions, instances, outdated, percent, stable, state, failures, stalled, migrating } = status
   const upgraded = versions.at(-1)?.instances ?? 0
   return (
     <>
@@ -197,6 +197,7 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           ))}
         </tbody>
       </table>
+      {migrating && <p>Migrations have not ended in {plural(migrating.instances, 'instance')}.</p>}
       {stalled !== undefined && <p class="problem">The sweep cannot finish yet: {printable(stalled)}</p>}
       {failures.length > 0 && (
         <div class="problem">

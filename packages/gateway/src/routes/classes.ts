@@ -25,6 +25,8 @@ const VIEW = {
   methods: 'of each public method: `name` and `parameters`',
   queries: 'for a class with indexes: the same of each query function',
   state: '`current`, or `upgrading` or `removing` until the sweep has finished',
+  migrating:
+    'present until the [migrations](../build/deploying.md#migrating-many-rows) have ended: the number of `instances` that are not finished, and of those that are `failing`',
   stalled: 'present while the sweep cannot finish: the reason'
 }
 const DEPLOYED = {
@@ -130,6 +132,8 @@ const STATUS: RouteDescription = {
     timersFailing: 'number of timers whose last tick [has failed](../build/timers.md#when-a-tick-fails)',
     failingTimers:
       'of up to 20 of them: the `id` of the instance, `name`, `failures`, and when the retry is `due`',
+    migrations:
+      'with `migrating`, of up to 20 instances: the `id`, the `name` of the migration, and the key `after` which it continues',
     indexes: 'if the class has indexes: as `GET /v1/indexes/{class}` lists them',
     ...SILENT
   },

@@ -54,6 +54,8 @@ export class Health {
   readonly log: (event: UntimedEvent) => void
   /** The identity provider, whose problem with its keys is a warning. */
   provider: { readonly problem: string | undefined } | undefined
+  /** The classes, whose unfinished migrations are warnings. */
+  classes: { readonly warnings: readonly string[] } | undefined
   readonly #monitor: EventMonitor
   /** Objects whose only copy was damaged, since the start. */
   readonly #lost = new Set<string>()
@@ -97,7 +99,8 @@ export class Health {
   #otherWarnings(): string[] {
     const problem = this.provider?.problem
     const outdated = this.#monitored?.network.outdatedPeers?.().slice(0, MAX_NAMED) ?? []
-    return [...this.#lossWarnings(), ...outdated, ...(problem === undefined ? [] : [problem])]
+    const migrations = this.classes?.warnings ?? []
+    return [...this.#lossWarnings(), ...outdated, ...(problem === undefined ? [] : [problem]), ...migrations]
   }
 
   #lossWarnings(): string[] {

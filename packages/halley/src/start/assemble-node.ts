@@ -82,6 +82,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     stopping.signal
   )
   const classes: NodeClasses = new NodeClasses(classParts)
+  health.classes = classes
   const stopClasses = async (): Promise<void> => stopping.abort()
   closers.push(stopClasses)
   const { network, neighbours } = await connect(opened, cores, closers)

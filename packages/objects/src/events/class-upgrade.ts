@@ -11,6 +11,7 @@ import {
   encodeValue,
   type Failure,
   HEDGE_DECLINED,
+  MIGRATIONS_FIELD,
   NOT_THE_HANDLERS_FAULT,
   parseStub,
   planUpgrade,
@@ -20,6 +21,7 @@ import {
 } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { type EventContext, invoke, propertiesOf, type Step } from '../step.ts'
+import { stateToUpgrade, withEarlierProgress } from './migrations.ts'
 
 export interface Upgraded {
   readonly outcome: Outcome
@@ -43,10 +45,10 @@ export function classUpgrade(
 /** The run that follows those with these outcomes, or the result. A dry run of a deploy takes the same steps, outside of any event. */
 export function nextUpgradeRun(
   outcomes: readonly Outcome[],
-  version: Pick<Sibling, 'code' | 'state'>,
+  version: Pick<Sibling, 'code' | 'state' | 'timers'>,
   code: Omit<Code, 'handlers'>
 ): { readonly code: Omit<Code, 'handlers'>; readonly parts: Partial<Invocation> } | Upgraded {
-  const { code: formerCode, state: incoming } = version
+  const { code: formerCode } = version
   const hasFormer = formerCode !== undefined && isClass(formerCode)
   const [former, trial, upgrade] = hasFormer ? outcomes : [undefined, ...outcomes]
   const ended = (outcome: Outcome, runs: number): Upgraded => ({ outcome, runs: runs + Number(hasFormer) })
@@ -58,10 +60,11 @@ export function nextUpgradeRun(
   if (trial === undefined) return { code, parts: TRIAL }
   if (!trial.ok) return ended(trial, 1)
 
+  const incoming = stateToUpgrade(version, former)
   const fields = classFieldsOf(trial.reply)
   // An earlier release has compiled this code, and it plans the upgrade itself.
   if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
-  const previous = propertiesOf(version) ?? {}
+  const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(version) ?? {}
   const { plan, removed } = planUpgrade(
     Object.keys(previous),
     formerCode?.removed,
@@ -76,7 +79,7 @@ export function nextUpgradeRun(
     const state = upgradeInput(previous, trial.state, plan, fields)
     return { code, parts: { incoming, state, payload: encodeValue(plan) } }
   }
-  return ended(upgrade.ok && removed ? { ...upgrade, removed } : upgrade, 2)
+  return ended(withEarlierProgress(incoming, upgrade.ok && removed ? { ...upgrade, removed } : upgrade), 2)
 }
 
 export function isClass({ source }: Pick<Code, 'source'>): boolean {

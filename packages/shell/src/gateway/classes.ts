@@ -76,10 +76,11 @@ export function methodRows(
 const FOLLOW_MS = 10_000
 const FOLLOW_POLL_MS = 100
 
-/** Follows the sweep that a command has just begun for a while. Adds `stalled` to the class if the sweep cannot finish. */
+/** Follows the sweep that a command has just begun for a while. Adds `stalled` or `migrating` to the class if the sweep waits. */
 export async function withStall(target: Target, view: ClassView): Promise<ClassView> {
   let now: ClassView | undefined = view
-  const isSweeping = () => now !== undefined && now.state !== 'current' && now.stalled === undefined
+  const isSweeping = () =>
+    now !== undefined && now.state !== 'current' && (now.stalled ?? now.migrating) === undefined
   try {
     for (const until = steadyMs() + FOLLOW_MS; isSweeping() && steadyMs() < until; ) {
       await setTimeout(FOLLOW_POLL_MS)
@@ -91,10 +92,18 @@ export async function withStall(target: Target, view: ClassView): Promise<ClassV
     if (!(error instanceof CliError)) throw error
     return { ...view, stalled: `its progress cannot be read: ${error.message}` }
   }
-  return now?.stalled === undefined ? view : { ...view, stalled: now.stalled }
+  const { stalled, migrating } = now ?? {}
+  return { ...view, ...(stalled !== undefined && { stalled }), ...(migrating && { migrating }) }
 }
 
-export function warnOfStall(terminal: Terminal, { name, stalled }: ClassView): void {
+/** Says what the sweep of the class waits for, if anything. */
+export function warnOfStall(terminal: Terminal, { name, stalled, migrating }: ClassView): void {
+  if (migrating !== undefined) {
+    const failures = migrating.failing === 0 ? '' : `, and fail in ${grouped(migrating.failing)}`
+    terminal.err(
+      `note: the migrations of ${name} have not ended in ${plural(migrating.instances, 'instance')}${failures}`
+    )
+  }
   if (stalled !== undefined)
     terminal.err(
       printableLine(`note: the sweep of the class ${name} cannot finish yet, and keeps trying: ${stalled}`)
