@@ -279,7 +279,9 @@ export class Service {
     if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
     else if (isRoomQuery(query))
       this.rooms.ask(query, (result) => this.#answer(requester, 'code' in result ? failed(result) : result))
-    else if (!this.#hasRoom) this.#answer(requester, failed(BUSY))
+    // A message that left before the pause of an import may be one that the import is about to take back.
+    else if (!this.#hasRoom || (query.kind === 'deliver' && this.#cuts.isImporting))
+      this.#answer(requester, failed(BUSY))
     else if (query.kind === 'request') {
       const { request, caller } = query
       if (caller.connection?.event === 'join') this.rooms.joining(request.key, caller.connection.id)

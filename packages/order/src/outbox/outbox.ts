@@ -255,7 +255,10 @@ export class Outbox {
 
   /** An import has turned back time for the object, and brings the sends that it had then. */
   replaced(key: Key): void {
-    this.cancel(this.pending.of(key), 'an import has replaced its sender')
+    const entries = this.pending.of(key)
+    // Their sender is gone. A send that stayed for its answer would keep out the imported one with the same id.
+    for (const entry of entries) entry.envelope = { ...entry.envelope, wantsAnswer: false }
+    this.cancel(entries, 'an import has replaced its sender')
     this.dead.forget(bareKey(key))
   }
 
