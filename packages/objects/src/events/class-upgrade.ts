@@ -11,6 +11,7 @@ import {
   encodeValue,
   type Failure,
   HEDGE_DECLINED,
+  hasRunHandlers,
   MIGRATIONS_FIELD,
   NOT_THE_HANDLERS_FAULT,
   parseStub,
@@ -57,6 +58,10 @@ export function nextUpgradeRun(
   // Faulty or missing former code must not block the deploy that replaces it.
   if (former?.ok === false && isTransient(former.failure) && former.failure.details?.source !== 'gone')
     return ended(former, 0)
+  if (former?.ok && former.decision !== 'refuse' && formerCode && isSameCode(formerCode, code)) {
+    const { removed } = formerCode
+    return ended({ ...former, state: version.state, ...(removed && { removed }) }, 0)
+  }
   if (trial === undefined) return { code, parts: TRIAL }
   if (!trial.ok) return ended(trial, 1)
 
@@ -80,6 +85,15 @@ export function nextUpgradeRun(
     return { code, parts: { incoming, state, payload: encodeValue(plan) } }
   }
   return ended(withEarlierProgress(incoming, upgrade.ok && removed ? { ...upgrade, removed } : upgrade), 2)
+}
+
+/**
+ * Whether only the number of the version changes, as in a rollback for an instance that the bad version has not reached. Its onUpgrade has
+ * run already. A run of a workflow restarts and resumes by its upgrade.
+ */
+function isSameCode(former: Code, { source }: Pick<Code, 'source'>): boolean {
+  const hash = parseStub(source)?.hash
+  return hash !== undefined && hash === parseStub(former.source)?.hash && !hasRunHandlers(former.handlers)
 }
 
 export function isClass({ source }: Pick<Code, 'source'>): boolean {
