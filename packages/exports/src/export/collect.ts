@@ -9,7 +9,7 @@ import { wallMs } from '@halley/clock'
 import { bareKey, FORMS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
 import type { Retries } from '@halley/shell'
 import { CliError, keyPages } from '@halley/shell'
-import type { Status } from 'halley'
+import type { ExportedSend, Status } from 'halley'
 import { isRowsPart } from '../import/store-objects.ts'
 import { readRevisions } from './revisions.ts'
 import type { Output } from './write.ts'
@@ -37,7 +37,7 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
 
 /** Some objects, for a save (../undo/saves.ts). Keys are marked if they are ordered. */
 export interface Part {
-  has(key: string): boolean
+  readonly has: (key: string) => boolean
   /** All its keys, if they are few. */
   readonly keys?: ReadonlySet<string>
   /** It has nothing but instances of these ordered classes, and Halley's own objects. */
@@ -103,9 +103,9 @@ export class Collector {
 
   /** Writes the export. `doubts` lists the reasons why objects may be missing. */
   async collect(
-    output: Output,
+    output: Pick<Output, 'write'>,
     from?: Checkpoint
-  ): Promise<ExportTotals & { readonly doubts: readonly string[] }> {
+  ): Promise<ExportTotals & Pick<Checkpoint, 'flaw'> & { readonly doubts: readonly string[] }> {
     const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
     // The first release reports no programs.
     const { programs }: Partial<Status> = status.body
@@ -119,7 +119,7 @@ export class Collector {
     }
     const part = this.#part
     const write = (lines: readonly object[]): Promise<void> => {
-      const objects = lines.filter((line) => part?.has(keyOf(line)) ?? true)
+      const objects = lines.filter((line) => part === undefined || keysOf(line).some(part.has))
       for (const object of objects) this.note(object)
       return output.write(objects, checkpoint)
     }
@@ -164,7 +164,7 @@ export class Collector {
     const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
     const doubts = [
       ...(isOlder && hasNewer && checkpoint.ordered !== false && !part?.keys ? [BLIND] : []),
-      // A part has no consistent sends anyway, and an object that cannot be read cannot be lost.
+      // A save with a flaw is better than none, and an object that cannot be read cannot be lost.
       ...(checkpoint.flaw === undefined || part ? [] : [checkpoint.flaw]),
       ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')} (down, or without --allow-export)`]),
       ...(unread.length === 0 || part ? [] : [`no readable copy of ${unread.join(', ')}`]),
@@ -184,7 +184,8 @@ export class Collector {
         ...(doubts.length > 0 && { incomplete: true })
       }
     ])
-    return { objects: part ? objects - this.#ownObjects : objects, silent, unread, doubts }
+    if (part === undefined) return { objects, silent, unread, doubts }
+    return { objects: objects - this.#ownObjects, silent, unread, doubts, flaw: checkpoint.flaw }
   }
 
   /** An import needs the source's revisions before it stores the first ordered object. */
@@ -215,10 +216,11 @@ export class Collector {
   }
 }
 
-/** The marked key of an object, or of the sender of a send. */
-function keyOf(line: object): string {
-  const { key, ordered, from } = line as Line & { readonly from: string }
-  return 'send' in line ? orderedKey(from) : ordered ? orderedKey(key) : key
+/** The marked key of an object, or those of the objects at the ends of a send. */
+function keysOf(line: object): string[] {
+  const { key, ordered, kind, from, to } = line as Line & ExportedSend
+  if (!('send' in line)) return [ordered ? orderedKey(key) : key]
+  return (kind === 'message' ? [from, to] : [from]).map(orderedKey)
 }
 
 /** Holds a 64-bit hash of each key. It is sharded, because one Set holds at most 16 million entries. */
