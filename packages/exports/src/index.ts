@@ -21,4 +21,4 @@ export {
   targetsOf
 } from './undo/classes.ts'
 export { Save, type SaveOptions, saveFirst, savesOf, withSaveOptions } from './undo/saves.ts'
-export { undoably, upgradingAgain } from './undo/upgrades.ts'
+export { trySave, undoably, upgradingAgain } from './undo/upgrades.ts'

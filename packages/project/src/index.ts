@@ -11,6 +11,7 @@ export { buildPage } from './deploy/page.ts'
 export {
   addRelease,
   currentOf,
+  type EarlierRelease,
   earlierRelease,
   ownerOf,
   RELEASES_PATH,

@@ -97,7 +97,7 @@ export const CLI_ERRORS = {
   },
   UPGRADE_FAILED: {
     means:
-      '`halley class status` has found instances whose upgrade failed, or `halley deploy --dry-run` some for which it would; details: outdated',
+      '`halley class status` has found instances whose upgrade failed, or `halley deploy --dry-run` some for which it would, or which an index would lose; details: outdated, unindexed',
     advice: 'They keep working with their version. Deploy a correction, or roll back.',
     retry: false
   },
@@ -116,6 +116,12 @@ export const CLI_ERRORS = {
     means: '`halley undo` has found no save of this cluster in its folder',
     advice:
       'Run it where the deploy ran, or name that folder with `--saves`. Otherwise [restore the class](../operate/undo.md#from-a-backup) from a backup.',
+    retry: false
+  },
+  UNDO_UNSAFE: {
+    means:
+      '`halley undo` or `restore --class` may lose a message or deliver it twice, and nothing was changed; details: instances',
+    advice: 'Choose [`--all` or `--force`](../operate/undo.md#messages).',
     retry: false
   },
   LEAVE_UNKNOWN: {

@@ -66,7 +66,7 @@ export function addRestore(program: Command, terminal: Terminal): void {
     .action(async (backup: string, keys: readonly string[] = [], options: RestoreCommand) => {
       const lines = await readerOf(backup, { keys, ordered: options.ordered })
       if (options.class === undefined) {
-        refuseFlags(command, ['dryRun'], 'needs --class')
+        refuseFlags(command, ['dryRun', 'all', 'force'], 'needs --class')
         const readAll = keys.length > 0 ? await readerOf(backup, { keys: [] }) : undefined
         return restore(command, lines, readAll, { ...options, keys }, terminal)
       }

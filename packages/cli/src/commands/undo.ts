@@ -33,9 +33,9 @@ export function addUndo(program: Command, terminal: Terminal): void {
         const message = `${options.saves} has no save ${id ?? 'to undo'} for this cluster. Saves are at the machine of the command that made them, and --saves names their folder; "halley class rollback" takes back only code, and "halley restore --class" reads a backup`
         throw new CliError('SAVE_ABSENT', message)
       }
-      const { action, at, classes, code } = save.about
+      const { action, at, classes } = save.about
       const wanted = {
-        ...{ classes, code, keys: await save.keys() },
+        ...{ classes, save },
         title: `This takes back the ${action} of ${new Date(at).toISOString()}`,
         lines: () => readExport(save.file, { keys: [] }, () => {})
       }

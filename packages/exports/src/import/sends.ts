@@ -127,15 +127,20 @@ export class SendsImport {
 
   async #store(sends: readonly object[]): Promise<number> {
     this.hasBegun = true
-    const batch: object[] = []
-    let characters = 0
-    for (const send of sends) {
-      batch.push(send)
-      characters += JSON.stringify(send).length
-      if (characters < BATCH && send !== sends.at(-1)) continue
-      await this.#retries.ask({ method: 'POST', path: '/v1/sends', body: { sends: batch.splice(0) } })
-      characters = 0
-    }
+    await storeSends(this.#retries, sends)
     return sends.length
+  }
+}
+
+/** Puts the sends into their outboxes, in their order. */
+export async function storeSends(retries: Retries, sends: readonly object[]): Promise<void> {
+  const batch: object[] = []
+  let characters = 0
+  for (const send of sends) {
+    batch.push(send)
+    characters += JSON.stringify(send).length
+    if (characters < BATCH && send !== sends.at(-1)) continue
+    await retries.ask({ method: 'POST', path: '/v1/sends', body: { sends: batch.splice(0) } })
+    characters = 0
   }
 }

@@ -1,12 +1,14 @@
 // Saves what a deploy, a removal, an import or a restore is about to change, for `halley undo`. A save is a folder at the machine of the
 // command:
 //
-//   2026-05-01T03-00-00-000Z-deploy/objects.jsonl   an export of the objects in its scope, with the catalog and the code of its classes
+//   2026-05-01T03-00-00-000Z-deploy/objects.jsonl   an export of the objects in its scope and of their partners (partners.ts), with the
+//                                                   catalog and the code of their classes
 //                                   keys.jsonl      for an import: the keys that it writes. Those that the export lacks were absent
+//                                   spared.json     the keys of the instances that an undo has left alone (scope.ts)
 //                                   about.json      written last, so a folder without it is no save
 import { appendFileSync, existsSync } from 'node:fs'
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { access, constants, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { dirname, join, resolve, sep } from 'node:path'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered } from '@halley/model'
 import type { NodeOptions, Terminal } from '@halley/shell'
@@ -24,7 +26,9 @@ import { type Command, Option } from 'commander'
 import type { ClassView, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'
-import { CATALOG_KEY, classOf, sourceHashOf } from './classes.ts'
+import { CATALOG_KEY, classOf, deployedClasses, sourceHashOf } from './classes.ts'
+import { type ClassCode, partnersOf, runningCode } from './partners.ts'
+import { isInstanceOf } from './scope.ts'
 
 export interface SaveOptions extends NodeOptions {
   readonly saves: string
@@ -40,6 +44,8 @@ export interface Scope {
   readonly code?: readonly ClassView[]
   /** `unknown` for a pipe. Everything is saved then, and the keys are noted as they arrive. */
   readonly keys?: ReadonlySet<string> | 'unknown' | undefined
+  /** The code that is about to be deployed, which may send to further classes. */
+  readonly coming?: readonly ClassCode[]
 }
 
 export interface About {
@@ -48,6 +54,10 @@ export interface About {
   readonly cluster: string
   readonly classes: readonly string[]
   readonly code: readonly string[]
+  /** The classes whose instances it has because of their messages. Saves of 0.3.0 have none. */
+  readonly partners?: readonly string[]
+  /** Why its sends may not agree with its objects. */
+  readonly flaw?: string | undefined
   readonly objects: number
   readonly isUndone?: true
 }
@@ -106,10 +116,28 @@ export class Save {
     return keys
   }
 
-  async describe(about: About): Promise<void> {
-    const file = join(this.folder, 'about.json')
-    await writeFile(`${file}.part`, JSON.stringify(about), { mode: 0o600, flush: true })
-    await rename(`${file}.part`, file)
+  async spared(): Promise<Set<string>> {
+    const file = join(this.folder, 'spared.json')
+    return new Set(existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : [])
+  }
+
+  noteSpared(keys: readonly string[]): Promise<void> {
+    return this.#replace('spared.json', keys)
+  }
+
+  describe(about: About): Promise<void> {
+    return this.#replace('about.json', about)
+  }
+
+  /** @throws CliError FILE_UNWRITABLE */
+  async #replace(name: string, content: object): Promise<void> {
+    const file = join(this.folder, name)
+    try {
+      await writeFile(`${file}.part`, JSON.stringify(content), { mode: 0o600, flush: true })
+      await rename(`${file}.part`, file)
+    } catch (error) {
+      throw unwritable(file, error)
+    }
   }
 
   async discard(): Promise<void> {
@@ -166,10 +194,15 @@ export async function saveFirst(
     await mkdir(save.folder, { recursive: true, mode: 0o700 })
     // The objects may be private, and the folder may lie in a repository.
     await writeFile(join(save.folder, '.gitignore'), '*\n')
-    const { objects, doubts } = await write(save.file, scope, retries, terminal)
+    const partners = await partnersIn(scope, retries)
+    const whole = {
+      ...scope,
+      classes: [...scope.classes, ...partners.filter(({ name }) => !classes.includes(name))]
+    }
+    const { objects, doubts, flaw } = await write(save.file, whole, retries, terminal)
     if (doubts.length > 0) throw new CliError('EXPORT_INCOMPLETE', doubts.join('; '))
     if (typeof scope.keys === 'object') save.noteKeys(scope.keys)
-    await save.describe({ ...about, objects })
+    await save.describe({ ...about, objects, partners: partners.map(({ name }) => name), flaw })
     // Scripts read what import and restore print.
     const isTold = terminal.confirm !== undefined || (action !== 'import' && action !== 'restore')
     // Without the name of its save, a further undo goes further back.
@@ -193,7 +226,36 @@ export async function saveFirst(
   return save
 }
 
+/** Creates nothing. @throws CliError FILE_UNWRITABLE unless a save could be made in this folder */
+export async function checkWritable(folder: string): Promise<void> {
+  let existing = resolve(folder)
+  while (!existsSync(existing) && existing !== dirname(existing)) existing = dirname(existing)
+  try {
+    await access(existing + sep, constants.W_OK)
+  } catch (error) {
+    throw resumable(
+      unwritable(folder, error),
+      'the deploy could not make its save. --saves names another folder'
+    )
+  }
+}
+
 const NEVER_SAVED = new Set(['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT'])
+
+/** An undo compares these with the save, and may take them back too. */
+async function partnersIn({ classes, keys, coming = [] }: Scope, retries: Retries): Promise<ClassView[]> {
+  const orderedKeys = typeof keys === 'object' ? [...keys].filter(isOrdered) : []
+  const names = new Set([
+    ...classes.filter(({ ordered }) => ordered).map(({ name }) => name),
+    ...orderedKeys.map((key) => classOf(bareKey(key)))
+  ])
+  if (names.size === 0 && keys !== 'unknown') return []
+  const present = await deployedClasses(retries)
+  if (keys === 'unknown') return present
+  if (!present.some(({ name }) => names.has(name))) return []
+  const partners = partnersOf([...names], [...(await runningCode(present, retries)), ...coming])
+  return present.filter(({ name, ordered }) => ordered && partners.includes(name))
+}
 
 async function write(file: string, scope: Scope, retries: Retries, terminal: Terminal) {
   const output = await openOutput(file, terminal)
@@ -213,13 +275,14 @@ function partOf({ classes, code = [], keys = new Set() }: Scope): { part: Part; 
   if (keys === 'unknown') return { part: { has: () => true } }
   const views = [...classes, ...code]
   const hashes = new Set(views.flatMap(({ versions }) => versions.map(({ hash }) => hash)))
+  const isInstance = (key: string): boolean => classes.some((view) => isInstanceOf(view, key))
   const has = (key: string): boolean =>
     keys.has(key) ||
-    classes.some(({ name, ordered }) => name === classOf(bareKey(key)) && ordered === isOrdered(key)) ||
+    isInstance(key) ||
     (views.length > 0 && key === CATALOG_KEY) ||
     hashes.has(sourceHashOf(key))
   if (views.length === 0 && keys.size <= FEW_KEYS) return { part: { has, keys } }
-  if (keys.size === 0 && classes.every(({ ordered }) => ordered))
+  if (keys.values().every(isInstance) && classes.every(({ ordered }) => ordered))
     return { part: { has, classes: classes.map(({ name }) => name) }, ordered: true }
   const isAllPlain = views.length === 0 && !keys.values().some(isOrdered)
   return { part: { has }, ...(isAllPlain && { ordered: false }) }

@@ -15,7 +15,7 @@ import { CliError, Retries } from '@halley/shell'
 import { TRIAL_SANDBOX } from '@halley/testing/trial'
 import type { ClassView } from 'halley'
 import { type Contents, deployedClasses, deployedSource, hasSameCode, targetsOf } from './classes.ts'
-import { type SaveOptions, saveFirst } from './saves.ts'
+import { checkWritable, type SaveOptions, saveFirst } from './saves.ts'
 
 /** Asks the class itself, as a node does (classes/src/classes/changes.ts), because the handler may be inherited. In doubt it has one. */
 async function hasOnUpgrade(code: string): Promise<boolean> {
@@ -39,15 +39,10 @@ async function hasOnUpgrade(code: string): Promise<boolean> {
   }
 }
 
-/** Runs a deploy. If it has an onUpgrade, the instances of those classes are saved first, and the code of all that it changes. */
-export async function undoably<T>(
-  all: readonly Compiled[],
-  options: SaveOptions & { readonly percent?: number },
-  terminal: Terminal,
-  deploy: () => Promise<T>
-): Promise<T> {
-  if (options.save === false) return deploy()
-  const retries = new Retries(options, terminal)
+type DeployOptions = SaveOptions & { readonly percent?: number }
+
+/** The classes whose instances a deploy saves, and those of which it saves only the code. */
+async function classesToSave(all: readonly Compiled[], options: DeployOptions, retries: Retries) {
   const present = await deployedClasses(retries)
   const [classes, code]: [ClassView[], ClassView[]] = [[], []]
   for (const one of all) {
@@ -57,8 +52,36 @@ export async function undoably<T>(
     const list = (await hasOnUpgrade(one.code)) ? classes : code
     list.push(view)
   }
+  return { classes, code }
+}
+
+/** For a dry run: checks that the deploy could make its save, and says what that would be. @throws CliError FILE_UNWRITABLE */
+export async function trySave(
+  all: readonly Compiled[],
+  options: DeployOptions,
+  terminal: Terminal
+): Promise<void> {
+  if (options.save === false) return
+  const { classes } = await classesToSave(all, options, new Retries(options, terminal))
+  if (classes.length === 0) return
+  await checkWritable(options.saves)
+  const names = classes.map(({ name }) => name).join(', ')
+  if (!options.json) terminal.out(`the instances of ${names} would be saved first, in ${options.saves}`)
+}
+
+/** Runs a deploy. If it has an onUpgrade, the instances of those classes are saved first, and the code of all that it changes. */
+export async function undoably<T>(
+  all: readonly Compiled[],
+  options: DeployOptions,
+  terminal: Terminal,
+  deploy: () => Promise<T>
+): Promise<T> {
+  if (options.save === false) return deploy()
+  const retries = new Retries(options, terminal)
+  const { classes, code } = await classesToSave(all, options, retries)
   if (classes.length === 0) return deploy()
-  const save = await saveFirst('deploy', { classes, code }, options, terminal)
+  const coming = all.map(({ name, code }) => ({ name, code, isWorkflow: isWorkflow(code) }))
+  const save = await saveFirst('deploy', { classes, code, coming }, options, terminal)
   const deployed = await deploy().catch(async (error: unknown) => {
     // The save of a deploy that was refused would hide the one before it.
     const isRefused = error instanceof CliError && error.details.outcome === undefined
