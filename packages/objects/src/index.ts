@@ -16,8 +16,8 @@ export type { CallEffect, ObjectsEffect } from './effects.ts'
 export { nextUpgradeRun } from './events/class-upgrade.ts'
 export { NOT_UPGRADED } from './events/instance.ts'
 export { NO_CALLS, NO_LOCAL, OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from './events/ordered.ts'
-export { ONLY_ORDERED } from './events/outbox.ts'
-export { firstTimers } from './events/timers.ts'
+export { checkSends, ONLY_ORDERED } from './events/outbox.ts'
+export { checkTimers, firstTimers } from './events/timers.ts'
 export {
   batchOf,
   type Decision,

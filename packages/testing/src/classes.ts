@@ -28,6 +28,7 @@ export function testClasses(
     | 'clients'
     | 'scanOrdered'
     | 'listRows'
+    | 'eventRules'
     | 'hasGroups'
     | 'reachesMostGroups'
     | 'askIndex'

@@ -201,6 +201,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     ])
   )
   const destinationUrls = new Map(Object.keys(servers).map((url) => [url, baseOf(new URL(url))]))
+  const eventRules = { destinations }
   const nodeOptions = { quorum, placement, strict, limits: ofObjects, destinations, destinationTimeouts }
   const simulation = createSimulation({
     seed,
@@ -248,7 +249,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
         logs: kept,
         announce,
         reconnected,
-        trust
+        trust,
+        eventRules
       }
       const facts = { id, address: addressOf(id) }
       return [id, testNode({ ...parts, evaluate: (invocation) => evaluate(sandbox, invocation, facts) })]

@@ -73,6 +73,7 @@ export interface TestNodeInit {
   readonly limits: ObjectLimits
   readonly trust: Trust
   readonly logs: Logs
+  readonly eventRules?: NonNullable<ClassParts['eventRules']>
   readonly evaluate: ClassParts['evaluate']
   readonly announce: ClassParts['announce']
   /** Is called after a restart. */

@@ -17,7 +17,8 @@ export interface Classes extends IndexReader, RoomCommands {
    */
   deploy(name: string, options: ClassOptions): Promise<ClassView>
   /**
-   * Runs the upgrade to this code on copies of the instances, a page at a time, and reports differences and failures. Nothing is stored.
+   * Runs the upgrade to this code, with its migrations and indexes, on copies of the instances, a page at a time. Reports differences and
+   * failures, and stores nothing.
    * @throws HalleyError as `deploy`
    */
   tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade>
@@ -129,6 +130,10 @@ export interface TriedUpgrade {
   readonly tried: number
   readonly changed: number
   readonly failed: number
+  /** The instances that an index would no longer hold. `failures` says why. Absent if the node runs 0.3.0, which does not try that. */
+  readonly unindexed?: number
+  /** The ids of instances whose migrations were tried only in part, because they take more than 2,000 steps. */
+  readonly unfinished?: readonly string[]
   /** Up to 100 kinds of each. */
   readonly differences: readonly Difference[]
   readonly failures: readonly UpgradeFailure[]

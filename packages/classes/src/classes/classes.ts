@@ -19,6 +19,7 @@ import type { QueryLetter } from '@halley/node'
 import { checked, errorOf, HalleyError } from '@halley/requests'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'
+import { NOTHING_TRIED, tryUpgrade } from '../dry-run/dry-run.ts'
 import { Queries } from '../queries/queries.ts'
 import { answerStep } from '../queries/steps.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
@@ -39,7 +40,6 @@ import type {
 import { Arrivals } from './arrivals.ts'
 import { Catalog, type Records } from './catalog.ts'
 import { changesOf, type Version } from './changes.ts'
-import { NOTHING_TRIED, tryUpgrade } from './dry-run.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
@@ -191,7 +191,7 @@ export class NodeClasses {
   async #tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade> {
     const { before, after } = await this.#plan(name, { ...options, dryRun: true })
     if (!takesCalls(before) || before.isWorkflow) return NOTHING_TRIED
-    const tried = await tryUpgrade(this.#parts, this.sources, name, after, options)
+    const tried = await tryUpgrade(this.#parts, this.sources, name, { before, after }, options)
     return { ...tried, ...partialMark(this.#parts, tried.silent) }
   }
 

@@ -2,7 +2,7 @@
 // real node and a simulated one (halley-dht/testing) each provide them.
 import type { Caller, Failure, GetRequest, MethodRun, ObjectLimits, Sibling, Timer } from '@halley/model'
 import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/node'
-import type { Invocation, Outcome, Resumption, Waiting } from '@halley/objects'
+import type { Invocation, ObjectsOptions, Outcome, Resumption, Waiting } from '@halley/objects'
 import type { Client, ListedRows, RowsOptions, SignIn } from '@halley/requests'
 import type { Tally } from '../activity/tally.ts'
 
@@ -14,6 +14,8 @@ export interface ClassParts {
   readonly scanPlain: Scan
   /** Lists the rows of an ordered object, for a dry run. */
   readonly listRows?: (key: string, options?: RowsOptions) => Promise<ListedRows>
+  /** What the node allows the timers and sends of an event, for a dry run. */
+  readonly eventRules?: Partial<Pick<ObjectsOptions, 'timerLeastMs' | 'destinations'>>
   /** Lists only the always-writable copies on this node's disk. */
   readonly scanOwn?: Scan
   /** Asks all groups about an index. */

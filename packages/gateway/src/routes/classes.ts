@@ -66,10 +66,12 @@ const TRY_UPGRADE: RouteDescription = {
     tried: 'number of the instances on this page',
     changed: 'number of those that the upgrade changes',
     failed: 'number of those for which it fails',
+    unindexed: 'number of the instances that an index would no longer hold; `failures` says why',
     differences:
       'of each kind: `what`, `change` and the number of `instances`; and of one example its `id`, the `path` that differs, `before` and `after`',
     failures: 'of each kind: `code`, `message`, the number of `instances`, and the `id` of one',
     skipped: 'ids of the instances whose rows are too large to try',
+    unfinished: 'ids of those whose migrations take too many steps to try them all',
     ...SILENT,
     next: 'present if there is another page'
   },

@@ -250,6 +250,7 @@ function createClients(
       stopping
     }),
     ...scans,
+    eventRules: settings,
     askIndex: (question) => ask({ kind: 'index', question }),
     readByAll: () => node.peers.versions.readByAll(),
     self: identity.id,

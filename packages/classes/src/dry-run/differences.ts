@@ -1,0 +1,80 @@
+// Describes what an upgrade has done to the copy of an instance: to its fields and rows, and the timers and sends that it has caused.
+import {
+  decodeValue,
+  type EncodedValue,
+  isPlainObject,
+  keyText,
+  PLAIN_VALUE_BYTES,
+  ROWS_TABLE,
+  toJson
+} from '@halley/model'
+import type { Difference } from '../classes/api.ts'
+import type { Upgraded } from './upgrade.ts'
+
+export type Change = Omit<Difference, 'instances' | 'id'>
+
+const SHOWN_CHARACTERS = 120
+
+export function differencesOf(state: EncodedValue, upgraded: Upgraded): Change[] {
+  if (upgraded.deleteSelf) return [{ what: 'the instance', change: 'removed' }]
+  const [before, after] = [state, upgraded.state].map((bytes) => ({ ...(jsonOf(bytes) as object) }))
+  const fields = [...entriesOf(before, after)].flatMap(([field, from, to]) =>
+    changeOf(`the field ${field}`, field, from, to)
+  )
+  return [...fields, ...rowChanges(upgraded), ...effectsOf(upgraded)]
+}
+
+function rowChanges({ formerRows, attached }: Upgraded): Change[] {
+  return attached
+    .filter(([name]) => name.startsWith(ROWS_TABLE))
+    .flatMap(([name, value]) =>
+      changeOf('rows', keyText(name.slice(ROWS_TABLE.length)), jsonOf(formerRows.get(name)), jsonOf(value))
+    )
+}
+
+function effectsOf({ timers, sends }: Upgraded): Change[] {
+  return [
+    ...timers.map(
+      ({ type, name }): Change => ({ what: `the timer ${name}`, change: type === 'set' ? 'set' : 'removed' })
+    ),
+    ...sends.map(({ kind }): Change => ({ what: `a ${kind}`, change: 'sent' }))
+  ]
+}
+
+/** None if the values are equal. A change inside a value is shown at the first place that differs. */
+function changeOf(what: string, path: string, before: unknown, after: unknown): Change[] {
+  if (isSame(before, after)) return []
+  const change = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed'
+  let [at, from, to] = [path, before, after]
+  while ((isPlainObject(from) && isPlainObject(to)) || (Array.isArray(from) && Array.isArray(to))) {
+    const inner = entriesOf(from, to).find(([, a, b]) => !isSame(a, b))
+    // A date, a map or a set is shown whole.
+    if (inner === undefined || inner[0].startsWith('$')) break
+    ;[at, from, to] = [Array.isArray(from) ? `${at}[${inner[0]}]` : `${at}.${inner[0]}`, inner[1], inner[2]]
+  }
+  return [
+    {
+      ...{ what, change, path: shortened(at) },
+      ...(from !== undefined && { before: shortened(JSON.stringify(from)) }),
+      ...(to !== undefined && { after: shortened(JSON.stringify(to)) })
+    }
+  ]
+}
+
+function* entriesOf(before: object = {}, after: object = {}): Generator<[string, unknown, unknown]> {
+  const [from, to] = [new Map(Object.entries(before)), new Map(Object.entries(after))]
+  for (const name of new Set([...from.keys(), ...to.keys()])) yield [name, from.get(name), to.get(name)]
+}
+
+function jsonOf(bytes: EncodedValue | null | undefined): unknown {
+  return bytes ? toJson(decodeValue(bytes, 'the state', PLAIN_VALUE_BYTES)) : undefined
+}
+
+function isSame(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b
+  return Array.isArray(a) === Array.isArray(b) && entriesOf(a, b).every(([, from, to]) => isSame(from, to))
+}
+
+function shortened(text: string): string {
+  return text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS).toWellFormed()}…` : text
+}
