@@ -1,7 +1,8 @@
 // halley deploy for a whole project, and its dry run, against a real node.
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type TriedUpgrade } from 'halley'
@@ -161,4 +162,88 @@ test('a dry run shows what the upgrade would do to real instances, and stores no
       code: 'REQUEST_INVALID'
     })
   })
+})
+
+test('a dry run tries the indexes, all steps of a migration, the rules of sends, and the save', async (t) => {
+  const { node, save, deploy } = await project(t)
+  const post = (
+    more: string,
+    carried = `'title'`
+  ) => `import { comet, indexes, migrations } from 'halley-dht/object'
+    export default class Post {
+      static indexes = indexes({ newest: { key: ['number'], with: [${carried}] } })
+      number = 0; title = ''; text = ''
+      write(words: number, rows: number) {
+        this.text = 'word '.repeat(words)
+        for (let at = 0; at < rows; at++) comet.rows.put('r' + (1000 + at), at)
+      }
+      onTimer() {}
+      ${more}
+    }`
+  await save('post.ts', post(''))
+  await deploy()
+  await node.classes.call('post', 'long', 'write', [1_000, 0])
+  await node.classes.call('post', 'short', 'write', [1, 450])
+  const migrating = (each: string) =>
+    `static migrations = migrations({ all: { each: ({ key, value }) => { ${each} } } })`
+  const saves = join(temporaryFolder(t), 'saves')
+  const tried = async (text: string, ...flags: string[]) => {
+    await save('post.ts', text)
+    const { code, out, err } = await deploy('--dry-run', '--saves', saves, ...flags)
+    return `${code} ${out}\n${err}`
+  }
+  for (const [text, expected, ...flags] of [
+    [
+      post('', `'text'`),
+      /^1 .*1 would be missing from an index.*as in long: the index newest cannot hold it/s
+    ],
+    [post('', `'text'`), /^1 .*tried 0 instances.*queries would miss 1 instance/s, '--percent', '1'],
+    [post('onUpgrade() { this.number = "7" }'), /^1 .*number must be a number, and is a string/s],
+    [
+      post(migrating('if (value === 440) throw new Error("odd row")')),
+      /^1 .*short: its migration stops: .*odd row/s
+    ],
+    [
+      post(migrating('if (value === 440) comet.rows.delete(key)')),
+      /^0 .*rows: removed +as in short: r1440.*Not tried:/s
+    ],
+    [post('onUpgrade() { comet.webhook("nowhere") }'), /^1 .*2 +fails: DESTINATION_UNKNOWN/s],
+    [post('onUpgrade() { comet.setTimer("t", { every: 5 }) }'), /^1 .*2 +fails: TIMER_INVALID/s],
+    [
+      post('onUpgrade() {}'),
+      /^1 .*could not make its save.*FILE_UNWRITABLE/s,
+      '--saves',
+      import.meta.filename
+    ]
+  ] as const)
+    assert.match(await tried(text, ...flags), expected)
+  assert.deepEqual([(await node.ordered.rows('post/short')).count, existsSync(saves)], [450, false])
+})
+
+test('a deploy names the files that look like a class and are left out', async (t) => {
+  const { save, deploy } = await project(t)
+  const halley = "import { comet } from 'halley-dht/object'\n"
+  const leftOut = {
+    'named.ts': 'export class Named {}',
+    'renamed.ts': 'class Renamed {}\nexport { Renamed as default }',
+    'server/deep/flow.ts': `${halley}export default async function flow() {}`,
+    'server/typed.ts': 'export default class Typed {}',
+    'shape.tsx': `${halley}export default class Shape {}`
+  }
+  const others = {
+    'account.ts': `import Base from './lib/base.js'\nimport type Typed from './server/typed.ts'\nimport { Money } from './money.ts'
+      export default class extends Base { pay() { new Money() } }`,
+    'lib/base.ts': 'export default class Base {}',
+    'money.ts': 'export class Money {}',
+    'single.ts': `${halley}class Helper {}\nexport default { onGet() {} }`,
+    'page/app.jsx': 'export default class App extends React.Component {}',
+    'page/load.ts': 'export default async function load() {}',
+    'server/typed.test.ts': 'export default class {}',
+    'node_modules/some/index.js': 'export default class {}'
+  }
+  for (const [name, text] of Object.entries({ ...leftOut, ...others })) await save(name, text)
+  const { code, err } = await deploy()
+  const named = Array.from(err.matchAll(/(\w+\.\w+) looks like a class/g), ([, name]) => name)
+  assert.deepEqual([code, named], [0, Object.keys(leftOut).map((file) => basename(file))])
+  assert.match(err, /named\.ts .*no "export default"\n.*\n.*flow\.ts .*package\.json does not list/)
 })

@@ -16,7 +16,7 @@ export interface Project {
 }
 
 /** Tests, types and the settings of tools are no classes or workflows, whatever they export. */
-const SCRIPT = /^[^.].*(?<!\.test|\.spec|\.config|\.d)\.m?[jt]s$/i
+export const SCRIPT = /^[^.].*(?<!\.test|\.spec|\.config|\.d)\.m?[jt]s$/i
 
 /** Decides from the text alone, because a file with a syntax error cannot be compiled. */
 export function isDeployable(text: string): boolean {
@@ -94,13 +94,22 @@ function settingsIn(text: string, invalid: (why: string) => CliError): Record<st
   throw invalid('has to have an object as "halley", such as {"deploy": ["src/server"]}')
 }
 
-/** A file in another encoding, or one that cannot be read, counts too: its deploy then tells the author what is wrong. */
-async function mayBeDeployable(file: string): Promise<boolean> {
+/** Undefined if there is no such file. One in another encoding is read too: its deploy then tells the author what is wrong. */
+export async function textOf(file: string): Promise<string | undefined> {
   try {
-    return isDeployable(await readText(file).catch(() => readFile(file, 'latin1')))
+    return await readText(file).catch(() => readFile(file, 'latin1'))
   } catch (error) {
     // An editor may be replacing the file. The next scan then finds it.
     const { code } = error as NodeJS.ErrnoException
-    return code !== 'ENOENT' && code !== 'EISDIR'
+    if (code === 'ENOENT' || code === 'EISDIR') return undefined
+    throw error
   }
+}
+
+/** A file that cannot be read counts too, so that its deploy says why. */
+function mayBeDeployable(file: string): Promise<boolean> {
+  return textOf(file).then(
+    (text) => isDeployable(text ?? ''),
+    () => true
+  )
 }

@@ -23,6 +23,7 @@ export {
 export { messagesIn, remoteClasses } from './deploy/remote.ts'
 export type { AppOptions } from './dev/serve.ts'
 export { codeFilesOf, isDeployable, type Project, settingsOf } from './files.ts'
+export { leftOutOf } from './left-out.ts'
 export { newInstance } from './trial/instance.ts'
 export { savedCode } from './trial/saved-code.ts'
 export { failure, methodFailure, show } from './trial/show.ts'

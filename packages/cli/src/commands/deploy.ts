@@ -2,7 +2,7 @@
 // single object new code. Both keep the state.
 import { existsSync, statSync } from 'node:fs'
 import { extname } from 'node:path'
-import { type SaveOptions, undoably, withSaveOptions } from '@halley/exports'
+import { type SaveOptions, trySave, undoably, withSaveOptions } from '@halley/exports'
 import { classNameOf, trimPasted } from '@halley/model'
 import {
   addRelease,
@@ -14,6 +14,7 @@ import {
   currentOf,
   type Deployed,
   dryRun,
+  leftOutOf,
   messagesIn,
   ownerOf,
   plan,
@@ -39,6 +40,7 @@ import {
   pinArgument,
   plural,
   printable,
+  printableLine,
   quoted,
   readCode,
   refuseFileAsKey,
@@ -142,6 +144,10 @@ async function deployProject(
   refuseFlags(command, ['name'], 'is for one file, not for a project')
   refuseObjectFlags(command)
   const files = await codeFilesOf({ folder, files: [] })
+  for (const { file, why } of await leftOutOf(folder, files)) {
+    const warning = `${file} looks like a class or a workflow, and is left out: ${why}`
+    terminal.err(options.json ? JSON.stringify({ warning }) : printableLine(`note: ${warning}`))
+  }
   if (files.length === 0)
     command.error(
       `error: no file in ${folder === '.' ? 'this folder' : folder} has "export default class" or "export default async function"; name the files, or list them in package.json as {"halley": {"deploy": ["src/server"]}}`
@@ -151,6 +157,8 @@ async function deployProject(
   const releases = await releasesAt(options)
   // A page may need the new methods, so it waits until all instances have them.
   const isWhole = (options.percent ?? 100) === 100
+  if (!isWhole && !options.json && (await settingsOf(folder)).page !== undefined)
+    terminal.err('note: the page stays as it is until a deploy without --percent')
   const page = isWhole ? await buildPage(folder) : undefined
   if (page !== undefined && releases === undefined)
     throw new CliError(
@@ -166,7 +174,13 @@ async function deployProject(
           ? `the page would be replaced: ${plural(page.files.length, 'file')}`
           : 'the page has not changed'
       )
-    return dryRun(plans, classes, options, terminal)
+    await trySave(plans, options, terminal)
+    return dryRun(
+      plans,
+      classes,
+      { ...options, page: page && (isNewPage ? 'replaced' : 'unchanged') },
+      terminal
+    )
   }
   if (page !== undefined) await upload(options, page, terminal)
   // Nothing calls a new class yet, while the new version of another one may need it at once.
@@ -193,8 +207,6 @@ async function deployProject(
     terminal.out(
       `${deployed.length > 0 || isNewPage ? 'unchanged' : 'nothing has changed'}: ${unchanged.join(', ')}`
     )
-  if (!isWhole && (await settingsOf(folder)).page !== undefined)
-    terminal.err('note: the page stays as it is until a deploy without --percent')
 }
 
 async function deployFiles(
@@ -214,8 +226,11 @@ async function deployFiles(
   })
   refuseObjectFlags(command)
   const classes = remoteClasses(options)
-  if (options.dryRun)
-    return dryRun(await plan(compiled, classes, options.percent), classes, options, terminal)
+  if (options.dryRun) {
+    const plans = await plan(compiled, classes, options.percent)
+    await trySave(plans, options, terminal)
+    return dryRun(plans, classes, options, terminal)
+  }
   // The node checks a class before it deploys it, which is enough for a single one.
   if (compiled.length > 1) await plan(compiled, classes, options.percent)
   const deployed = await undoably(compiled, options, terminal, () =>

@@ -23,7 +23,16 @@ interface DryRunOptions {
   readonly percent?: number
   readonly sample?: number
   readonly json?: boolean
+  /** What the deploy would do to the project's page. */
+  readonly page?: 'replaced' | 'unchanged' | undefined
 }
+
+/** What no dry run can try. */
+const NOT_TRIED = [
+  'whether the nodes have room for the code, the page and the indexes',
+  'the timers and sends of an upgrade once it has made them',
+  'the methods'
+]
 
 /** @throws CliError UPGRADE_FAILED, INSTANCES_INCOMPLETE, CLASSES_ABSENT */
 export async function dryRun(
@@ -45,13 +54,17 @@ export async function dryRun(
     for (const line of showWarnings(warnings)) terminal.err(line)
   }
   terminal.out(
-    options.json ? JSON.stringify({ classes: results }) : 'This was a dry run. Nothing was changed.'
+    options.json
+      ? JSON.stringify({ classes: results, page: options.page, notTried: NOT_TRIED })
+      : `Not tried: ${NOT_TRIED.join('; ')}.\nThis was a dry run. Nothing was changed.`
   )
   const outdated = results.reduce((sum, { failed }) => sum + failed, 0)
-  if (outdated > 0)
-    throw new CliError('UPGRADE_FAILED', `the upgrade would fail for ${plural(outdated, 'instance')}`, {
-      outdated
-    })
+  const unindexed = results.reduce((sum, one) => sum + (one.unindexed ?? 0), 0)
+  const harms = [
+    ...(outdated === 0 ? [] : [`the upgrade would fail for ${plural(outdated, 'instance')}`]),
+    ...(unindexed === 0 ? [] : [`queries would miss ${plural(unindexed, 'instance')}`])
+  ]
+  if (harms.length > 0) throw new CliError('UPGRADE_FAILED', harms.join(', and '), { outdated, unindexed })
   reportMissing(terminal, results)
 }
 
@@ -82,6 +95,8 @@ async function tryAll(
       tried: sum.tried + page.tried,
       changed: sum.changed + page.changed,
       failed: sum.failed + page.failed,
+      ...(page.unindexed !== undefined && { unindexed: (sum.unindexed ?? 0) + page.unindexed }),
+      unfinished: [...(sum.unfinished ?? []), ...(page.unfinished ?? [])],
       differences: merged(
         [...sum.differences, ...page.differences],
         ({ what, change }) => `${change} ${what}`
@@ -108,8 +123,9 @@ function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample
   if (change === 'new') return `${name} would be created from ${file}`
   if (view?.isWorkflow)
     return `${name} would get version ${latestVersion(view)} from ${file}; runs that have begun keep their code`
-  const { tried, changed, failed, differences, failures, skipped } = result
+  const { tried, changed, failed, differences, failures, unindexed } = result
   const opened = view?.newMethods?.length ? `; clients could then call ${view.newMethods.join(', ')}` : ''
+  const missing = unindexed ? `, ${grouped(unindexed)} would be missing from an index` : ''
   const rows = [
     ...differences.map((one) => [grouped(one.instances), `${one.what}: ${one.change}`, showExample(one)]),
     ...failures
@@ -122,13 +138,25 @@ function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample
   ]
   return [
     printableLine(`${name} would get version ${view && latestVersion(view)} from ${file}${opened}`),
-    `  tried ${plural(tried, 'instance')}: ${grouped(changed)} would change, ${grouped(failed)} would fail`,
+    `  tried ${plural(tried, 'instance')}: ${grouped(changed)} would change, ${grouped(failed)} would fail${missing}`,
     ...(rows.length === 0 ? [] : [columns(rows.map((row) => row.map(printableLine)))]),
     ...(isSample ? ['  There are more instances; a larger --sample tries them.'] : []),
-    ...(skipped.length === 0
-      ? []
-      : [printableLine(`  not tried, because their rows take over 64 MiB: ${skipped.join(', ')}`)])
+    ...gapsOf(result).map((gap) => printableLine(`  ${gap}`))
   ].join('\n')
+}
+
+function gapsOf({ skipped, unfinished = [], unindexed }: TriedUpgrade): string[] {
+  const naming = (ids: readonly string[], why: string) =>
+    ids.length === 0 ? [] : [`${why}: ${ids.join(', ')}`]
+  return [
+    ...naming(skipped, 'not tried, because their rows take over 64 MiB'),
+    ...naming(unfinished, 'tried only in part, because their migrations take over 2,000 steps'),
+    ...(unindexed === undefined
+      ? [
+          'not tried, because the node runs 0.3.0: indexes, the limits of timers and sends, and migrations beyond their first step'
+        ]
+      : [])
+  ]
 }
 
 function showExample({ id, path, before = 'absent', after = 'absent' }: Difference): string {
