@@ -32,6 +32,7 @@ export {
   warnOfStall,
   withStall
 } from './gateway/classes.ts'
+export { failoverOf, firstNode, oneNode } from './gateway/failover.ts'
 export { askObject, askUntilAnswered, keyPages } from './gateway/objects.ts'
 export { checkOwner, mayChange, OWNER_FILE, withOwnerKey } from './gateway/owner.ts'
 export { isTransient, Retries, resumable } from './gateway/retries.ts'

@@ -38,7 +38,7 @@ export function addCall(program: Command, terminal: Terminal): void {
       const args = toJson(methodArguments(command, typed))
       if (options.watch) {
         const query = `args=${encodeURIComponent(JSON.stringify(args))}`
-        return watch(`${path}?${query}`, { ...options, node: [options.node] }, terminal)
+        return watch(`${path}?${query}`, options, terminal)
       }
       const { body } = await askUntilAnswered(options, { method: 'POST', path, body: args })
       terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))

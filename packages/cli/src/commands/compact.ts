@@ -1,7 +1,7 @@
 // halley compact: makes a running node release the disk space of deleted objects.
 
 import type { Terminal } from '@halley/shell'
-import { ask, example, grouped, type NodeOptions, withNode } from '@halley/shell'
+import { ask, example, firstNode, grouped, type NodeOptions, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { Compacted } from 'halley'
 
@@ -14,7 +14,7 @@ export function addCompact(program: Command, terminal: Terminal): void {
     .description('Release the disk space of deleted objects, while the node keeps serving.')
     .action(async ({ json, ...target }: NodeOptions) => {
       const apiRequest = { method: 'POST', path: '/v1/compact', extraMs: TIMEOUT_MS } as const
-      const { body } = await ask(target, apiRequest)
+      const { body } = await ask(firstNode(target), apiRequest)
       terminal.out(json ? JSON.stringify(body) : show(body as unknown as Compacted))
     })
   example(withNode(command), 'halley compact --node http://127.0.0.1:7070')

@@ -2,7 +2,7 @@
 // that replica is back.
 import { showDuration } from '@halley/model'
 import type { Terminal } from '@halley/shell'
-import { ask, columns, example, grouped, type NodeOptions, plural, withNode } from '@halley/shell'
+import { ask, columns, example, grouped, type NodeOptions, oneNode, plural, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { HintsView } from 'halley'
 
@@ -10,7 +10,8 @@ export function addHints(program: Command, terminal: Terminal): void {
   const command = program
     .command('hints')
     .description('List the nodes for which a node keeps copies until they are back.')
-    .action(async ({ json, ...target }: NodeOptions) => {
+    .action(async (options: NodeOptions) => {
+      const { json, ...target } = await oneNode(options, terminal)
       const { body } = await ask(target, { method: 'GET', path: '/v1/hints' })
       terminal.out(json ? JSON.stringify(body) : show(body as unknown as HintsView))
     })

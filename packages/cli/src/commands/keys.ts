@@ -6,6 +6,7 @@ import {
   keyArgument,
   keyPages,
   type ObjectOptions,
+  oneNode,
   outputDrained,
   plural,
   printableLine,
@@ -41,7 +42,9 @@ export function addKeys(program: Command, terminal: Terminal): void {
       ): Promise<void> => {
         const unread: string[] = []
         let [listed, isComplete] = [0, true]
-        const retries = new Retries({ ...target, json }, terminal)
+        const options = { ...target, json }
+        // Each node has copies of other objects, whereas all list the same ordered ones.
+        const retries = new Retries(ordered ? options : await oneNode(options, terminal), terminal)
         for await (const page of withResumeHint(
           keyPages(retries, prefix, after, all ? undefined : DEFAULT_COUNT, ordered)
         )) {

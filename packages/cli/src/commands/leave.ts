@@ -9,8 +9,10 @@ import {
   ask,
   CliError,
   example,
+  firstNode,
   grouped,
   type NodeOptions,
+  oneNode,
   type Target,
   tokenArgument,
   withNode
@@ -51,10 +53,13 @@ export function addLeave(program: Command, terminal: Terminal): void {
 /** @param warningMs the time to abort after the warning, if there is no terminal */
 export async function leave(
   member: string | undefined,
-  { json, self, ...target }: LeaveCommand,
+  { json, self, ...nodes }: LeaveCommand,
   terminal: Terminal,
   warningMs = WARNING_MS
 ): Promise<void> {
+  // Any node can remove a member, but no node may leave in place of another.
+  const target =
+    member === undefined ? firstNode(nodes) : await oneNode({ ...nodes, json: json === true }, terminal)
   if (member === undefined && !self && !(await isConfirmed(target, terminal, warningMs))) return
   const asked = member === undefined ? {} : { member }
   const { body, status } = await ask(target, { method: 'POST', path: '/v1/leave', body: asked })

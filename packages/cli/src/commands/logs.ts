@@ -3,12 +3,13 @@
 import { setTimeout } from 'node:timers/promises'
 import { isClassName } from '@halley/model'
 import {
+  type ApiRequest,
   ask,
   CliError,
   classPath,
   example,
   explain,
-  isTransient,
+  failoverOf,
   keyArgument,
   nodesOf,
   objectPath,
@@ -33,6 +34,8 @@ interface LogsCommand {
 
 /** How often --follow asks the nodes for new lines, in milliseconds. */
 const POLL_MS = 500
+/** How long one of several nodes may hold up the lines of the others. */
+const SILENCE_MS = 5_000
 
 export function addLogs(program: Command, terminal: Terminal): void {
   const command = program
@@ -59,8 +62,13 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
     terminal.err(json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
   // This is how the log of an instance is read from nodes that are too old to tell each other.
   const isAskedSingly = ordered && targets.length > 1
-  const ofClass = new ClassLog(isAskedSingly ? [] : targets, key, warn)
-  const ofObject = targets.map((target) => new NodeLog(target, objectPath(key, '/logs', ordered)))
+  const anyNode = { ...(targets[0] as Target), failover: failoverOf(node) }
+  const ofClass = new ClassLog(isAskedSingly ? undefined : anyNode, key, warn)
+  const request = {
+    path: objectPath(key, '/logs', ordered),
+    ...(targets.length > 1 && { silenceMs: SILENCE_MS })
+  }
+  const ofObject = targets.map((target) => new NodeLog(target, request))
   const print = (lines: readonly (readonly NodeLine[])[]): number => {
     for (const line of inOrderOfTime(lines)) {
       const source =
@@ -77,8 +85,11 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   // An object may have the name of a class. An instance has its lines among those of its class.
   const others = () => (ofClass.isFound && !ofClass.isWhole ? [] : ofObject)
   const onFailure = (error: CliError) => terminal.err(explain(error, json))
-  const readObject = (log: NodeLog) => (ofClass.isFound ? log.readIfUp(onFailure) : log.read())
-  if (print([kept, ...(await Promise.all(others().map(readObject)))]) === 0 && !json)
+  const failures: CliError[] = []
+  const first = await Promise.all(others().map((log) => log.readIfUp((error) => failures.push(error))))
+  if (!ofClass.isFound && failures.length === targets.length) throw failures[0]
+  failures.forEach(onFailure)
+  if (print([kept, ...first]) === 0 && !json)
     terminal.out(`nothing was logged for ${key}${ofClass.isFound ? '' : ' here'}${follow ? ' so far' : ''}`)
   while (follow && (await outputDrained())) {
     await setTimeout(POLL_MS)
@@ -109,17 +120,17 @@ class ClassLog {
   /** Whether the key names the class, and not one instance. */
   readonly isWhole: boolean
   isFound = false
-  readonly #targets: Target[]
+  readonly #target: Target | undefined
   readonly #name: string
   readonly #query = new URLSearchParams()
   readonly #warn: (text: string) => void
   /** What was said last about missing lines. */
   #said = ''
 
-  constructor(targets: readonly Target[], key: string, warn: (text: string) => void) {
+  constructor(target: Target | undefined, key: string, warn: (text: string) => void) {
     const [name = '', ...id] = key.split('/')
     this.isWhole = id.length === 0
-    this.#targets = [...targets]
+    this.#target = target
     this.#name = name
     this.#warn = warn
     if (!this.isWhole) this.#query.set('id', id.join('/'))
@@ -128,11 +139,14 @@ class ClassLog {
   /** @throws CliError if no node answers */
   async read(): Promise<NodeLine[]> {
     const lines: NodeLine[] = []
-    if (!isClassName(this.#name) || this.#targets.length === 0) return lines
+    if (!isClassName(this.#name) || this.#target === undefined) return lines
     const before = this.#query.get('next')
     try {
       for (let page = 0; page < PAGES; page++) {
-        const { lines: more, next, hasMore, lost, silent } = await this.#ask()
+        // Any node can continue for another.
+        const path = `${classPath(this.#name, 'logs')}?${this.#query}`
+        const { body } = await ask(this.#target, { method: 'GET', path, isOneOfMany: true })
+        const { lines: more, next, hasMore, lost, silent } = body as unknown as ClassLogs
         this.isFound = true
         this.#query.set('next', next)
         lines.push(...more)
@@ -162,39 +176,26 @@ class ClassLog {
     if (text !== '' && text !== this.#said) this.#warn(text)
     this.#said = text
   }
-
-  /** Any node can continue for another. */
-  async #ask(): Promise<ClassLogs> {
-    const path = `${classPath(this.#name, 'logs')}?${this.#query}`
-    for (let left = this.#targets.length; ; left--) {
-      try {
-        return (await ask(this.#targets[0] as Target, { method: 'GET', path, isOneOfMany: true }))
-          .body as unknown as ClassLogs
-      } catch (error) {
-        if (left === 1 || !isTransient(error)) throw error
-        this.#targets.push(this.#targets.shift() as Target)
-      }
-    }
-  }
 }
 
 /** The log of an object at one node. Each read returns the lines since the one before. */
 class NodeLog {
   readonly #target: Target
-  readonly #path: string
+  readonly #request: Omit<ApiRequest, 'method'>
   #after = 0
   #isDown = false
 
-  constructor(target: Target, path: string) {
+  constructor(target: Target, request: Omit<ApiRequest, 'method'>) {
     this.#target = target
-    this.#path = path
+    this.#request = request
   }
 
   /** @throws CliError */
-  async read(): Promise<NodeLine[]> {
+  async #read(): Promise<NodeLine[]> {
     const { body } = await ask(this.#target, {
+      ...this.#request,
       method: 'GET',
-      path: `${this.#path}?after=${this.#after}`
+      path: `${this.#request.path}?after=${this.#after}`
     })
     const lines = (body.lines as LogLine[]).map((line) => ({ ...line, node: String(body.node) }))
     this.#after = lines.at(-1)?.seq ?? this.#after
@@ -202,12 +203,12 @@ class NodeLog {
   }
 
   /**
-   * Like `read`, but returns no lines if the node does not answer, since it may be back later. `onFailure` is called once for each such
+   * Returns no lines if the node does not answer, since it may be back later. `onFailure` is called once for each such
    * failure.
    */
   async readIfUp(onFailure: (error: CliError) => void): Promise<NodeLine[]> {
     try {
-      const lines = await this.read()
+      const lines = await this.#read()
       this.#isDown = false
       return lines
     } catch (error) {

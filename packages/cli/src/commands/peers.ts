@@ -1,7 +1,7 @@
 // halley peers: lists the other nodes that a node knows.
 
 import type { Terminal } from '@halley/shell'
-import { ask, columns, example, type NodeOptions, withNode } from '@halley/shell'
+import { ask, columns, example, type NodeOptions, oneNode, withNode } from '@halley/shell'
 import type { Command } from 'commander'
 import type { PeerView } from 'halley'
 
@@ -9,7 +9,8 @@ export function addPeers(program: Command, terminal: Terminal): void {
   const command = program
     .command('peers')
     .description('List the other nodes that a node knows.')
-    .action(async ({ json, ...target }: NodeOptions) => {
+    .action(async (options: NodeOptions) => {
+      const { json, ...target } = await oneNode(options, terminal)
       const { body } = await ask(target, { method: 'GET', path: '/v1/peers' })
       terminal.out(json ? JSON.stringify(body) : show(body.peers as PeerView[]))
     })

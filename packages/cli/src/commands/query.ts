@@ -49,7 +49,7 @@ export function addQuery(program: Command, terminal: Terminal): void {
         const args = toJson(methodArguments(command, typed))
         if (options.watch) {
           const query = new URLSearchParams({ args: JSON.stringify(args) })
-          return watch(`${path}?${query}`, { ...options, node: [options.node] }, terminal)
+          return watch(`${path}?${query}`, options, terminal)
         }
         const { body } = await new Retries(options, terminal).ask({ method: 'POST', path, body: args })
         terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))

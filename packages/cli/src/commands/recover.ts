@@ -9,6 +9,7 @@ import {
   example,
   grouped,
   type NodeOptions,
+  oneNode,
   plural,
   shortId,
   type Target,
@@ -31,7 +32,9 @@ export function addRecover(program: Command, terminal: Terminal): void {
     )
     .option('--dry-run', 'change nothing, and show what would be done')
     .option('--yes', 'do not ask for confirmation')
-    .action(async ({ json, dryRun, yes, ...target }: RecoverCommand) => {
+    .action(async (options: RecoverCommand) => {
+      // The node that has shown the plan has to carry it out.
+      const { json, dryRun, yes, ...target } = await oneNode(options, terminal)
       const plan = await recover(target, true)
       const isNeeded = plan.founded || plan.groups.length > 0
       if (!json) terminal.out(isNeeded ? showPlan(plan) : NOT_NEEDED)

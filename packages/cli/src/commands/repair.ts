@@ -2,7 +2,16 @@
 // halley repair --all: makes a node run anti-entropy now, comparing all its copies with those of the other replicas.
 import { setTimeout } from 'node:timers/promises'
 import type { Terminal } from '@halley/shell'
-import { ask, example, keyArgument, type NodeOptions, plural, type Target, withNode } from '@halley/shell'
+import {
+  ask,
+  example,
+  keyArgument,
+  type NodeOptions,
+  oneNode,
+  plural,
+  type Target,
+  withNode
+} from '@halley/shell'
 import type { Command } from 'commander'
 import type { HealthView } from 'halley'
 
@@ -21,14 +30,16 @@ export function addRepair(program: Command, terminal: Terminal): void {
     .argument('[key]', 'name of the object', keyArgument)
     .option('--all', 'compare all copies at the node with those of the other homes')
     .option('--wait', 'with --all: show the progress, and end when no object in the network lacks a copy')
-    .action(async (key: string | undefined, { json, all, wait, ...target }: RepairCommand) => {
+    .action(async (key: string | undefined, options: RepairCommand) => {
+      const { json, all, wait } = options
       if ((key === undefined) === (all !== true)) command.error('error: give either a key or --all')
       if (wait && !all) command.error('error: --wait is for --all')
       const body = key === undefined ? { all: true } : { key }
+      const target = all ? await oneNode(options, terminal) : options
       const reply = await ask(target, { method: 'POST', path: '/v1/repair', body })
       if (json) terminal.out(JSON.stringify(reply.body))
       else terminal.out(key === undefined ? describeAll(reply.body) : describeKey(key, reply.body))
-      if (wait) await untilRepaired(target, json === true, terminal)
+      if (wait) await untilRepaired(options, json === true, terminal)
     })
   example(withNode(command), 'halley repair greeting', 'halley repair --all --wait')
 }

@@ -11,6 +11,7 @@ import {
   columns,
   DEFAULT_NODE,
   example,
+  failoverOf,
   grouped,
   integerOption,
   keyArgument,
@@ -120,7 +121,7 @@ async function follow(name: string, id: string, options: FollowOptions, terminal
     // The nodes wait a moment for a run that a method is just starting.
     if (error?.code === 'RUN_UNKNOWN')
       await ask(
-        { ...options, node: node[0] as string },
+        { failover: failoverOf(node), ...options, node: node[0] as string },
         { method: 'GET', path: `${runPath(name, id)}?wait=1s` }
       )
     if (error !== undefined && 'method' in error && error.code !== 'RUN_UNKNOWN')

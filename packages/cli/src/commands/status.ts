@@ -1,7 +1,17 @@
 // halley status: shows the state of a node, and its counters that are not 0. Counters that indicate problems come first.
 import { showDuration } from '@halley/model'
 import type { Terminal } from '@halley/shell'
-import { aligned, ask, example, grouped, type NodeOptions, plural, withNode, wrapped } from '@halley/shell'
+import {
+  aligned,
+  ask,
+  example,
+  grouped,
+  type NodeOptions,
+  oneNode,
+  plural,
+  withNode,
+  wrapped
+} from '@halley/shell'
 import type { Command } from 'commander'
 import { type BudgetsView, type Status as NodeStatus, type ProgramsView, TROUBLE } from 'halley'
 
@@ -50,7 +60,8 @@ export function addStatus(program: Command, terminal: Terminal): void {
   const command = program
     .command('status')
     .description('Show the state of a node: addresses, peers, records, load and counters.')
-    .action(async ({ json, ...target }: NodeOptions) => {
+    .action(async (options: NodeOptions) => {
+      const { json, ...target } = await oneNode(options, terminal)
       const { body } = await ask(target, { method: 'GET', path: '/v1/status' })
       terminal.out(json ? JSON.stringify(body) : show(target.node, body as unknown as Status))
     })

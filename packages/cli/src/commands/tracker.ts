@@ -15,6 +15,7 @@ import {
   integerOption,
   linesOf,
   type NodeOptions,
+  oneNode,
   outputDrained,
   plural,
   printableLine,
@@ -42,6 +43,7 @@ export function addTracker(program: Command, terminal: Terminal): void {
     )
   const addDeny = () =>
     addChange(parent, terminal, 'deny', 'Take torrents down: end their swarms, and refuse them from now on.')
+  // Each node runs a tracker of its own, or none.
   for (const add of [
     addStatus,
     addSwarms,
@@ -54,7 +56,10 @@ export function addTracker(program: Command, terminal: Terminal): void {
     addKeys,
     addFeed
   ])
-    withNode(add(parent, terminal))
+    withNode(add(parent, terminal)).hook('preAction', async (command) => {
+      const { node } = await oneNode(command.opts<NodeOptions>(), terminal)
+      command.setOptionValue('node', node).setOptionValue('failover', undefined)
+    })
   example(parent, 'halley tracker status', 'halley tracker deny --file blacklist.txt')
 }
 

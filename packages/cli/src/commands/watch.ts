@@ -75,10 +75,10 @@ export async function watch(path: string, options: WatchCommand, terminal: Termi
 /** The events of a stream, which continues at the next node if one is lost. */
 export async function* changesAt(
   path: string,
-  { node: named, pin, json = false, ...credentials }: WatchCommand,
+  { node: named, failover, pin, json = false, ...credentials }: WatchCommand,
   terminal: Terminal
 ): AsyncGenerator<Change, never, void> {
-  const nodes = nodesOf(named)
+  const nodes = failover?.nodes ?? nodesOf(named)
   let lastEvent: string | undefined
   let hasAnswered = false
   let hasWarned = false

@@ -13,6 +13,8 @@ import { type OwnerOptions, proofOf } from './owner.ts'
 export interface Target extends OwnerOptions {
   /** `http://127.0.0.1:7070`, or `https://example.org/halley` behind a proxy. */
   readonly node: string
+  /** Chooses the node of each request instead, if the command has several. */
+  readonly failover?: NodeChoice | undefined
   /** The token, or `@` and a file with it. */
   readonly token?: string
   /** A file with certificates to trust. */
@@ -21,6 +23,15 @@ export interface Target extends OwnerOptions {
   readonly jwt?: string
   readonly user?: string
   readonly claims?: Value
+}
+
+export type Send<T> = (target: Target, apiRequest: ApiRequest) => Promise<T>
+
+/** Implemented in failover.ts. */
+export interface NodeChoice {
+  readonly nodes: readonly string[]
+  /** Calls `send` with a target that has only one node, and again with others as far as that is safe. */
+  send<T>(target: Target, apiRequest: ApiRequest, send: Send<T>): Promise<T>
 }
 
 export interface ApiRequest {
@@ -43,8 +54,10 @@ export interface ApiRequest {
   readonly heartbeatMs?: number
   /** For a request that is retried: its id, and the milliseconds since an attempt that may have run, or 0. */
   readonly attempt?: { readonly id: string; readonly elapsedMs: number }
-  /** Keeps the connection alive, because more requests follow. */
+  /** Keeps the connection alive, because more requests follow. Without `attempt`, the request has to be idempotent. */
   readonly isOneOfMany?: boolean
+  /** Ends the wait for the answer. */
+  readonly signal?: AbortSignal | undefined
 }
 
 export interface Reply {
@@ -64,10 +77,11 @@ const ANSWER_BYTES = 64 * 1024 * 1024
 const MISSED_HEARTBEATS = 3
 
 /**
- * Sends the request once.
+ * Sends the request once, or to one node after another if the target has several.
  * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID
  */
 export async function ask(target: Target, apiRequest: ApiRequest): Promise<Reply> {
+  if (target.failover) return target.failover.send(target, apiRequest, ask)
   const response = await exchange(target, apiRequest)
   const { statusCode: status = 0, headers } = response
   const body = await bodyOf(target, apiRequest, response)
@@ -79,6 +93,7 @@ export async function ask(target: Target, apiRequest: ApiRequest): Promise<Reply
 /** The context that comes with NOT_FOUND, for a get of an absent object. @throws CliError as `ask`, for other errors */
 export async function contextOfAbsent(target: Target, path: string): Promise<string | undefined> {
   const apiRequest = { method: 'GET', path } as const
+  if (target.failover) return target.failover.send(target, apiRequest, (one) => contextOfAbsent(one, path))
   const response = await exchange(target, apiRequest)
   await bodyOf(target, apiRequest, response).catch((error: CliError) => {
     if (error.code !== 'NOT_FOUND') throw error
@@ -109,6 +124,11 @@ export async function* download(
   }
 }
 
+/** Whether the request may be repeated although it has no id. The get of an object runs a handler, which may change it. */
+export function isIdempotent({ method, path, attempt, isOneOfMany }: ApiRequest): boolean {
+  return attempt === undefined && (isOneOfMany === true || (method === 'GET' && !ALWAYS_WRITABLE.test(path)))
+}
+
 /** Whether the error suggests a wrong address, unless a node has answered there before. */
 export function isMisaddressed(error: unknown): boolean {
   if (!(error instanceof CliError) || error.code !== 'NODE_UNREACHABLE' || error.cause === undefined)
@@ -123,8 +143,10 @@ export function isTimeout({ cause }: CliError): boolean {
 /** The system's error code, which is also used for an idle timeout. */
 const TIMED_OUT = 'ETIMEDOUT'
 
+const ABORTED = 'ABORT_ERR'
+
 /** Errors of a connection that ended or timed out, so that a request on it may have arrived. */
-const BROKEN_OFF: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', TIMED_OUT])
+const BROKEN_OFF: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', TIMED_OUT, ABORTED])
 
 /** The path of an object. */
 export function objectPath(key: string, rest = '', isOrdered = false): string {
@@ -179,6 +201,7 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
     },
     // This also replaces the 5 s of Node's global agent.
     timeout: silenceMs,
+    signal: apiRequest.signal,
     ...(isOneOfMany ? {} : { agent: false }),
     ...(isSecure && target.ca !== undefined && { secureContext: await trusting(target.ca) })
   }
@@ -213,6 +236,9 @@ async function trusting(file: string): Promise<SecureContext> {
 }
 
 const CHECKS_OWNER = /^\/v1\/(?:classes|releases|import)\b/
+
+/** The requests that run a handler of an always-writable object. */
+const ALWAYS_WRITABLE = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/
 
 const RUNS_HANDLERS =
   /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2}|workflows(?:\/[^/?]+){2,4})(?:\?|$)/
@@ -253,12 +279,11 @@ function headersOf(
   body: string | undefined
 ): Record<string, string | number> {
   const { path, context, pin, lastEvent, update, heartbeatMs, attempt } = apiRequest
-  // Commands do not repeat a request for an always-writable object, but a proxy may.
-  const mayRunHandler = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/.test(path)
   return {
     'Halley-Types': 'true',
     ...(token !== undefined && { Authorization: `Bearer ${token}` }),
-    ...(mayRunHandler && { 'Idempotency-Key': randomUUID() }),
+    // A proxy may repeat a request that the command sends only once.
+    ...(ALWAYS_WRITABLE.test(path) && { 'Idempotency-Key': randomUUID() }),
     ...(attempt && { 'Idempotency-Key': attempt.id, 'Halley-Elapsed': attempt.elapsedMs }),
     ...(context !== undefined && { 'Halley-Context': context }),
     ...(pin !== undefined && { 'Halley-Pin': pin }),
@@ -354,7 +379,7 @@ function positionOf(message: string, { line, column }: Record<string, unknown>):
 
 /** The details for a request that has left, and got no answer from a node. */
 function outcomeOf({ method, isOneOfMany, attempt }: ApiRequest): { outcome?: 'unknown' } {
-  return (method === 'GET' && attempt === undefined) || isOneOfMany ? {} : { outcome: 'unknown' }
+  return attempt === undefined && (method === 'GET' || isOneOfMany) ? {} : { outcome: 'unknown' }
 }
 
 function doubtOf({ method, isOneOfMany }: ApiRequest): string {
@@ -367,6 +392,7 @@ function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliE
   if (code === 'ECONNREFUSED') why = 'connection refused; "halley start" starts one, --node names another'
   if (code === 'ECONNRESET' && node.startsWith('http:'))
     why = `${message}; a node with TLS has an https address`
+  if (code === ABORTED) why = 'it has stopped answering'
   if (code === 'EPROTO') why = 'it does not speak TLS; write http instead of https'
   if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))
     why = 'its certificate is unknown here; --ca FILE or NODE_EXTRA_CA_CERTS=FILE makes it known'

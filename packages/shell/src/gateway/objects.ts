@@ -1,5 +1,5 @@
-// Sends a command's request for one object, which may be always-writable or ordered. A request for an ordered object is retried, because it
-// carries an id that makes it idempotent.
+// Sends a command's request for one object, which may be always-writable or ordered. A request is retried, with an id that makes it
+// idempotent, if the object is ordered or the command has several nodes.
 
 import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
@@ -18,7 +18,7 @@ const HINT_MS = 1_000
 
 /** @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
 export async function askObject(options: ObjectOptions, key: string, apiRequest: ApiRequest): Promise<Reply> {
-  const send = options.ordered ? askUntilAnswered : ask
+  const send = options.ordered || options.failover ? askUntilAnswered : ask
   try {
     return await send(options, { ...apiRequest, path: objectPath(key, apiRequest.path, options.ordered) })
   } catch (error) {
@@ -31,15 +31,35 @@ export async function askObject(options: ObjectOptions, key: string, apiRequest:
   }
 }
 
+interface Retrying {
+  readonly id?: string
+  /** The age of an attempt that an earlier run of the command has made with this id. */
+  readonly sentAgoMs?: number | undefined
+  readonly retries?: Retries
+}
+
 /** Retries with one id, so the request takes effect at most once. @throws CliError as `ask` */
-export async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest): Promise<Reply> {
-  const id = randomUUID()
-  const startMs = steadyMs()
-  let mayHaveRun = false
-  const attempt = async (): Promise<Reply> => {
-    const elapsedMs = mayHaveRun ? Math.floor(steadyMs() - startMs) + 1 : 0
+export async function askUntilAnswered(
+  options: ObjectOptions,
+  apiRequest: ApiRequest,
+  {
+    id = randomUUID(),
+    sentAgoMs,
+    retries = new Retries(options, { err: () => {} }, RETRY_PERIOD_MS)
+  }: Retrying = {}
+): Promise<Reply> {
+  const startMs = steadyMs() - (sentAgoMs ?? 0)
+  let mayHaveRun = sentAgoMs !== undefined
+  const attempt = {
+    id,
+    // A getter, because finding a node that answers takes time too.
+    get elapsedMs(): number {
+      return mayHaveRun ? Math.floor(steadyMs() - startMs) + 1 : 0
+    }
+  }
+  const send = async (): Promise<Reply> => {
     try {
-      return await ask(options, { ...apiRequest, attempt: { id, elapsedMs } })
+      return await ask(options, { ...apiRequest, attempt })
     } catch (error) {
       mayHaveRun ||= isOutcomeUnknown(error)
       throw error
@@ -49,7 +69,7 @@ export async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRe
   const isWorthRetrying = (error: CliError): boolean =>
     causeOf(error) === 'leader' ? mayHaveRun : !isRemembered(error)
   try {
-    return await new Retries(options, { err: () => {} }, RETRY_PERIOD_MS).run(attempt, isWorthRetrying)
+    return await retries.run(send, isWorthRetrying)
   } catch (error) {
     // A verdict on the request speaks for all attempts, and any other failure only for the last.
     if (!mayHaveRun || !(error instanceof CliError) || causeOf(error) === undefined) throw error

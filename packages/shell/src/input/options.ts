@@ -3,6 +3,7 @@
 import { isPlainObject } from '@halley/model'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Target } from '../gateway/ask.ts'
+import { failoverOf } from '../gateway/failover.ts'
 import { withSettings } from '../settings/settings.ts'
 import { integerArgument, jsonArgument, nodeArgument, tokenArgument } from './arguments.ts'
 
@@ -18,7 +19,12 @@ export function withNode(command: Command): Command {
     .argParser(nodeArgument)
     .default(DEFAULT_NODE)
     .env('HALLEY_NODE')
-  return withJson(withToken(command.addOption(node)))
+  return withJson(withToken(command.addOption(node))).hook('preAction', () => {
+    // The settings file has been read by now, and may have listed several.
+    const nodes = nodesOf(command.opts().node)
+    command.setOptionValue('node', nodes[0])
+    if (nodes.length > 1) command.setOptionValue('failover', failoverOf(nodes))
+  })
 }
 
 export interface ObjectOptions extends NodeOptions {

@@ -72,15 +72,17 @@ function parsedBy(flag: Option, value: unknown, folder: string): unknown {
     if (typeof value === 'boolean') return value
     throw new InvalidArgumentError('Write true or false, without quotes.')
   }
-  // One file names all nodes, and a command that asks only one of them takes the first.
+  // The file may name all nodes, also for a command whose flag takes only one.
   const isList = isRepeatable(flag) || flag.name() === 'node'
   const items: unknown[] = isList && Array.isArray(value) ? value : [value]
-  return items.slice(0, isRepeatable(flag) ? undefined : 1).reduce((before, item) => {
+  const parse = (before: unknown, item: unknown): unknown => {
     if (typeof item !== 'string' && typeof item !== 'number')
       throw new InvalidArgumentError(`Write one text or number${isList ? ', or a list of them' : ''}.`)
     const text = located(flag, String(item), folder)
     return flag.parseArg === undefined ? text : flag.parseArg(text, before ?? flag.defaultValue)
-  }, undefined)
+  }
+  if (isRepeatable(flag) || items.length < 2) return items.reduce(parse, undefined)
+  return items.map((item) => parse(undefined, item))
 }
 
 function isRepeatable({ description }: Option): boolean {

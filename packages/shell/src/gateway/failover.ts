@@ -1,0 +1,157 @@
+// Lets a command use all nodes of its settings file. Its requests go to one node until that fails, and then to the next.
+//
+// 1. A node is probed before it gets its first request, so no write is sent to a node that is paused already.
+// 2. A failed request is sent to the next node only if it is idempotent, or cannot have run. A request with an id that may have run is
+//    retried by its sender (objects.ts). Any other fails, and its error says that the outcome is unknown.
+// 3. While a request that can be repeated waits, its node is probed again, so a pause costs seconds instead of the request's timeout.
+import { setTimeout } from 'node:timers/promises'
+import { causeOf, effectOf } from '@halley/model/retries'
+import { CliError } from '../errors.ts'
+import type { Terminal } from '../output/terminal.ts'
+import { type ApiRequest, ask, isIdempotent, type NodeChoice, type Send, type Target } from './ask.ts'
+
+/** A node has this long to answer a probe before the next one is probed as well. */
+const HEAD_START_MS = 2_000
+const PROBE_MS = 5_000
+/** The interval of the probes while a request waits. */
+const RECHECK_MS = 3_000
+
+export class Failover implements NodeChoice {
+  /** In the order of preference. A node that fails moves to the end. */
+  nodes: readonly string[]
+  #chosen: Promise<string> | undefined
+  /** The probe that all waiting requests of a node share. */
+  readonly #rechecks = new Map<string, Promise<boolean>>()
+
+  constructor(nodes: readonly string[]) {
+    this.nodes = nodes
+  }
+
+  async send<T>(target: Target, apiRequest: ApiRequest, send: Send<T>): Promise<T> {
+    for (let left = this.nodes.length; ; left--) {
+      this.#chosen ??= firstToAnswer(target, this.nodes)
+      const chosen = this.#chosen
+      let node: string | undefined
+      try {
+        node = await chosen
+        return await this.#watched(at(target, node), apiRequest, send)
+      } catch (error) {
+        if (!mayBeLocal(error)) throw error
+        // Of the requests that fail together, the first one leaves the node.
+        if (this.#chosen === chosen) this.#leave(node)
+        if (node === undefined || left === 1 || !mayResend(apiRequest, error)) throw error
+      }
+    }
+  }
+
+  #leave(node: string | undefined): void {
+    this.#chosen = undefined
+    const next = node === undefined ? 0 : this.nodes.indexOf(node) + 1
+    this.nodes = [...this.nodes.slice(next), ...this.nodes.slice(0, next)]
+  }
+
+  async #watched<T>(target: Target, apiRequest: ApiRequest, send: Send<T>): Promise<T> {
+    if (!isIdempotent(apiRequest) && apiRequest.attempt === undefined) return send(target, apiRequest)
+    const abandon = new AbortController()
+    const recheck = async (): Promise<void> => {
+      if (await this.#isSilent(target)) abandon.abort()
+    }
+    const timer = setInterval(recheck, RECHECK_MS)
+    try {
+      return await send(target, { ...apiRequest, signal: abandon.signal })
+    } finally {
+      clearInterval(timer)
+    }
+  }
+
+  #isSilent(target: Target): Promise<boolean> {
+    const isSilent =
+      this.#rechecks.get(target.node) ??
+      probe(target).then((failure) => {
+        this.#rechecks.delete(target.node)
+        return failure?.code === 'NODE_UNREACHABLE'
+      })
+    this.#rechecks.set(target.node, isSilent)
+    return isSilent
+  }
+}
+
+/** Undefined for a single node, which needs no probes. */
+export function failoverOf(nodes: readonly string[]): Failover | undefined {
+  const distinct = [...new Set(nodes)]
+  return distinct.length > 1 ? new Failover(distinct) : undefined
+}
+
+/** The first node of the file and no other, for a command that changes the node that it asks. */
+export function firstNode<T extends Target>(target: T): T {
+  return at(target, target.node)
+}
+
+/**
+ * The first node that answers, for a command whose requests all have to reach the same one. Warns if that is not the first of the file.
+ * @throws CliError NODE_UNREACHABLE
+ */
+export async function oneNode<T extends Target & { readonly json?: boolean }>(
+  target: T,
+  terminal: Terminal
+): Promise<T> {
+  if (target.failover === undefined) return target
+  const node = await firstToAnswer(target, target.failover.nodes)
+  const warning = `${target.node} does not answer, so ${node} is asked instead`
+  if (node !== target.node) terminal.err(target.json ? JSON.stringify({ warning }) : `halley: ${warning}`)
+  return at(target, node)
+}
+
+function at<T extends Target>(target: T, node: string): T {
+  return { ...target, node, failover: undefined }
+}
+
+/** Whether another node may do better. One that is cut off from the others misses their replicas and leaders. */
+function mayBeLocal(error: unknown): error is CliError {
+  if (!(error instanceof CliError)) return false
+  const cause = causeOf(error)
+  return cause === 'load' ? error.code !== 'BUSY' : ['connection', 'replicas', 'leader'].includes(cause ?? '')
+}
+
+function mayResend(apiRequest: ApiRequest, error: CliError): boolean {
+  if (isIdempotent(apiRequest)) return true
+  if (apiRequest.attempt !== undefined) return effectOf(error) === 'none'
+  // A node may have taken some steps of a request before it reports an error, so only a failed connect proves that nothing has run.
+  const { code, syscall } = (error.cause ?? {}) as NodeJS.ErrnoException
+  return code === 'ECONNREFUSED' || syscall === 'connect' || syscall === 'getaddrinfo'
+}
+
+/** The first node that passes the probe, or else the first that answers at all: a proxy may hide the route. @throws CliError NODE_UNREACHABLE */
+async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<string> {
+  const found = new AbortController()
+  const { signal } = found
+  const probes: Promise<CliError | undefined>[] = []
+  let winner: string | undefined
+  for (const node of nodes) {
+    const probed = probe(at(target, node), signal).then((failure) => {
+      if (failure !== undefined) return failure
+      winner ??= node
+      found.abort()
+      return undefined
+    })
+    probes.push(probed)
+    await Promise.race([probed, setTimeout(HEAD_START_MS, undefined, { ref: false })])
+    if (winner !== undefined) break
+  }
+  const failures = await Promise.all(probes)
+  winner ??= nodes[failures.findIndex((failure) => failure?.code !== 'NODE_UNREACHABLE')]
+  if (winner !== undefined) return winner
+  const [{ code, message, details, cause }] = failures as [CliError]
+  throw new CliError(code, `${message}; nor at ${nodes.slice(1).join(', ')}`, details, cause)
+}
+
+/** Resolves to the failure, if there is one. It needs no token. /readyz would make the node drain when it stops. */
+async function probe({ node, ca }: Target, signal?: AbortSignal): Promise<CliError | undefined> {
+  try {
+    await ask({ node, ...(ca && { ca }) }, { method: 'GET', path: '/healthz', silenceMs: PROBE_MS, signal })
+    return undefined
+  } catch (error) {
+    if (error instanceof CliError) return error
+    throw error
+  }
+}
