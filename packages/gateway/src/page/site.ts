@@ -58,6 +58,7 @@ export class Site {
     if (this.#pages === undefined) await reading
     else {
       // A reading that is only slow, as after a pause, may bring a deploy that was answered long ago.
+      if (!this.#hasFailed) await this.#reading?.catch(() => {})
       const patience = this.#hasFailed ? [setTimeout(RETRY_MS, undefined, { ref: false })] : []
       // The failure is not this visitor's: health and metrics report the lost majority.
       await Promise.race([reading.catch(() => {}), ...patience])
