@@ -25,6 +25,31 @@ export interface PageFile {
   readonly pieces: readonly string[]
 }
 
+/** Holds a page's `PageSettings` as JSON. They are a file like any other, so that nodes of 0.3.0 store them and keep their pieces. */
+export const PAGE_SETTINGS_FILE = '.halley/page.json'
+
+export interface PageSettings {
+  /** The folder that holds the page's files, such as `game/`. Empty if they are at the root. */
+  readonly base: string
+  /** The valid lines of its `_headers` file. */
+  readonly headers: readonly string[]
+  /** The paths of the files whose names, according to their bundler, have the hash of their contents. */
+  readonly hashed: readonly string[]
+}
+
+interface Hashed {
+  readonly hash: string
+}
+
+/** The hashes of all pages that a list of releases keeps, the latest first. */
+export function keptPages(
+  releases: readonly { readonly page?: Hashed; readonly retiredPages?: readonly Hashed[] }[]
+): string[] {
+  const listed = releases.toReversed().flatMap(({ page }) => page ?? [])
+  const retired = releases.flatMap(({ retiredPages }) => retiredPages ?? [])
+  return [...new Set([...listed, ...retired].map(({ hash }) => hash))]
+}
+
 export function isPieceHash(text: unknown): text is string {
   return typeof text === 'string' && /^[0-9a-f]{64}$/.test(text)
 }
