@@ -46,6 +46,8 @@ export interface Release {
   /** Each with the SHA-256 of its code. */
   readonly classes: readonly { readonly name: string; readonly hash: string }[]
   readonly page?: { readonly hash: string; readonly files: number; readonly bytes: number }
+  /** The pages of releases that have left the list, the latest first, and when each left. They stay for a day, for open tabs. */
+  readonly retiredPages?: readonly { readonly hash: string; readonly at: number }[]
   /** The public key of the [owner](../build/deploying.md#owners) of all releases, if they have one. */
   readonly owner?: string
   readonly isRolledBack?: true

@@ -3,6 +3,7 @@
 import {
   CodedError,
   isPlainObject,
+  keptPages,
   PAGE_LIMITS,
   type PageFile,
   parsePageFiles,
@@ -20,6 +21,11 @@ const WHAT = 'the list of releases'
 
 /** As many as a class keeps versions. */
 const KEPT = 10
+
+/** Ten deploys may take only minutes, while a tab stays open. So a page outlasts its release for this long. */
+const RETIRED_MS = 24 * 3_600_000
+/** Limits the storage of such pages, and the lists that a request for a missing file searches. */
+const MOST_RETIRED = 40
 
 export function releasesOf(parts: ClassParts, classes: Classes): Releases {
   const { ordered } = parts.clients
@@ -54,7 +60,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
 
   /** The pieces of these releases. A page whose list is lost has none. */
   async function usedBy(releases: readonly Release[]): Promise<Set<string>> {
-    const used = new Set(releases.flatMap(({ page }) => page?.hash ?? []))
+    const used = new Set(keptPages(releases))
     for (const page of [...used]) {
       const all = await files(page).catch((error: HalleyError) => {
         if (error.code !== 'RELEASE_UNKNOWN') throw error
@@ -105,20 +111,16 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       checkOwner(parts, WHAT, ownedRelease(releases), ownership)
       const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
-      const release = {
+      return appended(releases, {
         number,
         at: Math.round(parts.wall()),
         classes: code,
         ...(page && { page }),
         ...(owner && { owner })
-      }
-      // One that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
-      const surplus =
-        releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
-      return [...releases.filter((one) => one !== surplus), release]
+      })
     })
     // The release that has just left the list keeps its pieces this once, because a concurrent deploy may count on them.
-    if (after !== before && before.some(({ page }) => page !== undefined)) void sweep([...before, ...after])
+    if (after !== before && keptPages(before).length > 0) void sweep([...before, ...after])
     return after.findLast(isInForce) as Release
   }
 
@@ -180,6 +182,22 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       return Buffer.concat(all)
     }
   }
+}
+
+/** The list with a new release. If the list is full, another one leaves it, and its page is retired. */
+function appended(releases: readonly Release[], release: Release): Release[] {
+  // One that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
+  const surplus =
+    releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
+  const staying = releases.filter((one) => one !== surplus).map(({ retiredPages: _, ...one }) => one)
+  // The latest release has them, unless a node of 0.3.0 has added it.
+  const retired = releases.flatMap((one) => one.retiredPages ?? [])
+  const leaving = surplus?.page?.hash
+  const retiredPages = [
+    ...(leaving === undefined ? [] : [{ hash: leaving, at: release.at }]),
+    ...retired.filter(({ hash, at }) => hash !== leaving && release.at - at < RETIRED_MS)
+  ].slice(0, MOST_RETIRED)
+  return [...staying, { ...release, ...(retiredPages.length > 0 && { retiredPages }) }]
 }
 
 function isInForce({ isRolledBack }: Release): boolean {

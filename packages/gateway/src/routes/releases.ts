@@ -11,6 +11,8 @@ const RELEASE = {
   at: 'when it was made, in milliseconds since 1970',
   classes: 'of each class and workflow: its `name`, and the `hash` of its code',
   page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`',
+  retiredPages:
+    'if pages of older releases are kept for [open tabs](../build/pages.md#open-tabs): the `hash` of each, and `at`, when its release left the list',
   owner: 'the public key of the [owner](../build/deploying.md#owners) of all releases, if they have one'
 }
 const FILES = `of each file: its \`path\`, such as \`assets/index.js\`, its \`bytes\`, and the SHA-256 of its \`pieces\`, which have ${PAGE_LIMITS.pieceBytes} bytes, apart from the last`
