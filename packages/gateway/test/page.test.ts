@@ -9,12 +9,11 @@ import { buffer } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
-import { PAGE_LIMITS, parsePageFiles, sha256 } from '@halley/model'
+import { PAGE_LIMITS, PAGE_SETTINGS_FILE, parsePageFiles, sha256 } from '@halley/model'
 import fc from 'fast-check'
 import { createNode, HalleyError, type HalleyNode, type Release, type Releases } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
-import { isFingerprinted } from '../src/page/answer.ts'
 import { Site } from '../src/page/site.ts'
 import { startGateway } from '../src/start.ts'
 
@@ -93,7 +92,7 @@ test('a page', async (t) => {
     const path = '/assets/index-D8x_3kQa.js'
     const br = await page(path, { 'accept-encoding': 'gzip, deflate, br' })
     assert.equal(String(brotliDecompressSync(br.body)), SCRIPT)
-    assert.match(br.headers['cache-control'], /immutable/)
+    assert.equal(br.headers['cache-control'], 'no-cache')
     assert.equal(br.headers['content-type'], 'text/javascript; charset=utf-8')
     assert.equal(String(gunzipSync((await page(path, { 'accept-encoding': 'br;q=0, gzip' })).body)), SCRIPT)
     const { headers } = await page('/')
@@ -142,7 +141,14 @@ test('a page', async (t) => {
     assert.equal((await page('/')).text, '<h1>one</h1>')
   })
 
-  await t.test('frees the files that no release has, after an hour', async (t) => {
+  await t.test('is served although its settings are damaged', async () => {
+    for (const settings of ['{', 'null', '{"base": 1, "headers": [2, "/*", "A: \\u0000"], "hashed": {}}']) {
+      await publish(node, { 'index.html': 'sound', [PAGE_SETTINGS_FILE]: settings })
+      assert.equal((await page('/')).text, 'sound')
+    }
+  })
+
+  await t.test('keeps the files of a release for a day after it has left the list', async (t) => {
     const stored = async (content: string | Buffer) =>
       (await node.ordered.exportOne(`halley:page/${sha256(content)}`)).objects.length
     for (let version = 0; version < 12; version++) await publish(node, { 'index.html': `v${version}` })
@@ -150,9 +156,15 @@ test('a page', async (t) => {
     await node.releases.upload(abandoned)
     assert.deepEqual([await stored('about'), await stored(abandoned)], [1, 1])
     const { now } = Date
-    t.mock.method(Date, 'now', () => now() + 3_700_000)
-    await publish(node, { 'index.html': 'last' })
-    await until(async () => (await stored('about')) + (await stored(abandoned)) === 0, 'the sweep')
+    let hours = 2
+    t.mock.method(Date, 'now', () => now() + hours * 3_600_000)
+    await publish(node, { 'index.html': 'later' })
+    await until(async () => (await stored(abandoned)) === 0, 'the sweep')
+    assert.deepEqual([await stored(SCRIPT), (await page('/assets/index-D8x_3kQa.js')).text], [1, SCRIPT])
+    hours = 25
+    for (const text of ['a day later', 'last']) await publish(node, { 'index.html': text })
+    await until(async () => (await stored(SCRIPT)) === 0, 'the next sweep')
+    assert.equal((await page('/assets/index-D8x_3kQa.js')).status, 404)
     assert.equal(await stored('v11'), 1)
   })
 })
@@ -190,32 +202,16 @@ test('a node serves its known page only if the list of releases cannot be read, 
   let list = async () => listOf('first')
   const releases = { list: () => list(), files: async (path: string) => [{ path }] }
   const site = new Site(releases as unknown as Releases)
-  const served = async () => [...((await site.current())?.keys() ?? [])]
+  const served = async () => {
+    const page = await site.current()
+    return ['first', 'second'].filter((path) => page?.find(path))
+  }
   assert.deepEqual(await served(), ['first'])
   // Longer than a node without a majority waits.
   list = () => setTimeout(600, listOf('second'))
   assert.deepEqual(await served(), ['second'])
   list = () => Promise.reject(new HalleyError('NO_MAJORITY', 'no leader'))
   assert.deepEqual(await served(), ['second'])
-})
-
-test('only names with a hash are cached for good', () => {
-  for (const name of [
-    'index-D8x_3kQa.js',
-    'a/chunk-HT5PQ2ZX.js',
-    'main.3f2a9c1b7d4e5f60.css',
-    'index-B-7xk2Qm.js.map'
-  ])
-    assert.ok(isFingerprinted(`assets/${name}`), name)
-  for (const name of [
-    'Inter-SemiBold.woff2',
-    'logo-vertical.png',
-    'photo-20240101.jpg',
-    'a-IMG_2041.jpg',
-    'x-1234567890123456.js'
-  ])
-    assert.ok(!isFingerprinted(`assets/${name}`), name)
-  assert.ok(!isFingerprinted('index-D8x_3kQa.js'))
 })
 
 test('a list of files is refused, or has only plain and distinct paths', () => {

@@ -1,10 +1,10 @@
 // Answers a browser's request for a file of the application's page (docs/build/pages.md), with the caching, compression and ranges of
 // RFC 9110.
 import type { IncomingHttpHeaders } from 'node:http'
-import type { PageFile } from '@halley/model'
 import { type Answer, splitUrl } from '../call.ts'
 import { isCompressible, mediaTypeOf } from './media-types.ts'
-import { type Encoding, type Files, type Site, tagOf } from './site.ts'
+import type { Page, Resource } from './page.ts'
+import { type Encoding, type Site, tagOf } from './site.ts'
 
 export interface PageRequest {
   readonly url: string
@@ -22,55 +22,71 @@ const OPTIONS_FILE = 'halley.json'
 /** Below this, the compressed form saves no packet. */
 const COMPRESSED_BYTES = 1_024
 
+/** A browser may keep the file, but has to ask whether it has changed. */
+const REVALIDATE = 'no-cache'
+
 export async function answerPage(site: Site, request: PageRequest, options: ClientOptions): Promise<Answer> {
   const { path: encoded, query } = splitUrl(request.url)
   const path = decoded(encoded)
   if (path === undefined) return plain(400, 'The path is not valid.')
   if (path === OPTIONS_FILE && options.given !== undefined) return json(options.given)
-  const unchanging = isFingerprinted(path) ? site.known?.get(path) : undefined
-  if (unchanging !== undefined) return fileAnswer(site, unchanging, request)
-  const files = await site.current()
-  if (files === undefined) return plain(404, 'No page is deployed. "halley deploy" publishes one.')
-  const file =
-    files.get(path.replace(/(?<=^|\/)$/, 'index.html')) ??
-    files.get(`${path}.html`) ??
-    (isFingerprinted(path) ? await site.ofOtherRelease(path) : undefined)
-  if (file !== undefined) return fileAnswer(site, file, request)
-  if (path === OPTIONS_FILE) return json(options.assumed)
+  const { headers } = request
+  // A file that is named after its contents is the same in a newer release, so the node need not ask for one.
+  const known = site.known?.find(path, headers.host)
+  if (known?.isHashed) return fileAnswer(site, known, headers)
+  const page = await site.current()
+  if (page === undefined) return plain(404, 'No page is deployed. "halley deploy" publishes one.')
+  const found = page.find(path, headers.host)
+  if (path === OPTIONS_FILE || path === page.base + OPTIONS_FILE)
+    return options.given === undefined && found !== undefined
+      ? fileAnswer(site, found, headers)
+      : json(options.given ?? options.assumed)
+  if (found !== undefined) return fileAnswer(site, found, headers)
   // Relative links of a folder's page need the slash. The address is relative too, so it holds behind a proxy, and names no other site.
-  if (files.has(`${path}/index.html`))
+  if (page.find(`${path}/index.html`) !== undefined)
     return { status: 308, headers: { location: `./${encoded.split('/').at(-1)}/${query && `?${query}`}` } }
-  return fallback(site, files, path, request)
+  const earlier = isKeptForTabs(path) ? await site.findInOtherPages(path, headers.host) : undefined
+  return earlier === undefined ? fallback(site, page, path, headers) : fileAnswer(site, earlier, headers)
 }
 
-/** A page with a `404.html` has a file for each of its addresses. Any other has routes of its own, which its `index.html` shows. */
-async function fallback(site: Site, files: Files, path: string, { headers }: PageRequest): Promise<Answer> {
-  const [notFound, index] = [files.get('404.html'), files.get('index.html')]
+/** An open tab may load any file of its release. But a route, a document, or a file for crawlers and other servers ends with its page. */
+function isKeptForTabs(path: string): boolean {
+  return (
+    /\.\w+$/.test(path) &&
+    !mediaTypeOf(path).startsWith('text/html') &&
+    !/(?:^|\/)(?:\.well-known\/|robots\.txt$|sitemap[\w-]{0,32}\.xml$)/.test(path)
+  )
+}
+
+/** A page with a `404.html` has a file for each of its addresses. Any other has routes of its own, which one HTML file shows. */
+async function fallback(site: Site, page: Page, path: string, headers: IncomingHttpHeaders): Promise<Answer> {
+  const standIn = (name: string) => page.standIn(name, path, headers.host)
+  const [notFound, shell] = [standIn('404.html'), standIn('200.html') ?? standIn('index.html')]
   if (notFound !== undefined) {
     const { 'accept-encoding': accepted } = headers
-    return {
-      ...(await fileAnswer(site, notFound, { headers: { 'accept-encoding': accepted } })),
-      status: 404
-    }
+    return { ...(await fileAnswer(site, notFound, { 'accept-encoding': accepted })), status: 404 }
   }
   // A missing script or image must not get HTML.
   const isRoute = headers.accept?.includes('text/html') || !/\.\w+$/.test(path)
-  return index !== undefined && isRoute ? fileAnswer(site, index, { headers }) : plain(404, 'Not found.')
+  return shell !== undefined && isRoute ? fileAnswer(site, shell, headers) : plain(404, 'Not found.')
 }
 
 async function fileAnswer(
   site: Site,
-  file: PageFile,
-  { headers }: Pick<PageRequest, 'headers'>
+  { file, headers: own }: Resource,
+  headers: IncomingHttpHeaders
 ): Promise<Answer> {
-  const type = mediaTypeOf(file.path)
+  const type = own['content-type'] ?? mediaTypeOf(file.path)
   const mayCompress = isCompressible(type) && file.bytes >= COMPRESSED_BYTES
   const encoding = mayCompress && headers.range === undefined ? encodingFor(headers) : 'identity'
-  const etag = `"${tagOf(file)}${encoding === 'identity' ? '' : `-${encoding}`}"`
+  // After a 304, a browser keeps the headers that it has. So other headers need another tag.
+  const tag = tagOf(file, ...Object.entries(own).flat())
+  const etag = `"${tag}${encoding === 'identity' ? '' : `-${encoding}`}"`
   const cached = {
+    'cache-control': REVALIDATE,
+    ...own,
     etag,
-    'cache-control': isFingerprinted(file.path) ? 'public, max-age=31536000, immutable' : 'no-cache',
-    ...(mayCompress && { vary: 'Accept-Encoding' })
+    ...(mayCompress && { vary: own.vary === undefined ? 'Accept-Encoding' : `${own.vary}, Accept-Encoding` })
   }
   if (headers['if-none-match']?.includes(etag) || headers['if-none-match'] === '*')
     return { status: 304, headers: cached }
@@ -88,20 +104,6 @@ async function fileAnswer(
   if (first > last) return { status: 416, headers: { 'content-range': `bytes */${content.length}` } }
   const part = { ...described, 'content-range': `bytes ${first}-${last}/${content.length}` }
   return { status: 206, headers: part, content: content.subarray(first, last + 1) }
-}
-
-/**
- * Whether a bundler has put the hash of the contents into the name, as in `assets/index-D8x_3kQa.js`. A file that is wrongly taken for one
- * would be stale for a year, so words and numbers do not count, as in `assets/Inter-SemiBold.woff2`.
- */
-export function isFingerprinted(path: string): boolean {
-  // One expression for both would search the rest of the path again for each such folder.
-  const folder = path.search(/(?:^|\/)assets\//)
-  if (folder < 0) return false
-  const [, short, long] =
-    /^\/?assets\/.*[.-](?:([\w-]{8})|([0-9a-f]{16,64}))\.[\w.]{1,12}$/.exec(path.slice(folder)) ?? []
-  if (short === undefined) return long !== undefined && /[a-f]/.test(long)
-  return /[A-Z]/.test(short) && !/^(?:[A-Z]?[a-z]{2,}|[A-Z]{2,}[_-]|[\d_-])+$/.test(short)
 }
 
 function encodingFor({ 'accept-encoding': accepted = '' }: IncomingHttpHeaders): Encoding {
@@ -138,7 +140,7 @@ function decoded(path: string): string | undefined {
 function json(content: string): Answer {
   return {
     status: 200,
-    headers: { 'content-type': 'application/json', 'cache-control': 'no-cache' },
+    headers: { 'content-type': 'application/json', 'cache-control': REVALIDATE },
     content
   }
 }

@@ -1,16 +1,15 @@
-// What a node knows of the application's page: which file a path names, and its contents, also compressed. Everything is kept in memory, so
-// a node goes on serving what it has served while the cluster has no majority.
+// What a node knows of the application's pages: the current one, the earlier ones, and the contents of their files, also compressed.
+// Everything is kept in memory, so a node goes on serving what it has served while the cluster has no majority.
 import { hash } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { brotliCompress, constants, gzip } from 'node:zlib'
-import { PAGE_LIMITS, type PageFile } from '@halley/model'
-import type { Release, Releases } from 'halley'
+import { CodedError, keptPages, PAGE_LIMITS, type PageFile } from '@halley/model'
+import type { Releases } from 'halley'
 import { LRUCache } from 'lru-cache'
+import { type Page, type Resource, readPage } from './page.ts'
 
 export type Encoding = 'br' | 'gzip' | 'identity'
-
-export type Files = ReadonlyMap<string, PageFile>
 
 /** A node that knows a release, and has last failed to read the list, waits this long to hear whether there is a newer one. */
 const RETRY_MS = 500
@@ -23,15 +22,16 @@ const COMPRESS: Record<Exclude<Encoding, 'identity'>, (bytes: Uint8Array) => Pro
 
 export class Site {
   readonly #releases: Releases
-  /** The files of the current page, and then those of the other releases. Undefined until they are first read. */
-  #pages: { readonly current: Files | undefined; readonly others: readonly string[] } | undefined
+  /** The current page, and the hashes of the other pages that the cluster keeps. Undefined until they are first read. */
+  #pages: { readonly current: Page | undefined; readonly others: readonly string[] } | undefined
   #hasFailed = false
   #reading: Promise<void> | undefined
   #nextReading: Promise<void> | undefined
-  readonly #files = new LRUCache<string, Files>({
-    max: 16,
+  readonly #byHash = new LRUCache<string, Page>({
+    // More than a cluster keeps.
+    max: 64,
     ignoreFetchAbort: true,
-    fetchMethod: async (page) => new Map((await this.#releases.files(page)).map((file) => [file.path, file]))
+    fetchMethod: (hash) => readPage(this.#releases, hash)
   })
   readonly #contents = new LRUCache<string, Uint8Array, { file: PageFile; encoding: Encoding }>({
     maxSize: 2 * PAGE_LIMITS.bytes,
@@ -47,13 +47,13 @@ export class Site {
     this.#releases = releases
   }
 
-  /** The files of the page as of the last request, which is enough to find one whose contents never change. */
-  get known(): Files | undefined {
+  /** The page as of the last request, which is enough to find a file whose contents never change. */
+  get known(): Page | undefined {
     return this.#pages?.current
   }
 
-  /** The files of the current page; undefined if there is none. @throws HalleyError if this node has never read them, and cannot now */
-  async current(): Promise<Files | undefined> {
+  /** Undefined if there is none. @throws HalleyError if this node has never read it, and cannot now */
+  async current(): Promise<Page | undefined> {
     const reading = this.#refresh()
     if (this.#pages === undefined) await reading
     else {
@@ -66,11 +66,16 @@ export class Site {
     return this.known
   }
 
-  /** A tab that was opened before a deploy still asks for the scripts of its own release. */
-  async ofOtherRelease(path: string): Promise<PageFile | undefined> {
-    for (const page of this.#pages?.others ?? []) {
-      const file = (await this.#files.forceFetch(page)).get(path)
-      if (file !== undefined) return file
+  /** A tab that was opened before a deploy still asks for the files of its own release. */
+  async findInOtherPages(path: string, host: string | undefined): Promise<Resource | undefined> {
+    for (const hash of this.#pages?.others ?? []) {
+      try {
+        const found = (await this.#byHash.forceFetch(hash)).find(path, host)
+        if (found !== undefined) return found
+      } catch (error) {
+        // A deploy through a node of 0.3.0 removes the pages of releases that have left the list.
+        if (!(error instanceof CodedError && error.code === 'RELEASE_UNKNOWN')) throw error
+      }
     }
     return undefined
   }
@@ -105,17 +110,17 @@ export class Site {
   }
 
   async #readReleases(): Promise<void> {
-    const releases: readonly Release[] = (await this.#releases.list()).toReversed()
-    const page = releases.find(({ isRolledBack }) => !isRolledBack)?.page?.hash
-    const others = new Set(releases.flatMap((release) => release.page?.hash ?? []))
+    const releases = await this.#releases.list()
+    const page = releases.findLast(({ isRolledBack }) => !isRolledBack)?.page?.hash
+    const others = keptPages(releases).filter((one) => one !== page)
     this.#pages =
       page === undefined
         ? { current: undefined, others: [] }
-        : { current: await this.#files.forceFetch(page), others: [...others].filter((one) => one !== page) }
+        : { current: await this.#byHash.forceFetch(page), others }
   }
 }
 
-/** Names the contents of a file, at every node alike. */
-export function tagOf({ pieces }: PageFile): string {
-  return hash('sha256', pieces.join()).slice(0, 32)
+/** Names the contents of a file, and whatever else is given, at every node alike. */
+export function tagOf({ pieces }: PageFile, ...more: string[]): string {
+  return hash('sha256', [...pieces, ...more].join()).slice(0, 32)
 }
