@@ -44,13 +44,15 @@ export async function placesOf({ folder, files }: Project): Promise<{ path: stri
   return (await settingsOf(folder)).deploy.map((path) => ({ path, isFolder: statSync(path).isDirectory() }))
 }
 
-interface Settings {
+export interface Settings {
   /** Folders and files that exist. */
   readonly deploy: readonly string[]
   /** The folder of the built page, from the project's. */
   readonly page: string | undefined
   /** The command that builds it. */
   readonly build: string | undefined
+  /** The path at which the page is served, such as `game/`. Undefined if its links decide. */
+  readonly base: string | undefined
 }
 
 /** What the package.json has under "halley". @throws CliError FILE_INVALID, FILE_UNREADABLE */
@@ -61,17 +63,22 @@ export async function settingsOf(folder: string): Promise<Settings> {
     deploy = ['.'],
     page,
     build,
+    base,
     ...others
   } = existsSync(manifest) ? settingsIn(await readText(manifest), invalid) : {}
   const [unknown] = Object.keys(others)
   if (unknown !== undefined)
-    throw invalid(`has an unknown setting "halley.${unknown}"; there are "deploy", "page" and "build"`)
+    throw invalid(
+      `has an unknown setting "halley.${unknown}"; there are "deploy", "page", "build" and "base"`
+    )
   if (page !== undefined && typeof page !== 'string')
     throw invalid('has to name a folder in "halley.page", such as "dist"')
   if (build !== undefined && (typeof build !== 'string' || page === undefined))
     throw invalid(
       'has to have a command in "halley.build", such as "vite build", and its output in "halley.page"'
     )
+  if (base !== undefined && (typeof base !== 'string' || /[:?#\\]|\/\/|(?:^|\/)\./.test(base)))
+    throw invalid('has to have a path in "halley.base", such as "/game/"')
   const places = [deploy].flat().map((entry) => {
     if (typeof entry !== 'string')
       throw invalid('has to list folders and files in "halley.deploy", such as ["src/server"]')
@@ -80,7 +87,12 @@ export async function settingsOf(folder: string): Promise<Settings> {
       throw invalid(`lists ${entry} in "halley.deploy", but there is no such folder or file`)
     return path
   })
-  return { deploy: places, page: page?.replaceAll('\\', '/'), build }
+  return {
+    deploy: places,
+    page: page?.replaceAll('\\', '/'),
+    build,
+    base: base?.normalize().replace(/\/?$/, '/').replace(/^\//, '')
+  }
 }
 
 function settingsIn(text: string, invalid: (why: string) => CliError): Record<string, unknown> {

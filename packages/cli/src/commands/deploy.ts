@@ -144,13 +144,13 @@ async function deployProject(
   refuseFlags(command, ['name'], 'is for one file, not for a project')
   refuseObjectFlags(command)
   const files = await codeFilesOf({ folder, files: [] })
-  for (const { file, why } of await leftOutOf(folder, files)) {
-    const warning = `${file} looks like a class or a workflow, and is left out: ${why}`
+  const note = (warning: string): void =>
     terminal.err(options.json ? JSON.stringify({ warning }) : printableLine(`note: ${warning}`))
-  }
-  if (files.length === 0)
+  for (const { file, why } of await leftOutOf(folder, files))
+    note(`${file} looks like a class or a workflow, and is left out: ${why}`)
+  if (files.length === 0 && (await settingsOf(folder)).page === undefined)
     command.error(
-      `error: no file in ${folder === '.' ? 'this folder' : folder} has "export default class" or "export default async function"; name the files, or list them in package.json as {"halley": {"deploy": ["src/server"]}}`
+      `error: no file in ${folder === '.' ? 'this folder' : folder} has "export default class" or "export default async function"; name the files, or list them in package.json as {"halley": {"deploy": ["src/server"]}}. A page needs {"halley": {"page": "dist"}}`
     )
   const classes = remoteClasses(options)
   const plans = await plan(await compileAll(files), classes, options.percent)
@@ -165,6 +165,7 @@ async function deployProject(
       'CLASSES_ABSENT',
       'the node runs a version that serves no pages, so nothing was deployed; update it'
     )
+  for (const warning of page?.notes ?? []) note(warning)
   if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
   const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
   if (options.dryRun) {

@@ -17,6 +17,7 @@ import {
   loadSession,
   type Project,
   savedCode,
+  settingsOf,
   showWarning
 } from '@halley/project'
 import type { Terminal } from '@halley/shell'
@@ -114,7 +115,9 @@ async function projectOf(
 ): Promise<Project | undefined> {
   if (existsSync(first) && statSync(first).isDirectory()) {
     if (more.length > 0) command.error('error: name either a folder or the files of classes')
-    if ((await codeFilesOf({ folder: first, files: [] })).length > 0) return { folder: first, files: [] }
+    const project = { folder: first, files: [] }
+    const hasPage = (await settingsOf(first)).page !== undefined || hasIndex(first)
+    if (hasPage || (await codeFilesOf(project)).length > 0) return project
     command.error(
       `error: no file in ${first === '.' ? 'this folder' : first} has "export default class" or "export default async function"; name the files, or create an application with "halley init"`
     )
@@ -124,6 +127,10 @@ async function projectOf(
   if (more.length === 0 && !texts.every(isDeployable)) return undefined
   const hasPage = ['index.html', 'public'].some((name) => existsSync(join(dirname(first), name)))
   return { folder: hasPage ? dirname(first) : '.', files }
+}
+
+function hasIndex(folder: string): boolean {
+  return ['index.html', 'public/index.html'].some((name) => existsSync(join(folder, name)))
 }
 
 async function serve(project: Project, options: DevCommand, terminal: Terminal): Promise<void> {

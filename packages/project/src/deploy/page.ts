@@ -7,6 +7,8 @@ import { delimiter, join, resolve, sep } from 'node:path'
 import { checkPageSize, PAGE_LIMITS, type PageFile, parsePageFiles, sha256 } from '@halley/model'
 import { CliError } from '@halley/shell'
 import { settingsOf } from '../files.ts'
+import { HASHED_FILE } from '../vite/hashed-files.ts'
+import { type Contents, layOut } from './page-layout.ts'
 
 export interface Page {
   readonly files: readonly PageFile[]
@@ -14,6 +16,8 @@ export interface Page {
   readonly hash: string
   /** By their hashes. */
   readonly pieces: ReadonlyMap<string, Buffer>
+  /** What its author should know. */
+  readonly notes: readonly string[]
 }
 
 /**
@@ -21,7 +25,7 @@ export interface Page {
  * @throws CliError BUILD_FAILED, FILE_INVALID, FILE_UNREADABLE; ModelError VALUE_TOO_LARGE, REQUEST_INVALID
  */
 export async function buildPage(project: string): Promise<Page | undefined> {
-  const { page, build } = await settingsOf(project)
+  const { page, build, base } = await settingsOf(project)
   if (page === undefined) return undefined
   if (build !== undefined) await run(build, project)
   const folder = join(project, page)
@@ -34,9 +38,13 @@ export async function buildPage(project: string): Promise<Page | undefined> {
     throw invalid('is a project, whose sources and secrets would be published. Name the output of its build')
   try {
     const found = await filesIn(folder, await realpath(folder), invalid)
-    if (!found.some(({ path }) => path === 'index.html')) throw invalid('has no index.html')
+    if (!found.some(({ path }) => path === 'index.html' || path === '200.html'))
+      throw invalid('has no index.html')
     checkPageSize(found)
-    return await read(found)
+    const built = new Map<string, Buffer>()
+    for (const { file, path } of found) built.set(path, await readFile(file))
+    const { contents, notes } = layOut(built, base, await hashedIn(folder))
+    return { ...cut(contents), notes }
   } catch (error) {
     if (!(error instanceof Error && 'syscall' in error)) throw error
     throw new CliError('FILE_UNREADABLE', `cannot read the page: ${error.message}`, { file: folder }, error)
@@ -86,11 +94,17 @@ async function filesIn(
   return found
 }
 
-async function read(found: readonly Found[]): Promise<Page> {
+/** The files that the Vite plugin has listed as having a hash in their names. */
+async function hashedIn(folder: string): Promise<string[]> {
+  const list = join(folder, HASHED_FILE)
+  return existsSync(list) ? (await readFile(list, 'utf8')).normalize().split(/\r?\n/) : []
+}
+
+function cut(contents: Contents): Omit<Page, 'notes'> {
   const pieces = new Map<string, Buffer>()
   const listed: PageFile[] = []
-  for (const { file, path } of found) {
-    const [bytes, hashes] = [await readFile(file), [] as string[]]
+  for (const [path, bytes] of contents) {
+    const hashes: string[] = []
     for (let at = 0; at < bytes.length; at += PAGE_LIMITS.pieceBytes) {
       const piece = bytes.subarray(at, at + PAGE_LIMITS.pieceBytes)
       hashes.push(sha256(piece))

@@ -4,6 +4,8 @@
 //   /page.js, /page.ts          page.ts or page.js, bundled with its imports
 //   /halley.json                the options for createClient
 //
+// The page's base path and its `_headers` count as they do in a deployed page, except that nothing is cached.
+//
 // The project's folder may hold tokens and secrets. So only the usual types of web files are served, and none to other sites.
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -13,9 +15,13 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { extname, join, resolve } from 'node:path'
 import { mediaTypeOf } from '@halley/gateway'
+import { HEADERS_FILE, HeaderRules } from '@halley/model'
 import { CliError, readText } from '@halley/shell'
 import { type BuildFailure, build } from 'esbuild'
 import { WebSocketServer } from 'ws'
+import { decodeLoosely } from '../deploy/page-layout.ts'
+import type { Settings } from '../files.ts'
+import { baseOf } from '../page-base.ts'
 import { Saves } from '../trial/saved-code.ts'
 import { KEYS_PATH, type SignIn } from './sign-in.ts'
 
@@ -25,29 +31,33 @@ const PAGE_FILE =
 
 const SCRIPT = /\.(?:m?[jt]s|[jt]sx)$/i
 
+/** Not inline, which a page's Content-Security-Policy may forbid. */
+const RELOADER_PATH = '/.halley/reload.js'
+
 /**
- * The script that is appended to each page. It compares an id that changes with each save, so it also notices a save or a restart that
- * happened while it was disconnected.
+ * The script that each page loads. It compares an id that changes with each save, so it also notices a save or a restart that happened
+ * while it was disconnected.
  */
-const reloader = (edition: string): string => `
-<script type="module">
+const RELOADER = `const edition = new URL(import.meta.url).search.slice(1)
 const connect = () => {
   const socket = new WebSocket('ws://' + location.host)
-  socket.onmessage = ({ data }) => data !== '${edition}' && location.reload()
+  socket.onmessage = ({ data }) => data !== edition && location.reload()
   socket.onclose = () => setTimeout(connect, 1000)
 }
-connect()
-</script>`
+connect()`
 
 interface Content {
   readonly status?: number
   /** The extension that stands for its media type. */
   readonly type: string
   readonly body: string | Uint8Array
+  /** Those of the `_headers` file. */
+  readonly headers?: Readonly<Record<string, string>>
 }
 
 export class PageServer {
   readonly #folder: string
+  readonly #settings: Settings
   readonly #signIn: SignIn
   readonly #onError: (error: unknown) => void
   readonly #server = createServer((request, response) => void this.#answer(request, response))
@@ -60,9 +70,12 @@ export class PageServer {
   #buildId = randomUUID()
   /** The last build error. It is printed once, however many pages load the script. */
   #buildError: string | undefined
+  /** The `_headers` file as it was last read. Its problems are printed once, too. */
+  #headersFile = { text: '', rules: new HeaderRules('') }
 
-  constructor(folder: string, signIn: SignIn, onError: (error: unknown) => void) {
+  constructor(folder: string, settings: Settings, signIn: SignIn, onError: (error: unknown) => void) {
     this.#folder = resolve(folder)
+    this.#settings = settings
     this.#signIn = signIn
     this.#onError = onError
     this.#server.on('upgrade', (request, socket, head) => {
@@ -102,7 +115,8 @@ export class PageServer {
   }
 
   get #site(): string {
-    return existsSync(join(this.#folder, 'index.html')) ? this.#folder : join(this.#folder, 'public')
+    const folders = ['.', 'public', this.#settings.page ?? 'public'].map((name) => join(this.#folder, name))
+    return folders.find((folder) => existsSync(join(folder, 'index.html'))) ?? join(this.#folder, 'public')
   }
 
   async #reloadAtSaves(): Promise<void> {
@@ -120,6 +134,7 @@ export class PageServer {
     })
     const headers = {
       'content-type': mediaTypeOf(`file${content.type}`),
+      ...content.headers,
       'cache-control': 'no-store',
       'x-content-type-options': 'nosniff'
     }
@@ -130,6 +145,7 @@ export class PageServer {
     if (isForeign(request)) return refusal(403, 'halley dev serves only its own pages, at localhost')
     const path = pathOf(request)
     if (path === KEYS_PATH) return { type: '.json', body: JSON.stringify(this.#signIn.keySet) }
+    if (path === RELOADER_PATH) return { type: '.js', body: RELOADER }
     if (path === undefined || /[\\\0]|\/\.|\/node_modules\//i.test(path)) return refusal(404, 'not found')
     if (path.endsWith('/halley.json')) {
       const jwt = await this.#signIn.jwtFor(
@@ -137,13 +153,41 @@ export class PageServer {
       )
       return { type: '.json', body: JSON.stringify({ nodes: [await this.#node.promise], jwt }) }
     }
+    const base = await this.#base()
+    const content = await this.#fileAt(path.startsWith(`/${base}`) ? path.slice(base.length) : path)
+    const paths = [path.slice(1), path.slice(1).replace(/(?<=^|\/)index\.html$/, '')]
+    if (content.status !== undefined) return content
+    return { ...content, headers: (await this.#rules()).headersFor(paths, base, request.headers.host) }
+  }
+
+  async #base(): Promise<string> {
+    const has = (path: string) => isFile(join(this.#site, path)) || this.#sourceOf(path) !== undefined
+    return this.#settings.base ?? baseOf(await textOf(join(this.#site, 'index.html')), has)
+  }
+
+  async #rules(): Promise<HeaderRules> {
+    // A build copies the file from `public`, also if the index.html is in the project's folder.
+    const file = [this.#site, join(this.#folder, 'public')]
+      .map((folder) => join(folder, HEADERS_FILE))
+      .find(isFile)
+    if (file !== undefined) this.#saves.watch(file)
+    const text = file === undefined ? '' : await textOf(file)
+    if (text !== this.#headersFile.text) {
+      this.#headersFile = { text, rules: new HeaderRules(text) }
+      for (const problem of this.#headersFile.rules.problems)
+        this.#onError(new CliError('FILE_INVALID', problem, { file }))
+    }
+    return this.#headersFile.rules
+  }
+
+  async #fileAt(path: string): Promise<Content> {
     const source = SCRIPT.test(path) ? this.#sourceOf(path) : undefined
     if (source !== undefined) return { type: '.js', body: await this.#bundle(source) }
     const file = join(this.#site, path)
     const type = extname(file).toLowerCase()
     if (!PAGE_FILE.test(type) || !isFile(file)) return refusal(404, `there is no ${path} in ${this.#site}`)
     this.#saves.watch(file)
-    const script = reloader(this.#buildId)
+    const script = `\n<script type="module" src="${RELOADER_PATH}?${this.#buildId}"></script>`
     return { type, body: type === '.html' ? (await readText(file)) + script : await readFile(file) }
   }
 
@@ -211,6 +255,11 @@ function pathOf({ url = '/' }: IncomingMessage): string | undefined {
 
 function isFile(path: string): boolean {
   return existsSync(path) && statSync(path).isFile()
+}
+
+/** Empty if there is no such file. */
+async function textOf(path: string): Promise<string> {
+  return isFile(path) ? decodeLoosely(await readFile(path)) : ''
 }
 
 function refusal(status: number, text: string): Content {

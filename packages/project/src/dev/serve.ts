@@ -7,7 +7,7 @@ import type { ObjectLimits } from '@halley/model'
 import type { Terminal } from '@halley/shell'
 import { aligned, readWebhooks } from '@halley/shell'
 import type { CreateNodeOptions, HalleyNode } from 'halley'
-import type { Project } from '../files.ts'
+import { type Project, settingsOf } from '../files.ts'
 import { keepDeployed } from './classes.ts'
 import type { DevEvent } from './events.ts'
 import { startLocalNetwork } from './local-network.ts'
@@ -52,7 +52,7 @@ export async function serveApp(
   const events = new DevEvents(report)
   const onError = (error: unknown, file?: string): void => events.failed(error, file)
   const signIn = new SignIn(options)
-  const pages = new PageServer(project.folder, signIn, onError)
+  const pages = new PageServer(project.folder, await settingsOf(project.folder), signIn, onError)
   const closers: (() => Promise<void>)[] = [() => pages.close()]
   try {
     const port = await onPort(options.port, PAGE_PORT, (wanted) => pages.listen(HOST, wanted))

@@ -5,6 +5,7 @@ import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http'
 import type { ErrorPayload, Plugin, ProxyOptions, ViteDevServer } from 'vite'
 import type { DevEvent, Place } from '../dev/events.ts'
 import { DevProcess } from './dev-process.ts'
+import { HASHED_FILE, hashedFilesOf } from './hashed-files.ts'
 
 export interface HalleyOptions {
   /** The folder of the project, whose package.json may list the classes. Default: the working directory. */
@@ -68,6 +69,17 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
       }
     },
     buildEnd: () => closers.shift()?.(),
+    generateBundle: {
+      // Other plugins add the style sheets.
+      order: 'post',
+      handler(options, bundle) {
+        this.emitFile({
+          type: 'asset',
+          fileName: HASHED_FILE,
+          source: hashedFilesOf(options, bundle).join('\n')
+        })
+      }
+    },
     resolveId(source, importer, { ssr }) {
       if (source === 'halley-dht/object' && !ssr)
         this.error(

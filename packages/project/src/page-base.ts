@@ -1,0 +1,58 @@
+// Finds the base path that a page was built for. A bundler puts it into the links, but not into the output folder:
+//
+//   index.html loads /game/assets/index.js, and the folder has assets/index.js   ──►   the base is game/
+import { unescape as percentDecode } from 'node:querystring'
+
+/** Whether the page has a file, by its path without the first slash. */
+type HasFile = (path: string) => boolean
+
+/** Stands for the page's own origin while links are resolved. */
+const ORIGIN = 'http://page.invalid'
+
+/** No file of a page has an empty or hidden segment, a backslash or a control character. */
+const ODD_PATH = /(?:^|\/)[./]|[\\\p{Cc}]/u
+
+/** The base under which the page has the most of the files that its HTML loads, such as `game/`. Empty for the root. */
+export function baseOf(html: string, has: HasFile): string {
+  // SvelteKit's links are relative, and its start script names the base.
+  const [, named] = /__sveltekit_\w+\s*=\s*\{[^}]{0,200}\bassets:\s*"\/([\w~-][\w.~/-]*)"/.exec(html) ?? []
+  if (named !== undefined) return `${named}/`
+  const found = linksIn(html).filter((path) => prefixOf(path, has) !== undefined)
+  // The bundler writes the links to scripts and styles. Those to images are often written by hand, without the base.
+  const voters = found.some(isCode) ? found.filter(isCode) : found
+  const votes = Map.groupBy(voters, (path) => prefixOf(path, has) as string)
+  const [winner] = [...votes].sort(([a, forA], [b, forB]) => forB.length - forA.length || a.length - b.length)
+  return winner?.[0] ?? ''
+}
+
+/** The shortest beginning of a link without which it names a file of the page. */
+function prefixOf(path: string, has: HasFile): string | undefined {
+  const starts = [0, ...Array.from(path.matchAll(/\//g), ({ index }) => index + 1)]
+  const start = starts.find((at) => has(path.slice(at)))
+  return start === undefined ? undefined : path.slice(0, start)
+}
+
+/** The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. */
+export function missingCode(html: string, base: string, has: HasFile): string[] {
+  const tags = html.replace(/<!--.*?(?:-->|$)/gs, '').match(/<(?:base|link|script)\b[^<>]*>/gi) ?? []
+  return linksIn(tags.join(''), base).filter(
+    (path) => isCode(path) && !has(path) && !(path.startsWith(base) && has(path.slice(base.length)))
+  )
+}
+
+/** The paths of the page's own files, other than documents, in the attributes and scripts of the HTML. */
+function linksIn(html: string, folder = ''): string[] {
+  const [, href = ''] = /<base\s[^<>]*?\bhref\s*=\s*["']?([^\s"'<>]*)/i.exec(html) ?? []
+  const documentUrl = URL.parse(href, `${ORIGIN}/${folder}`)?.href
+  const links = html.matchAll(
+    /(?:\b(?:src|href|[a-z]{1,16}-url)\s*=\s*["']?|\bimport\(["'])([^\s"'<>]{1,1024})/gi
+  )
+  const paths = Array.from(links, ([, link = '']) => URL.parse(link, documentUrl))
+    .filter((url) => url?.origin === ORIGIN)
+    .map((url) => percentDecode(url?.pathname.slice(1) ?? '').normalize())
+  return [...new Set(paths)].filter((path) => /\.(?!html?$)\w+$/i.test(path) && !ODD_PATH.test(path))
+}
+
+function isCode(path: string): boolean {
+  return /\.(?:m?[jt]s|[jt]sx|css)$/i.test(path)
+}
