@@ -81,6 +81,33 @@ test('dev serves an application', async (t) => {
   })
 })
 
+test('dev serves a page alone, at its base and with its headers', async (t) => {
+  const folder = temporaryFolder(t)
+  const save = (name: string, text: string) => writeFile(join(folder, name), text)
+  await save('index.html', '<script type="module" src="/game/page.js"></script>')
+  await save('page.ts', 'console.log("started" as string)')
+  await save(
+    '_headers',
+    "/*\n  Content-Security-Policy: script-src 'self'\n  Cache-Control: max-age=60\n  oops"
+  )
+  const dev = running(t, ['dev', folder, '--port', '0', '--node-port', '0'])
+  const [, port] = await dev.matches(/page +http:\/\/localhost:(\d+)\n/)
+  const page = (path: string) => fetch(`http://127.0.0.1:${port}${path}`)
+  const index = await page('/game/')
+  assert.deepEqual(
+    ['content-security-policy', 'cache-control'].map((name) => index.headers.get(name)),
+    ["script-src 'self'", 'no-store']
+  )
+  await dev.complains('_headers:4 is ignored')
+  // The policy would block an inline script.
+  const [, reloader] = /<script type="module" src="([^"]+)"><\/script>$/.exec(await index.text()) ?? []
+  assert.match(await (await page(reloader!)).text(), /location\.reload/)
+  assert.match(await (await page('/game/page.js')).text(), /"started"\)/)
+  assert.equal((await page('/_headers')).status, 404)
+  await save('_headers', '/page.js\n  X-Edition: 2')
+  assert.equal((await page('/game/page.js')).headers.get('x-edition'), '2')
+})
+
 test('with --data, the state outlasts a run', async (t) => {
   const folder = temporaryFolder(t)
   await writeFile(join(folder, 'counter.ts'), COUNTER)
