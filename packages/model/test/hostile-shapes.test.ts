@@ -140,8 +140,6 @@ describe('a message is refused', () => {
   })
   const failed = (failure: object): object => ({ type: 'failed', id: 1, failure })
   const table: [string, object][] = [
-    ['of an unknown type', { type: 'shout', id: 1 }],
-    ['of a type that every object has', { type: 'toString', id: 1 }],
     ['that reads an empty key', { type: 'read', id: 1, key: '' }],
     ['that reads too long a key', { type: 'read', id: 1, key: 'k'.repeat(KEY_BYTES + 1) }],
     ['that reads a key with a control character', { type: 'read', id: 1, key: 'a\nb' }],
@@ -190,6 +188,14 @@ describe('a message is refused', () => {
       assert.throws(() => decodeMessage(encodeMessage(thing as never)), { code: 'MESSAGE_INVALID' })
     )
   }
+
+  it('of an unknown type', () => {
+    for (const type of [0, 200])
+      assert.throws(() => decodeMessage(Uint8Array.of(type, 1)), {
+        code: 'MESSAGE_INVALID',
+        message: /is not the type of a message/
+      })
+  })
 
   // The writer cuts these to size, so the bytes are changed afterwards.
   const details = (more: object) => failed({ code: 'X', message: '', details: more })

@@ -7,12 +7,14 @@ import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts
 import type { Mutable } from '../mutable.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
 import { CODE_FIELDS, type Code } from '../record/code.ts'
+import { hex } from './codecs.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
 const [SIGNATURE, OMITTED, FIELDS] = [1, 2, 4]
 
 const HASH_DIGITS = 64
+export const HASH = hex(HASH_DIGITS)
 
 /** flags (signature, omitted, fields) · the source, or its hash if it is omitted · number of handlers · their names · signature · fields */
 export function writeCode(to: Writer, code: Code): void {
@@ -55,7 +57,7 @@ export function readHash(from: Reader): string {
   return from.hex(HASH_DIGITS / 2)
 }
 
-export function readHandler(from: Reader): string {
+function readHandler(from: Reader): string {
   return from.text('a handler', HANDLER_CHARACTERS)
 }
 

@@ -11,7 +11,7 @@ import type { Membership } from '../member.ts'
 import type { Message } from '../message.ts'
 import type { ObjectRecord } from '../record/record.ts'
 import type { VersionVector } from '../record/version.ts'
-import { readMembership, writeMembership } from './members.ts'
+import { MEMBERSHIP } from './members.ts'
 import { readMessage, writeMessage } from './message.ts'
 import { readVector, writeVector } from './parts.ts'
 import { Reader } from './reader.ts'
@@ -105,13 +105,15 @@ export function decodeMessage(bytes: Uint8Array): Message {
 
 /** The bytes of what a node stores about the ring. */
 export function encodeMembership(membership: Membership): Uint8Array {
-  writeMembership(writer.begin(), membership)
+  MEMBERSHIP.write(writer.begin(), membership)
   return writer.copied()
 }
 
 /** @throws ModelError MEMBERSHIP_INVALID */
 export function decodeMembership(bytes: Uint8Array): Membership {
-  return decodeChecked(bytes, MEMBERSHIP_BYTES, 'MEMBERSHIP_INVALID', 'the membership', readMembership)
+  return decodeChecked(bytes, MEMBERSHIP_BYTES, 'MEMBERSHIP_INVALID', 'the membership', (from) =>
+    MEMBERSHIP.read(from, 'the membership')
+  )
 }
 
 /**

@@ -1,8 +1,6 @@
 // Wire encoding of the ring's members, for gossip messages and for the membership that a node stores.
 
 import {
-  GOSSIP_DIGEST_BYTES,
-  GOSSIP_MEMBERS,
   MEMBER_ADDRESS_CHARACTERS,
   MEMBER_ADDRESSES,
   MEMBER_STAMP,
@@ -13,85 +11,56 @@ import {
   RING_PARTITIONS
 } from '../limits.ts'
 import type { Member, Membership } from '../member.ts'
-import type { Mutable } from '../mutable.ts'
-import { type Reader, WireError } from './reader.ts'
-import type { Writer } from './writer.ts'
+import {
+  type Codec,
+  checked,
+  FLAG,
+  flagged,
+  list,
+  mapped,
+  merged,
+  oneOf,
+  optional,
+  struct,
+  text,
+  whole
+} from './codecs.ts'
 
-const ANNOUNCED = 1
+export const PARTITIONS = checked(
+  whole(1, RING_PARTITIONS),
+  (partitions) => Number.isInteger(Math.log2(partitions)),
+  'the number of partitions is not a power of two'
+)
 
-/** flags (announced) · partitions · number of members · the members */
-export function writeMembership(to: Writer, { partitions, members, announced }: Membership): void {
-  to.byte(announced ? ANNOUNCED : 0)
-  to.varint(partitions)
-  writeMembers(to, members)
-}
+const MEMBER_FIELDS = merged(
+  struct({ status: oneOf(['joined', 'left']) }),
+  flagged({
+    id: printable(NODE_ID_CHARACTERS),
+    stamp: whole(1, MEMBER_STAMP),
+    weight: whole(1, MEMBER_WEIGHT),
+    addresses: list(printable(MEMBER_ADDRESS_CHARACTERS), MEMBER_ADDRESSES),
+    zone: optional(printable(MEMBER_ZONE_CHARACTERS))
+  })
+) as Codec<Member>
 
-export function readMembership(from: Reader): Membership {
-  const flags = from.flags('the membership', ANNOUNCED)
-  const membership: Mutable<Membership> = {
-    partitions: readPartitions(from),
-    members: from.list('members', MEMBERS, readMember)
-  }
-  if (flags & ANNOUNCED) membership.announced = true
-  return membership
-}
+/** Puts the id first, because operators see the fields in this order. */
+export const MEMBER = mapped(
+  MEMBER_FIELDS,
+  (member: Member) => member,
+  ({ id, ...rest }) => ({ id, ...rest })
+)
 
-export function writeMembers(to: Writer, members: readonly Member[]): void {
-  to.varint(members.length)
-  for (const member of members) writeMember(to, member)
-}
-
-/** Reads the members in a message of gossip. */
-export function readMembers(from: Reader): Member[] {
-  return from.list('members', GOSSIP_MEMBERS, readMember)
-}
-
-export function readGossipDigest(from: Reader): Uint8Array {
-  return from.raw(GOSSIP_DIGEST_BYTES)
-}
-
-export function readPartitions(from: Reader): number {
-  const partitions = from.varint('partitions', 1, RING_PARTITIONS)
-  if (Number.isInteger(Math.log2(partitions))) return partitions
-  throw new WireError(`${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`)
-}
-
-const STATES = ['joined', 'left'] as const
-const ZONE = 1
-
-/** status (1 byte) · flags (zone) · id · stamp · weight · number of addresses · the addresses · zone */
-function writeMember(to: Writer, { id, status, stamp, weight, zone, addresses }: Member): void {
-  to.byte(STATES.indexOf(status))
-  to.byte(zone === undefined ? 0 : ZONE)
-  to.text(id)
-  to.varint(stamp)
-  to.varint(weight)
-  to.varint(addresses.length)
-  for (const address of addresses) to.text(address)
-  if (zone !== undefined) to.text(zone)
-}
-
-function readMember(from: Reader): Member {
-  const status = from.oneOf('the status', STATES)
-  const flags = from.flags('the member', ZONE)
-  const member: Mutable<Member> = {
-    id: readName(from, 'the id', NODE_ID_CHARACTERS),
-    status,
-    stamp: from.varint('the stamp', 1, MEMBER_STAMP),
-    weight: from.varint('the weight', 1, MEMBER_WEIGHT),
-    addresses: from.list('addresses', MEMBER_ADDRESSES, readAddress)
-  }
-  if (flags & ZONE) member.zone = readName(from, 'the zone', MEMBER_ZONE_CHARACTERS)
-  return member
-}
-
-function readAddress(from: Reader): string {
-  return readName(from, 'an address', MEMBER_ADDRESS_CHARACTERS)
-}
+export const MEMBERSHIP = flagged({
+  partitions: PARTITIONS,
+  members: list(MEMBER, MEMBERS),
+  announced: FLAG
+}) as Codec<Membership>
 
 // Ids, zones and addresses consist of printable ASCII. So each character is one byte, and the limits are limits of bytes.
-function readName(from: Reader, what: string, max: number): string {
-  const found = from.text(what, max)
-  if (/^[!-~]+$/.test(found)) return found
-  throw new WireError(`${what} has other characters than printable ASCII, or none`)
+function printable(max: number): Codec<string> {
+  return checked(
+    text(max),
+    (found) => /^[!-~]+$/.test(found),
+    'an id, a zone or an address has other characters than printable ASCII, or none'
+  )
 }

@@ -1,33 +1,10 @@
 // Wire encoding of messages: the type (1 byte), the id, and then the fields of that type. docs/internals/wire.md has a table of them.
-import { bareKey, parseKey } from '../key.ts'
-import { FRAME_BYTES, KEY_BYTES, REQUEST_ID_CHARACTERS, VALUE_BYTES } from '../limits.ts'
+// The frequent types are written here, and the others are declared in rare-messages.ts.
+import { FRAME_BYTES } from '../limits.ts'
 import type { Message } from '../message.ts'
-import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
-import { readCapability } from './caller.ts'
-import { readHash, writeHash } from './code.ts'
-import {
-  readCompare,
-  readCopySummary,
-  readKnown,
-  readLease,
-  readLeased,
-  readList,
-  readListing,
-  readSums,
-  readVersions,
-  readWatch,
-  writeCompare,
-  writeCopySummary,
-  writeKnown,
-  writeLease,
-  writeList,
-  writeListing,
-  writeSums,
-  writeVersions,
-  writeWatch
-} from './comparison.ts'
-import { readGossipDigest, readMembers, readPartitions, writeMembers } from './members.ts'
-import { readCoordinate, readKey, readNode, writeCoordinate } from './parts.ts'
+import type { Codec } from './codecs.ts'
+import { readKey, readNode } from './parts.ts'
+import { RARE_MESSAGES } from './rare-messages.ts'
 import { type Reader, WireError } from './reader.ts'
 import { readRecord, writeRecord } from './record.ts'
 import { readRequest, writeRequest } from './request.ts'
@@ -73,12 +50,7 @@ const TYPES = {
 /** A `record` has no byte for flags, so one with `full` has a number of its own. */
 const FULL_RECORD = 31
 
-/** Room for the longest id of an instance, with each byte escaped in JSON. */
-const INQUIRY_BYTES = 8 * KEY_BYTES
-
 const [BACKGROUND, HINT] = [1, 2]
-const [COORDINATES, WALL] = [1, 2]
-const SOURCE = 1
 
 /** @param record writes the record of a message that has one, which is always its last part */
 export function writeMessage(to: Writer, message: Message, record = writeRecord): void {
@@ -91,10 +63,6 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
       return writeResponse(to, message.response)
     case 'confirm':
       return to.varint(message.request)
-    case 'reply':
-      to.text(message.key)
-      to.text(message.capability)
-      return to.bytes(message.data)
     case 'read':
       to.byte(message.background ? BACKGROUND : 0)
       return to.text(message.key)
@@ -107,58 +75,15 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
       return record(to, message.record)
     case 'failed':
       return writeFailure(to, message.failure)
-    case 'pong':
-      to.byte((message.coordinates === undefined ? 0 : COORDINATES) | (message.wall === undefined ? 0 : WALL))
-      if (message.coordinates !== undefined) writeCoordinate(to, message.coordinates)
-      return message.wall === undefined ? undefined : to.varint(message.wall)
-    case 'gossip':
-      to.varint(message.partitions)
-      return to.raw(message.digest)
-    case 'gossiped':
-      to.varint(message.partitions)
-      to.raw(message.digest)
-      return writeMembers(to, message.members)
-    case 'members':
-      to.varint(message.partitions)
-      return writeMembers(to, message.members)
-    case 'compare':
-      return writeCompare(to, message)
-    case 'sums':
-      return writeSums(to, message)
-    case 'list':
-      return writeList(to, message)
-    case 'listing':
-      return writeListing(to, message)
-    case 'versions':
-      return writeVersions(to, message)
-    case 'known':
-      return writeKnown(to, message)
-    case 'lease':
-      return writeLease(to, message)
-    case 'leased':
-      return to.bytes(message.digest)
-    case 'traced':
-      return to.text(message.request)
-    case 'watch':
-      return writeWatch(to, message)
-    case 'present':
-      return writeCopySummary(to, message)
     case 'ordered':
-    case 'inquiry':
-    case 'report':
       return to.bytes(message.body)
-    case 'catalog':
-      return to.varint(message.revision)
-    case 'fetch':
-      return writeHash(to, message.hash)
-    case 'source':
-      to.byte(message.source === undefined ? 0 : SOURCE)
-      writeHash(to, message.hash)
-      return message.source === undefined ? undefined : to.text(message.source)
     case 'confirmed':
     case 'stored':
-    case 'ping':
       return
+    default: {
+      const codec: Codec<object> = RARE_MESSAGES[message.type]
+      return codec.write(to, message)
+    }
   }
 }
 
@@ -175,8 +100,6 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return { type: 'confirm', id, request: from.varint('the request') }
     case TYPES.confirmed:
       return { type: 'confirmed', id }
-    case TYPES.reply:
-      return readReply(from, id)
     case TYPES.read:
       return readRead(from, id)
     case TYPES.record:
@@ -189,78 +112,19 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return { type: 'stored', id }
     case TYPES.failed:
       return { type: 'failed', id, failure: readFailure(from) }
-    case TYPES.ping:
-      return { type: 'ping', id }
-    case TYPES.pong: {
-      const flags = from.flags('the pong', COORDINATES | WALL)
-      return {
-        type: 'pong',
-        id,
-        ...(flags & COORDINATES ? { coordinates: readCoordinate(from) } : {}),
-        ...(flags & WALL ? { wall: from.varint('the wall clock') } : {})
-      }
-    }
-    case TYPES.gossip:
-      return { type: 'gossip', id, partitions: readPartitions(from), digest: readGossipDigest(from) }
-    case TYPES.gossiped: {
-      const [partitions, digest] = [readPartitions(from), readGossipDigest(from)]
-      return { type: 'gossiped', id, partitions, digest, members: readMembers(from) }
-    }
-    case TYPES.members:
-      return { type: 'members', id, partitions: readPartitions(from), members: readMembers(from) }
-    case TYPES.compare:
-      return readCompare(from, id)
-    case TYPES.sums:
-      return readSums(from, id)
-    case TYPES.list:
-      return readList(from, id)
-    case TYPES.listing:
-      return readListing(from, id)
-    case TYPES.versions:
-      return readVersions(from, id)
-    case TYPES.known:
-      return readKnown(from, id)
-    case TYPES.lease:
-      return readLease(from, id)
-    case TYPES.leased:
-      return readLeased(from, id)
-    case TYPES.traced:
-      return { type: 'traced', id, request: from.text('the request', REQUEST_ID_CHARACTERS) }
-    case TYPES.watch:
-      return readWatch(from, id)
-    case TYPES.present:
-      return readCopySummary(from, id)
     case TYPES.ordered:
       return { type: 'ordered', id, body: from.bytes('the body', FRAME_BYTES) }
-    case TYPES.inquiry:
-      return { type: 'inquiry', id, body: from.bytes('the body', INQUIRY_BYTES) }
-    case TYPES.report:
-      return { type: 'report', id, body: from.bytes('the body', FRAME_BYTES) }
-    case TYPES.catalog:
-      return { type: 'catalog', id, revision: from.varint('the revision') }
-    case TYPES.fetch:
-      return { type: 'fetch', id, hash: readHash(from) }
-    case TYPES.source:
-      return readSource(from, id)
     default:
-      throw new WireError(`${type} is not the type of a message`)
+      return readRare(from, type, id)
   }
 }
 
-function readReply(from: Reader, id: number): Message {
-  // The key of an ordered object has one more byte, which marks its key space.
-  const key = from.utf8('the key', KEY_BYTES + 1)
-  parseKey(bareKey(key))
-  const capability = readCapability(from)
-  return { type: 'reply', id, key, capability, data: from.bytes('the data', VALUE_BYTES) }
-}
+const RARE_TYPES = Object.keys(RARE_MESSAGES) as (keyof typeof RARE_MESSAGES)[]
 
-function readSource(from: Reader, id: number): Message {
-  const flags = from.flags('the source', SOURCE)
-  const answer = { type: 'source', id, hash: readHash(from) } as const
-  return flags === 0
-    ? answer
-    : { ...answer, source: from.utf8('the source', HIGHEST_OBJECT_LIMITS.codeBytes) }
+function readRare(from: Reader, byte: number, id: number): Message {
+  const type = RARE_TYPES.find((type) => TYPES[type] === byte)
+  if (type === undefined) throw new WireError(`${byte} is not the type of a message`)
+  return { type, id, ...RARE_MESSAGES[type].read(from, type) } as Message
 }
 
 function readRead(from: Reader, id: number): Message {

@@ -9,6 +9,7 @@ import {
   COORDINATE_MS,
   KEY_BYTES,
   NODE_ID_CHARACTERS,
+  RECORD_SIBLINGS,
   TIMER_EVERY_MS,
   TIMER_NAME_BYTES,
   TIMERS,
@@ -19,6 +20,7 @@ import { parseQuorum, type Quorum } from '../quorum.ts'
 import { TIMER_FIELDS, type Timer } from '../record/timer.ts'
 import type { Actor, Dot, VersionVector } from '../record/version.ts'
 import type { NodeId } from '../request.ts'
+import { type Codec, list } from './codecs.ts'
 import { type Reader, WireError } from './reader.ts'
 import { TextCache } from './text-cache.ts'
 import type { Writer } from './writer.ts'
@@ -31,9 +33,14 @@ export function readKey(from: Reader): Key {
   return from.cached(KEYS, 'the key', KEY_BYTES)
 }
 
+/** A key as clients see it. */
+export const KEY: Codec<Key> = { write: (to, key) => to.text(key), read: readKey }
+
 export function readNode(from: Reader): NodeId {
   return from.text('the node id', NODE_ID_CHARACTERS)
 }
+
+export const NODE: Codec<NodeId> = { write: (to, id) => to.text(id), read: readNode }
 
 /** actor (8 bytes) · counter */
 export function writeDot(to: Writer, { actor, counter }: Dot): void {
@@ -45,10 +52,10 @@ export function readDot(from: Reader): Dot {
   return { actor: from.actor(), counter: from.varint('the counter', 1) }
 }
 
-export function writeDots(to: Writer, dots: readonly Dot[]): void {
-  to.varint(dots.length)
-  for (const dot of dots) writeDot(to, dot)
-}
+export const DOT: Codec<Dot> = { write: writeDot, read: readDot }
+
+/** The dots of an object's versions. */
+export const DOTS = list(DOT, RECORD_SIBLINGS)
 
 /**
  * number of entries · for each: actor (8 bytes), counter

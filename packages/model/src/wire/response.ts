@@ -2,28 +2,36 @@
 // function lists the fields in order.
 
 import type { Failure } from '../failure.ts'
-import { HANDLERS, PLAIN_VALUE_BYTES, RECORD_SIBLINGS, REPLICAS, VALUE_BYTES } from '../limits.ts'
+import {
+  HANDLER_CHARACTERS,
+  HANDLERS,
+  PLAIN_VALUE_BYTES,
+  RECORD_SIBLINGS,
+  REPLICAS,
+  VALUE_BYTES
+} from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import type {
-  BudgetUsage,
   ClientResponse,
   GetResponse,
-  InspectResponse,
   ReplicaSummary,
   Reply,
   Usage,
   VersionSummary,
   WriteResponse
 } from '../request.ts'
-import { readHandler, readHash, writeHash } from './code.ts'
+import { HASH, readHash, writeHash } from './code.ts'
+import { type Codec, flagged, list, mapped, merged, oneOf, optional, struct, text, whole } from './codecs.ts'
 import {
+  DOT,
+  DOTS,
+  NODE,
   readDot,
   readNode,
   readQuorum,
   readTimers,
   readVector,
   writeDot,
-  writeDots,
   writeQuorum,
   writeTimers,
   writeVector
@@ -49,7 +57,7 @@ export function writeResponse(to: Writer, response: ClientResponse): void {
     case 'delete':
       return writeWriteResponse(to, response)
     case 'inspect':
-      return writeInspected(to, response)
+      return INSPECTED.write(to, response)
   }
 }
 
@@ -69,7 +77,7 @@ export function readResponse(from: Reader): ClientResponse {
     case 'delete':
       return readWriteResponse(from, { ok, coordinator, context, usage, op, dots: [] })
     case 'inspect':
-      return { ok, coordinator, context, usage, op, ...readInspected(from) }
+      return { ok, coordinator, context, usage, op, ...INSPECTED.read(from, op) }
   }
 }
 
@@ -124,151 +132,69 @@ function writeWriteResponse(to: Writer, response: WriteResponse): void {
       (codeKept ? WRITTEN.codeKept : 0) |
       (concurrent === undefined ? 0 : WRITTEN.concurrent)
   )
-  writeDots(to, dots)
+  DOTS.write(to, dots)
   if (value !== undefined) to.bytes(value)
   if (code !== undefined) writeHash(to, code)
-  if (concurrent !== undefined) writeDots(to, concurrent)
+  if (concurrent !== undefined) DOTS.write(to, concurrent)
 }
 
 function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): WriteResponse {
   const flags = from.flags('the answer', 0b11_1111)
-  response.dots = from.list('dots', RECORD_SIBLINGS, readDot)
+  response.dots = DOTS.read(from, 'dots')
   if (flags & (WRITTEN.signed | WRITTEN.unsigned)) response.signed = (flags & WRITTEN.signed) !== 0
   if (flags & WRITTEN.value) response.value = from.bytes('the value', VALUE_BYTES)
   if (flags & WRITTEN.code) response.code = readHash(from)
   if (flags & WRITTEN.codeKept) response.codeKept = true
-  if (flags & WRITTEN.concurrent) response.concurrent = from.list('versions', RECORD_SIBLINGS, readDot)
+  if (flags & WRITTEN.concurrent) response.concurrent = DOTS.read(from, 'versions')
   return response
 }
 
 // ── what an inspection has found ──
 
-type Inspected = Pick<InspectResponse, 'versions' | 'replicas' | 'quorum' | 'spent'>
+const VERSION = merged(
+  struct({ kind: oneOf(['value', 'tombstone']) }),
+  flagged({
+    dot: DOT,
+    handlers: list(text(HANDLER_CHARACTERS), HANDLERS),
+    stateBytes: whole(),
+    writtenAt: whole(),
+    codeHash: optional(HASH),
+    owner: optional(NODE),
+    timers: optional({ write: writeTimers, read: readTimers }),
+    expiresAt: optional(whole()),
+    rows: optional(struct({ count: whole(), bytes: whole() }))
+  })
+) as Codec<VersionSummary>
 
-/** number of versions · the versions · number of replicas · the replicas · quorum · the budgets */
-function writeInspected(to: Writer, { versions, replicas, quorum, spent }: Inspected): void {
-  to.varint(versions.length)
-  for (const version of versions) writeVersion(to, version)
-  to.varint(replicas.length)
-  for (const replica of replicas) writeReplica(to, replica)
-  writeQuorum(to, quorum)
-  writeBudgetUsage(to, spent)
-}
+const REPLICA_FIELDS = merged(
+  struct({ role: oneOf(['home', 'fallback', 'leased']) }),
+  flagged({ node: NODE, versions: optional(DOTS) })
+) as Codec<ReplicaSummary>
 
-function readInspected(from: Reader): Inspected {
-  return {
-    versions: from.list('versions', RECORD_SIBLINGS, readVersion),
-    replicas: from.list('replicas', 2 * REPLICAS, readReplica),
-    quorum: readQuorum(from),
-    spent: readBudgetUsage(from)
-  }
-}
+/** Puts the node first, because operators see the fields in this order. */
+const REPLICA = mapped(
+  REPLICA_FIELDS,
+  (replica: ReplicaSummary) => replica,
+  ({ node, ...rest }) => ({ node, ...rest })
+)
 
-const VERSION = { codeHash: 1, owner: 2, timers: 4, expiresAt: 8, rows: 16 }
-const VERSION_KINDS = ['value', 'tombstone'] as const
+const BUDGET = struct({ spent: whole(), allowed: whole(), penalty: whole(), waitMs: whole() })
+const OPERATIONS = struct({ left: whole(), allowed: whole() })
 
-/**
- * kind (1 byte) · flags (codeHash, owner, timers, expiresAt, rows) · dot · number of handlers · their names · stateBytes · writtenAt
- * · codeHash (32 bytes) · owner · timers · expiresAt · number and bytes of the rows
- */
-function writeVersion(to: Writer, version: VersionSummary): void {
-  const { dot, kind, codeHash, owner, handlers, stateBytes, timers, writtenAt, expiresAt, rows } = version
-  to.byte(VERSION_KINDS.indexOf(kind))
-  to.byte(
-    (codeHash === undefined ? 0 : VERSION.codeHash) |
-      (owner === undefined ? 0 : VERSION.owner) |
-      (timers === undefined ? 0 : VERSION.timers) |
-      (expiresAt === undefined ? 0 : VERSION.expiresAt) |
-      (rows === undefined ? 0 : VERSION.rows)
-  )
-  writeDot(to, dot)
-  to.varint(handlers.length)
-  for (const name of handlers) to.text(name)
-  to.varint(stateBytes)
-  to.varint(writtenAt)
-  if (codeHash !== undefined) writeHash(to, codeHash)
-  if (owner !== undefined) to.text(owner)
-  if (timers !== undefined) writeTimers(to, timers)
-  if (expiresAt !== undefined) to.varint(expiresAt)
-  if (rows !== undefined) for (const number of [rows.count, rows.bytes]) to.varint(number)
-}
-
-function readVersion(from: Reader): VersionSummary {
-  const kind = from.oneOf('the kind', VERSION_KINDS)
-  const flags = from.flags('the version', 0b1_1111)
-  const version: Mutable<VersionSummary> = {
-    kind,
-    dot: readDot(from),
-    handlers: from.list('handlers', HANDLERS, readHandler),
-    stateBytes: from.varint('stateBytes'),
-    writtenAt: from.varint('writtenAt')
-  }
-  if (flags & VERSION.codeHash) version.codeHash = readHash(from)
-  if (flags & VERSION.owner) version.owner = readNode(from)
-  if (flags & VERSION.timers) version.timers = readTimers(from)
-  if (flags & VERSION.expiresAt) version.expiresAt = from.varint('expiresAt')
-  if (flags & VERSION.rows)
-    version.rows = { count: from.varint('the rows'), bytes: from.varint('their bytes') }
-  return version
-}
-
-const ROLES = ['home', 'fallback', 'leased'] as const
-const ANSWERED = 1
-
-/** role (1 byte) · flags (answered) · node · number of dots · the dots */
-function writeReplica(to: Writer, { node, role, versions }: ReplicaSummary): void {
-  to.byte(ROLES.indexOf(role))
-  to.byte(versions === undefined ? 0 : ANSWERED)
-  to.text(node)
-  if (versions !== undefined) writeDots(to, versions)
-}
-
-function readReplica(from: Reader): ReplicaSummary {
-  const role = from.oneOf('the role', ROLES)
-  const flags = from.flags('the replica', ANSWERED)
-  const replica: Mutable<ReplicaSummary> = { node: readNode(from), role }
-  if (flags & ANSWERED) replica.versions = from.list('versions', RECORD_SIBLINGS, readDot)
-  return replica
-}
-
-/** The four budgets · the operations of the object and of its owner · the storage, in the order of their fields. */
-function writeBudgetUsage(to: Writer, spent: BudgetUsage): void {
-  const { cpuMicros, bytes, ownerCpuMicros, ownerBytes, operations, ownerOperations, storage } = spent
-  for (const { spent, allowed, penalty, waitMs } of [cpuMicros, bytes, ownerCpuMicros, ownerBytes])
-    for (const number of [spent, allowed, penalty, waitMs]) to.varint(number)
-  for (const { left, allowed } of [operations, ownerOperations])
-    for (const number of [left, allowed]) to.varint(number)
-  for (const number of [storage.objectBytes, storage.ownerBytes, storage.allowed]) to.varint(number)
-}
-
-function readBudgetUsage(from: Reader): BudgetUsage {
-  return {
-    cpuMicros: readBudget(from),
-    bytes: readBudget(from),
-    ownerCpuMicros: readBudget(from),
-    ownerBytes: readBudget(from),
-    operations: readOperations(from),
-    ownerOperations: readOperations(from),
-    storage: {
-      objectBytes: from.varint('objectBytes'),
-      ownerBytes: from.varint('ownerBytes'),
-      allowed: from.varint('allowed')
-    }
-  }
-}
-
-function readBudget(from: Reader): BudgetUsage['bytes'] {
-  return {
-    spent: from.varint('spent'),
-    allowed: from.varint('allowed'),
-    penalty: from.varint('penalty'),
-    waitMs: from.varint('waitMs')
-  }
-}
-
-function readOperations(from: Reader): BudgetUsage['operations'] {
-  return { left: from.varint('left'), allowed: from.varint('allowed') }
-}
+const INSPECTED = struct({
+  versions: list(VERSION, RECORD_SIBLINGS),
+  replicas: list(REPLICA, 2 * REPLICAS),
+  quorum: { write: writeQuorum, read: readQuorum },
+  spent: struct({
+    cpuMicros: BUDGET,
+    bytes: BUDGET,
+    ownerCpuMicros: BUDGET,
+    ownerBytes: BUDGET,
+    operations: OPERATIONS,
+    ownerOperations: OPERATIONS,
+    storage: struct({ objectBytes: whole(), ownerBytes: whole(), allowed: whole() })
+  })
+})
 
 // ── failures ──
 

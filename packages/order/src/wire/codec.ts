@@ -1,24 +1,10 @@
 // The codecs from which the messages and records of groups are declared: the general ones (model/src/wire/codecs.ts), and these for
 // values of the model.
-import {
-  bareKey,
-  type Key,
-  type NodeId,
-  type ObjectRecord,
-  orderedKey,
-  readKey,
-  readNode,
-  readRecord,
-  writeRecord
-} from '@halley/model'
+import { bareKey, KEY, type ObjectRecord, orderedKey, readRecord, writeRecord } from '@halley/model'
 import { type Codec, hex, mapped } from '@halley/model/codecs'
 
+export { KEY, NODE } from '@halley/model'
 export * from '@halley/model/codecs'
-
-export const NODE: Codec<NodeId> = { write: (to, id) => to.text(id), read: readNode }
-
-/** A key as clients see it. */
-export const KEY: Codec<Key> = { write: (to, key) => to.text(key), read: readKey }
 
 /** The key of an ordered object. It is written without the mark of ordered keys. */
 export const ORDERED_KEY = mapped(KEY, bareKey, orderedKey)

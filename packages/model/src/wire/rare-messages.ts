@@ -1,0 +1,141 @@
+// Declares the fields of the messages that are off the path of gets and puts: gossip, anti-entropy, leases, watching and the catalog.
+// ../message.ts says what they mean. The frequent messages are written by hand (message.ts), which is faster.
+import { bareKey, type Key, parseKey } from '../key.ts'
+import {
+  COMPARED_REGIONS,
+  FRAME_BYTES,
+  GOSSIP_DIGEST_BYTES,
+  GOSSIP_MEMBERS,
+  KEY_BYTES,
+  LISTED_KEYS,
+  RECORD_BYTES,
+  RECORD_SIBLINGS,
+  REPLICAS,
+  REQUEST_ID_CHARACTERS,
+  SUM_BYTES,
+  VALUE_BYTES
+} from '../limits.ts'
+import type { Message } from '../message.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
+import { isRegion } from '../positions.ts'
+import { CONTENT_DIGEST_BYTES } from '../record/digests.ts'
+import type { ObjectRecord } from '../record/record.ts'
+import { readCapability } from './caller.ts'
+import { HASH } from './code.ts'
+import {
+  BOOLEAN,
+  bytes,
+  type Codec,
+  checked,
+  flagged,
+  list,
+  optional,
+  struct,
+  text,
+  utf8,
+  whole
+} from './codecs.ts'
+import { MEMBER, PARTITIONS } from './members.ts'
+import { DOTS, KEY, readCoordinate, readVector, writeCoordinate, writeVector } from './parts.ts'
+import { readRecord, writeRecord } from './record.ts'
+
+/** The codec of what a message has after its type and its id. */
+type Fields<Type extends Message['type']> = Codec<Omit<Message & { type: Type }, 'type' | 'id'>>
+
+const N = whole(1, REPLICAS)
+const REGIONS = list(checked(whole(), isRegion, 'a number is not a region'), COMPARED_REGIONS)
+const KEYS = list(KEY, LISTED_KEYS)
+const MEMBERS = list(MEMBER, GOSSIP_MEMBERS)
+const VECTOR = { write: writeVector, read: readVector }
+const COORDINATE = { write: writeCoordinate, read: readCoordinate }
+const RECORD: Codec<ObjectRecord> = { write: writeRecord, read: (from) => readRecord(from, true) }
+const CAPABILITY: Codec<string> = { write: (to, capability) => to.text(capability), read: readCapability }
+
+const GOSSIP_DIGEST: Codec<Uint8Array> = {
+  write: (to, digest) => to.raw(digest),
+  read: (from) => from.raw(GOSSIP_DIGEST_BYTES)
+}
+
+/** The key of an object of either kind. That of an ordered object has one more byte, which marks its key space. */
+const ANY_KEY: Codec<Key> = {
+  write: KEY.write,
+  read(from) {
+    const key = from.utf8('the key', KEY_BYTES + 1)
+    parseKey(bareKey(key))
+    return key
+  }
+}
+
+/** The sums of the parts of a region, of which there are at most 16. */
+const SUMS = checked(bytes(16 * SUM_BYTES), ({ length }) => length % SUM_BYTES === 0, 'a sum is cut off')
+
+const DIGEST_OR_NONE = checked(
+  bytes(CONTENT_DIGEST_BYTES),
+  ({ length }) => length === 0 || length === CONTENT_DIGEST_BYTES,
+  `a digest has ${CONTENT_DIGEST_BYTES} bytes, or none`
+)
+
+/** n · the regions · SUM_BYTES for each */
+const COMPARE: Fields<'compare'> = {
+  write(to, { n, regions, sums }) {
+    N.write(to, n)
+    REGIONS.write(to, regions)
+    to.raw(sums)
+  },
+  read(from) {
+    const n = N.read(from, 'n')
+    const regions = REGIONS.read(from, 'regions')
+    return { n, regions, sums: from.raw(SUM_BYTES * regions.length) }
+  }
+}
+
+/** more · the keys · 8 bytes for each */
+const LISTING: Fields<'listing'> = {
+  write(to, { keys, digests, more }) {
+    BOOLEAN.write(to, more)
+    KEYS.write(to, keys)
+    to.raw(digests)
+  },
+  read(from) {
+    const more = BOOLEAN.read(from, 'more')
+    const keys = KEYS.read(from, 'keys')
+    return { keys, digests: from.raw(8 * keys.length), more }
+  }
+}
+
+/** Room for the longest id of an instance, with each byte escaped in JSON. */
+const INQUIRY_BYTES = 8 * KEY_BYTES
+
+export const RARE_MESSAGES = {
+  reply: struct({ key: ANY_KEY, capability: CAPABILITY, data: bytes(VALUE_BYTES) }),
+  ping: struct({}),
+  pong: flagged({ coordinates: optional(COORDINATE), wall: optional(whole()) }) as Fields<'pong'>,
+  gossip: struct({ partitions: PARTITIONS, digest: GOSSIP_DIGEST }),
+  gossiped: struct({ partitions: PARTITIONS, digest: GOSSIP_DIGEST, members: MEMBERS }),
+  members: struct({ partitions: PARTITIONS, members: MEMBERS }),
+  compare: COMPARE,
+  sums: struct({ parts: list(SUMS, COMPARED_REGIONS) }),
+  list: flagged({ n: N, regions: REGIONS, after: optional(KEY) }) as Fields<'list'>,
+  listing: LISTING,
+  versions: struct({ n: N, key: KEY }),
+  known: struct({ home: BOOLEAN, since: whole(), context: VECTOR, dots: DOTS }),
+  lease: struct({ key: KEY, forMs: whole(1), bytes: whole(0, RECORD_BYTES) }),
+  leased: struct({ digest: DIGEST_OR_NONE }),
+  traced: struct({ request: text(REQUEST_ID_CHARACTERS) }),
+  watch: struct({ key: KEY, forMs: whole(1) }),
+  present: flagged({
+    key: KEY,
+    context: VECTOR,
+    versions: whole(0, RECORD_SIBLINGS),
+    expiresAt: optional(whole()),
+    record: optional(RECORD)
+  }) as Fields<'present'>,
+  catalog: struct({ revision: whole() }),
+  fetch: struct({ hash: HASH }),
+  source: flagged({
+    hash: HASH,
+    source: optional(utf8(HIGHEST_OBJECT_LIMITS.codeBytes))
+  }) as Fields<'source'>,
+  inquiry: struct({ body: bytes(INQUIRY_BYTES) }),
+  report: struct({ body: bytes(FRAME_BYTES) })
+} satisfies { [Type in Message['type']]?: Fields<Type> }
