@@ -1,6 +1,5 @@
 // @halley/bittorrent: a Mainline DHT node and BitTorrent trackers that keep their swarms in Halley.
 export type { KeyView, Overview } from './admin.ts'
-export { BittorrentError, type BittorrentErrorCode } from './errors.ts'
 export type { FeedEntry, FeedPage } from './feed/feed.ts'
 export { joinGatewayList } from './gateway-list.ts'
 export { HalleyItems } from './items/halley-items.ts'

@@ -22,9 +22,6 @@ export interface SelectRequest {
   readonly neighbors: readonly NodeId[]
 }
 
-/** What a request may not do at this node (events/direct.ts). */
-export type Restriction = 'no-side-effects'
-
 /** A request, its caller, and whether the cluster requires a secret. */
 interface RequestAtNode {
   readonly request: TurnRequest
@@ -32,9 +29,9 @@ interface RequestAtNode {
   readonly options: { readonly isClosed?: boolean }
 }
 
-/** The request of an event. The last three have no client. */
+/** The request of an event. events/direct.ts explains `restriction`. The last three have no client. */
 export type TurnRequest =
-  | (ClientRequest & { readonly restriction?: Restriction })
+  | (ClientRequest & { readonly restriction?: 'no-side-effects' })
   | MergeRequest
   | TickRequest
   | SelectRequest

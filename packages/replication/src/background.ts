@@ -72,12 +72,8 @@ export type BackgroundInput =
 export interface ComparisonState {
   /** Pieces of background work in progress. */
   readonly inFlight: number
-  /** Their pending RPCs. */
-  readonly rpcs: number
   /** Copies of keys that this node is not a home of. */
   readonly leftovers: number
-  /** Memory that the hash trees take. */
-  readonly treeBytes: number
 }
 
 export interface BackgroundInit {
@@ -350,9 +346,7 @@ export class Background {
   get state(): ComparisonState {
     return {
       inFlight: this.#throttle.running,
-      rpcs: this.#init.rpcs.background,
-      leftovers: this.#leftovers.count,
-      treeBytes: this.#init.trees.bytes
+      leftovers: this.#leftovers.count
     }
   }
 

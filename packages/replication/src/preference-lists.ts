@@ -34,14 +34,6 @@ export const TRUSTED_MEMBERS: Standings = {
   mayVanish: () => false
 }
 
-/** The first node of the list that is not excluded: it coordinates. Undefined if all are excluded. */
-export function coordinatorOf(
-  list: PreferenceList,
-  isExcluded: (node: NodeId) => boolean
-): NodeId | undefined {
-  return list.find((node) => !isExcluded(node))
-}
-
 /** The fallbacks of one operation: each is used once, in order, and those that are excluded are skipped. */
 export class Fallbacks {
   #nodes: NodeId[]

@@ -132,11 +132,6 @@ export class Rpcs {
     return this.#pending.size - this.#background
   }
 
-  /** Pending background RPCs. */
-  get background(): number {
-    return this.#background
-  }
-
   #fail(id: MessageId): NodeId[] {
     const rpc = this.#pending.get(id)
     if (rpc === undefined) return []

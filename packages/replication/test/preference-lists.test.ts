@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { REPLICAS } from '@halley/model'
-import { coordinatorOf, Fallbacks, PreferenceLists } from '../src/preference-lists.ts'
+import { Fallbacks, PreferenceLists } from '../src/preference-lists.ts'
 
 /** As many nodes as one lookup finds, so that there may be more. */
 const FULL = Array.from({ length: REPLICAS }, (_, at) => `n${at}`)
@@ -149,22 +149,7 @@ describe('the cache of preference lists', () => {
   })
 })
 
-describe('the coordinator and the fallbacks of a list', () => {
-  it('the first node that is not excluded coordinates', () => {
-    assert.equal(
-      coordinatorOf(['A', 'B', 'C'], (node) => node === 'A'),
-      'B'
-    )
-    assert.equal(
-      coordinatorOf(['A'], () => true),
-      undefined
-    )
-    assert.equal(
-      coordinatorOf([], () => false),
-      undefined
-    )
-  })
-
+describe('the fallbacks of a list', () => {
   it('the fallbacks are the nodes behind the N homes, each once', () => {
     const fallbacks = new Fallbacks(['A', 'B', 'C', 'D'], 2, () => false)
     assert.deepEqual([fallbacks.next(), fallbacks.next(), fallbacks.next()], ['C', 'D', undefined])

@@ -137,14 +137,12 @@ function textOf(value: Bencoded | undefined): string | undefined {
   return (value as Buffer).toString('latin1')
 }
 
-/** @param readOnly asks other nodes not to send us queries (BEP 43) */
 export function encodeQuery(
   transaction: Uint8Array,
   method: string,
-  args: { readonly [key: string]: Uint8Array | number | readonly string[] },
-  readOnly = false
+  args: { readonly [key: string]: Uint8Array | number | readonly string[] }
 ): Buffer {
-  return encode({ a: args, q: method, ro: readOnly ? 1 : undefined, t: transaction, y: 'q' })
+  return encode({ a: args, q: method, t: transaction, y: 'q' })
 }
 
 /** @param text is short, so that the packet is not longer than the query */

@@ -124,13 +124,6 @@ export class Trees {
     this.tree(n).add(position, digest)
     this.storage.add(held)
   }
-
-  /** Memory that the trees take. */
-  get bytes(): number {
-    let bytes = 0
-    for (const tree of this.#trees.values()) bytes += tree.bytes
-    return bytes
-  }
 }
 
 function isScanned(row: IndexRow, last: IndexRow | undefined): boolean {
