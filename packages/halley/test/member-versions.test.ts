@@ -149,6 +149,11 @@ test('a folder names the classes and objects whose globals a release before 0.3.
   await nodes.at('a').classes.deploy('till', { code })
   await nodes.at('a').put('tag', { code: object })
   await nodes.at('a').put('sorted', { code: sorts })
+  // A node fetches the sources in the background, and stores the catalog after them.
+  await until(
+    () => Buffer.concat([...nodes.at('a').copy()]).includes('class catalog'),
+    'a to store the class'
+  )
   await nodes.stop()
   assert.deepEqual((await findOversized(nodes.folderOf('a'))).newerGlobals, ['Shop', 'tag'])
 })
