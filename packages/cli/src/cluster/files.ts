@@ -2,16 +2,36 @@
 // needs, so that it can be copied to its machine.
 import { randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
+import { domainToASCII } from 'node:url'
+import { InvalidArgumentError } from 'commander'
 import { selfSigned } from './certificate.ts'
 
-export interface ClusterPlan {
-  readonly name: string
-  /** One for each node. The nodes of one host get consecutive ports. */
-  readonly hosts: readonly string[]
+export const LOOPBACK = '127.0.0.1'
+
+/** The range of a port. It leaves room for the further nodes of a machine. */
+export const PORTS = [1, 65_000] as const
+
+export interface Ports {
   readonly port: number
   readonly peerPort: number
   /** Absent if the nodes serve no page. */
   readonly pagePort: number | undefined
+}
+
+export interface NodeAddresses {
+  /** For other nodes: where it listens, and what they dial. */
+  readonly listen: string
+  readonly dialled: string
+  /** The same for clients. */
+  readonly http: string
+  readonly url: string
+  readonly page: { readonly at: string; readonly origins: readonly string[] } | undefined
+}
+
+export interface ClusterPlan extends Ports {
+  readonly name: string
+  /** One for each node. The nodes of one host get consecutive ports. */
+  readonly hosts: readonly string[]
   readonly tls: boolean
   /** Of pages that are served elsewhere. */
   readonly origins: readonly string[]
@@ -31,21 +51,12 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
     : []
   const nodes = hosts.map((host, at) => {
     const offset = hosts.slice(0, at).filter((other) => other === host).length
-    const [port, peerPort] = [plan.port + offset, plan.peerPort + offset]
-    const folder = `node-${at + 1}`
-    const { dialled, listen, http, url } = addressesOf(host, tls)
-    return {
-      folder,
-      listen: `${listen}/tcp/${peerPort}`,
-      dialled: `${dialled}/tcp/${peerPort}`,
-      http: `${http}:${port}`,
-      url: `${url}:${port}`,
-      page:
-        pagePort === undefined
-          ? undefined
-          : { at: `${http}:${pagePort + offset}`, origins: originsOf(`${url}:${pagePort + offset}`) },
-      certificate: certificates[at]
+    const ports = {
+      port: plan.port + offset,
+      peerPort: plan.peerPort + offset,
+      pagePort: pagePort && pagePort + offset
     }
+    return { folder: `node-${at + 1}`, certificate: certificates[at], ...addressesOf(host, ports, tls) }
   })
   const [secret, operate, monitor, call] = [32, 24, 24, 24].map((bytes) => randomBytes(bytes).toString('hex'))
   const tokens = [
@@ -97,24 +108,43 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
  * A node listens on all addresses of its machine, because in a cloud the public one belongs to none of its interfaces. Without TLS, only a
  * proxy on that machine may reach its HTTP interface.
  */
-function addressesOf(host: string, tls: boolean) {
+export function addressesOf(host: string, { port, peerPort, pagePort }: Ports, tls: boolean): NodeAddresses {
   const family = isIP(host)
-  const isLoopback = family !== 0 && /^(?:127\.|::1$)/.test(host)
   const bracketed = (address: string): string => (address.includes(':') ? `[${address}]` : address)
-  const bound = isLoopback ? host : family === 6 ? '::' : '0.0.0.0'
-  const http = bracketed(tls || isLoopback ? bound : '127.0.0.1')
+  const bound = isLoopback(host) ? host : family === 6 ? '::' : '0.0.0.0'
+  const http = bracketed(tls || isLoopback(host) ? bound : LOOPBACK)
+  const url = tls ? `https://${bracketed(host)}` : `http://${http}`
   return {
-    dialled: `/${family === 0 ? 'dns4' : `ip${family}`}/${host}`,
-    listen: `/ip${family || 4}/${bound}`,
-    http,
-    url: tls ? `https://${bracketed(host)}` : `http://${http}`
+    dialled: `/${family === 0 ? 'dns4' : `ip${family}`}/${host}/tcp/${peerPort}`,
+    listen: `/ip${family || 4}/${bound}/tcp/${peerPort}`,
+    http: `${http}:${port}`,
+    url: `${url}:${port}`,
+    page:
+      pagePort === undefined
+        ? undefined
+        : { at: `${http}:${pagePort}`, origins: originsOf(`${url}:${pagePort}`) }
   }
+}
+
+export function isLoopback(host: string): boolean {
+  return isIP(host) !== 0 && /^(?:127\.|::1$)/.test(host)
+}
+
+export function hostArgument(typed: string): string {
+  const bare = typed.replace(/^\[(.*)\]$/, '$1')
+  const host = isIP(bare) === 0 ? domainToASCII(typed) : bare
+  if (host === 'localhost') return LOOPBACK
+  const isValid = isIP(host) === 0 ? /^[\w.-]{1,253}$/.test(host) : !/%|^[0.:]+$/.test(host)
+  if (isValid && !typed.includes('/')) return host
+  throw new InvalidArgumentError(
+    'Write the name or the address at which others reach the machine, such as a.example.org or 10.0.0.1, without a port.'
+  )
 }
 
 function originsOf(url: string): string[] {
   return [...new Set([url, url.replace('//127.0.0.1:', '//localhost:')].map((one) => new URL(one).origin))]
 }
 
-function json(value: object): string {
+export function json(value: object): string {
   return `${JSON.stringify(value, null, 2)}\n`
 }

@@ -1,16 +1,11 @@
 // halley cluster init HOST…: writes the files with which a guarded cluster starts. ../cluster/files.ts has their contents.
 import { randomBytes } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
-import { isIP } from 'node:net'
-import { dirname, join, resolve } from 'node:path'
-import { domainToASCII } from 'node:url'
+import { join } from 'node:path'
 import { wallMs } from '@halley/clock'
 import { NODE_OPTIONS } from '@halley/model'
 import { codeFilesOf, settingsOf } from '@halley/project'
 import type { Terminal } from '@halley/shell'
 import {
-  CliError,
   collectValues,
   columns,
   example,
@@ -20,11 +15,12 @@ import {
   quoted,
   readText,
   settingsSchema,
-  unwritable,
   withFlags
 } from '@halley/shell'
-import { Command, InvalidArgumentError } from 'commander'
-import { clusterFiles } from '../cluster/files.ts'
+import { Command } from 'commander'
+import { clusterFiles, hostArgument, LOOPBACK, PORTS } from '../cluster/files.ts'
+import { writeFolder } from '../cluster/write.ts'
+import { addClusterAdd } from './cluster-add.ts'
 import { withPageFlags, withStartFlags } from './start.ts'
 
 interface InitCommand {
@@ -40,10 +36,8 @@ interface InitCommand {
   readonly placement: string
 }
 
-const LOOPBACK = '127.0.0.1'
-
 export function addCluster(program: Command, terminal: Terminal): void {
-  const parent = program.command('cluster').description('Set up a cluster.')
+  const parent = program.command('cluster').description('Set up a cluster, and add nodes to it.')
   const command = parent
     .command('init')
     .description(
@@ -59,7 +53,7 @@ export function addCluster(program: Command, terminal: Terminal): void {
       integerOption(
         '--port <port>',
         'HTTP port of a node; further nodes of one machine take the next ones',
-        [1, 65_000],
+        PORTS,
         7070
       )
     )
@@ -67,12 +61,12 @@ export function addCluster(program: Command, terminal: Terminal): void {
       integerOption(
         '--peer-port <port>',
         'the same for the port at which nodes reach each other',
-        [1, 65_000],
+        PORTS,
         4001
       )
     )
     .addOption(
-      integerOption('--page-port <port>', 'the same for the page, if the project has one', [1, 65_000], 7080)
+      integerOption('--page-port <port>', 'the same for the page, if the project has one', PORTS, 7080)
     )
     .option('--no-tls', 'serve HTTP on loopback, for a proxy that has TLS')
     .action((hosts: readonly string[], options: InitCommand) => {
@@ -87,21 +81,12 @@ export function addCluster(program: Command, terminal: Terminal): void {
     'halley cluster init a.example.org b.example.org c.example.org --allow-origin https://app.example'
   ]
   example(command, ...examples)
-  example(parent, ...examples)
+  addClusterAdd(parent, terminal)
+  example(parent, ...examples, 'halley cluster add d.example.org')
 }
 
 function hostsArgument(text: string, before: readonly string[] = []): string[] {
-  const hosts = collectValues(text, undefined).map((typed) => {
-    const bare = typed.replace(/^\[(.*)\]$/, '$1')
-    const host = isIP(bare) === 0 ? domainToASCII(typed) : bare
-    if (host === 'localhost') return LOOPBACK
-    const isValid = isIP(host) === 0 ? /^[\w.-]{1,253}$/.test(host) : !/%|^[0.:]+$/.test(host)
-    if (isValid && !typed.includes('/')) return host
-    throw new InvalidArgumentError(
-      'Write the name or the address at which others reach the machine, such as a.example.org or 10.0.0.1, without a port.'
-    )
-  })
-  return [...before, ...hosts]
+  return [...before, ...collectValues(text, undefined).map(hostArgument)]
 }
 
 async function init(hosts: readonly string[], options: InitCommand, terminal: Terminal): Promise<void> {
@@ -133,7 +118,7 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
   })
   const folders = hosts.map((_, at) => `node-${at + 1}`)
   if (hasKeysFile) for (const folder of folders) files.set(`${folder}/jwks.json`, await readText(jwtKeys))
-  await writeAll(out, files)
+  await writeFolder(out, files)
 
   const path = (...parts: string[]): string => quoted(join(out, ...parts))
   const starts = hosts.map((host, at) => [
@@ -151,23 +136,4 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
       ...(pagePort === undefined ? [] : [`Each node serves the page, the first one on port ${pagePort}.`])
     ].join('\n')
   )
-}
-
-/** Writes all files or none, and never replaces the secrets of a cluster. @throws CliError NAME_TAKEN, FILE_UNWRITABLE */
-async function writeAll(folder: string, files: ReadonlyMap<string, string>): Promise<void> {
-  const draft = `${resolve(folder)}.${randomBytes(4).toString('hex')}`
-  try {
-    if (existsSync(folder) && (await readdir(folder)).length > 0)
-      throw new CliError('NAME_TAKEN', `${folder} exists already; name another folder with --out`, {
-        path: folder
-      })
-    for (const [name, text] of files) {
-      await mkdir(dirname(join(draft, name)), { recursive: true, mode: 0o700 })
-      await writeFile(join(draft, name), text, { mode: 0o600 })
-    }
-    await rename(draft, folder)
-  } catch (error) {
-    if (existsSync(draft)) await rm(draft, { recursive: true })
-    throw error instanceof CliError ? error : unwritable(folder, error)
-  }
 }

@@ -11,6 +11,9 @@ export interface Setting {
   readonly name: string
   readonly value: unknown
   readonly line: number
+  /** Where its value begins and ends in the text. */
+  readonly start: number
+  readonly end: number
 }
 
 /** A backslash that is no escape which a setting could need. JSON would read `C:\temp` with a tab in it. */
@@ -60,6 +63,6 @@ export function parseSettings(text: string, file: string): Setting[] {
     const name = key.type === 'Identifier' ? key.name : String(literal(key as Node, line))
     if (names.has(name)) throw invalid(line, `the setting ${JSON.stringify(name.slice(0, 64))} is repeated`)
     names.add(name)
-    return { name, value: literal(value as Node, line), line }
+    return { name, value: literal(value as Node, line), line, start: value.start ?? 0, end: value.end ?? 0 }
   })
 }
