@@ -58,7 +58,7 @@ export {
 } from './input/arguments.ts'
 export { readCode, readSecret, readText } from './input/files.ts'
 export { asTyped, millisArgument, readFlags, readLimits, withFlags, withQuorum } from './input/flags.ts'
-export { isNotText, linesOf } from './input/lines.ts'
+export { isNotText, linesOf, textOf } from './input/lines.ts'
 export {
   DEFAULT_NODE,
   example,

@@ -12,7 +12,7 @@ export async function* linesOf(
   { isLenient = false } = {}
 ): AsyncGenerator<string> {
   const parts: string[] = []
-  for await (const text of decoded(source, !isLenient)) {
+  for await (const text of textOf(source, !isLenient)) {
     const [first = '', ...others] = text.split('\n')
     parts.push(first)
     for (const next of others) {
@@ -27,7 +27,8 @@ export function isNotText(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === 'ERR_ENCODING_INVALID_ENCODED_DATA'
 }
 
-async function* decoded(source: AsyncIterable<Uint8Array>, fatal: boolean): AsyncGenerator<string> {
+/** The same text in pieces of any length. @throws an error for which `isNotText` holds */
+export async function* textOf(source: AsyncIterable<Uint8Array>, fatal = true): AsyncGenerator<string> {
   let decoder: InstanceType<typeof TextDecoder> | undefined
   // A pipe may deliver the byte order mark in pieces.
   let start = Buffer.alloc(0)
