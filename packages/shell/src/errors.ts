@@ -62,7 +62,7 @@ export const CLI_ERRORS = {
   },
   INTERRUPTED: {
     means:
-      '`halley lab run`, `import`, `restore` or `recover` was stopped before its end; details: imported, after',
+      '`halley lab run`, `call --each`, `import`, `restore` or `recover` was stopped before its end; details: imported, after',
     advice:
       'The same command continues from there: `import` and `restore` with the `--after` that the message names.',
     retry: true
@@ -88,6 +88,12 @@ export const CLI_ERRORS = {
     means:
       '`halley import` or `restore` has stored what was there, but data may be missing, or revisions too low; details: imported',
     advice: 'The message says what. Use a backup of all nodes, or a complete export.',
+    retry: false
+  },
+  LOAD_INCOMPLETE: {
+    means:
+      '`halley call --each` has read its whole file, but calls were refused, or may not have run; details: called, skipped, refused, unknown',
+    advice: 'The lines before this one say which. Correct those records, and repeat the command.',
     retry: false
   },
   CLASSES_ABSENT: {
