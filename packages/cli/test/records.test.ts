@@ -65,6 +65,7 @@ test('a mistake is refused with its line and its cause', async (t) => {
   const cases = [
     ['', /is empty/],
     ['ID,name\na,b', /no line is a header with id/],
+    ['id,price\na,1\nTotal,1\n', /line 3: .*a total/],
     ['id,id\na,b', /line 1: two columns/],
     ['id,name\na,b\nc,d,e', /line 3: the row has 3 cells/],
     ['id,name\na,b\nc,"d\ne,f', /line 3: a quote/],

@@ -45,6 +45,7 @@ export async function* csvRecords(
     () => {}
   )
   let names: string[] | undefined
+  let totalLine: number | undefined
   try {
     for await (const { record: cells, info } of rows) {
       const line = info.lines - cells.join('').split('\n').length + 1
@@ -52,6 +53,7 @@ export async function* csvRecords(
       // Files that were joined repeat the header.
       const isHeader = names.every((name, at) => name === cells[at]?.trim())
       if (isHeader || cells.every((cell) => cell === '')) continue
+      totalLine = /^(?:(?:grand )?totals?|sum):?$/i.test(cells[0] ?? '') ? line : undefined
       yield { line, fields: fieldsOf(cells, names, types, delimiter, line) }
     }
   } catch (error) {
@@ -62,6 +64,8 @@ export async function* csvRecords(
       ? atLine(line, 'a quote in this line or a later one is not closed')
       : atLine(Number(error.lines), error.message)
   }
+  if (totalLine !== undefined)
+    throw atLine(totalLine, 'the last row looks like a total; remove it, or move it up if it is a record')
 }
 
 function findHeader(head: string, fields: readonly string[]): { line: number; delimiter: string } {
