@@ -16,7 +16,7 @@ const PROBE_MS = 5_000
 /** The interval of the probes while a request waits. */
 const RECHECK_MS = 3_000
 
-export class Failover implements NodeChoice {
+class Failover implements NodeChoice {
   /** In the order of preference. A node that fails moves to the end. */
   nodes: readonly string[]
   #chosen: Promise<string> | undefined
@@ -77,7 +77,7 @@ export class Failover implements NodeChoice {
 }
 
 /** Undefined for a single node, which needs no probes. */
-export function failoverOf(nodes: readonly string[]): Failover | undefined {
+export function failoverOf(nodes: readonly string[]): NodeChoice | undefined {
   const distinct = [...new Set(nodes)]
   return distinct.length > 1 ? new Failover(distinct) : undefined
 }
