@@ -169,6 +169,18 @@ test('the undo of a rollout', async (t) => {
     assert.deepEqual(await balances(), expected(1011))
   })
 
+  await t.test('follows a pause, and keeps the instances that were created during it', async () => {
+    const rollout = async (verb: string) => (await captured('class', verb, 'account', '--node', url)).out
+    await deploy({ account: quiet(ZEROING) }, '--percent', '40')
+    assert.match(await rollout('pause'), /no further instance of account gets version/)
+    assert.match(await rollout('resume'), /for 40 % of the instances/)
+    await rollout('pause')
+    const late = keysOf('account', 40).findLast((key) => isInShare(key, 40)) as string
+    await call(late, 'earn', 5)
+    await halley('undo', '--yes')
+    assert.deepEqual([await balances(), await call(late, 'read')], [expected(1011), 1005])
+  })
+
   await t.test('leaves those alone that it has not reached, also when it is repeated', async (t) => {
     await deploy({ account: quiet(account('if (this.balance > 1001) return null; this.balance = 0')) })
     await earnAll()
