@@ -1,6 +1,8 @@
 // A program that brings its own key, transports and services to createNode, and uses node.libp2p.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { generateKeyPair, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
@@ -29,6 +31,9 @@ describe('a key', () => {
       message: new RegExp(`belongs to the node ${id}, but privateKey`)
     })
     assert.deepEqual(await start({ data, privateKey }), [id, id])
+    rmSync(join(data, 'identity.key'))
+    await assert.rejects(start({ data }), { code: 'FOLDER_OF_ANOTHER_NODE' })
+    assert.deepEqual(await start({ data, privateKey }), [id, id], 'the refused start has left no key behind')
   })
 
   it('of another kind is refused', async (t) => {
@@ -37,7 +42,14 @@ describe('a key', () => {
       code: 'IDENTITY_INVALID',
       message: 'a node needs an Ed25519 key, this one is secp256k1'
     })
-    for (const wrong of [key.publicKey, peerIdFromPrivateKey(key), privateKeyToProtobuf(key), 'text', ''])
+    for (const wrong of [
+      key.publicKey,
+      peerIdFromPrivateKey(key),
+      privateKeyToProtobuf(key),
+      'text',
+      '',
+      null
+    ])
       await assert.rejects(startNode(t, { privateKey: wrong as never }), {
         code: 'IDENTITY_INVALID',
         message: /^privateKey takes a private key of libp2p/
@@ -127,6 +139,9 @@ describe('a service', () => {
       [{ identify: identify() }, /"identify".*leave these out/],
       ...['dht', 'peerStore', 'metrics'].map((name) => [{ [name]: () => ({}) }, /another name/] as const),
       [{ pubsub: {} }, /"pubsub" is not a factory/],
+      [{ records: kadDHT }, /"records" is not a factory/],
+      [{ late: () => Promise.reject(new Error('broken')) }, /"late" is async/],
+      [[identify()], /takes an object/],
       [identify(), /takes an object/]
     ] as const)
       await assert.rejects(startNode(t, { services: services as never }), { code: 'BAD_OPTION', message })
@@ -161,6 +176,16 @@ describe('a service', () => {
       // The folder is no longer locked.
       await (await createNode({ data })).stop()
     })
+})
+
+it('an announced address that nobody can dial is named', async (t) => {
+  const announce = ['/ip4/0.0.0.0/tcp/4001', '/ip4/127.0.0.1/tcp/0/ws', '/ip4/127.0.0.1/tcp/4001']
+  const named: unknown[] = []
+  await startNode(t, {
+    announce,
+    log: ({ event, message }) => event === 'announce-undialable' && named.push(message.split(' ').at(-1))
+  })
+  assert.deepEqual(named, announce.slice(0, 2))
 })
 
 it('a topology hears of the nodes that were met during the start, and of their end', async (t) => {

@@ -27,7 +27,7 @@ export function identityFromBytes(privateKey: Uint8Array): Identity {
 /** The identity for a key that a program brings. @throws NetworkError IDENTITY_INVALID if that is not an Ed25519 private key of libp2p */
 export function identityFromKey(key: PrivateKey): Identity {
   // Programs without types may pass anything, such as a public key, a peer id or bytes.
-  if (typeof key.sign !== 'function' || typeof key.type !== 'string')
+  if (typeof key?.sign !== 'function' || typeof key.type !== 'string')
     throw new NetworkError(
       'IDENTITY_INVALID',
       "privateKey takes a private key of libp2p, as generateKeyPair('Ed25519') and privateKeyFromProtobuf(bytes) of @libp2p/crypto/keys return it"

@@ -1,5 +1,6 @@
 // The first step of a start: checks the options, and opens the node's identity and storage. Nothing is sent to other nodes yet.
 import { randomBytes } from 'node:crypto'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from '@halley/network'
 import { membersOn } from '@halley/node'
@@ -33,17 +34,27 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   // A wrong setting is refused before anything is opened.
   const audience = new Audience(clusterSettings(options))
   const { data, privateKey } = options
-  const given = privateKey === undefined || privateKey === null ? undefined : identityFromKey(privateKey)
+  const given = privateKey === undefined ? undefined : identityFromKey(privateKey)
   if (data !== undefined) prepareDataFolder(data)
   // Whether the node may have run under the same id before, with a database that is gone.
   const isWiped = (given !== undefined || hasFile(data, 'identity.key')) && !hasFile(data, 'halley.mdb')
+  const hadKey = hasFile(data, 'identity.key')
   const identity = await identityOf(data, given)
   const counters = new Counters()
   const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
   const provider = await providerOf(options, settings.isClosed === true, health)
   closers.push(async () => provider?.close())
   health.provider = provider
-  const storage = health.disk.watched(await storageOf(options, identity, health))
+  const unwatched = await storageOf(options, identity, health).catch(async (error: { code?: string }) => {
+    // The key that this start has saved is not the database's, and would keep the right one from being accepted.
+    if (data !== undefined && !hadKey && error.code === 'FOLDER_OF_ANOTHER_NODE')
+      await rm(join(data, 'identity.key'))
+    throw error
+  })
+  const storage = health.disk.watched(unwatched)
+  for (const address of options.announce ?? [])
+    if (UNDIALABLE.test(address))
+      health.log({ ...ANNOUNCE_UNDIALABLE, message: `no peer can dial the announced address ${address}` })
   closers.push(() => storage.close())
   if (isWiped) await markForgetful(storage)
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
@@ -106,6 +117,15 @@ async function providerOf(
   if (!isClosed) log(SIGN_IN_OPEN)
   return provider
 }
+
+/** "Any address" and "any port" mean something only to a listener. */
+const UNDIALABLE = /^\s*\/ip(4\/0\.0\.0\.0|6\/::)\/|\/tcp\/0(\/|\s*$)/
+
+const ANNOUNCE_UNDIALABLE = {
+  level: 'warn',
+  event: 'announce-undialable',
+  remedy: 'Announce the address and the port at which others reach this node'
+} as const
 
 const SIGN_IN_OPEN = {
   level: 'warn',

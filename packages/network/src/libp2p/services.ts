@@ -16,7 +16,7 @@ export class ProgramServices {
 
   /** @throws NetworkError BAD_OPTION */
   constructor(given: ServiceFactories = {}) {
-    if (typeof given !== 'object')
+    if (typeof given !== 'object' || Array.isArray(given))
       throw badOption('services takes an object with a name for each service, as in { pubsub: gossipsub() }')
     this.#given = given
   }
@@ -28,8 +28,7 @@ export class ProgramServices {
   after<BuiltIn extends object>(builtIn: BuiltIn): BuiltIn {
     const factories = Object.entries(this.#given).map(([name, create]) => {
       if (Object.hasOwn(builtIn, name)) throw nameTaken(name)
-      if (typeof create !== 'function')
-        throw badOption(`the service "${name}" is not a factory, such as the result of gossipsub()`)
+      if (typeof create !== 'function') throw notAFactory(name)
       return [name, (components: Parameters<typeof create>[0]) => this.#create(name, create, components)]
     })
     return { ...builtIn, ...Object.fromEntries(factories) }
@@ -49,17 +48,27 @@ export class ProgramServices {
 
   #create<All extends Components>(name: string, create: (components: All) => unknown, components: All) {
     if (hasComponent(components, name)) throw nameTaken(name)
+    let service: unknown
     try {
-      const service = create(components)
-      if (!isStartable(service)) return service
-      for (const phase of [...START, ...STOP]) {
-        const run = service[phase]?.bind(service)
-        if (run !== undefined) service[phase] = () => this.#run(name, phase, run)
-      }
-      return service
+      service = create(components)
     } catch (error) {
       throw failure(name, 'its factory', error)
     }
+    // `gossipsub` without its parentheses returns the factory.
+    if (typeof service === 'function' && !isStartable(service)) throw notAFactory(name)
+    if (service instanceof Promise) {
+      // The refusal below is reported instead, and an unhandled rejection would end the process.
+      service.catch(() => {})
+      throw badOption(
+        `the factory of the service "${name}" is async, which libp2p does not await; wait in its start()`
+      )
+    }
+    if (!isStartable(service)) return service
+    for (const phase of [...START, ...STOP]) {
+      const run = service[phase]?.bind(service)
+      if (run !== undefined) service[phase] = () => this.#run(name, phase, run)
+    }
+    return service
   }
 
   #run(name: string, phase: string, run: () => void | Promise<void>): void | Promise<void> {
@@ -88,6 +97,10 @@ function nameTaken(name: string): NetworkError {
     ? 'every node runs identify, identify push and ping, so leave these out'
     : 'give the service another name'
   return badOption(`the name "${name}" in services is taken by a part of the node: ${remedy}`)
+}
+
+function notAFactory(name: string): NetworkError {
+  return badOption(`the service "${name}" is not a factory, such as the result of gossipsub()`)
 }
 
 function badOption(message: string): NetworkError {
