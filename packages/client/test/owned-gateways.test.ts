@@ -56,7 +56,7 @@ test('one of two gateways cannot hide the latest write, or make it unreadable', 
   await assert.rejects(get([forged], [forged]), { code: 'SIGNATURE_INVALID' })
 })
 
-test('one of two gateways cannot bring back what the rules have removed', async () => {
+test('a gateway with earlier rules brings back nothing that the later ones have removed', async () => {
   const before = [
     await rules(10, { writers: [bob.id], validator: 'lax' }),
     await entry(bob, 11, 'of a revoked writer'),
@@ -72,6 +72,12 @@ test('one of two gateways cannot bring back what the rules have removed', async 
   )
   const strict = { validator: 'strict', history: { ...revoked.history, validator: 30 } }
   assert.deepEqual((await get(before, [latest, await rules(30, strict)])).entries, [])
+})
+
+test('a gateway that shows the latest rules cannot add an entry of a banned user', async () => {
+  const banning = await rules(20, { validator: 'lax', banned: [eve.id] })
+  const { entries, forged } = await get([banning, await entry(eve, 13, 'spam', 'note')], [banning])
+  assert.deepEqual([entries, forged], [[], 1])
 })
 
 test('a gateway that fails is replaced, and never makes one answer enough', async () => {
@@ -98,7 +104,7 @@ test('a watch shows a write that one gateway withholds, and says when too few an
   assert.equal((await watch.next()).value?.value, 'latest')
   honest.states.show({ error: DOWN })
   const { value: change } = await watch.next()
-  assert.deepEqual([change?.value, change?.error], ['latest', DOWN])
+  assert.deepEqual([change?.value, change?.error?.code], ['latest', DOWN.code])
   await watch.return()
   assert.ok([liar, honest].every(({ signals }) => signals[0]?.aborted))
 })

@@ -97,7 +97,14 @@ function merged(key: string, shown: readonly Shown[], needed: number, total: num
   )
   const forgeries = errors.length - failures.length
   if (answers.length > 0 && answers.length + forgeries >= needed) return union(key, answers, forgeries)
-  return shown.length === total || total - failures.length < needed ? (failures[0] ?? errors[0]) : undefined
+  if (shown.length < total && total - failures.length >= needed) return undefined
+  const [failure = errors[0]] = failures
+  if (!(failure instanceof HalleyError) || failures.length === 0) return failure
+  return new HalleyError(
+    failure.code,
+    `fewer than ${needed} gateways answer: ${failure.message}`,
+    failure.details
+  )
 }
 
 /** The latest entries that the latest rules permit. */
