@@ -22,7 +22,7 @@ import { meteredInterpreter } from './wasm/interpreter-binary.ts'
 export interface SandboxOptions {
   /** Overrides of the default limits, for all invocations. */
   readonly limits?: Partial<Limits>
-  /** The same for invocations with `isDeployed`. Default: `limits`. */
+  /** The limits of invocations with `isDeployed`. Default: `limits`. */
   readonly deployedLimits?: Partial<Limits>
   /**
    * Worker threads. With 0 handlers run in the caller's own thread, and block it: outcomes and counts are the same, but nothing queues, and

@@ -124,9 +124,14 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
   const endDowngrade = announces(t, older, OLDEST_PEER)
   await nodes.start('c')
   await startAt(OLDEST_PEER.forms, 'mixed')
+  const code = await classCode("export default class { fail() { return new DOMException('no').code } }")
+  const warningsOf = async (name: string) =>
+    `${(await eventually(() => a.classes.deploy(name, { code }))).warnings}`
+  assert.match(await warningsOf('mixed'), /a node of the cluster runs 0\.3\.0/)
   endDowngrade()
   await nodes.start('c')
   await startAt(OWN_FORMS, 'upgraded')
+  assert.doesNotMatch(await warningsOf('upgraded'), /0\.3\.0/)
 
   const finish = async (id: string) => {
     const run = a.workflow('flow', id)

@@ -135,7 +135,7 @@ export class Machine {
     return this.#attempt(short, bounds, mayWait)
   }
 
-  /** The same for the resumption of an attempt that has waited. The bounds cover all its parts together. Without a reply, the chain is gone. */
+  /** Resumes an attempt that has waited. The bounds cover all its parts together. Without a reply, the chain is gone. */
   attemptAgain({ chain: number, frame }: MachineRequest, bounds: Bounds): Attempted {
     const chain = this.#chains.take(number)
     if (chain === undefined || frame.length > bounds.frameBytes) return { steps: 0 }

@@ -69,7 +69,7 @@ const OVERHEADS: Overheads = {
   extraSteps: MAX_INT32
 }
 
-/** The same budgets for an attempt: only enough for small values. */
+/** The budgets of an attempt: only enough for small values. */
 export const ATTEMPT_OVERHEADS = attemptOverheads(ATTEMPT.limits, INPUT.smallBytes, MAX_INT32)
 
 /** Deployed code may have large inputs and modules. What these add to its steps could hold the thread for long. */

@@ -27,7 +27,7 @@ export function examined(
   }
 }
 
-/** The same under the current budget. */
+/** Describes the problems of the items, within the current budget. */
 export function examine(interpreter: Interpreter, items: Pointer, names: readonly string[]): string {
   const { bytes } = encodeParts(names.map((value) => ({ name: 'a name', value, maxBytes: Infinity })))
   const operands = [items, deserialise(interpreter, bytes)]

@@ -38,7 +38,7 @@ export function ringMemory(): SharedArrayBuffer {
 
 class Ring {
   readonly numbers: Float64Array
-  /** The same memory as 64-bit integers. */
+  /** The shared memory, viewed as 64-bit integers. */
   readonly integers: BigUint64Array
   readonly bytes: Uint8Array
   protected readonly control: Int32Array

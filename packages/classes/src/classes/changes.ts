@@ -12,10 +12,12 @@ import {
   hasIntl,
   migrationProgressOf,
   NO_ATTACHMENTS,
+  OWN_FORMS,
   orderedKey,
   PLAIN_VALUE_BYTES,
   planUpgrade,
   RULES,
+  rulesOfLevel,
   sha256,
   TRIAL_PAYLOAD,
   type UpgradePlan,
@@ -39,7 +41,7 @@ interface Tried {
   upgrade(given: Partial<Invocation>): Promise<Succeeded | undefined>
 }
 
-type Parts = Pick<ClassParts, 'self' | 'wall' | 'evaluate' | 'isPrivate'>
+type Parts = Pick<ClassParts, 'self' | 'wall' | 'evaluate' | 'isPrivate' | 'readByAll'>
 
 /** @param former undefined for a new class */
 export async function changesOf(
@@ -53,6 +55,9 @@ export async function changesOf(
   const newMethods = without(methodsOf(next), methodsOf(former ?? next))
   const closed = without(methodsOf(former ?? next), methodsOf(next))
   const warnings = bundlerWarnings(former?.code, next.code)
+  // A run keeps the rules that it began with, but an instance gets those of the node that runs it.
+  const hasOlderMember = declaredRules(next.code) > rulesOfLevel(parts.readByAll?.() ?? OWN_FORMS)
+  if (hasOlderMember && !next.isWorkflow && USES_STANDARDS.test(next.code)) warnings.push(MIXED_STREAMS)
   if (closed.length > 0)
     warnings.push(`clients can no longer call ${closed.join(', ')}; if some still do, roll back`)
   if (former === undefined || former.code === next.code) return { newMethods, warnings }
@@ -84,6 +89,10 @@ function bundlerWarnings(former: string | undefined, code: string): string[] {
 /** Signs that code can tell the standards from the first rules: it makes streams or exceptions, or may read the code of an abort. */
 const OWN_STREAMS = /\b(?:new|extends) (?:(?:Readable|Writable|Transform)Stream|DOMException)\b/
 const ABORTS = /\bAbort(?:Signal|Controller)\b/
+
+const USES_STANDARDS = /\b(?:(?:Readable|Writable|Transform)Stream|DOMException)\b/
+const MIXED_STREAMS =
+  'a node of the cluster runs 0.3.0, whose streams and DOMException do not follow the standard; calls that it serves behave differently until it is upgraded'
 
 function streamWarnings(former: string, code: string): string[] {
   const isRevised = declaredRules(former) < RULES.standards && declaredRules(code) >= RULES.standards
