@@ -38,7 +38,7 @@ const RELOADER_PATH = '/.halley/reload.js'
  * The script that each page loads. It compares an id that changes with each save, so it also notices a save or a restart that happened
  * while it was disconnected.
  */
-const RELOADER = `const edition = new URL(import.meta.url).search.slice(1)
+const RELOADER = `const edition = document.querySelector('script[data-halley-edition]').dataset.halleyEdition
 const connect = () => {
   const socket = new WebSocket('ws://' + location.host)
   socket.onmessage = ({ data }) => data !== edition && location.reload()
@@ -187,7 +187,7 @@ export class PageServer {
     const type = extname(file).toLowerCase()
     if (!PAGE_FILE.test(type) || !isFile(file)) return refusal(404, `there is no ${path} in ${this.#site}`)
     this.#saves.watch(file)
-    const script = `\n<script type="module" src="${RELOADER_PATH}?${this.#buildId}"></script>`
+    const script = `\n<script type="module" src="${RELOADER_PATH}" data-halley-edition="${this.#buildId}"></script>`
     return { type, body: type === '.html' ? (await readText(file)) + script : await readFile(file) }
   }
 
