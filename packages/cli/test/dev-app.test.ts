@@ -100,7 +100,7 @@ test('dev serves a page alone, at its base and with its headers', async (t) => {
   )
   await dev.complains('_headers:4 is ignored')
   // The policy would block an inline script.
-  const [, reloader] = /<script type="module" src="([^"]+)"[^>]*><\/script>$/.exec(await index.text()) ?? []
+  const [, reloader] = /<script type="module" src="([^"]+)"><\/script>$/.exec(await index.text()) ?? []
   assert.match(await (await page(reloader!)).text(), /location\.reload/)
   assert.match(await (await page('/game/page.js')).text(), /"started"\)/)
   assert.equal((await page('/_headers')).status, 404)

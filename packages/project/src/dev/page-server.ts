@@ -31,17 +31,17 @@ const PAGE_FILE =
 
 const SCRIPT = /\.(?:m?[jt]s|[jt]sx)$/i
 
-/** Not inline, which a page's Content-Security-Policy may forbid. */
-const RELOADER_PATH = '/.halley/reload.js'
+/** The script below is not inline, which a page's Content-Security-Policy may forbid. */
+const RELOADER_PATH = /^\/\.halley\/reload-([0-9a-f-]+)\.js$/
 
 /**
  * The script that each page loads. It compares an id that changes with each save, so it also notices a save or a restart that happened
  * while it was disconnected.
  */
-const RELOADER = `const edition = document.querySelector('script[data-halley-edition]').dataset.halleyEdition
+const reloader = (edition: string): string => `
 const connect = () => {
   const socket = new WebSocket('ws://' + location.host)
-  socket.onmessage = ({ data }) => data !== edition && location.reload()
+  socket.onmessage = ({ data }) => data !== '${edition}' && location.reload()
   socket.onclose = () => setTimeout(connect, 1000)
 }
 connect()`
@@ -145,7 +145,8 @@ export class PageServer {
     if (isForeign(request)) return refusal(403, 'halley dev serves only its own pages, at localhost')
     const path = pathOf(request)
     if (path === KEYS_PATH) return { type: '.json', body: JSON.stringify(this.#signIn.keySet) }
-    if (path === RELOADER_PATH) return { type: '.js', body: RELOADER }
+    const [, edition] = RELOADER_PATH.exec(path ?? '') ?? []
+    if (edition !== undefined) return { type: '.js', body: reloader(edition) }
     if (path === undefined || /[\\\0]|\/\.|\/node_modules\//i.test(path)) return refusal(404, 'not found')
     if (path.endsWith('/halley.json')) {
       const jwt = await this.#signIn.jwtFor(
@@ -187,7 +188,7 @@ export class PageServer {
     const type = extname(file).toLowerCase()
     if (!PAGE_FILE.test(type) || !isFile(file)) return refusal(404, `there is no ${path} in ${this.#site}`)
     this.#saves.watch(file)
-    const script = `\n<script type="module" src="${RELOADER_PATH}" data-halley-edition="${this.#buildId}"></script>`
+    const script = `\n<script type="module" src="/.halley/reload-${this.#buildId}.js"></script>`
     return { type, body: type === '.html' ? (await readText(file)) + script : await readFile(file) }
   }
 
