@@ -14,7 +14,7 @@ const DEPENDS_ON_RULES =
  * The keys of such runs in the data folder of a stopped node. Runs that have failed count, because they may be resumed.
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
-export function findNewerRuns(folder: string): Promise<string[]> {
+export async function findNewerRuns(folder: string): Promise<string[]> {
   const found = withStorages([folder], function* (storages) {
     const dependence = new Map<string, boolean>()
     for (const [key, record] of recordsOnDisks(storages.map(orderDisk))) {
@@ -25,7 +25,9 @@ export function findNewerRuns(folder: string): Promise<string[]> {
       if (dependence.get(hash)) yield key
     }
   })
-  return Array.fromAsync(found)
+  const keys: string[] = []
+  for await (const key of found) keys.push(key)
+  return keys
 }
 
 function isNewerRun({ code, state }: Sibling): boolean {
