@@ -166,6 +166,21 @@ test('a share fails queries only if its upgrade would change entries', async (t)
   }
 })
 
+test('an onUpgrade that cannot be followed fails the queries of a share, also if only its helper is edited', async (t) => {
+  const { node, deploy, list, swept } = await start(t)
+  const stepping = (step: string) =>
+    note('isPrivate', `static steps = [${step}]; onUpgrade() { for (const step of Note.steps) step(this) }`)
+  await deploy(await stepping(''))
+  assert.deepEqual(await list(), publicNotes({ isPrivate: false }))
+  await swept()
+  const { warnings = [] } = await deploy(await stepping('(note: Note) => { note.isPrivate = true }'), 30)
+  assert.match(warnings.join(), /only a share .* cannot follow; to avoid that, set each field by name/)
+  await assert.rejects(list(), blocked(/version 3 may change rank in a part of onUpgrade/))
+  const passing = await note('isPrivate', 'onUpgrade() { Object.freeze(this.rank) }')
+  const tried = await node.classes.deploy('note', { code: passing, dryRun: true })
+  assert.deepEqual(tried.warnings ?? [], [], 'a number that is passed on stays as it is')
+})
+
 test('a rename in three deploys keeps queries answering, also for shares', async (t) => {
   const { deploy, list, swept } = await start(t)
   const copy = 'if (previous.isPrivate !== undefined) this.isHidden = previous.isPrivate'

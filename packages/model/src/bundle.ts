@@ -39,6 +39,12 @@ export interface UpgradeNotes {
   readonly writes: readonly (readonly [path: string, digest: string])[]
 }
 
+/** Ends the path of a write that names no property: `*` may change any field, and `tags.*` anything inside that field. */
+export const ANY_PROPERTY = '*'
+
+/** Takes the place of the hash if a write depends on code that was not read. No earlier version is known to have made the same write. */
+export const UNSEEN_CODE = 'unseen'
+
 /** A comment for the bundle of a class that has an `onUpgrade`. */
 export function upgradeLine(notes: UpgradeNotes | undefined): string {
   if (notes === undefined) return ''

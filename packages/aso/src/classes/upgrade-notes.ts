@@ -1,24 +1,33 @@
 // Notes which properties an onUpgrade changes, so that queries do not read an indexed field that is about to get another meaning, as from
-// euros to cents (classes/src/classes/shapes.ts). It follows calls of the class's own methods, and of functions in the same file.
+// euros to cents (classes/src/classes/shapes.ts). upgrade-reach.ts finds the code to read, and upgrade-escapes.ts what it
+// may change without naming it.
 import type { Node } from '@babel/types'
-import { sha256, type UpgradeNotes } from '@halley/model'
-import { keyOf, type Module, walk } from '../bundle/module.ts'
+import { ANY_PROPERTY, sha256, UNSEEN_CODE, type UpgradeNotes } from '@halley/model'
+import { keyOf, walk } from '../bundle/module.ts'
 import type { Declared } from './fields.ts'
-import { CHANGING, isOfObject, targetOf } from './previous.ts'
+import { CHANGING, isOfObject } from './previous.ts'
+import { Escapes, targetsOf } from './upgrade-escapes.ts'
+import { isCall, isMember, UpgradeReach } from './upgrade-reach.ts'
 
 /** Undefined if the class has no onUpgrade. */
 export function upgradeNotes(chain: readonly Declared[]): UpgradeNotes | undefined {
-  const reached = new Map(methodsNamed('onUpgrade', chain))
-  if (reached.size === 0) return undefined
+  const reach = new UpgradeReach(chain)
+  if (reach.functions.size === 0) return undefined
+  const digest = digestOf(Array.from(reach.functions, ([body, module]) => module.textOf(body)))
   const writes: [path: string, digest: string][] = []
-  // The loop also visits the functions that it adds.
-  for (const [body, module] of reached)
+  /** The digest for each path that escapes. */
+  const escaping = new Map<string, string>()
+  for (const [body, module] of reach.functions) {
     walk(body, (node) => {
-      for (const [called, owner] of calledBy(node, module, chain)) reached.set(called, owner)
-      for (const path of writtenBy(node))
+      for (const path of reach.results.has(node) ? keysOf(node) : writtenBy(node))
         if (path !== '') writes.push([path, digestOf([module.textOf(node)])])
     })
-  return { digest: digestOf(Array.from(reached, ([body, module]) => module.textOf(body))), writes }
+    for (const { field, isUnseen } of new Escapes(reach, body, module).all()) {
+      const path = field === undefined ? ANY_PROPERTY : `${field}.${ANY_PROPERTY}`
+      if (isUnseen || !escaping.has(path)) escaping.set(path, isUnseen ? UNSEEN_CODE : digest)
+    }
+  }
+  return { digest, writes: [...writes, ...escaping] }
 }
 
 /** Formatting does not count. */
@@ -26,33 +35,9 @@ function digestOf(texts: readonly string[]): string {
   return sha256(texts.join().replace(/[\s;'"]/g, '')).slice(0, 8)
 }
 
-function methodsNamed(name: string, chain: readonly Declared[]): [Node, Module][] {
-  return chain.flatMap(({ node, module }) =>
-    node.body.body
-      .filter((member) => 'params' in member && 'key' in member && keyOf(member) === name)
-      .map((method): [Node, Module] => [method, module])
-  )
-}
-
-function calledBy(node: Node, module: Module, chain: readonly Declared[]): [Node, Module][] {
-  if (node.type !== 'CallExpression') return []
-  const { callee } = node
-  if ('object' in callee && callee.object.type === 'ThisExpression')
-    return methodsNamed(pathOf(callee), chain)
-  if (callee.type !== 'Identifier') return []
-  return module.declarations
-    .flatMap((one): Node[] => (one.type === 'VariableDeclaration' ? one.declarations : [one]))
-    .filter((one) => 'id' in one && one.id?.type === 'Identifier' && one.id.name === callee.name)
-    .map((declaration) => [declaration, module])
-}
-
 /** The paths of the properties that a node sets, deletes or changes in place. */
 function writtenBy(node: Node): string[] {
-  const target = targetOf(node)
-  if (target !== undefined) return [pathOf(target)]
-  // An object that onUpgrade returns replaces the state.
-  if (node.type === 'ReturnStatement') return keysOf(node.argument)
-  if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return []
+  if (!isCall(node)) return targetsOf(node).map(pathOf)
   const { callee } = node
   if (isOfObject(callee, 'assign')) return node.arguments.flatMap(keysOf)
   const names = pathOf(callee).split('.')
@@ -67,7 +52,7 @@ function keysOf(node: Node | null | undefined): string[] {
 
 /** The names after the first object: `lines.price` for `this.lines[0].price`, and nothing for a variable. */
 function pathOf(node: Node): string {
-  if (node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression')
+  if (isMember(node))
     return [pathOf(node.object), keyOf({ key: node.property, computed: node.computed })]
       .filter(Boolean)
       .join('.')

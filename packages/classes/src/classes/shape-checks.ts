@@ -15,7 +15,7 @@ import { tried } from './changes.ts'
 import { definitionsOf } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, latestOf } from './record.ts'
-import { type Fit, fitOf, type Shape } from './shapes.ts'
+import { type Fit, fitOf, type Shape, UNFOLLOWED } from './shapes.ts'
 import type { Sources } from './sources.ts'
 
 /** A misfit is a whole clause here, and comes with the version of the instances. */
@@ -82,15 +82,11 @@ export class ShapeChecks {
     )
     const until =
       after.percent < 100 ? 'for as long as only a share is upgraded' : 'until all instances are upgraded'
-    const advice =
-      reader.origin < reader.version
-        ? 'to bring back the earlier states too, use "halley undo"'
-        : 'to avoid that, fill a new field in one deploy, and index it in the next'
     return Object.keys(reader.indexes).flatMap((index) => {
       const fit = instances.map((instance) => fitOf(reader, index, instance)).find((one) => 'misfit' in one)
       return fit === undefined
         ? []
-        : `queries of the index ${index} fail ${until}, because this version ${fit.misfit}; ${advice}`
+        : `queries of the index ${index} fail ${until}, because this version ${fit.misfit}; ${adviceOn(fit.misfit, reader)}`
     })
   }
 
@@ -140,6 +136,13 @@ export class ShapeChecks {
       throw error
     }
   }
+}
+
+function adviceOn(misfit: string, { origin, version }: Shape): string {
+  if (origin < version) return 'to bring back the earlier states too, use "halley undo"'
+  return misfit.endsWith(UNFOLLOWED)
+    ? 'to avoid that, set each field by name, as in this.count = 0, and pass neither this nor an indexed object to other code; or remove an onUpgrade that has done its work'
+    : 'to avoid that, fill a new field in one deploy, and index it in the next'
 }
 
 /** For groups that do not count their instances, as beside a node of release 0.3.0. */

@@ -9,7 +9,18 @@
 //   adds one, and the entry is as without it      yes                                  no
 //   removes one                                   yes                                  no
 //   adds any other, renames or converts one       no                                   no
-import type { ClassFields, IndexDefinition, IndexDefinitions, UpgradeNotes, Value } from '@halley/model'
+import {
+  ANY_PROPERTY,
+  type ClassFields,
+  type IndexDefinition,
+  type IndexDefinitions,
+  UNSEEN_CODE,
+  type UpgradeNotes,
+  type Value
+} from '@halley/model'
+
+/** Ends a misfit that is only suspected. */
+export const UNFOLLOWED = 'in a part of onUpgrade that Halley cannot follow'
 
 /** What is known about the states of one version. */
 export interface Shape {
@@ -44,6 +55,8 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
   for (const path of pathsOf(definition)) {
     if (reader.origin < instance.origin && isRewritten(path, reader, instance))
       return { misfit: `has code from before an onUpgrade changed ${path}` }
+    if (reader.origin < instance.origin && mayBeRewritten(path, reader, instance))
+      return { misfit: `has code from before an onUpgrade that may have changed ${path}` }
     const misfit = changeOf(path, instance, reader)
     if (misfit === undefined) continue
     const value = addedValue(path, instance, reader)
@@ -64,7 +77,8 @@ function changeOf(path: string, earlier: Shape, later: Shape): string | undefine
   if (!has(later, field)) return `removes the field ${field}`
   const [was, is] = [typeIn(earlier, path), typeIn(later, path)]
   if (was && is && was !== is) return `changes ${path} from a ${was} to a ${is}`
-  return isRewritten(path, earlier, later) ? `changes ${path} in onUpgrade` : undefined
+  if (isRewritten(path, earlier, later)) return `changes ${path} in onUpgrade`
+  return mayBeRewritten(path, earlier, later) ? `may change ${path} ${UNFOLLOWED}` : undefined
 }
 
 /** The value that an upgrade gives to a new field, or null if it gives none. Undefined unless that is certain, and the same for all. */
@@ -75,6 +89,7 @@ function addedValue(path: string, earlier: Shape, later: Shape): Value | undefin
   const kept = namesIn(later.fields)
   if (namesIn(earlier.fields).some((name) => !kept.includes(name))) return undefined
   if (later.upgrade !== undefined && later.upgrade.digest !== earlier.upgrade?.digest) return undefined
+  if (mayBeRewritten(path, earlier, later)) return undefined
   return later.fields.valued.includes(fieldOf(path)) ? later.initial.get(path) : null
 }
 
@@ -88,10 +103,26 @@ function isSameEntry({ key, where }: IndexDefinition, path: string, value: Value
 
 /** Whether the later onUpgrade writes to the field in a way that the earlier one does not. */
 function isRewritten(path: string, earlier: Shape, later: Shape): boolean {
-  const known = earlier.upgrade?.writes.map(([, digest]) => digest) ?? []
-  return !!later.upgrade?.writes.some(
-    ([written, digest]) => !known.includes(digest) && overlaps(written, path)
+  return newWrites(earlier, later).some(
+    (written) => !written.endsWith(ANY_PROPERTY) && overlaps(written, path)
   )
+}
+
+/** Whether the later onUpgrade may change the field without naming it. */
+function mayBeRewritten(path: string, earlier: Shape, later: Shape): boolean {
+  const field = fieldOf(path)
+  const written = newWrites(earlier, later)
+  // Code that is given a number or a text cannot change the field that it came from.
+  const isPrimitive = ['string', 'number', 'bigint', 'boolean'].includes(typeof later.initial.get(field))
+  return written.includes(ANY_PROPERTY) || (!isPrimitive && written.includes(`${field}.${ANY_PROPERTY}`))
+}
+
+/** The paths of the writes that the earlier onUpgrade is not known to make too. */
+function newWrites(earlier: Shape, later: Shape): string[] {
+  const known = earlier.upgrade?.writes.map(([, digest]) => digest) ?? []
+  return (later.upgrade?.writes ?? [])
+    .filter(([, digest]) => digest === UNSEEN_CODE || !known.includes(digest))
+    .map(([path]) => path)
 }
 
 /** A written path may lack its beginning, as `amount` for `bids.amount` does in a loop over the bids. So only the ends are compared. */
