@@ -118,6 +118,22 @@ test('a rollback stops a migration, and it continues when it returns', async (t)
   assert.equal((await instance.census()).seen, 1_000)
 })
 
+test('neither warnings nor dry runs show the timer and the field of a migration', async (t) => {
+  const { node } = await filled(t, 1)
+  const idle = 'idle: { each() {} }'
+  const [plain, migrating] = [await shop(), await shop(idle)]
+  assert.partialDeepStrictEqual(await node.classes.tryUpgrade('shop', { code: migrating }), {
+    tried: 1,
+    changed: 0
+  })
+  const warns = async (code: string) =>
+    /onTimer is gone/.test((await node.classes.deploy('shop', { code })).warnings?.join() ?? '')
+  const timed = await shop(idle, 'onTimer() {}')
+  const warned = []
+  for (const code of [migrating, plain, timed, plain, timed, migrating]) warned.push(await warns(code))
+  assert.deepEqual(warned, [false, false, false, true, false, true])
+})
+
 test('a class is upgrading until its migrations have ended, and its status shows how far they are', async (t) => {
   const { network, node, instance } = await filled(t, 1_000)
   await node.classes.deploy('shop', { code: await shop(MOVE.replace('each(', 'batch: 5, each(')) })

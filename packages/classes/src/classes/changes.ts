@@ -10,6 +10,7 @@ import {
   decodeValue,
   encodeValue,
   hasIntl,
+  hasMigrations,
   migrationProgressOf,
   NO_ATTACHMENTS,
   OWN_FORMS,
@@ -65,7 +66,7 @@ export async function changesOf(
   if (before !== undefined && after !== undefined)
     warnings.push(
       ...addedEffects(before.outcome, after.outcome),
-      ...removedHandlers(before.outcome, after.outcome),
+      ...removedHandlers(ownHandlers(before.outcome, former), ownHandlers(after.outcome, next)),
       ...removedMigrations(before.outcome, after.outcome),
       ...(await fieldWarnings(before, after))
     )
@@ -161,12 +162,17 @@ function addedEffects(before: Succeeded, after: Succeeded): string[] {
   ]
 }
 
-function removedHandlers(before: Succeeded, after: Succeeded): string[] {
+/** Those that the author has written. Migrations bring an onTimer for their own timer, which an upgrade clears when they are gone. */
+function ownHandlers({ handlers }: Succeeded, { code = '' }: Version): readonly string[] {
+  return hasMigrations(code) && !/\bonTimer\(/.test(code) ? without(handlers, ['onTimer']) : handlers
+}
+
+function removedHandlers(before: readonly string[], after: readonly string[]): string[] {
   const advice: Record<string, string> = {
     onTimer: 'timers that are set keep failing; clear them in onUpgrade with comet.clearTimer(name)',
     onAnswer: 'answers to earlier sends fail; keep an empty onAnswer until they have arrived'
   }
-  return without(before.handlers, after.handlers).flatMap((handler) =>
+  return without(before, after).flatMap((handler) =>
     handler in advice ? `${handler} is gone, so ${advice[handler]}` : []
   )
 }

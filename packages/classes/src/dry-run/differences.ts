@@ -4,6 +4,7 @@ import {
   type EncodedValue,
   isPlainObject,
   keyText,
+  MIGRATIONS_FIELD,
   PLAIN_VALUE_BYTES,
   ROWS_TABLE,
   toJson
@@ -19,7 +20,7 @@ export function differencesOf(state: EncodedValue, upgraded: Upgraded): Change[]
   if (upgraded.deleteSelf) return [{ what: 'the instance', change: 'removed' }]
   const [before, after] = [state, upgraded.state].map((bytes) => ({ ...(jsonOf(bytes) as object) }))
   const fields = [...entriesOf(before, after)].flatMap(([field, from, to]) =>
-    changeOf(`the field ${field}`, field, from, to)
+    field === MIGRATIONS_FIELD ? [] : changeOf(`the field ${field}`, field, from, to)
   )
   return [...fields, ...rowChanges(upgraded), ...effectsOf(upgraded)]
 }
