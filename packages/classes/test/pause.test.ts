@@ -9,6 +9,7 @@ import {
   paused,
   resumed,
   rollbackTarget,
+  rolledBack,
   swept,
   targetOf
 } from '../src/classes/record.ts'
@@ -31,6 +32,13 @@ test('a pause ends the sweep, and holds until the rollout is resumed', () => {
   assert.deepEqual(targets(deploy(held, 'two')), [1])
   assert.deepEqual([targets(resumed(held)), resumed(held).state], [[2], 'upgrading'])
   assert.deepEqual(targets(pause(resumed(held))), [1])
+})
+
+test('a larger share of the same code does not end a pause, but other code or a rollback to it does', () => {
+  const held = pause(deploy(FIRST, 'two', 30))
+  for (const percent of [50, 100]) assert.equal(deploy(held, 'two', percent), held)
+  assert.deepEqual(targets(deploy(held, 'three')), [3])
+  assert.deepEqual(targets(deploy(rolledBack(held, sha256('two')), 'two')), [2])
 })
 
 test('a pause never falls back on a version that has not reached all instances', () => {

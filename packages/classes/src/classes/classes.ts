@@ -210,9 +210,7 @@ export class NodeClasses {
       const existing = unlessRemoved(before)
       checkOwner(this.#parts, `the class ${name}`, existing, options)
       const after = deployed(
-        isRollback && before !== undefined && latestOf(before).hash !== version.hash
-          ? rolledBack(before)
-          : before,
+        isRollback && before !== undefined ? rolledBack(before, version.hash) : before,
         description,
         version,
         percent

@@ -161,8 +161,8 @@ export function deployed(
     throw new HalleyError('CODE_INVALID', message)
   }
   const isKnownVersion = latestOf(before).hash === hash
-  // No instance goes back to an earlier version, so a share cannot shrink.
-  if (isKnownVersion && percent <= before.percent) return before
+  // No instance goes back to an earlier version, so a share cannot shrink. A paused version spreads only after a resume.
+  if (isKnownVersion && (percent <= before.percent || before.isPaused)) return before
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
   const versions = isKnownVersion ? before.versions : [...before.versions.slice(0, -1), replaced, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
@@ -209,9 +209,10 @@ export function rollbackTarget(record: ClassRecord): number | undefined {
     ?.version
 }
 
-/** The record with the latest code marked as rolled back. */
-export function rolledBack(record: ClassRecord): ClassRecord {
+/** The record with the latest code marked as rolled back. A rollback to that very code asks for it, and so ends a pause. */
+export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord {
   const { hash } = latestOf(record)
+  if (hash === wantedHash) return resumed(record)
   return {
     ...record,
     versions: record.versions.map((one) => (one.hash === hash ? { ...one, isRolledBack: true } : one))

@@ -35,6 +35,7 @@ import {
   example,
   integerOption,
   keyArgument,
+  latestVersion,
   mayChange,
   type ObjectOptions,
   pinArgument,
@@ -54,6 +55,7 @@ import {
   withStall
 } from '@halley/shell'
 import type { Command } from 'commander'
+import type { ClassView } from 'halley'
 import { showWritten } from './put.ts'
 
 interface DeployCommand extends ObjectOptions, SaveOptions {
@@ -144,16 +146,15 @@ async function deployProject(
   refuseFlags(command, ['name'], 'is for one file, not for a project')
   refuseObjectFlags(command)
   const files = await codeFilesOf({ folder, files: [] })
-  const note = (warning: string): void =>
-    terminal.err(options.json ? JSON.stringify({ warning }) : printableLine(`note: ${warning}`))
   for (const { file, why } of await leftOutOf(folder, files))
-    note(`${file} looks like a class or a workflow, and is left out: ${why}`)
+    note(`${file} looks like a class or a workflow, and is left out: ${why}`, options, terminal)
   if (files.length === 0 && (await settingsOf(folder)).page === undefined)
     command.error(
       `error: no file in ${folder === '.' ? 'this folder' : folder} has "export default class" or "export default async function"; name the files, or list them in package.json as {"halley": {"deploy": ["src/server"]}}. A page needs {"halley": {"page": "dist"}}`
     )
   const classes = remoteClasses(options)
   const plans = await plan(await compileAll(files), classes, options.percent)
+  notePauses(plans, options, terminal)
   const releases = await releasesAt(options)
   // A page may need the new methods, so it waits until all instances have them.
   const isWhole = (options.percent ?? 100) === 100
@@ -165,7 +166,7 @@ async function deployProject(
       'CLASSES_ABSENT',
       'the node runs a version that serves no pages, so nothing was deployed; update it'
     )
-  for (const warning of page?.notes ?? []) note(warning)
+  for (const warning of page?.notes ?? []) note(warning, options, terminal)
   if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
   const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
   if (options.dryRun) {
@@ -229,6 +230,7 @@ async function deployFiles(
   const classes = remoteClasses(options)
   if (options.dryRun) {
     const plans = await plan(compiled, classes, options.percent)
+    notePauses(plans, options, terminal)
     await trySave(plans, options, terminal)
     return dryRun(plans, classes, options, terminal)
   }
@@ -241,6 +243,24 @@ async function deployFiles(
   const releases = await releasesAt(options)
   if (releases?.length && (await mayChange(options, ownerOf(releases)))) await addRelease(options, [])
   await report(deployed, options, terminal)
+  notePauses(deployed, options, terminal)
+}
+
+function note(warning: string, { json }: DeployCommand, terminal: Terminal): void {
+  terminal.err(json ? JSON.stringify({ warning }) : printableLine(`note: ${warning}`))
+}
+
+/** @param all the classes as the deploy leaves them */
+function notePauses(
+  all: readonly { readonly view?: ClassView }[],
+  options: DeployCommand,
+  terminal: Terminal
+): void {
+  for (const { view } of all) {
+    if (!view?.isPaused) continue
+    const warning = `version ${latestVersion(view)} of ${view.name} stays paused, and no further instance gets it; "halley class resume ${view.name}" continues its rollout`
+    note(warning, options, terminal)
+  }
 }
 
 function refuseObjectFlags(command: Command): void {

@@ -9,7 +9,7 @@ import {
   sha256,
   TRIAL_PAYLOAD
 } from '@halley/model'
-import type { Compiled } from '@halley/project'
+import { type Compiled, isDeployed } from '@halley/project'
 import type { Terminal } from '@halley/shell'
 import { CliError, Retries } from '@halley/shell'
 import { TRIAL_SANDBOX } from '@halley/testing/trial'
@@ -48,7 +48,7 @@ async function classesToSave(all: readonly Compiled[], options: DeployOptions, r
   for (const one of all) {
     const view = present.find(({ name, state }) => name === one.name && state !== 'removing')
     if (view === undefined) continue
-    if (view.versions.at(-1)?.hash === sha256(one.code) && (options.percent ?? 100) <= view.percent) continue
+    if (isDeployed(one, view, options.percent)) continue
     const list = (await hasOnUpgrade(one.code)) ? classes : code
     list.push(view)
   }

@@ -50,6 +50,12 @@ export async function compileAll(files: readonly string[], chosenName?: string):
   return compiled
 }
 
+/** Whether a deploy would leave the class as it is. A share never shrinks, and a paused version stays paused. */
+export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): boolean {
+  const isCurrent = view.versions.at(-1)?.hash === sha256(code) && view.state !== 'removing'
+  return isCurrent && (percent <= view.percent || view.isPaused === true)
+}
+
 /** Asks the node whether it would take each one that has changed. @throws CliError the first refusal */
 export async function plan(all: readonly Compiled[], cluster: Cluster, percent = 100): Promise<Plan[]> {
   const present = new Map((await cluster.list()).map((view) => [view.name, view]))
@@ -57,8 +63,7 @@ export async function plan(all: readonly Compiled[], cluster: Cluster, percent =
   for (const one of all) {
     const { file, name, code } = one
     const view = present.get(name)
-    const isCurrent = view?.versions.at(-1)?.hash === sha256(code) && view.state !== 'removing'
-    if (isCurrent && percent <= view.percent) {
+    if (view !== undefined && isDeployed(one, view, percent)) {
       plans.push({ ...one, change: 'unchanged', view })
       continue
     }
