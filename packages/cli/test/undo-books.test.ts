@@ -207,3 +207,55 @@ test('the undo of a rollout', async (t) => {
     assert.deepEqual(await balances(), expected(1021))
   })
 })
+
+test('an undo among other deploys', async (t) => {
+  const keys = keysOf('account', 6)
+  const code = (onUpgrade: string) => account(onUpgrade).replace(/^ {2}(?:static senders|transfer).*$/gm, '')
+  const [good, bad] = [code('this.balance += 1'), code('this.balance = 0')]
+  const shop = (edition: number) => `export default class { read() { return ${edition} } }`
+  const { node, halley, deploy, call, balances } = await bank(t, { account: good, shop: shop(1) }, keys)
+  const whole = keys.map(() => 1001)
+  const spoilt = keys.map((key) => (isInShare(key, 40) ? 0 : 1001))
+  assert.deepEqual(new Set(spoilt), new Set([0, 1001]))
+
+  await t.test('finds the version paused that was deployed again', async () => {
+    await deploy({ account: bad }, '--percent', '40')
+    await node.classes.pause('account')
+    for (const flags of [['--dry-run'], []]) {
+      const said = await deploy({}, ...flags)
+      assert.match(said, /version 2 of account stays paused.*"halley class resume account"/)
+      assert.doesNotMatch(said, /saved/)
+    }
+    assert.deepEqual(await balances(), spoilt)
+  })
+
+  await t.test('takes back what a correction did to the instances of the paused version', async () => {
+    await deploy({ account: good })
+    const said = await halley('undo', '--yes')
+    assert.match(said, new RegExp(`; ${spoilt.filter(Boolean).length} never had the new code`))
+    assert.match(said, /had version 2 before this save, and keep what it did.*a further "halley undo"/)
+    await halley('undo', '--yes')
+    assert.deepEqual(await balances(), whole)
+  })
+
+  await t.test('spares nothing that has had bad code since an earlier undo spared it', async () => {
+    await deploy({ account: bad }, '--percent', '40')
+    const [, undo = ''] = /"halley undo (\S+)" takes this undo/.exec(await halley('undo', '--yes')) ?? []
+    const [, first = ''] = /(\S+-deploy) /.exec(await halley('undo', '--list')) ?? []
+    await deploy({ account: bad }, '--no-save')
+    await node.classes.rollback('account')
+    assert.doesNotMatch(await halley('undo', undo, '--dry-run'), /never had/)
+    await halley('undo', first, '--yes')
+    assert.deepEqual(await balances(), whole)
+  })
+
+  await t.test('names the later deploys that made no save', async () => {
+    await deploy({ account: bad })
+    assert.doesNotMatch(await halley('undo', '--dry-run'), /note:/)
+    await deploy({ account: code('this.balance = 2'), shop: shop(2) }, '--no-save')
+    const said = await halley('undo', '--yes')
+    assert.match(said, /the latest deploy of shop .* stays; "halley class rollback shop" takes it back/)
+    assert.match(said, /account was deployed again later .* taken back too/)
+    assert.deepEqual([await balances(), await call('shop/a', 'read')], [whole, 2])
+  })
+})

@@ -35,7 +35,7 @@ export function addUndo(program: Command, terminal: Terminal): void {
       }
       const { action, at, classes } = save.about
       const wanted = {
-        ...{ classes, save },
+        ...{ classes, save, later: saves.slice(0, saves.indexOf(save)) },
         title: `This takes back the ${action} of ${new Date(at).toISOString()}`,
         lines: () => readExport(save.file, { keys: [] }, () => {})
       }

@@ -63,6 +63,8 @@ export class Contents {
   readonly keys = new Set<string>()
   /** For each class, the hashes of the code that its instances have. */
   readonly hashes = new Map<string, Set<string>>()
+  /** For each instance, the hash of its code. */
+  readonly hashOf = new Map<string, string>()
   /** Why objects may be missing. */
   readonly flaws: string[] = []
   readonly sources = new Map<string, Exported>()
@@ -89,7 +91,9 @@ export class Contents {
     for (const version of versionsOf(object)) {
       const stub = parseStub(version?.code)
       const name = classOf(object.key)
-      if (stub !== undefined) this.hashes.set(name, (this.hashes.get(name) ?? new Set()).add(stub.hash))
+      if (stub === undefined) continue
+      this.hashes.set(name, (this.hashes.get(name) ?? new Set()).add(stub.hash))
+      this.hashOf.set(key, stub.hash)
     }
   }
 

@@ -13,6 +13,7 @@ import {
   showCode,
   targetsOf
 } from './classes.ts'
+import { notesOf } from './notes.ts'
 import { type ClassCode, partnersOf, runningCode } from './partners.ts'
 import type { Save } from './saves.ts'
 import { type ClassScope, scopeOf } from './scope.ts'
@@ -27,6 +28,8 @@ export interface Wanted {
   readonly classes: readonly string[]
   /** Absent for a backup, which has all classes. */
   readonly save?: Save
+  /** The saves that were made after it. */
+  readonly later?: readonly Save[]
 }
 
 export interface Plan {
@@ -44,6 +47,8 @@ export interface Plan {
   readonly hasOutboxes: boolean
   /** Why messages may be lost or repeated, with the ways out. */
   readonly risk: string | undefined
+  /** What the user may not expect (notes.ts). */
+  readonly notes: readonly string[]
   goesBack(key: string): boolean
 }
 
@@ -82,7 +87,9 @@ export async function planOf(
       ? undefined
       : {
           isDeploy: save.about.action === 'deploy',
-          before: await save.spared(),
+          // Any code may have reached the instances that a finished undo has spared.
+          before:
+            save.about.action === 'deploy' && save.about.isUndone ? new Set<string>() : await save.spared(),
           canPause: await honoursPauses(retries)
         }
   const classes: Plan['classes'][number][] = []
@@ -101,6 +108,7 @@ export async function planOf(
     absent: [...keys].filter((key) => !contents.keys.has(key)),
     // The new page would call methods that the earlier code lacks.
     release: wanted.action === 'undo' ? await earlierRelease(options, code) : undefined,
+    notes: save === undefined ? [] : notesOf(save, wanted.later ?? [], contents, code, present),
     risk: isIdle ? undefined : riskOf(books, flaw, mayGoBack)
   }
 }
@@ -172,7 +180,7 @@ async function savedClasses(contents: Contents, names: readonly string[]): Promi
 
 /** The plan as `--json` prints it. */
 export function summaryOf(plan: Plan, { at }: Contents) {
-  const { classes, code, present, keys, absent, release, books, risk } = plan
+  const { classes, code, present, keys, absent, release, books, risk, notes } = plan
   const codeOf = (view: ClassView) => {
     const now = present.find(({ name }) => name === view.name)
     return { name: view.name, code: showCode(view, now) }
@@ -187,12 +195,13 @@ export function summaryOf(plan: Plan, { at }: Contents) {
     objects: { restored: keys.size - absent.length, deleted: absent.length },
     page: release?.hasOtherPage === true,
     sends: books.sends.length,
+    ...(notes.length > 0 && { notes }),
     ...(risk !== undefined && { risk })
   }
 }
 
 export function showPlan(title: string, summary: ReturnType<typeof summaryOf>): string {
-  const { at, classes, code, objects, page, sends } = summary
+  const { at, classes, code, objects, page, sends, notes = [] } = summary
   const counts = ({ restored, deleted }: typeof objects, what: string): string =>
     `${plural(restored, `${what} gets its`, `${what}s get their`)} earlier state, rows and timers; ${plural(deleted, `newer ${what} is`, `newer ${what}s are`)} deleted`
   const others = (spared: number): string =>
@@ -212,6 +221,7 @@ export function showPlan(title: string, summary: ReturnType<typeof summaryOf>): 
         ]),
     ...(page ? ['  the earlier page is served again'] : []),
     `All that was written to these since ${since} is lost. Everything else stays as it is.`,
-    'Their webhooks since then are not recalled, nor are the messages between them and objects without a class.'
+    'Their webhooks since then are not recalled, nor are the messages between them and objects without a class.',
+    ...notes.map((note) => `note: ${note}`)
   ].join('\n')
 }

@@ -37,11 +37,18 @@ export async function scopeOf(
   const { versions, isComplete } = await instancesOf(now, retries)
   const isSpared = (key: string): boolean => {
     if (now === undefined || sparing === undefined) return false
-    if (!sparing.isDeploy) return sparing.before.has(key)
+    if (!sparing.isDeploy) {
+      // An undo gives the instances that it spares the code that they have. Other code comes from a later deploy.
+      const hash = contents.hashOf.get(key)
+      const isUntouched =
+        hash === undefined || otherVersions(now, key, latestVersion(saved), hash).length === 0
+      return sparing.before.has(key) && isUntouched
+    }
     const version = versions.get(key)
     // Whatever is created during a pause gets the earlier code.
     if (version === undefined && !contents.keys.has(key) && now.isPaused) return true
-    const others = otherVersions(saved, now, bareKey(key))
+    // A version above the stable one may have spread since the save, also if it was paused then.
+    const others = otherVersions(now, key, saved.stable, targetsOf(saved)[0]?.hash)
     if (version === undefined) return others.length === 0
     if (sparing.before.has(key)) return !others.includes(version)
     const isSettled = isComplete && (sparing.canPause || now.state === 'current')
@@ -57,17 +64,15 @@ export async function scopeOf(
   }
 }
 
-/** The versions with other code that a rollout has brought to this key since the save, or would have. */
-function otherVersions(saved: ClassView, now: ClassView, key: string): number[] {
-  const [earlier, partial] = targetsOf(saved)
-  const first = latestVersion(saved) + Number(partial === undefined)
-  const numbers = Array.from({ length: latestVersion(now) - first + 1 }, (_, at) => first + at)
+/** The versions above `after` that a rollout has brought to this key, or would have, and whose code is not `hash`. */
+function otherVersions(now: ClassView, key: string, after: number, hash: string | undefined): number[] {
+  const numbers = Array.from({ length: latestVersion(now) - after }, (_, at) => after + 1 + at)
   return numbers.filter((number) => {
     const version = now.versions.find((one) => one.version === number)
     // The catalog has dropped it, so it may have been anything.
     if (version === undefined) return true
     const percent = number === latestVersion(now) ? now.percent : (version.percent ?? 100)
-    return version.hash !== earlier?.hash && isInShare(key, percent)
+    return version.hash !== hash && isInShare(bareKey(key), percent)
   })
 }
 
