@@ -183,7 +183,7 @@ const TARGETS: Record<string, Target> = {
   },
   tracker: { source: 'tracker/tracker.aso.js', ...TRACKER },
   trigger: {
-    source: 'rendezvous/trigger.aso.ts',
+    source: '../packages/servers/src/rendezvous/trigger.aso.ts',
     value: { owner: SIGNER.publicKey },
     puts: [{ owner: '' }],
     gets: [{ listen: 'eve', at: Date.now(), signature: new Uint8Array(64) }],
