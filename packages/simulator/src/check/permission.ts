@@ -17,8 +17,8 @@ import { nameOf, VersionAuthors } from './versions.ts'
  *    answer to the one that was carried out, and that may be a retry which has overtaken the first.
  */
 export const permission: Checker = ({ only, byCall }, plan) => {
-  // Requests are compared by identity, which is lost when messages are encoded.
-  if (plan.world.bytes) return []
+  // Requests are compared by identity, which is lost when messages are encoded. Those of older peers always are.
+  if (plan.world.bytes || Object.keys(plan.world.presence.forms ?? {}).length > 0) return []
   const violations: Violation[] = []
   const report = (message: string, at: number): number =>
     violations.push({ check: 'permission', message, at })
