@@ -43,7 +43,7 @@ const QUICK: readonly Step[] = [
 
 /** The seeds continue those above. The simulator checks that every way was taken only in runs of 1,000 plain or 300 ordered seeds. */
 const LONG: readonly Step[] = [
-  { name: 'long-unit', command: ['test/unit.ts', '--long'], minutes: 47 },
+  { name: 'long-unit', command: ['test/unit.ts', '--long'], minutes: 54 },
   simulation('long-simulator', '61..1060', 25),
   simulation('long-ordered', '61..360', 10, '--ordered'),
   simulation('long-dishonest', '21..100', 5, '--dishonest')

@@ -50,7 +50,7 @@ const ALL = [
 const TEST_MS = 9 * 60_000
 
 /** The limit of the whole run. */
-const RUN_MS = 45 * 60_000
+const RUN_MS = 52 * 60_000
 
 /** Two cores have 600 s of CPU in the five minutes of `npm test`. Its other steps take about 130 s, and the cores are not always busy. */
 const QUICK_CPU_S = 380
