@@ -71,7 +71,9 @@ test('the bundle is small, and is built again only when a source has changed', a
     // Only `halley serve` loads the modules of an application.
     const isApplication = (file: string) => {
       const map = join(builds, build, file.replace(/(\.map)?$/, '.map'))
-      return existsSync(map) && JSON.parse(readFileSync(map, 'utf8')).sources[0]?.includes('/packages/servers/')
+      return (
+        existsSync(map) && JSON.parse(readFileSync(map, 'utf8')).sources[0]?.includes('/packages/servers/')
+      )
     }
     const files = (await readdir(join(builds, build))).filter((file) => !isApplication(file))
     // Each library that they share with the node splits a chunk, though. Unbundled, there are thousands of files.
