@@ -5,6 +5,7 @@ import { sha256 } from '@halley/model'
 import {
   type ClassRecord,
   deployed,
+  imported,
   isSameRollout,
   paused,
   resumed,
@@ -45,6 +46,13 @@ test('a pause never falls back on a version that has not reached all instances',
   for (const unfinished of [SPREADING, finish(pause(SPREADING)), finish(deploy(FIRST, 'two', 10))])
     assert.deepEqual(targets(pause(deploy(unfinished, 'three'))), [1])
   assert.deepEqual(targets(pause(deploy(finish(SPREADING), 'three'))), [2])
+})
+
+test('an import of later versions does not spread the paused code', () => {
+  const later = finish(deploy(finish(deploy(FIRST, 'other')), 'another'))
+  const held = imported('cart', pause(SPREADING), later)!
+  assert.deepEqual(targets(held), [1])
+  assert.deepEqual(targets(resumed(held)), [4])
 })
 
 test('a rollout that has ended cannot be paused', () => {

@@ -249,7 +249,9 @@ export function imported(
   if (last.version < latestOf(kept).version || (!wasRemoved && isKnownVersion(last)))
     return { ...kept, versions }
   const version = last.version + 1
-  return { ...kept, versions: [...versions, { ...latestOf(kept), version }], percent: 100, stable: version }
+  const continued = { ...kept, versions: [...versions, { ...latestOf(kept), version }] }
+  // Paused code must not become stable, so the imported instances keep their versions until the pause ends.
+  return kept.isPaused ? continued : { ...continued, percent: 100, stable: version }
 }
 
 /** The record if an instance has a version that the catalog has lost or never had. The class continues above that one. */
