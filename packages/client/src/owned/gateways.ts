@@ -57,15 +57,17 @@ export function watchAt<Gateway>(
   const done = new AbortController()
   const states = new States<Shown>(() => done.abort())
   const shown = new Map<Gateway, Shown>()
-  let last = ''
+  let last: string | undefined
   const take = (gateway: Gateway, one: Shown): void => {
     const result = merged(key, [...shown.set(gateway, one).values()], needed, gateways.length)
     if (result === undefined) return
-    // Each gateway reports each change.
+    // Each gateway reports each change, and the reader needs it once.
     const text =
-      result instanceof Error ? result.message : `${result.entries.map(({ signature }) => signature)}`
-    if (`=${text}` !== last) states.show(result)
-    last = `=${text}`
+      result instanceof Error
+        ? result.message
+        : `${result.forged} ${result.entries.map(({ signature }) => signature)}`
+    if (text !== last) states.show(result)
+    last = text
   }
   let ended = 0
   const follow = async (gateway: Gateway): Promise<void> => {
