@@ -215,7 +215,8 @@ export class Ordered {
         return true
       case 'commit': {
         const written = event.commit(effect.commit)
-        if ('code' in written) objects.uncommitted(turn, written)
+        if ('until' in written) written.until(() => this.serves(effect))
+        else if ('code' in written) objects.uncommitted(turn, written)
         else {
           this.#uncommittedTicks.delete(turn)
           objects.committed(turn, written.record, written.dots)

@@ -278,6 +278,7 @@ export function run(event: OrderedEvent): void {
     quorum,
     ...(key === SENDER && { sending: SENDING })
   })
+  if ('until' in written) return written.until(() => run(event))
   if ('code' in written) return event.end({ ok: false, failure: written })
   event.end({ ...answered, op: 'put', context: written.record.context, dots: written.dots })
 }

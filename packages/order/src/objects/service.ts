@@ -53,14 +53,22 @@ import { Timers } from './timers.ts'
 
 export type EventRequest = ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
 
+/** An event cannot commit yet. It keeps its object's gate meanwhile, and its changes take another entry than those of its batch so far. */
+export interface Postponed {
+  /** Calls `retry` once, in a later step of the node, and also if the term ends. The event then offers the same commit again. */
+  until(retry: () => void): void
+}
+
 /** One event of an ordered object, as the objects core sees it. It must call `end` exactly once. */
 export interface OrderedEvent {
   readonly request: EventRequest
   readonly caller: Caller
   /** The object as it is now. */
   read(): ReadObject | Failure
-  /** Takes the event's changes. `end` must follow before any other event of the group continues. */
-  commit(commit: Commit): { readonly record: ObjectRecord; readonly dots: readonly Dot[] } | Failure
+  /** Takes the event's changes. Unless that is postponed, `end` must follow before any other event of the group continues. */
+  commit(
+    commit: Commit
+  ): { readonly record: ObjectRecord; readonly dots: readonly Dot[] } | Failure | Postponed
   /** Calls `action` when the event is committed, and not at all if it is discarded. */
   afterwards(action: () => void): void
   /**
@@ -472,7 +480,7 @@ export class Service {
   #commitWithRoom(run: Run, request: EventRequest, commit: Commit): ReturnType<OrderedEvent['commit']> {
     const written = this.#commitWithSends(run, request, commit)
     const { key, base, attached = [], broadcasts } = commit
-    if (broadcasts === undefined || 'code' in written) return written
+    if (broadcasts === undefined || !('record' in written)) return written
     const born = (run.draft?.after ?? base.siblings[0])?.born
     const isDeleted = run.draft !== undefined && run.draft.after === undefined
     if (born !== undefined) run.room = { key, born, attached: isDeleted ? [] : attached, broadcasts }
@@ -493,7 +501,7 @@ export class Service {
     }
     if (failure !== undefined) return refused(failure)
     const written = this.#commit(run, request, commit)
-    if ('code' in written) return written
+    if (!('record' in written)) return written
     run.sent = { key, born: run.draft?.after?.born ?? bornBefore, sending }
     const tooLarge = this.#discardIfTooLarge(run, run.outboxEvent === undefined ? 0 : MAIL_BYTES)
     return tooLarge === undefined ? written : refused(tooLarge)
