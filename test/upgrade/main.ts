@@ -66,7 +66,7 @@ async function roll(
     for (const [at, name] of network.names.entries()) {
       const how = at % 2 === 0 ? 'stop' : 'kill'
       begin(`${name} becomes ${version} (${how})`)
-      await network.mayStop(at)
+      await network.mayStop()
       await network.replace(name, launcher, how)
       await classes.deploy(at)
       await network.expectAllUnderstood()

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../force/processes.ts'
-import { freePorts } from '../support/program.ts'
+import { freePorts, LAUNCHER } from '../support/program.ts'
 import { eventually, LIMIT_MS, until } from '../support/wait.ts'
 import { prepareFolder } from './released.ts'
 
@@ -11,6 +11,7 @@ const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
 interface Place {
   readonly listen: string
   readonly http: string
+  launcher?: string
   up?: Started
   /** The end of what it wrote to stderr. */
   said: string
@@ -59,8 +60,13 @@ export class Network {
     return [...this.#places.values()].map(({ http }) => `http://${http}`)
   }
 
-  /** Waits until `halley health --before-stop` lets the node stop. */
-  async mayStop(at: number): Promise<void> {
+  /**
+   * Waits until `halley health --before-stop` lets a node stop. It asks a current node, because those of 0.3.0 take the lazy copies of busy
+   * objects for missing ones. If there is none, no node has been stopped yet.
+   */
+  async mayStop(): Promise<void> {
+    const at = NAMES.findLastIndex((name) => this.#place(name).launcher === LAUNCHER)
+    if (at === -1) return
     await eventually(async () => {
       const { code, out, err } = await this.#processes.run(
         'health',
@@ -129,6 +135,7 @@ export class Network {
   async #start(name: string, launcher: string): Promise<void> {
     const place = this.#place(name)
     place.said = ''
+    place.launcher = launcher
     const others = [...this.#places].flatMap(([other, { up }]) =>
       other === name ? [] : (up?.addresses ?? [])
     )

@@ -48,7 +48,7 @@ test('no end is predicted for a repair that cannot finish', async () => {
   const predicts = async (refusals: Refusals, lacksHomes = false) => {
     let missing = 100
     const count = async (): Promise<CopyCount> => {
-      return { objects: 100, short: [missing--], unknown: 0, missing: new Map(), lacking: B, lacksHomes }
+      return { objects: 100, short: [missing--], unknown: 0, cells: new Map(), lacking: B, lacksHomes }
     }
     const copies = new Copies({ count }, refusals, () => {})
     await copies.check()

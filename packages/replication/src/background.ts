@@ -63,7 +63,7 @@ export type BackgroundInput =
   | {
       readonly type: 'operator.count'
       readonly id: number
-      readonly before?: CopyCount['missing'] | undefined
+      readonly before?: CopyCount['cells'] | undefined
     }
   /** An operator exports the objects of all nodes. Answered by the effect `operator.collected`. */
   | { readonly type: 'operator.collect'; readonly id: number; readonly wanted: Collection }
@@ -215,7 +215,7 @@ export class Background {
       case 'operator.repair':
         return this.#repair(input.id, input.key)
       case 'operator.count':
-        return countCopies(this.#init, this.#ranges, input.before, (count) =>
+        return countCopies({ ...this.#init, listings: this.#listings }, this.#ranges, input.before, (count) =>
           this.#init.emit({ type: 'operator.counted', id: input.id, count })
         )
       case 'operator.collect': {

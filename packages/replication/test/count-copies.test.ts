@@ -1,6 +1,7 @@
 // How many copies are missing: counted by one node, from the sums of all homes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { positionOf } from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import type { CopyCount } from '../src/repair/count-copies.ts'
 import { Homes, type HomesOptions } from './homes.ts'
@@ -19,7 +20,7 @@ function homesWith(...counts: readonly number[]): Homes {
 }
 
 function countAt(homes: Homes, before?: CopyCount): CopyCount {
-  homes.core('A').background(homes.now).take({ type: 'operator.count', id: 1, before: before?.missing })
+  homes.core('A').background(homes.now).take({ type: 'operator.count', id: 1, before: before?.cells })
   homes.pass(6_000)
   return homes.counted.at(-1) as CopyCount
 }
@@ -65,4 +66,53 @@ it('count: what was not missing a moment ago is a write in flight', () => {
   assert.deepEqual(countAt(homesWith(100, 100, 30), all).short, [])
   const some = countAt(homesWith(100, 100, 90))
   assert.deepEqual(countAt(homesWith(100, 100, 30), some).short, [10])
+})
+
+/** Keys in the cell of `key0`. */
+const NEIGHBOURS = Array.from({ length: 20_000 }, (_, at) => `near${at}`).filter(
+  (key) => positionOf(key).high >>> 20 === positionOf('key0').high >>> 20
+)
+
+/** Counts three times while `key0` keeps changing, and C is always one version behind. @param prepare changes the disks before each count */
+function countWhileBusy(prepare: (homes: Homes, round: number) => void = () => {}): CopyCount {
+  let count: CopyCount | undefined
+  for (const round of [2, 3, 4]) {
+    const homes = new Homes('ABC', OPTIONS)
+    for (const name of 'ABC') {
+      const version = name === 'C' ? round - 1 : round
+      homes.hold(name, 'key0', record(`{a${version}} a${version}=x`))
+      homes.hold(name, NEIGHBOURS[0]!, record('{a2} a2=x'))
+    }
+    prepare(homes, round)
+    homes.start()
+    count = countAt(homes, count)
+  }
+  return count!
+}
+
+it('count: a copy that follows a busy object is not missing', () => {
+  assert.deepEqual(countWhileBusy().short, [])
+})
+
+it('count: a busy object hides no stale or missing copy in its cell', () => {
+  const stale = countWhileBusy((homes) => homes.hold('C', NEIGHBOURS[0]!, record('{a1} a1=x')))
+  assert.deepEqual([stale.short, [...stale.lacking]], [[1], ['C']])
+  const missing = countWhileBusy((homes) => {
+    for (const name of 'AB') homes.hold(name, NEIGHBOURS[1]!, record('{a1} a1=x'))
+  })
+  assert.deepEqual(missing.short, [1])
+})
+
+it('count: a copy of a busy object that no longer follows is missing', () => {
+  assert.deepEqual(countWhileBusy((homes) => homes.hold('C', 'key0', record('{a1} a1=x'))).short, [1])
+})
+
+it('count: a home that lists nothing, or lists for ever, is not taken for complete', () => {
+  const nothing = { keys: [], digests: new Uint8Array(), more: false }
+  for (const bent of [nothing, { more: true }]) {
+    const count = countWhileBusy((homes) => {
+      homes.bend = (_, message) => (message.type === 'listing' ? { ...message, ...bent } : message)
+    })
+    assert.deepEqual(count.short, [1])
+  }
 })

@@ -93,7 +93,7 @@ export class OperatorRequests {
 
   /** @param before what the last count found */
   count(before: CopyCount | undefined, feed: (input: Input) => void): Promise<CopyCount> {
-    return this.#counts.ask((id) => feed({ type: 'operator.count', id, before: before?.missing }))
+    return this.#counts.ask((id) => feed({ type: 'operator.count', id, before: before?.cells }))
   }
 
   collect(wanted: Collection, feed: (input: Input) => void): Promise<Collected> {

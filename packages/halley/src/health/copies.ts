@@ -8,8 +8,8 @@ import { steadyNow } from '../driver/clock.ts'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
 import type { Refusals } from './refusals.ts'
 
-/** Missing copies are counted again after this long, so that writes in flight are not reported. */
-const RECOUNT_MS = 500
+/** Missing copies are counted again after this long, so that writes in flight are not reported. A lazy copy waits half a second. */
+const RECOUNT_MS = 750
 
 /** The repair rate is measured over this time. */
 const RATE_MS = 60_000
@@ -41,10 +41,10 @@ export class Copies {
   async #count(): Promise<CopiesView> {
     const since = steadyNow()
     let count = await this.#requests.count(undefined, this.#feed)
-    if (count.short.length > 0) {
-      await setTimeout(RECOUNT_MS)
-      count = await this.#requests.count(count, this.#feed)
-    }
+    if (count.short.length > 0) count = await this.#recount(count)
+    // The copies of busy objects are judged by two listings, of which the recount has made the first.
+    if (count.cells.values().some(({ differing }) => differing !== undefined))
+      count = await this.#recount(count)
     const { objects, short, unknown, lacking, lacksHomes } = count
     const refusing = this.#refusals.after(since, lacking)
     this.#recordMissing(count, lacksHomes || refusing.length > 0 || this.#refusals.isRefusing)
@@ -57,6 +57,11 @@ export class Copies {
       ...(refusing.length === 0 ? {} : { refusing })
     }
     return this.last
+  }
+
+  async #recount(before: CopyCount): Promise<CopyCount> {
+    await setTimeout(RECOUNT_MS)
+    return this.#requests.count(before, this.#feed)
   }
 
   /** @param isStuck the repair cannot finish, so its pace so far predicts nothing */

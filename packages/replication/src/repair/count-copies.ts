@@ -7,20 +7,12 @@
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
-// Writes in flight look like missing copies as well. So the caller passes on what was missing a moment ago, and only what is still missing
-// is counted.
-import {
-  COMPARED_REGIONS,
-  type Millis,
-  type NodeId,
-  type Range,
-  type Ranges,
-  type Region,
-  regionOf
-} from '@halley/model'
+// Writes in flight look like missing copies as well. So the caller passes on the count of a moment ago, and only what is still missing
+// is counted. Where all homes have been written meanwhile, the keys decide, which takes one more count (busy-cells.ts).
+import { COMPARED_REGIONS, type NodeId, type Range, type Ranges, type Region, regionOf } from '@halley/model'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from '../replica/hash-tree.ts'
 import type { Trees } from '../replica/trees.ts'
-import type { Rpcs } from '../rpc.ts'
+import { type BusyCell, type BusyCellsInit, countStuck, type Differing, listBusyCells } from './busy-cells.ts'
 
 export interface CopyCount {
   /** The number of objects, including those deleted in the last few days. */
@@ -29,23 +21,29 @@ export interface CopyCount {
   readonly short: readonly number[]
   /** The share of the keys whose homes could not be compared, from 0 to 1. */
   readonly unknown: number
-  /** The missing copies of each home in each cell, for the next count. */
-  readonly missing: ReadonlyMap<string, number>
+  /** The cells in which copies are missing, for the next count. */
+  readonly cells: ReadonlyMap<string, ShortCell>
   /** The homes that are up and lack copies. */
   readonly lacking: ReadonlySet<NodeId>
   /** Whether some missing copies have no home that is up. No repair can restore these. */
   readonly lacksHomes: boolean
 }
 
-export interface CountCopiesInit {
-  readonly self: NodeId
+export interface CountCopiesInit extends BusyCellsInit {
   readonly trees: Trees
-  readonly rpcs: Rpcs
   /** The default N, for objects that do not set their own. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
-  /** The deadline for an RPC that is sent now. */
-  readonly rpcDeadline: () => Millis
+}
+
+/** A cell in which copies are missing. */
+interface ShortCell extends BusyCell {
+  /** The sum of each home, unless it is down or silent. */
+  readonly sums: readonly (Sum | undefined)[]
+  /** How many copies each of the N homes lacks, also those that there are too few nodes for. */
+  readonly gaps: readonly number[]
+  /** Absent unless the cell has been listed. */
+  readonly differing?: Differing | undefined
 }
 
 /** The prefix of a cell, in bits. The ring has as many partitions, unless an operator chose another number. */
@@ -63,11 +61,11 @@ interface RangeForN extends Range {
 type Sums = ReadonlyMap<Region, Sum>
 const NO_DIFFERENCES: Sums = new Map()
 
-/** @param before the missing copies of the last count */
+/** @param before the cells of the last count */
 export function countCopies(
   init: CountCopiesInit,
   ranges: Ranges | undefined,
-  before: CopyCount['missing'] | undefined,
+  before: CopyCount['cells'] | undefined,
   done: (count: CopyCount) => void
 ): void {
   const { self, trees, n, isDown } = init
@@ -76,7 +74,7 @@ export function countCopies(
       objects: 0,
       short: [],
       unknown: 1,
-      missing: new Map(),
+      cells: new Map(),
       lacking: new Set(),
       lacksHomes: false
     })
@@ -93,7 +91,14 @@ export function countCopies(
     }
   const answers = new Map<string, Sums>()
   let pending = asked.size
-  const finish = (): void => done(tallyMissing(init, parts, answers, down, before))
+  const finish = (): void => {
+    const { found, ...totals } = compareCells(init, parts, answers, down)
+    const busy = found.filter((cell) => hasMovedOn(cell, before?.get(cellName(cell))))
+    listBusyCells(init, busy, (listed) => {
+      const cells = found.map((cell) => ({ ...cell, differing: listed.get(cell) }))
+      done({ ...totals, ...tallyMissing(before === undefined ? cells : stillShort(cells, before)) })
+    })
+  }
   if (pending === 0) finish()
   for (const [name, regions] of asked) {
     const [size = '', ...id] = name.split(' ')
@@ -150,17 +155,13 @@ function sumsAt(
   askFrom(0)
 }
 
-function tallyMissing(
+function compareCells(
   { self, trees }: CountCopiesInit,
   parts: readonly RangeForN[],
   answers: ReadonlyMap<string, Sums>,
-  down: ReadonlySet<NodeId>,
-  before: CopyCount['missing'] | undefined
-): CopyCount {
-  const missing = new Map<string, number>()
-  const short: number[] = []
-  const lacking = new Set<NodeId>()
-  let lacksHomes = false
+  down: ReadonlySet<NodeId>
+): Pick<CopyCount, 'objects' | 'unknown'> & { readonly found: readonly ShortCell[] } {
+  const found: ShortCell[] = []
   let [objects, cells, unknown] = [0, 0, 0]
   const compareCell = (
     region: Region,
@@ -174,23 +175,13 @@ function tallyMissing(
     if (fullest === undefined || isSilent) unknown++
     if (fullest === undefined || fullest.count === 0) return
     objects += fullest.count
-    // How many copies each of the N homes lacks, the largest number first. A home that is up but did not answer counts as complete.
     const gaps = Array.from({ length: n }, (_, at) => {
-      const sum = sums[at]
-      const home = homes[at]
-      if (sum === undefined && home !== undefined && !down.has(home)) return 0
-      const missingNow = sum === undefined ? fullest.count : missingCopies(sum, fullest)
-      const name = `${region} ${n} ${home ?? at}`
-      if (missingNow > 0) missing.set(name, missingNow)
-      const gap = before === undefined ? missingNow : Math.min(missingNow, before.get(name) ?? 0)
-      if (gap === 0) return 0
-      if (sum === undefined) lacksHomes = true
-      else lacking.add(home as NodeId)
-      return gap
-    }).sort((a, b) => b - a)
-    // Assumes that the objects missing at the home with the second largest gap are also missing at the one with the largest.
-    for (const [at, gapSize] of gaps.entries())
-      if (gapSize > 0) short[at] = (short[at] ?? 0) + gapSize - (gaps[at + 1] ?? 0)
+      const [sum, home] = [sums[at], homes[at]]
+      if (sum !== undefined) return missingCopies(sum, fullest)
+      // A home that is up but did not answer counts as complete.
+      return home === undefined || down.has(home) ? fullest.count : 0
+    })
+    if (gaps.some((gap) => gap > 0)) found.push({ region, n, homes, objects: fullest.count, sums, gaps })
   }
   for (const part of parts) {
     const { prefix, bits, n, homes } = part
@@ -202,7 +193,49 @@ function tallyMissing(
       objects += objectsHere
     else for (const region of regionsIn(part, CELL_BITS)) compareCell(region, part, theirs)
   }
-  return { objects, short, unknown: cells === 0 ? 1 : unknown / cells, missing, lacking, lacksHomes }
+  return { objects, unknown: cells === 0 ? 1 : unknown / cells, found }
+}
+
+/** Whether all N homes have answered, and those that lack copies have been written since the earlier count. */
+function hasMovedOn({ homes, sums, gaps }: ShortCell, earlier: ShortCell | undefined): boolean {
+  return gaps.every((gap, at) => {
+    const [now, then] = [sums[at], earlier?.sums[earlier.homes.indexOf(homes[at] as NodeId)]]
+    return now !== undefined && then !== undefined && (gap === 0 || !sameSum(now, then))
+  })
+}
+
+/** Leaves out what was not missing in the earlier count, and the copies that follow busy objects. */
+function stillShort(cells: readonly ShortCell[], before: CopyCount['cells']): ShortCell[] {
+  return cells.flatMap((cell) => {
+    const { homes, differing } = cell
+    const earlier = before.get(cellName(cell))
+    if (earlier === undefined) return []
+    const stuck = differing && earlier.differing && countStuck(homes, earlier.differing, differing)
+    const gaps = cell.gaps.map((gap, at) => {
+      const home = homes[at]
+      const then = earlier.gaps[home === undefined ? at : earlier.homes.indexOf(home)] ?? 0
+      return Math.min(gap, then, stuck ?? gap)
+    })
+    return gaps.some((gap) => gap > 0) ? [{ ...cell, gaps }] : []
+  })
+}
+
+function tallyMissing(cells: readonly ShortCell[]): Omit<CopyCount, 'objects' | 'unknown'> {
+  const short: number[] = []
+  const lacking = new Set<NodeId>()
+  let lacksHomes = false
+  for (const { homes, sums, gaps } of cells) {
+    for (const [at, gap] of gaps.entries()) {
+      if (gap === 0) continue
+      if (sums[at] === undefined) lacksHomes = true
+      else lacking.add(homes[at] as NodeId)
+    }
+    // Assumes that the objects missing at the home with the second largest gap are also missing at the one with the largest.
+    const sorted = gaps.toSorted((a, b) => b - a)
+    for (const [at, gap] of sorted.entries())
+      if (gap > 0) short[at] = (short[at] ?? 0) + gap - (sorted[at + 1] ?? 0)
+  }
+  return { short, lacking, lacksHomes, cells: new Map(cells.map((cell) => [cellName(cell), cell])) }
 }
 
 /** The sum with the most copies. On a tie, the one that most homes have. */
@@ -220,4 +253,8 @@ function missingCopies(sum: Sum, fullest: Sum): number {
 
 function nameOf(node: NodeId, n: number): string {
   return `${n} ${node}`
+}
+
+function cellName({ region, n }: BusyCell): string {
+  return `${n} ${region}`
 }

@@ -1,0 +1,121 @@
+// Tells copies that follow a busy object from copies that are stale, for the count of copies (count-copies.ts).
+//
+// An object that changes many times a second differs between its homes at every moment, so the sums of its cell never agree. The sums cannot
+// show whether a stale copy hides beside it, but the keys can. A write carries the whole record, so a copy that has changed between two
+// listings is at most that interval behind. A key is stuck if its copies differ in both listings, and one of them has not changed.
+import {
+  COMPARED_REGIONS,
+  type Key,
+  LISTED_KEYS,
+  type Millis,
+  type NodeId,
+  positionOf,
+  type Region,
+  regionBits,
+  regionOf
+} from '@halley/model'
+import type { Page } from '../effects.ts'
+import { type Listings, pageIn } from '../replica/listings.ts'
+import type { Rpcs } from '../rpc.ts'
+
+export interface BusyCellsInit {
+  readonly self: NodeId
+  readonly listings: Listings
+  readonly rpcs: Rpcs
+  /** The deadline for an RPC that is sent now. */
+  readonly rpcDeadline: () => Millis
+}
+
+/** A cell, for the objects with N = `n`. All cells have the same size. */
+export interface BusyCell {
+  readonly region: Region
+  readonly n: number
+  readonly homes: readonly NodeId[]
+  /** The number of copies at its fullest home. */
+  readonly objects: number
+}
+
+/** The keys of a cell whose copies differ, with the digest at each home that has a copy. */
+export type Differing = ReadonlyMap<Key, ReadonlyMap<NodeId, string>>
+
+/** A count lists cells with at most this many objects in all, so that it stays cheap during a large repair. */
+const MAX_OBJECTS = 50_000
+
+/** @param done gets the cells that all their homes have listed */
+export function listBusyCells(
+  init: BusyCellsInit,
+  cells: readonly BusyCell[],
+  done: (listed: ReadonlyMap<BusyCell, Differing>) => void
+): void {
+  if (cells.length === 0 || objectsIn(cells) > MAX_OBJECTS) return done(new Map())
+  const copies = new Map(cells.map((cell) => [cell, new Map<Key, Map<NodeId, string>>()]))
+  const shares = cells.flatMap((cell) => cell.homes.map((home) => ({ home, cell })))
+  const groups = Map.groupBy(shares, ({ home, cell }) => `${cell.n} ${home}`)
+  let pending = groups.size
+  for (const group of groups.values()) {
+    const { home } = group[0] as (typeof group)[number]
+    const wanted = group.map(({ cell }) => cell).sort((a, b) => a.region - b.region)
+    listAt(init, home, wanted, (found) => {
+      for (const cell of wanted) {
+        const keys = found.get(cell.region)
+        // A home leaves out what this node may not list, so an empty cell proves nothing.
+        if (keys === undefined) copies.delete(cell)
+        const ofCell = copies.get(cell)
+        for (const [key, digest] of keys ?? [])
+          ofCell?.set(key, (ofCell.get(key) ?? new Map()).set(home, digest))
+      }
+      if (--pending === 0) done(new Map([...copies].map(([cell, keys]) => [cell, differing(cell, keys)])))
+    })
+  }
+}
+
+export function countStuck(homes: readonly NodeId[], earlier: Differing, later: Differing): number {
+  return [...later].filter(([key, now]) => {
+    const then = earlier.get(key)
+    return then !== undefined && homes.some((home) => then.get(home) === now.get(home))
+  }).length
+}
+
+function differing({ homes }: BusyCell, keys: Differing): Differing {
+  return new Map(
+    [...keys].filter(([, digests]) => digests.size < homes.length || new Set(digests.values()).size > 1)
+  )
+}
+
+function objectsIn(cells: readonly BusyCell[]): number {
+  return cells.reduce((sum, { objects }) => sum + objects, 0)
+}
+
+/** Lists cells of one N at a home, a page at a time. @param done gets the digests by cell and key, and nothing if the listing fails */
+function listAt(
+  { self, listings, rpcs, rpcDeadline }: BusyCellsInit,
+  home: NodeId,
+  cells: readonly BusyCell[],
+  done: (found: ReadonlyMap<Region, ReadonlyMap<Key, string>>) => void
+): void {
+  const { n, region } = cells[0] as BusyCell
+  const bits = regionBits(region)
+  const found = new Map<Region, Map<Key, string>>()
+  // A faulty home could offer further pages for ever.
+  let pagesLeft = 2 * (Math.ceil(objectsIn(cells) / LISTED_KEYS) + Math.ceil(cells.length / COMPARED_REGIONS))
+  const listFrom = (at: number, after?: Key): void => {
+    const regions = cells.slice(at, at + COMPARED_REGIONS).map((cell) => cell.region)
+    if (regions.length === 0) return done(found)
+    const listed = (page: Page | undefined): void => {
+      if (page === undefined || pagesLeft-- === 0) return done(new Map())
+      for (const { key, digest } of page.keys) {
+        const cell = regionOf(positionOf(key).high >>> (32 - bits), bits)
+        found.set(cell, (found.get(cell) ?? new Map()).set(key, `${digest.high} ${digest.low}`))
+      }
+      listFrom(page.more === undefined ? at + COMPARED_REGIONS : at, page.more)
+    }
+    const listing = { n, regions, ...(after === undefined ? {} : { after }) }
+    if (home === self) return listings.ask({ ...listing, max: LISTED_KEYS }, listed)
+    rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'list', id, ...listing }), {
+      background: true,
+      answered: (answer) => listed(pageIn(answer)),
+      unanswered: () => listed(undefined)
+    })
+  }
+  listFrom(0)
+}
