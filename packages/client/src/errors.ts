@@ -1,5 +1,6 @@
 // The client's error class. It has the same codes and details as the library's HalleyError, which it cannot import because that needs
 // Node.js.
+import type { Failed } from '@halley/model/recovery'
 
 /** Codes that the client adds to those of nodes. docs/reference/errors.md is generated from this table. */
 export const CLIENT_ERRORS = {
@@ -21,7 +22,7 @@ export const CLIENT_ERRORS = {
     advice: 'Pass the secret that the value was put with.'
   },
   JWT_UNAVAILABLE: {
-    means: 'the function `jwt` has failed, so a watch is suspended until it works again',
+    means: 'the function `jwt` has failed, so watches and joins wait until it works again',
     advice: 'Let the user sign in again. While nobody is signed in, the function should return nothing.'
   },
   NODE_UNREACHABLE: {
@@ -98,8 +99,8 @@ export function decoded<T>(decode: () => T, mayHaveActed = false): T {
 }
 
 /** How long a node asks the client to wait, within reason: no answer may stop a client for good. */
-export function retryAfterMs({ details }: HalleyError): number {
-  const { retryAfterMs: ms } = details
+export function retryAfterMs({ details }: Pick<Failed, 'details'>): number {
+  const ms = details?.retryAfterMs
   return typeof ms === 'number' ? Math.min(ms, 30_000) : 0
 }
 

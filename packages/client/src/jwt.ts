@@ -25,6 +25,9 @@ const POLL_MS = 1_000
 /** The claims that differ with each renewal: the standard ones, and those of Entra. */
 const VOLATILE = /"(?:exp|iat|nbf|jti|nonce|at_hash|c_hash|aio|rh|uti)"\s*:\s*(?:"[^"]*"|[\d.]+)/g
 
+/** Under this key a client shows its Jwts to React's hooks. Those are in another bundle, so they share no variable with it. */
+export const JWTS = Symbol.for('halley.jwts')
+
 const shared = new WeakMap<Exclude<JwtSource, string>, Jwts>()
 
 export class Jwts {
@@ -94,10 +97,18 @@ export class Jwts {
 
 /** Whether both JWTs name a user, and not the same one. */
 export function areOfTwoUsers(one: string | undefined, other: string | undefined): boolean {
-  const [first, second] = [one, other].map(
-    (jwt) => /"sub"\s*:\s*("(?:[^"\\]|\\.)*")/.exec(identityOf(jwt))?.[1]
-  )
+  const [first, second] = [subjectOf(one), subjectOf(other)]
   return first !== undefined && second !== undefined && first !== second
+}
+
+/** Whether the first JWT names a user, and the second names another one, or none. */
+export function hasSignedOut(before: string | undefined, after: string | undefined): boolean {
+  const subject = subjectOf(before)
+  return subject !== undefined && subject !== subjectOf(after)
+}
+
+function subjectOf(jwt: string | undefined): string | undefined {
+  return /"sub"\s*:\s*("(?:[^"\\]|\\.)*")/.exec(identityOf(jwt))?.[1]
 }
 
 /** The claims stay text, because parsing would round large ids. */

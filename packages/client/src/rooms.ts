@@ -3,6 +3,7 @@
 
 import {
   type Peer,
+  type RoomError,
   type RoomHandle,
   type RoomLink,
   type RoomOptions,
@@ -11,15 +12,16 @@ import {
   roomHandle
 } from '@halley/aso/room'
 import { steadyMs } from '@halley/clock'
-import { retryOf } from '@halley/model/retries'
+import { recoveryOf } from '@halley/model/recovery'
 import { Caller, type CallerInit } from './caller.ts'
 import { backoffMs, type Reply, sleep, type Transport } from './connection.ts'
 import { checked, decoded, errorOf, HalleyError, invalidAnswer, retryAfterMs } from './errors.ts'
 import type { Hedging, Node } from './hedging.ts'
 import { randomId, requestOf, withQuery } from './instances.ts'
-import { identityOf, Jwts } from './jwt.ts'
+import { hasSignedOut, identityOf, Jwts, type Login } from './jwt.ts'
 import { checkGuards } from './limits.ts'
 import type { Channel } from './link.ts'
+import { pauseAfter } from './recovery.ts'
 import { RoomCalls } from './room-calls.ts'
 import { fromJson, presenceToJson } from './values.ts'
 
@@ -35,6 +37,9 @@ const QUIET_MS = 3_000
 /** Pauses between joins stop growing after this many rounds, at about 1.6 s. */
 const BACKOFF_ROUNDS = 5
 
+/** The instances whose last departure a client remembers. */
+const DEPARTURES = 100
+
 type Left = RoomUpdate & { readonly type: 'left' }
 
 type Init = Omit<CallerInit, 'connection'> & { readonly closed: AbortSignal }
@@ -46,10 +51,18 @@ interface Gateway {
   readonly joins: Caller
 }
 
+/** A handle on which `leave` was called. */
+interface Departure {
+  readonly session: string
+  readonly ended: Promise<void>
+}
+
 export class Rooms {
   readonly #nodes: Hedging
   readonly #init: Init
   readonly #gateways: readonly Gateway[]
+  /** The latest departure from each instance, by its key. */
+  readonly #departures = new Map<string, Departure>()
 
   constructor(nodes: Hedging, init: Init) {
     this.#nodes = nodes
@@ -66,43 +79,37 @@ export class Rooms {
     })
   }
 
+  /**
+   * A join must not compete with the client's own earlier connection, for a seat or a name. So it waits for that to leave. It also
+   * continues its session, which has the room end that connection first if the leave was lost.
+   */
   join<T>(name: string, id: string, options: RoomOptions<T>): RoomHandle<T> {
     checkGuards(options, 'call')
-    const { closed } = this.#init
-    const { length } = this.#gateways
-    const target = {
+    const request = requestOf(name, id, '#onJoin', options.args ?? [])
+    const { key } = request.signed
+    const earlier = this.#departures.get(key)
+    const target: Target = {
       name,
       id,
-      request: requestOf(name, id, '#onJoin', options.args ?? []),
-      session: randomId(),
+      request,
+      session: earlier?.session ?? randomId(),
+      after: earlier?.ended,
       calls: new RoomCalls(this.#init, name, id)
     }
-    /** The nodes of a version without rooms, since the last join. */
-    const outdated = new Set<number>()
-    let at = this.#nodes.preferred
-    const transport: RoomTransport = {
-      HalleyError,
-      check: presenceToJson,
-      join: (presence, hear) =>
-        new Joined(this.#gateways[at] as Gateway, this.#init, target, presence, (update) => {
-          if (update.type === 'joined') outdated.clear()
-          if (update.type !== 'left' || update.error?.code !== 'ROOMS_ABSENT') return hear(update)
-          hear(outdated.add(at).size < length ? { ...update, reason: 'lost' } : update)
-        }),
-      backOff: async (failures, { reason, error }) => {
-        if (reason === 'lost') at = (at + 1) % length
-        // All nodes are tried without delay, and then again with backoff.
-        const rounds = Math.floor(failures / length)
-        const pauseMs =
-          failures > 0 && failures % length === 0 ? backoffMs(Math.min(rounds, BACKOFF_ROUNDS)) : 0
-        const askedMs = error instanceof HalleyError ? retryAfterMs(error) * (1 + Math.random()) : 0
-        await sleep(Math.max(pauseMs, askedMs), closed)
-        return !closed.aborted
-      }
-    }
-    const room = roomHandle<T>(transport, options.presence)
+    const leaving = (ended: Promise<void>): void =>
+      this.#depart(key, { session: target.session, ended: ended.then(() => target.after) })
+    const joins = new Joins(this.#gateways, this.#nodes.preferred, this.#init, target, leaving)
+    const room = roomHandle<T>(joins, options)
+    this.#departures.delete(key)
     room.onStatus((status) => status === 'left' && target.calls.close())
     return room
+  }
+
+  #depart(key: string, departure: Departure): void {
+    this.#departures.delete(key)
+    this.#departures.set(key, departure)
+    const [oldest = key] = this.#departures.keys()
+    if (this.#departures.size > DEPARTURES) this.#departures.delete(oldest)
   }
 }
 
@@ -112,7 +119,100 @@ interface Target {
   readonly request: ReturnType<typeof requestOf>
   /** A secret that lets each join replace the connection before it. */
   readonly session: string
+  /** No join is sent before this resolves. */
+  readonly after: Promise<void> | undefined
   calls: RoomCalls
+}
+
+/** The joins of one handle: where each is sent, and when. */
+class Joins implements RoomTransport {
+  readonly HalleyError = HalleyError
+  readonly check = presenceToJson
+  readonly leaving: (ended: Promise<void>) => void
+  readonly #gateways: readonly Gateway[]
+  readonly #init: Init
+  readonly #target: Target
+  readonly #jwts: Jwts | undefined
+  readonly #startMs = steadyMs()
+  /** The nodes of a version without rooms, since the last join. */
+  readonly #outdated = new Set<number>()
+  #at: number
+  /** The credentials of the last join that was sent, and of the last that has succeeded. */
+  #sent: Login | undefined
+  #admitted: Login | undefined
+
+  constructor(
+    gateways: readonly Gateway[],
+    at: number,
+    init: Init,
+    target: Target,
+    leaving: Joins['leaving']
+  ) {
+    this.#gateways = gateways
+    this.#at = at
+    this.#init = init
+    this.#target = target
+    this.#jwts = Jwts.of(init.jwt)
+    this.leaving = leaving
+  }
+
+  join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void): RoomLink {
+    const target = this.#target
+    if (target.calls.isClosed) target.calls = new RoomCalls(this.#init, target.name, target.id)
+    return new Joined(this.#gateways[this.#at] as Gateway, this.#init, target, presence, {
+      sent: (jwt) => {
+        if (hasSignedOut(this.#sent?.jwt, jwt)) dropCalls()
+        this.#sent = { jwt, identity: identityOf(jwt) }
+      },
+      hear: (update) => {
+        if (update.type === 'joined') {
+          this.#outdated.clear()
+          this.#admitted = this.#sent
+        }
+        if (update.type !== 'left' || update.error?.code !== 'ROOMS_ABSENT') return hear(update)
+        const hasOthers = this.#outdated.add(this.#at).size < this.#gateways.length
+        hear(hasOthers ? { type: 'left', reason: 'lost' } : update)
+      }
+    })
+  }
+
+  awaitsLogin(error: RoomError): boolean {
+    if (!this.#jwts?.isRenewable) return false
+    const isOfJwt = recoveryOf(error) === 'login'
+    // A first join waits only as long as a request would, so that a program with a wrong JWT fails.
+    if (this.#admitted === undefined)
+      return isOfJwt && error.code === 'JWT_EXPIRED' && steadyMs() - this.#startMs < this.#init.timeoutMs
+    const isSignedOut = this.#admitted.jwt !== undefined && this.#sent?.jwt === undefined
+    return isOfJwt || isSignedOut
+  }
+
+  async backOff(failures: number, { reason, error }: Left, signal: AbortSignal): Promise<boolean> {
+    const { closed } = this.#init
+    const { length } = this.#gateways
+    const ending = AbortSignal.any([signal, closed])
+    if (ending.aborted) return false
+    // The class would answer the same at any node.
+    const isOfClass = error instanceof HalleyError && error.details.method !== undefined
+    if (reason !== 'expired' && !isOfClass) this.#at = (this.#at + 1) % length
+    if (error !== undefined && (reason === 'refused' || (failures > 0 && recoveryOf(error) !== 'now'))) {
+      const login = error.code === 'JWT_UNAVAILABLE' ? { identity: undefined } : this.#sent
+      await pauseAfter({ error, failures, jwts: this.#jwts, login }, ending)
+    } else {
+      // All nodes are tried without delay, and then again with backoff.
+      const rounds = Math.floor(failures / length)
+      const pauseMs =
+        failures > 0 && failures % length === 0 ? backoffMs(Math.min(rounds, BACKOFF_ROUNDS)) : 0
+      const askedMs = error instanceof HalleyError ? retryAfterMs(error) * (1 + Math.random()) : 0
+      await sleep(Math.max(pauseMs, askedMs), ending)
+    }
+    return !closed.aborted
+  }
+}
+
+interface Listener {
+  /** The join has been sent with this JWT. */
+  sent(jwt: string | undefined): void
+  hear(update: RoomUpdate): void
 }
 
 /** One connection of a room. */
@@ -121,7 +221,7 @@ class Joined implements RoomLink {
   readonly #init: Init
   readonly #target: Target
   readonly #calls: RoomCalls
-  readonly #hear: (update: RoomUpdate) => void
+  readonly #listener: Listener
   readonly #jwts: Jwts | undefined
   /** Ends the request. Its reason is a HalleyError. */
   readonly #ending = new AbortController()
@@ -136,21 +236,15 @@ class Joined implements RoomLink {
   /** The JWT that the node has. */
   #jwt: string | undefined
 
-  constructor(
-    gateway: Gateway,
-    init: Init,
-    target: Target,
-    presence: unknown,
-    hear: (update: RoomUpdate) => void
-  ) {
+  constructor(gateway: Gateway, init: Init, target: Target, presence: unknown, listener: Listener) {
     this.#gateway = gateway
     this.#init = init
     this.#target = target
     this.#calls = target.calls
-    this.#hear = hear
+    this.#listener = listener
     this.#jwts = Jwts.of(init.jwt)
     this.#presence = this.#sentPresence = presenceToJson(presence)
-    void this.#run().then(hear)
+    void this.#run().then(listener.hear)
   }
 
   setPresence(presence: unknown): void {
@@ -175,10 +269,11 @@ class Joined implements RoomLink {
   }
 
   async #run(): Promise<Left> {
-    const { name, id, request, session } = this.#target
+    const { name, id, request, session, after } = this.#target
     const path = withQuery(`/v1/rooms/${encodeURIComponent(name)}/${encodeURIComponent(id)}`, request.query)
     const body = { args: request.body, presence: this.#presence, session }
     const http = { method: 'POST', path, body } as const
+    if (after !== undefined) await after
     const late = () => !this.#hasJoined && this.#end('TIMEOUT', 'the node did not answer the join')
     const deadline = setTimeout(late, Math.min(this.#init.timeoutMs, 2 ** 30))
     const ticking = setInterval(() => this.#tick(), TICK_MS)
@@ -192,6 +287,7 @@ class Joined implements RoomLink {
         onSent: (channel) => {
           this.#channel = channel
           this.#jwt = channel.headers?.['halley-jwt']
+          this.#listener.sent(this.#jwt)
         }
       })
       const last = updatesOf(checked(reply)).at(-1)
@@ -224,7 +320,7 @@ class Joined implements RoomLink {
       return { type: 'left', reason: 'refused', error: new HalleyError('ROOMS_ABSENT', message) }
     }
     // Another node may answer properly, and the application's function `jwt` may work again.
-    const mayPass = retryOf(error) === 'now' || code === 'ANSWER_INVALID' || code === 'JWT_UNAVAILABLE'
+    const mayPass = recoveryOf(error) === 'now' || code === 'JWT_UNAVAILABLE'
     const isLost = details.reason === undefined ? mayPass : details.reason === 'lost'
     return { type: 'left', reason: isLost ? 'lost' : 'refused', error }
   }
@@ -234,7 +330,7 @@ class Joined implements RoomLink {
       for (const update of updatesOf(part)) {
         if (this.#ending.signal.aborted) return
         if (update.type === 'joined') this.#joined(update.id)
-        if (update.type !== 'left') this.#hear(update)
+        if (update.type !== 'left') this.#listener.hear(update)
       }
     } catch (error) {
       this.#ending.abort(error instanceof HalleyError ? error : invalidAnswer((error as Error).message))
@@ -270,10 +366,8 @@ class Joined implements RoomLink {
     if (!this.#hasJoined || this.#isLeaving || identity === undefined || jwt === this.#jwt) return
     if (identity !== identityOf(this.#jwt)) {
       // The calls of one user must not be retried as another.
-      const { name, id } = this.#target
       this.#calls.close()
-      this.#target.calls = new RoomCalls(this.#init, name, id)
-      return this.#end('JWT_UNAVAILABLE', 'the user has changed')
+      return this.#end('NOT_JOINED', 'the user has changed')
     }
     this.#jwt = jwt
     this.#send({ jwt })

@@ -2,11 +2,13 @@
 //
 // Each round of the loop is one request, for one user. The round ends when the node fails or sends nonsense, when the signature or the JWT
 // is too old, or when the user changes. The next round resumes from the last state, unless that was another user's.
+import { recoveryOf } from '@halley/model/recovery'
 import { causeOf } from '@halley/model/retries'
 import { type HttpRequest, pause, type Reply, type RequestOptions } from './connection.ts'
 import { decoded, errorOf, HalleyError, invalidAnswer, knowsNoUndefined } from './errors.ts'
 import { identityOf, type Jwts, type Login } from './jwt.ts'
 import { applyPatch } from './patch.ts'
+import { pauseAfter } from './recovery.ts'
 import { States } from './states.ts'
 import type { Signed } from './user.ts'
 
@@ -47,7 +49,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   /** The user has changed during this round. */
   #hasNewLogin = false
   #takesPatches = true
-  /** A node has accepted the watch. From then on, no failure of a renewal ends it. */
+  /** A node has accepted the watch. From then on, no error that may pass ends it. */
   #hasBegun = false
   /** Rounds in a row that the JWT has ended. */
   #refusals = 0
@@ -82,13 +84,16 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     try {
       while (!this.#isStopped) {
         this.#round = new AbortController()
-        await this.#ask(request).catch((error) => {
-          if (request.earlier !== undefined && knowsNoUndefined(error)) request = request.earlier
-          else this.#failed(error)
+        const error = await this.#ask(request).catch((error) => {
+          if (request.earlier === undefined || !knowsNoUndefined(error)) return this.#failed(error)
+          request = request.earlier
+          return undefined
         })
         if (this.#isStopped || this.#hasNewLogin) continue
         this.#round = new AbortController()
-        await pause(this.#failures, this.#round.signal)
+        const { signal } = this.#round
+        if (error) await pauseAfter({ error, failures: this.#failures++, jwts: this.#client.jwts }, signal)
+        else await pause(this.#failures, signal)
       }
     } finally {
       ended.removeEventListener('abort', this.#stop)
@@ -153,25 +158,28 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     this.#round.abort()
   }
 
-  /** @throws the error, if it ends the watch */
-  #failed(error: unknown): void {
+  /** Returns the error if the consumer has been shown it. @throws the error, if it ends the watch */
+  #failed(error: unknown): HalleyError | undefined {
     const round = this.#round.signal
     // The watch has ended the round itself.
-    if (round.aborted && (this.#hasNewLogin || this.#isStopped || error === round.reason)) return
+    if (round.aborted && (this.#hasNewLogin || this.#isStopped || error === round.reason)) return undefined
     if (!(error instanceof HalleyError)) throw error
     const { code } = error
-    const mayRenew = this.#client.jwts?.isRenewable && code.startsWith('JWT_')
+    const recovery = recoveryOf(error)
+    const mayRenew = this.#client.jwts?.isRenewable && recovery === 'login'
+    const mayPass = mayRenew || recovery === 'now' || recovery === 'later'
     // A node of an earlier version sends only whole values.
     if (code === 'REQUEST_INVALID' && this.#takesPatches) this.#takesPatches = false
     else if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) this.#refusals++
-    else if (
-      code === 'JWT_UNAVAILABLE' ||
-      ((this.#hasBegun || this.#isInterrupted) && (mayRenew || code === 'PROOF_EXPIRED'))
-    ) {
+    else if (!continuesElsewhere(error)) {
+      // At the start, the error is thrown, so that a program with a mistake fails.
+      const isEstablished = this.#hasBegun || this.#isInterrupted
+      if (code !== 'JWT_UNAVAILABLE' && !(isEstablished && mayPass)) throw error
       if (code === 'JWT_INVALID') this.#refusals++
-      this.#failures++
       this.#show(error)
-    } else if (!continuesElsewhere(error)) throw error
+      return error
+    }
+    return undefined
   }
 
   #take(reply: Reply): void {

@@ -1,5 +1,6 @@
 // A room as its users see it: `node.room` in the library and the test network, and `client.room`. It keeps the list of peers, and joins
 // again when its connection is lost. It runs in browsers, too. Each of the three supplies a RoomTransport.
+import { recoveryOf } from '@halley/model/recovery'
 import { type AnyClass, type Remote, remote } from '../remote.ts'
 import type { EventsOf, InfoOf, JoinArgumentsOf, LeaveReason, PresenceOf } from './room.ts'
 
@@ -19,7 +20,7 @@ export interface Peer<Presence = unknown, Info = unknown> {
 /** The ids of the peers that are new, that have a new value, and that are gone. */
 export type PeerChanges = Readonly<Record<'joined' | 'updated' | 'left', readonly string[]>>
 
-/** `joining`: for the first time, or again after a lost connection. `left` is final. */
+/** `joining`: for the first time, or again after a lost connection. `left` is final, except for `rejoin` and `keepTrying`. */
 export type RoomStatus = 'joining' | 'joined' | 'left'
 
 export type RoomError = Error & { readonly code: string }
@@ -29,16 +30,18 @@ export interface RoomOptions<T = AnyClass> {
   readonly presence?: PresenceOf<T>
   /** For `onJoin`, after the connection. They are sent again with each join. Default: none. */
   readonly args?: JoinArgumentsOf<T>
+  /** After a refusal, the status is `left`, but the client tries again with backoff, and at once after a sign-in. Default: false. */
+  readonly keepTrying?: boolean
 }
 
 type Methods<T> = Omit<Remote<T>, 'onJoin' | 'onLeave'>
 
 /** Each function that takes a listener returns a function that removes it. */
 export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
-  /** Resolves at the first join. Rejects if the class refuses it. */
+  /** Resolves at the first join. Rejects if the class refuses it. It is replaced when the room returns from `left`. */
   readonly ready: Promise<void>
   readonly status: RoomStatus
-  /** Why the status is `left`, unless `leave` was called. */
+  /** Why the status is `left`, unless `leave` was called. While it is `joining`: why the last attempt was refused, if it was. */
   readonly error: RoomError | undefined
   /** The id of the connection while the status is `joined`. Each join has another. */
   readonly id: string | undefined
@@ -66,7 +69,10 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
   onPeers(listener: (peers: RoomHandle<T>['peers'], changes: PeerChanges) => void): () => void
   /** Events may have been lost. Read the state again: all that happens from now on arrives. */
   onMissed(listener: () => void): () => void
+  /** The status or the error has changed. */
   onStatus(listener: (status: RoomStatus) => void): () => void
+  /** Tries to join now, also after a refusal or DISCONNECTED. Does nothing while the status is `joined`, or after `leave`. */
+  rejoin(): void
   /** Resolves when `onLeave` has run, or the connection is lost. */
   leave(): Promise<void>
 }
@@ -87,7 +93,7 @@ export type RoomUpdate =
       readonly isComplete?: true
     }
   | { readonly type: 'missed' }
-  /** After `lost` and `expired`, joining again may succeed. `refused`: the join has failed for good. `deleted`: so was the instance. */
+  /** After `lost` and `expired`, joining again may succeed. `refused`: the error says whether it may. `deleted`: so was the instance. */
   | {
       readonly type: 'left'
       readonly reason: LeaveReason | 'refused' | 'deleted'
@@ -104,24 +110,43 @@ export interface RoomLink {
   leave(): void
 }
 
+type Left = RoomUpdate & { readonly type: 'left' }
+
+interface HandleOptions {
+  readonly presence?: unknown
+  readonly keepTrying?: boolean | undefined
+}
+
 export interface RoomTransport {
   /** The client and the library each have a class of their own. */
   readonly HalleyError: new (
     code: 'NOT_JOINED',
     message: string
   ) => RoomError
-  /** Begins a join. It must not call `hear` before it has returned. @throws if the presence is invalid */
-  join(presence: unknown, hear: (update: RoomUpdate) => void): RoomLink
+  /**
+   * Begins a join. It must not call `hear` before it has returned.
+   * @param dropCalls rejects the calls that wait for the join, because the user who has made them is gone
+   * @throws if the presence is invalid
+   */
+  join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void): RoomLink
   /** @throws if the value is no valid presence */
   check(presence: unknown): void
-  /** Waits before another join. Resolves with false if there is to be none. @param failures joins that have failed in a row */
-  backOff(failures: number, left: RoomUpdate & { type: 'left' }): Promise<boolean>
+  /**
+   * Waits before another join. Resolves with false if there is to be none.
+   * @param failures joins that have failed in a row
+   * @param signal aborts when the handle no longer waits
+   */
+  backOff(failures: number, left: Left, signal: AbortSignal): Promise<boolean>
+  /** Whether a JWT that the application has yet to supply may cure this refusal. Default: false. */
+  awaitsLogin?(error: RoomError): boolean
+  /** `leave` was called. The promise resolves when the connection has ended. */
+  leaving?(ended: Promise<void>): void
   /** Is given each promise that the user may wait for. The test network lets time pass meanwhile. */
   during?<Result>(promise: Promise<Result>): Promise<Result>
 }
 
-export function roomHandle<T>(transport: RoomTransport, presence: unknown = null): RoomHandle<T> {
-  return new Handle(transport, presence) as unknown as RoomHandle<T>
+export function roomHandle<T>(transport: RoomTransport, options: HandleOptions): RoomHandle<T> {
+  return new Handle(transport, options) as unknown as RoomHandle<T>
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: each topic has its own arguments
@@ -142,21 +167,27 @@ class Handle {
   readonly #listeners = new Map<string | symbol, Set<Listener>>()
   readonly #peers = new Map<string, Peer>()
   #list: readonly Peer[] | undefined
-  readonly #ready = deferred()
+  readonly #keepsTrying: boolean
+  #ready = readiness()
+  /** Resolves when `leave` has taken effect. */
   readonly #ended = deferred()
-  /** Calls that wait for a join. */
-  readonly #waiting: (() => void)[] = []
+  /** Calls that wait for a join. With an error, they fail instead. */
+  readonly #waiting: ((error?: RoomError) => void)[] = []
   readonly #calls = new Set<Promise<unknown>>()
   #link: RoomLink | undefined
   /** The latest connections. The room lists one for a moment after it was lost. */
   #ownIds: readonly string[] = []
   #failures = 0
+  /** The pause before the next join. */
+  #pause: AbortController | undefined
+  /** It has joined or was refused before, so what the application has read may be outdated by the next join. */
+  #hasHistory = false
   #isLeaving = false
 
-  constructor(transport: RoomTransport, presence: unknown) {
+  constructor(transport: RoomTransport, { presence = null, keepTrying = false }: HandleOptions) {
     this.#transport = transport
     this.presence = presence
-    this.#ready.promise.catch(() => 'the user may follow the status instead')
+    this.#keepsTrying = keepTrying
     this.#join()
   }
 
@@ -193,11 +224,20 @@ class Handle {
     return this.on(STATUS, listener)
   }
 
+  rejoin(): void {
+    if (this.#isLeaving || this.status === 'joined') return
+    if (this.#link === undefined) this.#join()
+    if (this.status === 'left') this.#ready = readiness()
+    this.#show('joining', undefined)
+  }
+
   leave(): Promise<void> {
-    const leave = (): void => (this.#link === undefined ? this.#end(undefined) : this.#link.leave())
+    const leave = (): void => (this.#link === undefined ? this.#finish() : this.#link.leave())
+    if (!this.#isLeaving) this.#transport.leaving?.(this.#ended.promise)
     this.#isLeaving = true
+    this.#pause?.abort()
     // A call that was made before must still find the connection.
-    if (this.#calls.size === 0) leave()
+    if (this.#calls.size === 0 || this.#link === undefined) leave()
     else void Promise.allSettled(this.#calls).then(leave)
     return this.#during(this.#ended.promise)
   }
@@ -212,19 +252,31 @@ class Handle {
 
   #call(method: string, args: readonly unknown[]): Promise<unknown> {
     if (this.status === 'joining' && !this.#isLeaving)
-      return new Promise((resolve) => this.#waiting.push(() => resolve(this.#call(method, args))))
-    if (this.#link === undefined || this.#isLeaving) return Promise.reject(this.error ?? this.#notJoined())
+      return new Promise((resolve, reject) =>
+        this.#waiting.push((error) => (error ? reject(error) : resolve(this.#call(method, args))))
+      )
+    if (this.#link === undefined || this.status === 'left' || this.#isLeaving)
+      return Promise.reject(this.error ?? this.#notJoined())
     const call = this.#link.call(method, args).finally(() => this.#calls.delete(call))
     this.#calls.add(call)
     return call
   }
 
-  #notJoined(): RoomError {
-    return new this.#transport.HalleyError('NOT_JOINED', 'this client has left the room')
+  #dropCalls(error: RoomError): void {
+    for (const call of this.#waiting.splice(0)) call(error)
+  }
+
+  #notJoined(message = 'this client has left the room'): RoomError {
+    return new this.#transport.HalleyError('NOT_JOINED', message)
   }
 
   #join(): void {
-    this.#link = this.#transport.join(this.presence, (update) => this.#hear(update))
+    this.#pause?.abort()
+    this.#link = this.#transport.join(
+      this.presence,
+      (update) => this.#hear(update),
+      () => this.#dropCalls(this.#notJoined('the user who has made this call has signed out'))
+    )
   }
 
   #hear(update: RoomUpdate): void {
@@ -243,11 +295,14 @@ class Handle {
   }
 
   #joined({ id, peers }: RoomUpdate & { type: 'joined' }): void {
-    const isAgain = this.#ownIds.length > 0
+    const isAgain = this.#hasHistory
+    if (this.status === 'left') this.#ready = readiness()
+    this.#hasHistory = true
     this.id = id
     this.#ownIds = [...this.#ownIds.slice(-3), id]
     this.#failures = 0
     this.status = 'joined'
+    this.error = undefined
     for (const call of this.#waiting.splice(0)) call()
     this.#changePeers({ changed: peers, gone: [], isComplete: true })
     this.#ready.resolve()
@@ -255,27 +310,53 @@ class Handle {
     if (isAgain) this.#tell(MISSED)
   }
 
-  async #left(update: RoomUpdate & { type: 'left' }): Promise<void> {
+  async #left(update: Left): Promise<void> {
     const { reason, error = this.#notJoined() } = update
+    const recovery = recoveryOf(error)
+    const isRefused = reason === 'refused'
+    const isLost = reason === 'lost' || reason === 'expired'
     this.#link = this.id = undefined
-    if (this.#isLeaving) return this.#end(undefined)
-    if (reason !== 'lost' && reason !== 'expired') return this.#end(error)
-    if (this.status === 'joined') {
-      this.status = 'joining'
-      this.#tell(STATUS, this.status)
-    }
-    if (!(await this.#transport.backOff(this.#failures++, update))) this.#end(error)
-    else if (!this.#isLeaving) this.#join()
+    if (this.#isLeaving) return this.#finish()
+    if (!isLost && (!isRefused || recovery === 'never')) return this.#show('left', error)
+    const isPassing = isLost || this.#mayPass(error)
+    if (!isPassing && !this.#keepsTrying) return this.#show('left', error)
+    // A listener may end the pause, by `leave` or `rejoin`.
+    this.#pause = new AbortController()
+    const { signal } = this.#pause
+    // A reconnect is routine, so it shows no error.
+    const isRoutine = isLost && (this.status === 'joined' || recovery === 'now')
+    this.#show(isPassing && this.status !== 'left' ? 'joining' : 'left', isRoutine ? this.error : error)
+    const mayJoin = await this.#transport.backOff(this.#failures++, update, signal)
+    if (signal.aborted) return
+    if (mayJoin) this.#join()
+    else this.#show('left', error)
   }
 
-  #end(error: RoomError | undefined): void {
-    if (this.status === 'left') return
-    this.status = 'left'
-    this.error = error
-    for (const call of this.#waiting.splice(0)) call()
-    this.#changePeers({ changed: [], gone: [], isComplete: true })
-    this.#ready.reject(error ?? this.#notJoined())
+  /** The refusal of a first join is reported, so that a program with a mistake fails. Later, only a deliberate refusal is. */
+  #mayPass(error: RoomError): boolean {
+    const recovery = recoveryOf(error)
+    if (this.#transport.awaitsLogin?.(error)) return true
+    return this.#ownIds.length > 0 && recovery !== 'login' && recovery !== 'consent'
+  }
+
+  #finish(): void {
+    if (this.status !== 'left') this.#show('left', undefined)
     this.#ended.resolve()
+  }
+
+  #show(status: 'joining' | 'left', error: RoomError | undefined): void {
+    // Some messages differ with each attempt, so only a new code is news.
+    if (status === this.status && error?.code === this.error?.code) return
+    this.status = status
+    this.error = error
+    if (status === 'left') {
+      this.#hasHistory = true
+      this.#dropCalls(error ?? this.#notJoined())
+      this.#ready.reject(error ?? this.#notJoined())
+    }
+    // The peers stay during a reconnect, so that they do not flicker.
+    if (status === 'left' || error !== undefined)
+      this.#changePeers({ changed: [], gone: [], isComplete: true })
     this.#tell(STATUS, this.status)
   }
 
@@ -315,6 +396,12 @@ function methods(call: (method: string, args: readonly unknown[]) => unknown): u
     throw new TypeError('a method is watched through object(), not through its room')
   }
   return remote({ call: call as RoomLink['call'], watch })
+}
+
+function readiness() {
+  const ready = deferred()
+  ready.promise.catch(() => 'the user may follow the status instead')
+  return ready
 }
 
 /** `Promise.withResolvers`, which older browsers lack. */

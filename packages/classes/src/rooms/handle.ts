@@ -1,6 +1,7 @@
 // `node.room`: gives the handle of a room (aso/src/rooms/handle.ts) its connections at this node.
 import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/room'
 import type { Value } from '@halley/model'
+import { recoveryPauseMs } from '@halley/model/recovery'
 import { HalleyError } from '@halley/requests'
 import type { Classes } from '../classes/api.ts'
 import { objectOf } from '../classes/object.ts'
@@ -16,7 +17,7 @@ export function roomOf<T>(
   { join, sleep, stopping, during }: HandleParts,
   name: string,
   id: string,
-  { presence, args = [] as never, ...caller }: NodeRoomOptions<T>
+  { presence, keepTrying, args = [] as never, ...caller }: NodeRoomOptions<T>
 ): RoomHandle<T> {
   let latest: string | undefined
   const transport: RoomTransport = {
@@ -37,12 +38,12 @@ export function roomOf<T>(
         leave: () => connection.leave()
       }
     },
-    backOff: async (failures, { reason }) => {
+    backOff: async (failures, { reason, error = {} }) => {
       // The program has no other JWT to join with.
       if (reason === 'expired') return false
-      await sleep(Math.min(100 * 2 ** failures, 2_000))
+      await sleep(reason === 'lost' ? Math.min(100 * 2 ** failures, 2_000) : recoveryPauseMs(error, failures))
       return !stopping.aborted
     }
   }
-  return roomHandle(transport, presence)
+  return roomHandle(transport, { presence, keepTrying })
 }
