@@ -12,7 +12,7 @@ import { Connection, type Transport } from './connection.ts'
 import { checked, HalleyError } from './errors.ts'
 import { Hedging } from './hedging.ts'
 import { Instances } from './instances.ts'
-import { type JwtSource, Jwts } from './jwt.ts'
+import { JWTS, type JwtSource, Jwts } from './jwt.ts'
 import { KeySpace } from './key-space.ts'
 import { warnOfUnknown } from './limits.ts'
 import type { Memory } from './owned/memory.ts'
@@ -102,6 +102,7 @@ export class Client extends KeySpace {
     this.#closing = closing
     this.#caller = new Caller({ ...common, connection })
     this.#jwts = Jwts.of(jwt)
+    for (const owner of [this, this.#instances]) Object.defineProperty(owner, JWTS, { value: this.#jwts })
     this.#userId = user?.id
     this.#timeoutMs = timeoutMs
   }

@@ -7,18 +7,10 @@ import { useEffect, useMemo, useRef } from 'react'
 import type { Client, Identity } from '../client.ts'
 import { HalleyError } from '../errors.ts'
 import { toJson } from '../values.ts'
+import { keepLive, type Live, type LiveError, LOADING } from './live.ts'
 import { handleOf, type Subscription, useShared } from './shared.ts'
 
-export type LiveError = Error & { readonly code?: string }
-
-export interface Live<T> {
-  /** The latest result. It stays while there is an error. */
-  readonly value?: T
-  /** What the method has thrown, or why it cannot be reached. The hook keeps trying. */
-  readonly error?: LiveError
-  /** There is neither a result nor an error yet. */
-  readonly isLoading: boolean
-}
+export type { Live, LiveError }
 
 interface Watchable<Args extends unknown[], T> {
   watch(...args: Args): AsyncGenerator<Watched<T>, void, void>
@@ -27,7 +19,6 @@ interface Watchable<Args extends unknown[], T> {
 /** Stands for a hook that has nothing to follow at the moment. */
 type Skipped = false | null | undefined
 
-const LOADING = { isLoading: true } as const
 const IDLE = { isLoading: false } as const
 
 /** The result of a method, which follows each change: `useWatch(client.object<Board>('board', id).cards, { limit: 30 })`. */
@@ -52,32 +43,14 @@ export function useRun<W extends Workflow, Progress = unknown>(
 
 /** Who the client's user is, as methods see it. It follows a sign-in and a sign-out. */
 export function useUser(client: Client): Live<Identity> {
-  const start: Subscription<Live<Identity>>['start'] = (show) => {
-    let stopAsking = () => {}
-    const ask = (): void => {
-      stopAsking()
-      stopAsking = persistently(
-        async (isStopped) => {
-          const value = await client.whoami()
-          if (!isStopped()) show({ value, isLoading: false })
-        },
-        (error) => show({ error, isLoading: false })
-      )
-    }
-    const unfollow = client.onUser(ask)
-    ask()
-    return {
-      handle: undefined,
-      stop() {
-        unfollow()
-        stopAsking()
-      }
-    }
-  }
+  const start = keepLive<Identity>(client, {
+    run: async (show) => show({ value: await client.whoami() }),
+    followsUser: false
+  })
   return useShared({ client, key: 'user', start }, LOADING)
 }
 
-export interface UseRoomOptions<T> extends RoomOptions<T> {
+export interface UseRoomOptions<T> extends Omit<RoomOptions<T>, 'keepTrying'> {
   /** A listener for each event. They may change with each render. */
   readonly on?: { readonly [Name in keyof EventsOf<T>]?: (value: EventsOf<T>[Name]) => void }
   /** Events may have been lost, as after a reconnect. */
@@ -88,12 +61,15 @@ type Functions = Partial<Record<string, (...args: unknown[]) => unknown>>
 
 type RoomState<T> = Pick<RoomHandle<T>, 'status' | 'error' | 'id' | 'peers'>
 
-export type LiveRoom<T> = RoomState<T> & Pick<RoomHandle<T>, 'setPresence' | 'call' | 'emit'>
+export type LiveRoom<T> = RoomState<T> & Pick<RoomHandle<T>, 'setPresence' | 'call' | 'emit' | 'rejoin'>
 
 const JOINING = { status: 'joining', error: undefined, id: undefined, peers: [] } as const
 const OUTSIDE = { ...JOINING, status: 'left' } as const
 
-/** Joins a room for as long as the component is mounted. Components that name the same room and `args` share one connection. */
+/**
+ * Joins a room for as long as the component is mounted, and keeps trying after a refusal. Components that name the same room and `args`
+ * share one connection.
+ */
 export function useRoom<T = AnyClass>(
   client: Client,
   name: string,
@@ -102,10 +78,11 @@ export function useRoom<T = AnyClass>(
 ): LiveRoom<T> {
   const key = keyOf(['room', name, id || ''], options.args ?? [])
   // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for the room, and `presence` is only the first value
-  const subscription = useMemo(
-    () => (id ? { client, key, start: joining(() => client.room<T>(name, id, options)) } : undefined),
-    [client, key]
-  )
+  const subscription = useMemo(() => {
+    if (!id) return undefined
+    const start = joining(() => client.room<T>(name, id, { ...options, keepTrying: true }))
+    return { client, key, seat: `${name}/${id}`, start }
+  }, [client, key])
   const state = useShared<RoomState<T>>(subscription, id ? JOINING : OUTSIDE)
 
   const listeners = useRef({ on, onMissed })
@@ -142,7 +119,7 @@ export function useRoom<T = AnyClass>(
             : undefined
       })
     const setPresence: RoomHandle<T>['setPresence'] = (presence) => room()?.setPresence(presence)
-    return { setPresence, call: methods('call'), emit: methods('emit') }
+    return { setPresence, rejoin: () => room()?.rejoin(), call: methods('call'), emit: methods('emit') }
   }, [subscription])
   return useMemo(() => ({ ...state, ...actions }), [state, actions])
 }
@@ -154,7 +131,7 @@ function joining<T>(join: () => RoomHandle<T>): Subscription<RoomState<T>, RoomH
       show({ status: room.status, error: room.error, id: room.id, peers: room.peers })
     room.onStatus(changed)
     room.onPeers(changed)
-    return { handle: room, stop: () => void room.leave() }
+    return { handle: room, retry: () => room.rejoin(), stop: () => void room.leave() }
   }
 }
 
@@ -164,27 +141,14 @@ function watchOf<Args extends unknown[], T>(method: Watchable<Args, T>, args: Ar
     throw new TypeError(
       'the hook needs a method of client.object() or client.queries(), such as board.list, and its arguments behind it'
     )
-  const start: Subscription<Live<T>>['start'] = (show) => {
-    let states: ReturnType<typeof method.watch> | undefined
-    let last: Pick<Live<T>, 'value'> = {}
-    const stopWatching = persistently(
-      async () => {
-        states = method.watch(...args)
-        for await (const { value, error } of states) {
-          last = value === undefined ? {} : { value }
-          show({ ...last, ...(error && { error }), isLoading: false })
-        }
-      },
-      (error) => show({ ...last, error, isLoading: false })
-    )
-    return {
-      handle: undefined,
-      stop() {
-        stopWatching()
-        void states?.return()
-      }
-    }
-  }
+  const start = keepLive<T>(origin.client, {
+    async run(show, signal) {
+      const states = method.watch(...args)
+      signal.addEventListener('abort', () => void states.return())
+      for await (const state of states) show(state)
+    },
+    followsUser: true
+  })
   return { client: origin.client, key: keyOf(origin.names, args), start }
 }
 
@@ -194,29 +158,4 @@ function keyOf(names: readonly string[], args: readonly unknown[]): string {
     names,
     args.map((arg) => (arg === undefined ? [] : [toJson(arg, 'the arguments', 'payload')]))
   ])
-}
-
-const RETRY = { firstMs: 500, lastMs: 15_000 }
-
-/**
- * Repeats work that has failed, until the returned function is called. A loop over a watch ends at an error such as CLASS_UNKNOWN, but a
- * component stays on the screen until the deploy that cures it.
- */
-function persistently(
-  work: (isStopped: () => boolean) => Promise<void>,
-  failed: (error: LiveError) => void
-): () => void {
-  let isStopped = false
-  let timer: ReturnType<typeof setTimeout> | undefined
-  const attempt = (pauseMs: number): void =>
-    void work(() => isStopped).catch((error: LiveError) => {
-      if (isStopped) return
-      failed(error)
-      timer = setTimeout(() => attempt(Math.min(2 * pauseMs, RETRY.lastMs)), pauseMs)
-    })
-  attempt(RETRY.firstMs)
-  return () => {
-    isStopped = true
-    clearTimeout(timer)
-  }
 }

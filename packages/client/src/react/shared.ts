@@ -6,14 +6,23 @@ export interface Subscription<State, Handle = unknown> {
   /** Equal subscriptions have the same client and key. */
   readonly client: object
   readonly key: string
+  /** Subscriptions with the same seat compete, so one that lingers is stopped before another starts. */
+  readonly seat?: string
   /** @param show is given each new state */
-  start(show: (state: State) => void): { readonly handle: Handle; stop(): void }
+  start(show: (state: State) => void): Started<Handle>
 }
 
-interface Running {
+interface Started<Handle> {
+  readonly handle: Handle
+  /** Its components were mounted afresh, which is how a page says "try again". */
+  retry(): void
+  stop(): void
+}
+
+interface Running extends Started<unknown> {
   state?: unknown
+  readonly seat: string | undefined
   readonly listeners: Set<() => void>
-  readonly handle: unknown
   /** Stops it a moment later, unless it has listeners by then. */
   release(): void
 }
@@ -23,29 +32,32 @@ const LINGER_MS = 200
 const running = new WeakMap<object, Map<string, Running>>()
 
 /** Starts the subscription if need be. Rendering must not call this, because React may discard a render, or run it on a server. */
-function open<State>({ client, key, start }: Subscription<State>): Running {
+function open<State>({ client, key, seat, start }: Subscription<State>): Running {
   const all = running.get(client) ?? new Map<string, Running>()
   running.set(client, all)
   const known = all.get(key)
   if (known !== undefined) return known
+  if (seat !== undefined)
+    for (const other of all.values()) if (other.seat === seat && other.listeners.size === 0) other.stop()
   const shown: Pick<Running, 'state' | 'listeners'> = { listeners: new Set() }
-  const { handle, stop } = start((state) => {
+  const started = start((state) => {
     shown.state = state
     for (const listener of shown.listeners) listener()
   })
   let timer: ReturnType<typeof setTimeout> | undefined
+  const stop = (): void => {
+    clearTimeout(timer)
+    all.delete(key)
+    started.stop()
+  }
   const release = (): void => {
     clearTimeout(timer)
-    timer = setTimeout(() => {
-      if (shown.listeners.size > 0) return
-      all.delete(key)
-      stop()
-    }, LINGER_MS)
+    timer = setTimeout(() => shown.listeners.size === 0 && stop(), LINGER_MS)
   }
-  const started = Object.assign(shown, { handle, release })
-  all.set(key, started)
+  const opened = Object.assign(shown, started, { seat, stop, release })
+  all.set(key, opened)
   release()
-  return started
+  return opened
 }
 
 /** For an effect or an event handler, which may run before the component has subscribed. */
@@ -60,6 +72,7 @@ export function useShared<State>(subscription: Subscription<State> | undefined, 
   const subscribe = useCallback(
     (listener: () => void) => {
       const shared = subscription && open(subscription)
+      if (shared?.listeners.size === 0) shared.retry()
       shared?.listeners.add(listener)
       return () => {
         shared?.listeners.delete(listener)

@@ -1,0 +1,87 @@
+// Keeps the value of a hook current. A loop over a watch ends at an error such as CLASS_UNKNOWN, but a component stays on the screen until
+// the deploy that cures it. So the work is repeated after every error, and the value is dropped when its user signs out.
+import { hasSignedOut, JWTS, type Jwts } from '../jwt.ts'
+import { pauseAfter } from '../recovery.ts'
+import type { Subscription } from './shared.ts'
+
+export type LiveError = Error & { readonly code?: string }
+
+export interface Live<T> {
+  /** The latest result. It stays while there is an error, but not after its user has signed out. */
+  readonly value?: T
+  /** What the method has thrown, or why it cannot be reached. The hook keeps trying. */
+  readonly error?: LiveError
+  /** There is neither a result nor an error yet. */
+  readonly isLoading: boolean
+}
+
+export const LOADING = { isLoading: true } as const
+
+interface Result<T> {
+  readonly value?: T | undefined
+  readonly error?: LiveError | undefined
+}
+
+export interface Source<T> {
+  /** Shows results until it ends, fails, or the signal aborts. */
+  run(show: (result: Result<T>) => void, signal: AbortSignal): Promise<void>
+  /** It follows a change of user by itself, as a watch does. */
+  readonly followsUser: boolean
+}
+
+/** @param client may have the JWTs of its user */
+export function keepLive<T>(client: object, source: Source<T>): Subscription<Live<T>>['start'] {
+  const jwts: Jwts | undefined = Reflect.get(client, JWTS)
+  return (show) => {
+    /** What an error is shown with. */
+    let last: Pick<Live<T>, 'value'> = {}
+    let known = jwts?.latest
+    let running = new AbortController()
+    let failures = 0
+    let isPaused = false
+
+    const run = async (): Promise<void> => {
+      running.abort()
+      running = new AbortController()
+      isPaused = false
+      const { signal } = running
+      try {
+        await source.run(({ value, error }) => {
+          if (signal.aborted) return
+          if (error === undefined) failures = 0
+          last = value === undefined ? {} : { value }
+          show({ ...last, ...(error && { error }), isLoading: false })
+        }, signal)
+      } catch (thrown) {
+        if (signal.aborted) return
+        const error = (thrown ?? new Error('the function `jwt` has failed')) as LiveError
+        isPaused = true
+        show({ ...last, error, isLoading: false })
+        await pauseAfter({ error, failures: failures++, jwts }, signal)
+        if (!signal.aborted) void run()
+      }
+    }
+
+    const unfollow = jwts?.follow(() => {
+      const { jwt, identity } = jwts.latest
+      // While the function fails, it is not known who the user is.
+      if (identity !== undefined) {
+        if (identity !== known?.identity) last = {}
+        if (hasSignedOut(known?.jwt, jwt)) show(LOADING)
+        known = jwts.latest
+      }
+      if (source.followsUser) return
+      last = {}
+      void run()
+    })
+    void run()
+    return {
+      handle: undefined,
+      retry: () => isPaused && run(),
+      stop() {
+        unfollow?.()
+        running.abort()
+      }
+    }
+  }
+}
