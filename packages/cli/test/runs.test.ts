@@ -179,6 +179,20 @@ test('runs are started, followed and operated', async (t) => {
     assert.match((await run('replay', 'again', file)).out, /repeats the 3 steps/)
   })
 
+  await t.test('a forced cancellation shows that the cleanup was left out', async () => {
+    await run('start', 'forced', '1')
+    await run('cancel', 'forced', '--force')
+    assert.match(
+      (await run('follow', 'forced')).err,
+      /its cleanup has failed: the run was ended.*RUN_CANCELLED/
+    )
+    assert.match((await run('show', 'forced')).out, /cleanup +the run was ended.*CLEANUP_ABANDONED/)
+    assert.deepEqual(await http('operator', 'POST', 'approve/forced/cancel', '{"force": "yes"}'), [
+      400,
+      'REQUEST_INVALID'
+    ])
+  })
+
   await t.test('a deploy saves no runs, and a restore keeps both their code and the latest', async () => {
     const backup = join(temporaryFolder(t), 'backup.jsonl')
     await run('start', 'restored', '1')

@@ -111,8 +111,12 @@ test('runs in a browser', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
 
     await page.locator('.lead a').click()
     await page.getByRole('link', { name: EVIL, exact: true }).click()
-    await act('Cancel', { Reason: EVIL })
+    await button('Cancel…').click()
+    await page.getByLabel('Reason', { exact: true }).fill(EVIL)
+    await page.getByLabel('End it at once').check()
+    await button('Cancel the run').click()
     await shows('cancelled')
+    await page.getByText('CLEANUP_ABANDONED').waitFor()
     await page.getByText(`the run was cancelled: ${EVIL}`).first().waitFor()
   })
 

@@ -87,6 +87,11 @@ export const LIBRARY_ERRORS = {
     means: 'the run was cancelled. Its current `await` throws this, and its result rejects with it',
     advice: 'The message has the reason.'
   },
+  CLEANUP_ABANDONED: {
+    means:
+      'a forced or a second cancellation has ended the run before its cleanup had finished. This is its `cleanupError`',
+    advice: '`halley run show` lists the steps that it has made. Undo the rest by hand.'
+  },
   RUN_NOT_FAILED: {
     means: 'only a run that has failed can be resumed',
     advice: 'Its status says what it is waiting for.'

@@ -51,4 +51,6 @@ export interface RunAccess {
   /** Of a signal: its name and its value. */
   readonly signal?: string
   readonly value?: unknown
+  /** Of a cancellation: whether it may cut the cleanup short, because it is forced or the run is being cancelled already. */
+  readonly force?: boolean
 }

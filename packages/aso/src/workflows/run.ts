@@ -37,6 +37,8 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly result?: Result
   /** Of a failed or cancelled run. */
   readonly error?: RunError
+  /** Of a cancelled run: what its cleanup threw, or CLEANUP_ABANDONED if the run was ended first. */
+  readonly cleanupError?: RunError
   /** Of a waiting run: up to eight of its steps. Visitors do not get them. */
   readonly waitsFor?: readonly Pick<Step, 'kind' | 'name' | 'until'>[]
   /** Who has started it. Visitors do not get that. */
@@ -110,15 +112,20 @@ export interface JournalPage {
 export interface RunCommands<W extends Workflow = AnyWorkflow> {
   /** Starts the run, unless this id has one already. Its arguments are then ignored, and `isNew` is false. */
   start(...args: Parameters<W>): Promise<{ readonly isNew: boolean }>
-  /** Waits until the run has ended. Rejects with its error if it has failed, or with RUN_CANCELLED. */
+  /** Waits until the run has ended. Rejects with its error if it has failed, or with RUN_CANCELLED, which tells of a failed cleanup. */
   result(): Promise<Awaited<ReturnType<W>>>
   /** `start`, and then `result`. */
   run(...args: Parameters<W>): Promise<Awaited<ReturnType<W>>>
   /** Gives a value to the run's `comet.receive(name)`. The signal waits until it is received. */
   signal(name: string, value?: unknown): Promise<void>
   status<Progress = unknown>(): Promise<RunStatus<Awaited<ReturnType<W>>, Progress>>
-  /** Makes the run's current `await` throw RUN_CANCELLED. A second call ends the run without waiting for its `finally` blocks. */
-  cancel(reason?: string): Promise<void>
+  /** Makes the run's current `await` throw RUN_CANCELLED. A second call ends the run once its cleanup has had ten seconds. */
+  cancel(reason?: string, options?: CancelRunOptions): Promise<void>
+}
+
+export interface CancelRunOptions {
+  /** Ends the run at once, without its cleanup. Default: false. */
+  readonly force?: boolean
 }
 
 export interface Run<W extends Workflow = AnyWorkflow> extends RunCommands<W> {
@@ -144,14 +151,14 @@ export interface RunMethods {
   start(...args: unknown[]): { readonly isNew: boolean }
   signal(name: string, value?: unknown): void
   status(): RunStatus
-  cancel(reason?: string): void
+  cancel(reason?: string, options?: CancelRunOptions): void
   journal(page?: Omit<JournalPage, 'entries'>): JournalPage
   resume(options?: ResumeOptions): RunStatus
 }
 
 export interface RunParts {
   /** Makes the error with which `result` rejects. */
-  error(error: RunError): Error
+  error(error: EndingError): Error
   /** The one that ends the instance's watches. */
   readonly signal?: AbortSignal | undefined
   /** Default: by `setTimeout`. */
@@ -204,7 +211,7 @@ export function runOf<W extends Workflow = AnyWorkflow>(
 
   async function result(): Promise<unknown> {
     const status = await known(lastStatus, PATIENCE.result)
-    if (status.error !== undefined) throw parts.error(status.error)
+    if (status.error !== undefined) throw parts.error(endingError(status.error, status.cleanupError))
     return status.result
   }
 
@@ -215,13 +222,23 @@ export function runOf<W extends Workflow = AnyWorkflow>(
     signal: async (name: string, value?: unknown) =>
       void (await known(() => instance.signal(name, value ?? null))),
     status: () => known(() => instance.status()),
-    cancel: async (reason?: string) => void (await known(() => instance.cancel(reason ?? ''))),
+    cancel: async (reason?: string, options?: CancelRunOptions) =>
+      void (await known(() => instance.cancel(reason ?? '', { force: options?.force === true }))),
     watch,
     journal: () => wholeJournal(instance.journal),
     resume: (options: ResumeOptions = {}) => instance.resume(options),
     [ORIGIN]: instance.status
   }
   return run as Run<W>
+}
+
+/** The error of a run. If its cleanup has failed, the message says so, and `cleanupError` is the code of that failure. */
+export type EndingError = RunError & { readonly cleanupError?: string }
+
+export function endingError(error: RunError, cleanup: RunError | undefined): EndingError {
+  if (cleanup === undefined) return error
+  const message = `${error.message}; its cleanup has failed: ${cleanup.message}`
+  return { ...error, message, cleanupError: cleanup.code }
 }
 
 /** Reads all pages, and joins the bodies that they have cut. */

@@ -1,6 +1,6 @@
 // halley run …: starts, follows, signals, cancels and resumes the runs of workflows, lists them, shows one as a timeline, and replays one on
 // this machine (docs/build/runs.md).
-import { RUN_STATES } from '@halley/aso/run'
+import { endingError, RUN_STATES } from '@halley/aso/run'
 import { wallMs } from '@halley/clock'
 import { toJson } from '@halley/model'
 import {
@@ -138,9 +138,9 @@ async function follow(name: string, id: string, options: FollowOptions, terminal
 }
 
 /** The error is the workflow's own, like that of a method. */
-function throwIfFailed({ error }: RunStatus): void {
+function throwIfFailed({ error, cleanupError }: RunStatus): void {
   if (error === undefined) return
-  const { code, message, ...place } = error
+  const { code, message, ...place } = endingError(error, cleanupError)
   throw new CliError(code, message, { ...place, method: 'result' })
 }
 
@@ -164,11 +164,12 @@ function addCancel(parent: Command, terminal: Terminal): void {
   const command = runCommand(
     parent,
     'cancel',
-    'Cancel a run: its current await throws, and its finally blocks run. A second cancel ends it at once. Nothing that it has done is undone.'
+    'Cancel a run: its current await throws, and its finally blocks run. A second cancel ends it once they have had ten seconds. Nothing that it has done is undone.'
   )
     .option('--reason <text>', 'text for the message of the run’s error (default: none)')
-    .action(async (name: string, id: string, options: NodeOptions & { reason?: string }) => {
-      const body = { reason: options.reason }
+    .option('--force', 'end the run at once, without its finally blocks')
+    .action(async (name: string, id: string, options: NodeOptions & { reason?: string; force?: boolean }) => {
+      const body = { reason: options.reason, force: options.force }
       await askUntilAnswered(options, { method: 'POST', path: runPath(name, id, 'cancel'), body })
       terminal.out(options.json ? '{}' : printableLine(`${name}/${id} is cancelled`))
     })

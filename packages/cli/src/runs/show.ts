@@ -14,7 +14,7 @@ export interface ShownTimeline {
 const CELL_CHARACTERS = 70
 
 export function showTimeline(key: string, { status, items, omitted }: ShownTimeline): string {
-  const { state, version, startedAt, endedAt, progress, result, error, caller } = status
+  const { state, version, startedAt, endedAt, progress, result, error, cleanupError, caller } = status
   const rows = items.map(({ step, kind, name, at, state, endedAt, until, detail, by }) => [
     `+${showDuration(at - startedAt)}`,
     `${step ?? ''}`,
@@ -39,7 +39,8 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
       ['version', `${version}`],
       ['progress', showValue(progress)],
       ['result', showValue(result)],
-      ['error', error && showError(error)]
+      ['error', error && showError(error)],
+      ['cleanup', cleanupError && showError(cleanupError)]
     ]),
     '',
     columns([['time', 'step', 'what', 'state', 'took', 'value'], ...rows]),

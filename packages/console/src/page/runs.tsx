@@ -1,6 +1,6 @@
 // The console's view of workflows: the runs of one by their state, and a run as a timeline, with buttons to signal, cancel and resume it.
 import { wallMs } from '@halley/clock'
-import type { ListedRun, RunCounts, RunState, RunStatus, RunsPage } from 'halley'
+import type { ListedRun, RunCounts, RunError, RunState, RunStatus, RunsPage } from 'halley'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
@@ -223,9 +223,19 @@ export function RunPage({ workflow, id, access }: RunProps) {
               />
               <Field name="value" label="Value" placeholder="JSON or plain text" />
             </Action>
-            <Action verb="Cancel" isDanger send={({ reason }) => post('/cancel', JSON.stringify({ reason }))}>
+            <Action
+              verb="Cancel"
+              isDanger
+              send={({ reason, force }) =>
+                post('/cancel', JSON.stringify({ reason, force: force !== undefined }))
+              }
+            >
               <p>The current await of the run throws. Nothing that it has done is undone.</p>
               <Field name="reason" label="Reason" />
+              <label class="check">
+                <input type="checkbox" name="force" />
+                End it at once, without its cleanup
+              </label>
             </Action>
           </>
         )}
@@ -253,17 +263,20 @@ export function RunPage({ workflow, id, access }: RunProps) {
   )
 }
 
-function Outcome({ status: { error, result, progress } }: { readonly status: RunStatus }) {
+function Failure({ error, lead = '' }: { readonly error: RunError; readonly lead?: string }) {
+  const place = error.file === undefined ? '' : `, at ${error.file}:${error.line}:${error.column}`
+  return (
+    <p class="problem">
+      <Name text={lead + error.message + place} /> <code>{printable(error.code)}</code>
+    </p>
+  )
+}
+
+function Outcome({ status: { error, cleanupError, result, progress } }: { readonly status: RunStatus }) {
   return (
     <>
-      {error !== undefined && (
-        <p class="problem">
-          <Name
-            text={`${error.message}${error.file === undefined ? '' : `, at ${error.file}:${error.line}:${error.column}`}`}
-          />{' '}
-          <code>{printable(error.code)}</code>
-        </p>
-      )}
+      {error !== undefined && <Failure error={error} />}
+      {cleanupError !== undefined && <Failure error={cleanupError} lead="Its cleanup has failed: " />}
       {result !== undefined && (
         <Card title="Result">
           <Value value={result} />

@@ -39,6 +39,7 @@ const STATUS = {
   result: 'of a completed run',
   error:
     'of a failed or cancelled run: `code` and `message`, and except for visitors `file`, `line` and `column`',
+  cleanupError: 'of a cancelled run whose cleanup has failed or was abandoned: the same',
   waitsFor: 'of a waiting run, except for visitors: up to eight steps, with `kind`, `name` and `until`',
   caller: 'except for visitors: the `user` and the `object` that have started it',
   version: 'of the workflow, whose code the run has',
@@ -138,8 +139,11 @@ const SIGNAL: RouteDescription = {
 const CANCEL: RouteDescription = {
   ...COMMAND,
   calls: 'cancel',
-  does: 'Cancels a run: its current `await` throws. A second request ends it without waiting for its `finally` blocks. The body may be left out.',
-  body: { reason: 'text for the message of the run’s error' },
+  does: 'Cancels a run: its current `await` throws. A second request ends it once its cleanup has had ten seconds. The body may be left out.',
+  body: {
+    reason: 'text for the message of the run’s error',
+    force: '`true`: end the run at once, without its cleanup'
+  },
   statuses: {
     200: 'the cancellation is durable',
     ...FORBIDDEN,
@@ -258,10 +262,11 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       return run.answer({})
     }),
     route('POST', '/cancel', CANCEL, async (run) => {
-      const wanted = 'the body is empty, or JSON such as {"reason": "a duplicate"}'
-      const { reason = '' } = run.call.body === undefined ? {} : readProperties(run.call, wanted)
-      if (typeof reason !== 'string') throw invalid(wanted)
-      await run.invoke('cancel', [reason])
+      const wanted = 'the body is empty, or JSON such as {"reason": "a duplicate", "force": true}'
+      const { reason = '', force = false } =
+        run.call.body === undefined ? {} : readProperties(run.call, wanted)
+      if (typeof reason !== 'string' || typeof force !== 'boolean') throw invalid(wanted)
+      await run.invoke('cancel', force ? [reason, { force }] : [reason])
       return run.answer({})
     }),
     route('POST', '/resume', RESUME, async (run) => {

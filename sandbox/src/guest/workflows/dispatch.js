@@ -5,6 +5,8 @@
 import { aborted, idempotencyKey, pending, unsent } from './steps.js'
 import { measure, real } from './values.js'
 
+/** @typedef {Pick<Run, 'result' | 'error' | 'cleanupError'>} Ending */
+
 /** Steps that are in the outbox at once. Further ones wait in the heap. */
 const IN_FLIGHT = { count: 256, bytes: 4 * 2 ** 20 }
 const PER_EVENT = { sends: 39, bytes: 512 * 1024, aborts: 6, subscribers: 16 }
@@ -46,16 +48,17 @@ export const dispatch = (run) => {
   return { count, hasMore: aborted.length > 0 }
 }
 
-/** What another run is told of one that has ended. @param {Pick<Run, 'result' | 'error'>} run @returns {Outcome} */
-export const outcomeOf = ({ result, error }) => {
-  if (error) return { error: { code: error.code, message: error.message } }
+/** What another run is told of one that has ended. @param {Ending} run @returns {Outcome} */
+export const outcomeOf = ({ result, error, cleanupError }) => {
+  const cleanup = cleanupError ? `; its cleanup has failed: ${cleanupError.message}` : ''
+  if (error) return { error: { code: error.code, message: error.message + cleanup } }
   if (measure(result, 'the result').bytes <= MESSAGE_BYTES) return { value: result }
   return {
     error: { code: 'VALUE_TOO_LARGE', message: `a result for another run may take ${MESSAGE_BYTES} bytes` }
   }
 }
 
-/** Tells some of the subscribers of the run's end. @param {Pick<Run, 'result' | 'error' | 'subscribers'>} run */
+/** Tells some of the subscribers of the run's end. @param {Ending & Pick<Run, 'subscribers'>} run */
 export const notify = (run, count = PER_EVENT.subscribers) => {
   if (!run.subscribers?.length) return
   const outcome = outcomeOf(run)

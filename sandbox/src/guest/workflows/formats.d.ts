@@ -17,7 +17,7 @@ export interface Run {
   startedAt: number
   /** The time of the latest entry, or of the end. It never falls while the run continues. */
   updatedAt?: number
-  /** When the latest restart takes effect. */
+  /** When the latest restart has taken effect, or will at the latest. */
   restartedAt?: number
   /** Set if, and only if, the run is completed, failed or cancelled. */
   endedAt?: number
@@ -30,6 +30,10 @@ export interface Run {
   error?: CodedFailure & Place
   /** The message of the cancellation, from the moment when it is requested. */
   cancellation?: string
+  /** When it was requested. Release 0.3.0 writes none. */
+  cancelledAt?: number
+  /** Of a cancelled run: why its cleanup has not finished. */
+  cleanupError?: CodedFailure & Place
   /** The first few steps for which a waiting run waits. */
   waitsFor?: Pick<Step, 'kind' | 'name' | 'until'>[]
   /** The runs that wait for the result: the key of each, its step, and its `startedAt`. */
@@ -61,6 +65,8 @@ export interface Run {
   due?: number
   /** After an outage, `due` waits until then. */
   graceUntil?: number
+  /** After a second cancellation: when the run ends, even if its cleanup has not. */
+  abandonAt?: number
   /** When a waiting run drops its heap. */
   warmUntil?: number
   /** The next event continues a replay, or sends more steps, without waiting for an input. */

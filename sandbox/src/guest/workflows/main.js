@@ -36,7 +36,7 @@ const description = () => ({
     { name: 'start', parameters: workflow.signature[0] },
     { name: 'signal', parameters: ['name: string', 'value?: unknown'] },
     { name: 'status', parameters: [] },
-    { name: 'cancel', parameters: ['reason?: string'] }
+    { name: 'cancel', parameters: ['reason?: string', 'options?: { force?: boolean }'] }
   ],
   indexes: INDEXES
 })

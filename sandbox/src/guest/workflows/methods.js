@@ -7,7 +7,7 @@ import { workflow } from './definition.js'
 import { outcomeOf } from './dispatch.js'
 import { readEffects, readEntry } from './journal.js'
 import { retryStep } from './replay.js'
-import { advance, appendStart, endRun, hasEnded, takeInput } from './run.js'
+import { abandon, abandonSoon, advance, appendStart, endRun, hasEnded, takeInput } from './run.js'
 import { packed, real, refuse, shortened } from './values.js'
 
 /** @typedef {{ method(run: Run | NoRun, caller: Caller, ...args: unknown[]): unknown }['method']} RunMethod */
@@ -93,12 +93,14 @@ const startRun = (instance, caller, args) => {
 
 /** @param {Run} run @param {boolean} [isVisitor] */
 const statusOf = (run, isVisitor) => {
-  const { state, progress, result, error, waitsFor, version, steps, startedAt, updatedAt, endedAt } = run
-  const shown = error && isVisitor ? { code: error.code, message: error.message } : error
+  const { state, progress, result, waitsFor, version, steps, startedAt, updatedAt, endedAt } = run
+  /** @param {Run['error']} error */
+  const shown = (error) => (error && isVisitor ? { code: error.code, message: error.message } : error)
+  const errors = { error: shown(run.error), cleanupError: shown(run.cleanupError) }
   const own = isVisitor
     ? undefined
     : { waitsFor, caller: { user: run.caller.user, object: run.caller.object } }
-  return { state, progress, result, error: shown, ...own, version, steps, startedAt, updatedAt, endedAt }
+  return { state, progress, result, ...errors, ...own, version, steps, startedAt, updatedAt, endedAt }
 }
 
 /** @param {unknown} value */
@@ -147,16 +149,20 @@ const PUBLIC = {
     authorize(run, caller, 'follow')
     return statusOf(run, caller.isVisitor)
   },
-  cancel(run, caller, reason) {
+  cancel(run, caller, reason, /** @type {{ force?: unknown } | undefined} */ options) {
     needRun(run)
-    authorize(run, caller, 'cancel')
+    const isForced = options?.force === true
+    const isCleaningUp = run.cancellation !== undefined && !hasEnded(run)
+    authorize(run, caller, 'cancel', { force: isForced || isCleaningUp })
     if (run.state === 'cancelled') return
     if (run.state === 'completed') refuseEnded(run)
-    const mayCleanUp = run.cancellation === undefined && !hasEnded(run)
     run.cancellation ??= shortened(`the run was cancelled${reason ? `: ${reason}` : ''}`)
+    if (hasEnded(run)) return endRun(run)
+    if (isForced) return abandon(run)
+    if (isCleaningUp) return abandonSoon(run)
+    run.cancelledAt = Date.now()
     const sender = { user: caller.user, object: caller.object }
-    if (mayCleanUp) takeInput(run, { type: 'cancel', value: run.cancellation, caller: sender })
-    else endRun(run)
+    takeInput(run, { type: 'cancel', value: run.cancellation, caller: sender })
   },
   journal(run, caller, /** @type {{ next?: unknown, offset?: unknown } | undefined} */ page) {
     needOperator(caller)

@@ -4,7 +4,7 @@
 // An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
 // (packages/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
 /** @import { Arguments, Entry, Input, Run } from './formats.js' */
-import { host, rules } from '../host.js'
+import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'
 import { dispatch, notify } from './dispatch.js'
 import { execution, hasThrown } from './execution.js'
@@ -12,7 +12,7 @@ import { amendEntry, append, removeEntry } from './journal.js'
 import { catchUp } from './replay.js'
 import { pending, unsent } from './steps.js'
 import { earliestDue } from './timers.js'
-import { coded, errorOf, real, shortened } from './values.js'
+import { coded, errorOf, isCancellation, real, shortened } from './values.js'
 import { isAttended, signals } from './waits.js'
 
 /** A run that waits keeps its heap only if a replay would be long, and only for a while. */
@@ -21,6 +21,8 @@ const WARM = { entries: 32, ms: 60_000 }
 const LATE = { ms: 1_000, graceMs: 2_000 }
 /** No journal bounds a loop of restarts, so it must not run at full speed. */
 const RESTART_MS = 1_000
+/** The time that cleanup has, from the first cancellation, before a second one ends it. */
+const CLEANUP_MS = 10_000
 const FURTHEST_MS = 365 * 86_400_000
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -44,7 +46,7 @@ const dueOf = ({ due, graceUntil }) => (due === undefined ? NEVER : Math.max(due
 /** @param {Run} run */
 const schedule = (run) => {
   if (run.isBehind || run.removed < run.first) return wake(run, Date.now())
-  const time = Math.min(dueOf(run), run.warmUntil ?? NEVER)
+  const time = Math.min(dueOf(run), run.warmUntil ?? NEVER, run.abandonAt ?? NEVER)
   if (time !== NEVER) wake(run, time)
 }
 
@@ -67,7 +69,7 @@ export const appendStart = (run, args) => {
 /** @param {Run} run @param {Arguments} args */
 const restart = (run, args) => {
   const earliest = run.restartedAt === undefined ? 0 : run.restartedAt + RESTART_MS
-  run.restartedAt = run.updatedAt = Math.max(Date.now(), earliest)
+  run.restartedAt = Math.max(Date.now(), earliest)
   delete run.rules
   appendStart(run, args)
   for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
@@ -77,10 +79,15 @@ const restart = (run, args) => {
   wake(run, run.restartedAt)
 }
 
-/** Only the event after a restart has the new code, and so knows the rules of the new journal. @param {Run} run */
-const adoptRules = (run) => {
+/**
+ * Only the event after a restart has the new code, and so knows the rules of the new journal. It also sets the clock, because an input may
+ * bring that event forward.
+ * @param {Run} run
+ */
+const beginRound = (run) => {
   run.rules = rules
-  amendEntry(run.first, { rules })
+  run.restartedAt = run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
+  amendEntry(run.first, { rules, at: run.updatedAt })
 }
 
 /** Tells the subscribers of a run that has ended, and then waits out its retention. @param {Run} run @param {number} endedAt */
@@ -90,19 +97,34 @@ const linger = (run, endedAt) => {
 }
 
 /** @type {(keyof Run)[]} */
-const WHILE_LIVE = ['wakeAt', 'due', 'isBehind', 'isRestarting', 'warmUntil', 'waitsFor']
+const WHILE_LIVE = ['wakeAt', 'due', 'isBehind', 'isRestarting', 'warmUntil', 'waitsFor', 'abandonAt']
 
-/** @param {Run} run @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] ignored if the run was cancelled */
+/** @param {Run} run @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] of a cancelled run: how its cleanup has ended */
 export const endRun = (run, ending) => {
   const cancelled = run.cancellation && {
     state: 'cancelled',
-    error: { code: 'RUN_CANCELLED', message: run.cancellation }
+    error: { code: 'RUN_CANCELLED', message: run.cancellation },
+    cleanupError: ending?.error
   }
   const endedAt = Date.now()
   Object.assign(run, cancelled || ending, { endedAt, updatedAt: endedAt })
   for (const field of WHILE_LIVE) delete run[field]
   real.dropCached('run')
   linger(run, endedAt)
+}
+
+/** Ends a cancelled run without running any more of its code. @param {Run} run */
+export const abandon = (run) => {
+  const error = { code: 'CLEANUP_ABANDONED', message: 'the run was ended before its cleanup had finished' }
+  log(`${error.code}: ${error.message}`)
+  endRun(run, { state: 'cancelled', error })
+}
+
+/** The same, as soon as the cleanup has had its time. @param {Run} run */
+export const abandonSoon = (run) => {
+  run.abandonAt = (run.cancelledAt ?? 0) + CLEANUP_MS
+  if (run.abandonAt <= Date.now()) abandon(run)
+  else wake(run, run.abandonAt)
 }
 
 /** Notes what the run waits for, and decides whether it keeps its heap meanwhile. @param {Run} run */
@@ -129,10 +151,12 @@ const execute = (run, fresh) => {
   run.signals = { count: signals.size, bytes: 0 }
   for (const { bytes } of signals) run.signals.bytes += bytes
   if (hasThrown()) throw end?.thrown
-  if (end && unsent.size === 0)
+  if (end && unsent.size === 0) {
+    if ('thrown' in end && !isCancellation(end.thrown)) throw end.thrown
     return end.restart && !run.cancellation
       ? restart(run, end.restart)
       : endRun(run, { state: 'completed', result: end.result })
+  }
   run.state = count > 0 || hasMore ? 'running' : 'waiting'
   run.isBehind = hasMore || undefined
   run.due = end ? undefined : earliestDue()
@@ -148,7 +172,7 @@ const execute = (run, fresh) => {
  * @param isTrial whether a replay that differs refuses the event, instead of failing the run
  */
 export const advance = (run, fresh, isTrial = false) => {
-  if (run.isRestarting) adoptRules(run)
+  if (run.isRestarting) beginRound(run)
   const { stopped } = run
   const place = stopped && { file: stopped.file, line: stopped.line, column: stopped.column }
   try {
@@ -158,8 +182,10 @@ export const advance = (run, fresh, isTrial = false) => {
     const error = errorOf(thrown)
     if (isTrial && error.code === 'REPLAY_DIFFERS') throw thrown
     // The node logs this, and finds the place in the author's files.
-    if (!stopped)
-      throw Object.assign(coded('RUN_FAILED', error.message), { stack: Object(thrown).stack ?? '' })
+    const message = run.cancellation
+      ? `the cleanup has failed with ${error.code}: ${error.message}`
+      : error.message
+    if (!stopped) throw Object.assign(coded('RUN_FAILED', message), { stack: Object(thrown).stack ?? '' })
     endRun(run, { state: 'failed', error: { ...error, ...place } })
   }
   delete run.stopped
@@ -183,6 +209,7 @@ export const wakeUp = (run) => {
     const hasExpired = time >= endedAt + workflow.retentionMs && !run.subscribers?.length
     return hasExpired ? real.deleteSelf() : linger(run, endedAt)
   }
+  if (time >= (run.abandonAt ?? NEVER)) return abandon(run)
   for (let count = 0; run.removed < run.first && count < 100; ) count += removeEntry(run.removed++)
   const isLate = due !== undefined && time - due > LATE.ms
   const expectsInput = run.state === 'running' || run.waitsFor?.some(({ kind }) => kind !== 'sleep')

@@ -56,12 +56,29 @@ const causesOf = (thrown, told, depth = 3) => {
   return own + causesOf(cause, told + own, depth - 1)
 }
 
+/** Whether it is the error of a cancellation, perhaps wrapped by an SDK. @type {(thrown: unknown, depth?: number) => boolean} */
+export const isCancellation = (thrown, depth = 3) => {
+  const { code, cause, detail } = Object(thrown)
+  return code === 'RUN_CANCELLED' || (depth > 0 && isCancellation(cause ?? detail, depth - 1))
+}
+
+/** `String` throws for an object without a prototype. @param {unknown} value */
+const printed = (value) => {
+  try {
+    return String(value)
+  } catch {
+    return 'something that is not an error'
+  }
+}
+
 /** @param {unknown} thrown @returns {CodedFailure} */
 export const errorOf = (thrown) => {
   const error = Object(thrown)
+  // A disposal has failed while another error was on its way, and this wrapper says nothing about either.
+  if (error.name === 'SuppressedError' && error.error instanceof Error) return errorOf(error.error)
   const { code, message = thrown, name } = error
   const isCoded = typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code)
   const kind = isCoded || typeof name !== 'string' || name === 'Error' ? '' : `${name}: `
-  const text = kind + String(message)
+  const text = kind + printed(message)
   return { code: isCoded ? code : 'WORKFLOW_THREW', message: shortened(text + causesOf(error, text)) }
 }
