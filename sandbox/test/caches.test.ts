@@ -3,8 +3,14 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createPrng, decodeValue, encodeValue } from '@halley/model'
 import { Caches } from '../src/cache/caches.ts'
+import type { KeptHeap } from '../src/cache/kept-heap.ts'
 import { createSandbox, type StoredOutcome, type Value } from '../src/index.ts'
+import { LimitSets, SANDBOX_LIMITS } from '../src/limits.ts'
+import { Machines } from '../src/machine/machines.ts'
 import type { MachineReply } from '../src/machine/outcome.ts'
+import type { Executor } from '../src/pool/job.ts'
+import { requestOf } from '../src/request.ts'
+import { meteredInterpreter } from '../src/wasm/interpreter-binary.ts'
 
 const deployedLimits = {
   instructions: 100_000_000,
@@ -124,29 +130,94 @@ test('a cache that grows without end fails the call that takes it beyond the lim
   assert.equal(replyOf(await object.call('adds', 1)).isLoaded, true)
 })
 
-test('the heaps that were used least recently go beyond the bound', () => {
-  const caches = new Caches(250)
+test('a job that its worker hands back keeps its heap', async () => {
+  const objects = ['g', 'h', 'i', 'j', 'k', 'l'].map(objectNamed)
+  // Quick calls lower the estimate, so that the next ones are dispatched together, behind one that takes far longer.
+  for (let round = 0; round < 10; round++) for (const object of objects) await object.call('adds', round)
+  const outcomes = await Promise.all(
+    objects.map((object, at) => object.call(at % 3 ? 'adds' : 'is long', 10))
+  )
+  assert.deepEqual(
+    outcomes.map((outcome) => [replyOf(outcome).isLoaded, replyOf(outcome).size]),
+    objects.map(() => [false, 11])
+  )
+})
+
+/** Caches in front of a queue. Each event that begins without a heap makes one of 100 bytes. */
+function queuedCaches(max: number) {
+  const caches = new Caches(max)
   const stamps = new Map<string, number>()
-  const isKept = (name: string): boolean => {
-    let hadHeap = false
-    const [, { executor }] = caches.prepare(
-      { events: [], cache: { name, stamp: stamps.get(name) } } as never,
-      {
-        executor: {
-          run({ cache }, _, answer) {
-            hadHeap = cache?.heap !== undefined
-            stamps.set(name, cache!.stamp)
-            answer({
-              ok: true,
-              cache: { heap: { stamp: cache!.stamp, buffer: new ArrayBuffer(100) } }
-            } as MachineReply)
-          }
-        }
-      } as Parameters<Caches['prepare']>[1]
-    )
+  const buffers: ArrayBuffer[] = []
+  const queue: (() => boolean)[] = []
+  const submit = (name: string): void => {
+    const run: Executor['run'] = ({ cache }, _, answer) =>
+      void queue.push(() => {
+        const { heap, stamp } = cache!
+        if (heap === undefined) buffers.push(new ArrayBuffer(100))
+        const buffer = heap?.buffer ?? buffers.at(-1)
+        cache!.heap = undefined
+        stamps.set(name, stamp)
+        answer({ ok: true, cache: { heap: { stamp, buffer } } } as MachineReply)
+        return heap !== undefined
+      })
+    const batch = { events: [], cache: { name, stamp: stamps.get(name) } }
+    const [, { executor }] = caches.prepare(batch as never, { executor: { run } } as never)
     executor.run({ hash: 'h', limits: {} } as never, name, () => {})
-    return hadHeap
+  }
+  return {
+    caches,
+    submit,
+    /** Runs the oldest event, and says whether it had its heap. */
+    runNext: () => queue.shift()!(),
+    /** Of the buffers that have not been freed. */
+    allocated: () => buffers.reduce((sum, { byteLength }) => sum + byteLength, 0)
+  }
+}
+
+test('the heaps that were used least recently are freed beyond the bound', () => {
+  const { caches, submit, runNext, allocated } = queuedCaches(250)
+  const isKept = (name: string): boolean => {
+    submit(name)
+    return runNext()
   }
   assert.deepEqual([...'abacab'].map(isKept), [false, false, true, false, true, false])
-  assert.equal(caches.bytes, 200)
+  assert.deepEqual([caches.bytes, allocated()], [200, 200])
+})
+
+test('a thousand busy objects stay within the bound, and each gets to run three events on one heap', () => {
+  const { submit, runNext, allocated } = queuedCaches(5_000)
+  const queued = Array.from({ length: 1_000 }, (_, at) => ({ name: `${at}`, inARow: 0 }))
+  for (const { name } of queued) submit(name)
+  /** Their last event is being committed, which takes as long as ten other events. */
+  const committing: typeof queued = []
+  for (let events = 0; queued.length + committing.length > 0; events++) {
+    assert.ok(events < 100_000, 'the objects make progress')
+    const object = queued.shift()
+    if (object !== undefined) {
+      object.inARow = runNext() ? object.inARow + 1 : 1
+      if (object.inARow < 3) committing.push(object)
+    }
+    assert.ok(allocated() <= 5_000, `${allocated()} bytes after ${events} events`)
+    if (committing.length > (object === undefined ? 0 : 10)) {
+      submit(committing[0]!.name)
+      queued.push(committing.shift()!)
+    }
+  }
+})
+
+test('a heap is freed as soon as its object drops it, or outgrows its buffer', async () => {
+  const machines = new Machines(await meteredInterpreter(), SANDBOX_LIMITS.imageBytes)
+  const limits = new LimitSets({}, deployedLimits).of(undefined, true)
+  let stamp = 0
+  const run = (how: string, heap?: KeptHeap) => {
+    const event = { type: 'get', caller: { id: 'n', payload: [how, 1] }, time: 0, seed: '' } as const
+    const request = requestOf({ code: CODE, state: { items: [] }, event }, 'h', limits, 0)
+    return machines.run({ ...request, cache: { heap, stamp: ++stamp, maxBytes: limits.memoryBytes } }).cache
+      ?.heap
+  }
+  const small = run('adds')!
+  const large = run('hoards', small)!
+  assert.deepEqual([small.buffer.detached, large.buffer.detached], [true, false])
+  assert.equal(run('drops', large), undefined)
+  assert.equal(large.buffer.detached, true)
 })

@@ -1,4 +1,5 @@
-// The heaps that objects keep between their events (kept-heap.ts), in the caller's thread. The least recently used go beyond a bound.
+// The heaps that objects keep between their events (kept-heap.ts), in the caller's thread. The least recently used go beyond a bound, which
+// also counts the heaps of events that wait for a worker.
 //
 // The sandbox does not know which events are committed. So each successful event gives its heap a new stamp, and the caller names the
 // stamp that belongs to the state on which the next event runs:
@@ -9,9 +10,9 @@
 import type { BatchParts } from '../batch.ts'
 import type { Batch } from '../contract.ts'
 import { CACHES } from '../limits.ts'
-import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
+import type { MachineReply } from '../machine/outcome.ts'
 import type { Executor, Job } from '../pool/job.ts'
-import { type KeptHeap, type Overwritten, undo, weigh } from './kept-heap.ts'
+import { freeBuffer, type KeptHeap, type Overwritten, undo } from './kept-heap.ts'
 
 interface Entry {
   /** Of the code. */
@@ -29,14 +30,16 @@ export class Caches {
   /** Most recently used last. A heap is not here while an event has it. */
   readonly #entries = new Map<string, Entry>()
   #bytes = 0
+  /** Bytes of the heaps that events have. */
+  #lent = 0
 
   constructor(max: number = CACHES.bytes) {
     this.#max = max
   }
 
-  /** Of all heaps that are kept. */
+  /** Of all heaps, whether they are kept here or an event has them. */
   get bytes(): number {
-    return this.#bytes
+    return this.#bytes + this.#lent
   }
 
   /** The batch and the parts with which its first event runs on the object's heap. The caller decides on each event before the next. */
@@ -47,9 +50,14 @@ export class Caches {
       if (workerId !== undefined) return parts.executor.run(request, fairness, answer, workerId)
       const entry = this.#take(name, request.hash, wanted)
       const cache = { heap: entry?.heap, stamp: ++lastStamp, maxBytes: request.limits.memoryBytes }
+      const lent = entry?.heap.buffer.byteLength ?? 0
+      this.#lent += lent
       const onReply: Job['answer'] = (reply, worker) => {
-        const after = entryAfter(entry, request, reply)
-        if (after !== undefined) this.#keep(name, after)
+        this.#lent -= lent
+        const after = cache.heap
+          ? { hash: request.hash, heap: cache.heap }
+          : changed(request.hash, entry, reply)
+        if (after !== undefined) this.#keep(name, after, entry === undefined)
         // A handler that waits for its host cannot keep its heap.
         if (!reply.ok && reply.error.code === 'CHAIN_LOST')
           return parts.executor.run(request, fairness, answer)
@@ -75,22 +83,33 @@ export class Caches {
 
   #take(name: string, hash: string, stamp: number | undefined): Entry | undefined {
     const entry = this.#remove(name)
-    if (entry?.hash !== hash) return undefined
+    if (entry === undefined) return undefined
     const { heap, before } = entry
-    if (heap.stamp === stamp) return { hash, heap }
-    if (before === undefined || before.heap.stamp !== stamp) return undefined
-    undo(heap.buffer, before.overwritten)
-    return { hash, heap: { ...before.heap, buffer: heap.buffer } }
+    if (entry.hash === hash && heap.stamp === stamp) return { hash, heap }
+    if (entry.hash === hash && before !== undefined && before.heap.stamp === stamp) {
+      undo(heap.buffer, before.overwritten)
+      return { hash, heap: { ...before.heap, buffer: heap.buffer } }
+    }
+    freeBuffer(heap)
+    return undefined
   }
 
-  #keep(name: string, entry: Entry): void {
-    this.#remove(name)
+  #keep(name: string, entry: Entry, isNew: boolean): void {
+    this.#drop(name)
+    // More objects are busy than fit. If each newcomer evicted a heap that is needed again in a moment, none would ever find its own, and a
+    // replay that takes several events would never end.
+    if (isNew && this.#lent > this.#max / 2) return freeBuffer(entry.heap)
     this.#entries.set(name, entry)
     this.#bytes += bytesOf(entry)
     for (const oldest of this.#entries.keys()) {
-      if (this.#bytes <= this.#max) return
-      this.#remove(oldest)
+      if (this.bytes <= this.#max) return
+      this.#drop(oldest)
     }
+  }
+
+  #drop(name: string): void {
+    const entry = this.#remove(name)
+    if (entry !== undefined) freeBuffer(entry.heap)
   }
 
   #remove(name: string): Entry | undefined {
@@ -100,23 +119,11 @@ export class Caches {
   }
 }
 
-function entryAfter(
-  entry: Entry | undefined,
-  { hash }: MachineRequest,
-  reply: MachineReply
-): Entry | undefined {
-  // The worker may have ended while it wrote to the buffer.
-  if (!reply.ok && (reply.error.code === 'SANDBOX_FAULT' || reply.error.code === 'WALL_CLOCK_EXCEEDED'))
-    return undefined
-  if (reply.cache === undefined) return entry
-  const { heap: sent, overwritten } = reply.cache
-  if (sent === undefined) return undefined
-  // A buffer is replaced only by a larger one. Each message makes a new object of the same buffer.
-  const isSame = sent.buffer.byteLength === entry?.heap.buffer.byteLength
-  const heap = { ...sent, buffer: isSame ? entry.heap.buffer : weigh(sent.buffer) }
-  return entry && overwritten
-    ? { hash, heap, before: { heap: { ...entry.heap, buffer: heap.buffer }, overwritten } }
-    : { hash, heap }
+/** The heap that an event has made or changed, if there is one. @param entry what the event began with */
+function changed(hash: string, entry: Entry | undefined, { cache }: MachineReply): Entry | undefined {
+  const { heap, overwritten } = cache ?? {}
+  if (heap === undefined) return undefined
+  return entry && overwritten ? { hash, heap, before: { heap: entry.heap, overwritten } } : { hash, heap }
 }
 
 function bytesOf({ heap, before }: Entry): number {

@@ -15,9 +15,9 @@ import { Handles } from './handles.ts'
 import {
   type CacheReply,
   type CacheRequest,
+  createBuffer,
   type KeptHeap,
   type Overwritten,
-  weigh,
   wordsOf
 } from './kept-heap.ts'
 
@@ -111,13 +111,10 @@ export class Keeper {
     return top
   }
 
-  #bufferFor(top: number, former: ArrayBufferLike | undefined): ArrayBufferLike {
+  #bufferFor(top: number, former: ArrayBuffer | undefined): ArrayBuffer {
     const needed = this.#offsetOf(top + MARGIN)
     if (former !== undefined && former.byteLength >= needed) return former
-    // A page in a browser may have no shared memory. It has no workers of the sandbox either.
-    const buffer = weigh(
-      new (globalThis.SharedArrayBuffer ?? ArrayBuffer)(Math.ceil(CACHES.roomFactor * needed))
-    )
+    const buffer = createBuffer(Math.ceil(CACHES.roomFactor * needed))
     if (former !== undefined) new Uint8Array(buffer).set(new Uint8Array(former))
     return buffer
   }

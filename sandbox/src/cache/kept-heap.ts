@@ -1,5 +1,5 @@
-// The heap that an object keeps between its events, for `comet.cached`. It is a copy of the interpreter's memory in a shared buffer, so any
-// worker can run the next event, and the caller's thread alone decides which heaps to keep (caches.ts).
+// The heap that an object keeps between its events, for `comet.cached`. It is a copy of the interpreter's memory in a buffer, which moves to
+// the worker that runs the next event, and back with the reply. The caller's thread alone decides which heaps to keep (caches.ts).
 //
 //   the interpreter   | static data | stack …          | heap             | free …
 //   the buffer        | static data | heap             | room to grow
@@ -7,7 +7,7 @@
 export interface KeptHeap {
   /** Names the content. Each event that changes it gives a new stamp. */
   readonly stamp: number
-  readonly buffer: ArrayBufferLike
+  readonly buffer: ArrayBuffer
   /** The address at which the heap ends. */
   readonly top: number
   /** Bytes that the allocator holds, now and after the last garbage collection. */
@@ -19,8 +19,11 @@ export interface KeptHeap {
 export type Overwritten = Int32Array
 
 export interface CacheRequest {
-  /** Undefined: the event begins with a fresh heap. */
-  readonly heap: KeptHeap | undefined
+  /**
+   * Undefined: the event begins with a fresh heap. The run takes the heap out of the request, and puts it back if it leaves it as it was.
+   * So a request that is run again never has a heap that was changed, or was lost with its worker.
+   */
+  heap: KeptHeap | undefined
   /** The stamp for the heap that the event leaves. */
   readonly stamp: number
   /** The most that the heap may hold beyond the object's code. */
@@ -42,13 +45,12 @@ export function wordsOf(buffer: ArrayBufferLike): Int32Array {
   return new Int32Array(buffer, 0, buffer.byteLength >>> 2)
 }
 
-/**
- * V8 frees a shared buffer only in a garbage collection, and does not count it when it decides whether to run one. An ordinary buffer of
- * the same size and lifetime makes it count. That one is resizable, so it gets untouched pages of its own, and takes no memory.
- */
-export function weigh<T extends ArrayBufferLike>(buffer: T): T {
-  WEIGHTS.set(buffer, new ArrayBuffer(buffer.byteLength, { maxByteLength: buffer.byteLength }))
-  return buffer
+/** A resizable buffer gets pages of its own, so its unused room takes no memory, and `freeBuffer` returns them to the operating system. */
+export function createBuffer(bytes: number): ArrayBuffer {
+  return new ArrayBuffer(bytes, { maxByteLength: bytes })
 }
 
-const WEIGHTS = new WeakMap<ArrayBufferLike, ArrayBuffer>()
+/** Frees the memory at once. Before the garbage collector would, a busy node drops hundreds of heaps. */
+export function freeBuffer({ buffer }: KeptHeap): void {
+  buffer.transferToFixedLength(0)
+}

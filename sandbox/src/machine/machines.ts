@@ -5,6 +5,7 @@
 // operating system gives it memory only as it is used, but never takes that back. So the machine is dropped after an event that used much.
 //
 // The request alone decides which machine runs it, so the outcome is the same in every thread.
+import { type CacheRequest, freeBuffer } from '../cache/kept-heap.ts'
 import { HEAPS, INPUT, SANDBOX_LIMITS } from '../limits.ts'
 import { Machine } from './machine.ts'
 import type { MachineReply, MachineRequest } from './outcome.ts'
@@ -33,7 +34,7 @@ export class Machines {
   }
 
   run(request: MachineRequest): MachineReply {
-    if (request.cache !== undefined) return this.#runKept(request)
+    if (request.cache !== undefined) return this.#runKept(request, request.cache)
     const isChain = request.type === 'resume' || request.type === 'drop'
     const isLarge = isChain
       ? this.#large?.holds(request.chain) === true
@@ -46,12 +47,16 @@ export class Machines {
     return reply
   }
 
-  #runKept(request: MachineRequest): MachineReply {
+  #runKept(request: MachineRequest, cache: CacheRequest): MachineReply {
     const machine = this.#keeping ?? this.#createLarge()
     const reply = machine.run(request)
     // A large heap needs its memory again for the next event.
-    const needed = machine.kept.programs + (request.cache?.heap?.buffer.byteLength ?? 0)
+    const needed = machine.kept.programs + (cache.heap?.buffer.byteLength ?? 0)
     this.#keeping = machine.touched > HEAPS.retained + needed ? undefined : machine
+    if (reply.cache !== undefined && cache.heap !== undefined) {
+      if (reply.cache.heap?.buffer !== cache.heap.buffer) freeBuffer(cache.heap)
+      cache.heap = undefined
+    }
     return reply
   }
 

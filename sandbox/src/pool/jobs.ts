@@ -100,7 +100,7 @@ export class JobSender {
 
   /** @param round how many times the worker has returned its backlog */
   send(request: MachineRequest, round: number): SentCode {
-    const { seed, time, type, limits, following = [] } = request
+    const { seed, time, type, limits, following = [], cache } = request
     const frame = following.length === 0 ? request.frame : withFollowing(request.frame, following)
     const known = this.#codes.get(request.hash)
     const code = known ?? this.#introduce(request)
@@ -108,17 +108,23 @@ export class JobSender {
     const limitsNumber = knownLimits ?? this.#number()
     if (knownLimits === undefined) this.#limits.set(limits, limitsNumber)
     const inline = frame.length <= INLINE_BYTES
-    const parcel = !inline || known === undefined || knownLimits === undefined || request.cache !== undefined
+    const parcel = !inline || known === undefined || knownLimits === undefined || cache !== undefined
     const ring = this.#ring
     if (parcel)
-      ring.post({
-        forgotten: this.#forgotten.splice(0),
-        code:
-          known === undefined ? { number: code.number, hash: request.hash, source: request.code } : undefined,
-        limits: knownLimits === undefined ? { number: limitsNumber, limits } : undefined,
-        frame: inline ? undefined : frame,
-        cache: request.cache
-      })
+      ring.post(
+        {
+          forgotten: this.#forgotten.splice(0),
+          code:
+            known === undefined
+              ? { number: code.number, hash: request.hash, source: request.code }
+              : undefined,
+          limits: knownLimits === undefined ? { number: limitsNumber, limits } : undefined,
+          frame: inline ? undefined : frame,
+          cache
+        },
+        cache?.heap && [cache.heap.buffer]
+      )
+    if (cache !== undefined) cache.heap = undefined
     const { at, numbers } = ring
     numbers[at + JOB.code] = code.number
     numbers[at + JOB.type] = REQUEST_TYPES.indexOf(type)

@@ -1,5 +1,6 @@
 // Encodes the results of handler runs into a worker's ring buffer (ring.ts), and decodes them in the caller's thread. There is one record
 // for each job, in the order of the jobs. The counterpart of jobs.ts.
+import type { CacheRequest, KeptHeap } from '../cache/kept-heap.ts'
 import type { Decision, InvocationError, MachineReply, Usage } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'
 import { INLINE_BYTES, type RingEnds, RingReader, RingWriter } from './ring.ts'
@@ -37,11 +38,13 @@ interface ReplyParcel {
   /** By the index of the event. */
   readonly errors: (InvocationError | undefined)[]
   readonly rows: (RowExchange | undefined)[]
-  readonly handlers: readonly string[] | undefined
+  readonly handlers?: readonly string[] | undefined
   /** Such a job has only one event. */
-  readonly cache: MachineReply['cache']
+  readonly cache?: MachineReply['cache']
+  /** The heap of the job, if that has left it as it was. */
+  readonly unchanged: KeptHeap | undefined
   /** The record's bytes, if they are too large for the ring. */
-  readonly bytes: Uint8Array | undefined
+  readonly bytes?: Uint8Array | undefined
 }
 
 export class ReplySender {
@@ -55,7 +58,7 @@ export class ReplySender {
    * @param withHandlers whether to include the code's handler names, which the caller's thread does not have yet
    * @returns whether it has included them
    */
-  send(first: MachineReply, withHandlers: boolean): boolean {
+  send(first: MachineReply, withHandlers: boolean, unchanged?: KeptHeap): boolean {
     const ring = this.#ring
     const replies = [first, ...(first.following ?? [])]
     let at = 8 * NUMBERS * replies.length
@@ -74,19 +77,22 @@ export class ReplySender {
     const hasParcel =
       own !== undefined ||
       handlers !== undefined ||
+      unchanged !== undefined ||
       replies.some((reply) => !reply.ok || reply.rows || reply.cache)
     if (hasParcel) {
       const errors = replies.map((reply) => (reply.ok ? undefined : reply.error))
       const rows = replies.map((reply) => (reply.ok ? reply.rows : undefined))
-      ring.post({ errors, rows, handlers, cache: first.cache, bytes: own }, own && [own.buffer])
+      const moved = [own, first.cache?.heap, unchanged].flatMap((owner) => owner?.buffer ?? [])
+      ring.post({ errors, rows, handlers, cache: first.cache, unchanged, bytes: own }, moved)
     }
     this.#publish(replies.length, hasParcel)
     return handlers !== undefined
   }
 
   /** Returns a job without running it. */
-  notRun(): void {
-    this.#publish(0, false)
+  notRun(unchanged?: KeptHeap): void {
+    if (unchanged !== undefined) this.#ring.post({ errors: [], rows: [], unchanged }, [unchanged.buffer])
+    this.#publish(0, unchanged !== undefined)
   }
 
   /** Whether the caller's thread must be notified of new replies. */
@@ -158,12 +164,14 @@ export class ReplyReceiver {
    * Reads the next reply, which must be there; undefined for a job that was handed back. Its frame is only valid until `done`.
    *
    * @param code the job's code; its handler names are stored there when the reply includes them
+   * @param cache that of the job's request, which gets its heap back if that is unchanged
    */
-  read(code: { handlers: readonly string[] }): MachineReply | undefined {
+  read(code: { handlers: readonly string[] }, cache?: CacheRequest): MachineReply | undefined {
     const ring = this.#ring
     const count = ring.numbers[ring.at + RECORD.count]!
-    if (count === 0) return undefined
     const parcel = ring.numbers[ring.at + RECORD.parcel] === 0 ? undefined : ring.parcel()
+    if (cache !== undefined) cache.heap = parcel?.unchanged
+    if (count === 0) return undefined
     if (parcel?.handlers !== undefined) code.handlers = parcel.handlers
     const bytes = parcel?.bytes ?? ring.bytes.subarray(ring.bytesAt)
     const numbers = new Float64Array(bytes.buffer, bytes.byteOffset, NUMBERS * count)

@@ -44,9 +44,10 @@ export class Slot {
   #ahead = 0
   /** Replies that were read, and reads of rows that were answered. */
   #read = 0
-  /** How many times the worker has returned its backlog, and how many replies for returned jobs are still to come. */
+  /** How many times the worker has returned its backlog. */
   #round = 0
-  #withdrawn = 0
+  /** The part of the backlog that it has returned so far. */
+  readonly #returned: Job[] = []
   #state: State = 'starting'
   #workerId: WorkerId = Symbol()
   #worker!: Worker
@@ -86,7 +87,8 @@ export class Slot {
     return (
       this.#state === 'running' &&
       this.#ahead < aheadMicroseconds &&
-      this.#dispatched.length + this.#withdrawn < aheadPerWorker
+      this.#dispatched.length < aheadPerWorker &&
+      this.#returned.length === 0
     )
   }
 
@@ -131,7 +133,6 @@ export class Slot {
     this.#state = 'starting'
     this.#workerId = Symbol()
     this.#round = 0
-    this.#withdrawn = 0
     const worker = new Worker(new URL('./worker.ts', import.meta.url), {
       workerData,
       transferList: [jobPortThere, replyPortThere, answerPortThere],
@@ -170,27 +171,21 @@ export class Slot {
   #receive(): void {
     const replies = this.#replies
     replies.rearm()
-    let requeue: Job[] = []
     for (; replies.ready; replies.done()) {
       this.#read++
-      if (this.#withdrawn > 0) {
-        this.#withdrawn--
-        continue
-      }
       const { job, code } = this.#dispatched.first!
-      const reply = replies.read(code)
-      if (reply === undefined) {
-        // The worker returns its whole backlog, so that no later job overtakes this one.
-        this.#round++
-        requeue = this.#takeAll()
-        this.#withdrawn = requeue.length - 1
-        continue
+      const reply = replies.read(code, job.request.cache)
+      if (reply === undefined) this.#returned.push(job)
+      else {
+        code.microseconds += (reply.usage.microseconds - code.microseconds) / 2
+        job.answer(reply, this.#workerId)
       }
-      code.microseconds += (reply.usage.microseconds - code.microseconds) / 2
-      job.answer(reply, this.#workerId)
       this.#take()
     }
-    this.#owner.requeue(requeue)
+    // The worker returns its whole backlog, and that is queued again as a whole, so that no later job overtakes an earlier one.
+    const hasReturnedAll = this.#returned.length > 0 && this.#dispatched.length === 0
+    if (hasReturnedAll) this.#round++
+    this.#owner.requeue(hasReturnedAll ? this.#takeAll() : [])
     if (this.#dispatched.length === 0) this.#worker.unref()
   }
 
@@ -209,7 +204,7 @@ export class Slot {
 
   #takeAll(): Job[] {
     this.#ahead = 0
-    return this.#dispatched.drain().map(({ job }) => job)
+    return [...this.#returned.splice(0), ...this.#dispatched.drain().map(({ job }) => job)]
   }
 
   /** Milliseconds that the running job may take. */

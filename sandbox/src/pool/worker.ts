@@ -58,7 +58,7 @@ function work(machines: Machines): never {
       unreportedMicros = 0
     }
     if (job.round < round) {
-      replies.notRun()
+      replies.notRun(job.request.cache?.heap)
       unreportedMicros += 1
     } else {
       const microseconds = run(machines, job)
@@ -93,10 +93,8 @@ function run(machines: Machines, { code, request, hasRows }: ReceivedJob): numbe
       ? reply
       : { ...reply, usage: { ...reply.usage, microseconds } }
   }
-  const hasSent = replies.send(
-    runInTurn(runEvent, hasRows ? { ...request, rows } : request),
-    !code.hasSentHandlers
-  )
+  const reply = runInTurn(runEvent, hasRows ? { ...request, rows } : request)
+  const hasSent = replies.send(reply, !code.hasSentHandlers, request.cache?.heap)
   code.hasSentHandlers ||= hasSent
   return duration
 }
