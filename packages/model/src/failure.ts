@@ -143,6 +143,10 @@ export const FAILURES = {
       'the call would give the instance a state that an index cannot hold, such as a key that is too long or of another type, or too long a list; nothing was changed; details: index',
     advice: 'The message names the field. Check the arguments in the method.'
   },
+  SCAN_EXCEEDED: {
+    means: 'a count with a filter would have to scan more entries than one query may; details: allowed',
+    advice: 'Put the fields of the filter into the key of an index, and select them with `where`.'
+  },
   INDEX_BUILDING: {
     means:
       'some groups have not built the index yet, or some instances have a version with [other fields](../build/indexes.md#changing-an-indexed-field); details: ready and groups, or version',

@@ -257,8 +257,9 @@ export class Order {
 
   #askAboutIndex(question: IndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
     if (this.groups === undefined) return done(NO_GROUPS)
-    const types = this.#init.placement.versions.readByAll() >= FORMS.fields ? question.types : undefined
-    askAllGroups(this.#router, this.#indexServer, this.groups, { ...question, types }, (answer) =>
+    const isLegacy = this.#init.placement.versions.readByAll() < FORMS.fields
+    const readable = isLegacy ? { ...question, types: undefined, spans: undefined } : question
+    askAllGroups(this.#router, this.#indexServer, this.groups, readable, (answer) =>
       done('all' in answer ? answer : failureOf(answer))
     )
   }

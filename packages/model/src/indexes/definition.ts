@@ -54,7 +54,14 @@ export const INDEX_LIMITS = {
   allEntriesBytes: 1_024 * 1_024,
   /** Items of a page. */
   page: 1_000,
-  defaultPage: 100
+  defaultPage: 100,
+  /** Values of a list, and combinations of the lists in `where`. */
+  listed: 100,
+  /** Of a filter. */
+  conditions: 64,
+  /** Entries that a page, or a count with a filter, may read. */
+  scanned: 10_000,
+  scannedBytes: 8 * 1_024 * 1_024
 } as const
 
 /** Bounds of one field. They have the same type, and only values of that type match. */
@@ -67,10 +74,27 @@ export interface IndexBounds<T = IndexValue> {
   readonly prefix?: string | undefined
 }
 
+/** Any of these values. */
+export interface IndexValues {
+  readonly in: readonly IndexValue[]
+}
+
+/** What a filter asks of one field. A list meets it if one of its items does. */
+export type IndexCondition =
+  | IndexValue
+  | (IndexBounds & Partial<IndexValues> & { readonly not?: IndexCondition })
+
+/** Conditions for fields of `key` and `with`, which must all hold. `or` has a list of filters, of which one must hold. */
+export interface IndexFilter {
+  readonly [field: string]: IndexCondition | readonly IndexFilter[]
+}
+
 /** Which entries to count. */
 export interface IndexRange {
-  /** Values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
-  readonly where?: Readonly<Record<string, IndexValue | IndexBounds>> | undefined
+  /** Values or lists of values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
+  readonly where?: Readonly<Record<string, IndexValue | IndexBounds | IndexValues>> | undefined
+  /** Leaves out entries that `where` has selected, before the page is cut: `{ status: { not: 'closed' } }`. */
+  readonly filter?: IndexFilter | undefined
 }
 
 export interface IndexQuery extends IndexRange {
@@ -93,6 +117,8 @@ export interface IndexPage {
   readonly items: readonly IndexItem[]
   /** The cursor of the next page. Absent on the last one. */
   readonly next?: string
+  /** The page is not full, because it has scanned as many entries as one query may. `next` continues the scan. */
+  readonly isPartial?: true
   /**
    * How many instances the index cannot hold, if any, such as those with a key of the wrong type. A call cannot store such a state, but it
    * may be older than the index, or imported. `IndexStatus` names them.

@@ -111,7 +111,7 @@ export function spanOfRange({ key, types }: IndexDefinition, { where = {} }: Ind
   return { after: start, before: start + END }
 }
 
-function spanOfBounds(
+export function spanOfBounds(
   field: string,
   bounds: Record<string, unknown>,
   start: string,
@@ -122,7 +122,9 @@ function spanOfBounds(
   for (const [name, value] of Object.entries(bounds)) {
     if (value === undefined) continue
     if (!['gt', 'gte', 'lt', 'lte', 'prefix'].includes(name))
-      throw invalid(`${field} has the bound "${name.slice(0, 80)}"; known are gt, gte, lt, lte and prefix`)
+      throw invalid(
+        `${field} has the bound "${name.slice(0, 80)}"; known are gt, gte, lt, lte, prefix and in, and "not" in a filter`
+      )
     if (value === null || (name === 'prefix' && typeof value !== 'string'))
       throw invalid(`"${name}" of ${field} must be ${name === 'prefix' ? 'text' : 'a value other than null'}`)
     const bound = name === 'prefix' ? keyOf(value).slice(0, -1) : keyOf(value)
@@ -136,7 +138,12 @@ function spanOfBounds(
   return { after: start + lower.sort().at(-1), before: start + upper.sort()[0] }
 }
 
-function checkedKey(field: string, value: unknown, declared: IndexType | undefined, before: number): string {
+export function checkedKey(
+  field: string,
+  value: unknown,
+  declared: IndexType | undefined,
+  before: number
+): string {
   const type = indexTypeOf(value)
   if (type === undefined)
     throw invalid(`${field} can be compared only with null, a boolean, a number, a bigint, a Date or text`)
@@ -191,7 +198,7 @@ function flipped(key: string): string {
   return Array.from(key, (byte) => String.fromCharCode(255 - byte.charCodeAt(0))).join('')
 }
 
-function invalid(why: string): ModelError {
+export function invalid(why: string): ModelError {
   return new ModelError('REQUEST_INVALID', `the query does not fit the index: ${why}`)
 }
 

@@ -17,7 +17,7 @@ export function askAllGroups(
   router: Router,
   server: IndexServer,
   count: number,
-  { types, ...question }: IndexQuestion,
+  { types, spans, ...question }: IndexQuestion,
   done: (answer: IndexAnswer | Outcome) => void
 ): void {
   const results: IndexResult[] = []
@@ -46,7 +46,7 @@ export function askAllGroups(
     const isUrgent = groups.some((group) => !stamps[group])
     urgent += Number(isUrgent)
     const cancel = router.ask(
-      { kind: 'index', groups, terms: server.termsOf(groups), question: own, resume, types },
+      { kind: 'index', groups, terms: server.termsOf(groups), question: own, resume, types, spans },
       () => groups[0] as number,
       (outcome) => {
         cancels.delete(cancel)

@@ -15,7 +15,8 @@ import {
   KEY_BYTES,
   type KeyTypes,
   POSITION_BYTES,
-  parseIndexDefinition
+  parseIndexDefinition,
+  type Span
 } from '@halley/model'
 import { GROUP, MAX_GROUPS, stored } from '../disk/layout.ts'
 import { COUNTER } from '../raft/entries.ts'
@@ -145,8 +146,12 @@ const INDEX_QUESTION = merged(
   })
 )
 
-/** With `types`, it also asks for the census. A count then leaves out the entries with other types, and `unindexed` includes their instances. */
-export type IndexQuestion = TypeOf<typeof INDEX_QUESTION> & { readonly types?: KeyTypes | undefined }
+export type IndexQuestion = TypeOf<typeof INDEX_QUESTION> & {
+  /** Also asks for the census. A count then leaves out the entries with other types, and `unindexed` includes their instances. */
+  readonly types?: KeyTypes | undefined
+  /** The parts of a page's span that are wanted, in its direction. While a member runs 0.3.0, the answer has the whole span. */
+  readonly spans?: readonly Span[] | undefined
+}
 
 /** Says that a member is in a term, or asks whether it is. `nonce` is the beginning of the member's id, without its node. */
 const TERM_CHECK = struct({ group: GROUP, epoch: COUNTER, term: COUNTER, nonce: ID })
@@ -171,6 +176,8 @@ export const INDEX_REQUEST = merged(
     resume: optional(BOUND),
     /** Those of the question. Release 0.3.0 cannot read them. */
     types: optional(list(orUndefined(oneOf(INDEX_TYPES)), INDEX_LIMITS.keyFields)),
+    /** Likewise. */
+    spans: optional(list(struct({ after: BOUND, before: BOUND }), INDEX_LIMITS.listed)),
     question: INDEX_QUESTION
   })
 )

@@ -2,6 +2,7 @@
 import {
   type ClassVersion,
   expiryOfEntry,
+  isInSpan,
   type KeyTypes,
   ModelError,
   mistypedField,
@@ -41,7 +42,7 @@ const EVERYTHING: Span = { after: '', before: '\xff' }
 
 export function answerFrom(
   sources: readonly Source[],
-  { question, resume, types }: IndexRequest
+  { question, resume, types, spans }: IndexRequest
 ): PartialAnswer & Partial<Pick<IndexResult, 'rest' | 'resume'>> {
   const built = sources.filter((source): source is Built => source.slot?.head.state === 'ready')
   const sum = (of: (slot: Slot) => number): number =>
@@ -66,8 +67,8 @@ export function answerFrom(
   const damaged = new Set<Built>()
   const scan = (source: Built, span: Span) => {
     const { indexes, slot } = source
-    const pairs = question.op === 'page' ? indexes.page(slot, span) : indexes.scan(slot, ENTRIES, span)
-    return liveEntries(source, pairs, damaged)
+    if (question.op === 'count') return liveEntries(source, indexes.scan(slot, ENTRIES, span), damaged)
+    return liveEntries(source, spans ? entriesIn(source, span, spans) : indexes.page(slot, span), damaged)
   }
   const found =
     question.op === 'page'
@@ -106,6 +107,24 @@ function unindexedIn({ totals, census }: Slot, types: KeyTypes = []): number {
 
 function* failuresOf({ indexes, slot }: Source): Iterable<Pair> {
   if (slot !== undefined && slot.totals.unindexed > 0) yield* indexes.scan(slot, FAILURES, EVERYTHING)
+}
+
+/** The entries in some parts of a span. A group has none in most parts, so the first entry beyond one tells which others to skip. */
+function* entriesIn({ indexes, slot }: Built, whole: Span, parts: readonly Span[]): Generator<Pair> {
+  let beyond: string | undefined
+  for (const part of parts) {
+    if (beyond !== undefined && (whole.reverse ? beyond <= part.after : beyond >= part.before)) continue
+    beyond = undefined
+    const rest = whole.reverse ? { ...whole, before: part.before } : { ...whole, after: part.after }
+    for (const pair of indexes.scan(slot, ENTRIES, rest)) {
+      if (!isInSpan(pair[0], part)) {
+        beyond = pair[0]
+        break
+      }
+      yield pair
+    }
+    if (beyond === undefined) return
+  }
 }
 
 /** An instance whose lifetime is over has its entries until its timer removes it. */
