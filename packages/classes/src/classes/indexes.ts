@@ -2,6 +2,7 @@
 // (docs/internals/raft.md).
 //
 // An answer is used only if all groups have built the index, and if the asking code knows the shapes of all instances (shapes.ts).
+import { randomBytes } from 'node:crypto'
 import {
   CodedError,
   declaredTypes,
@@ -15,19 +16,15 @@ import {
   type IndexStatus,
   indexId,
   isPlainObject,
-  itemOfEntry,
-  mistypedField,
   OWN_FORMS,
-  parseClassName,
-  spanOfRange,
-  type Value
+  parseClassName
 } from '@halley/model'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/node'
 import { checked, errorOf, HalleyError } from '@halley/requests'
 import { usable } from '../calls/calls.ts'
 import type { VersionView } from './api.ts'
 import type { Catalog } from './catalog.ts'
-import { cursorAt, spanOfPage } from './index-cursors.ts'
+import { type Found, type IndexSource, readCount, readPage } from './index-pages.ts'
 import type { IndexReader } from './index-reader.ts'
 import { indexStatus } from './index-status.ts'
 import { definitionsOf, type Variant, type Variants, variantsOf, withIndexed } from './index-variants.ts'
@@ -43,11 +40,14 @@ interface Asked {
   readonly version: VersionView | undefined
 }
 
-interface Found {
-  readonly definition: IndexDefinition
-  readonly answer: IndexAnswer
-  /** The values of the fields that instances lack until they are upgraded. */
-  readonly missing: Readonly<Record<string, Value>>
+/** What a query has cost besides its result. */
+export interface Effort {
+  /** How often the groups were asked. */
+  reads: number
+  /** The ranges of keys in these questions. */
+  ranges: number
+  /** The entries that they have returned. */
+  entries: number
 }
 
 /** How long a query waits for a build or for upgrades, and its pauses meanwhile. */
@@ -146,15 +146,17 @@ export class Indexes {
   /**
    * @param only the definition that the asking code was written for. Default: any that serves
    * @param version the version of that code. Default: the latest that has the definition
+   * @param effort is added to
    */
   async query(
     className: string,
     index: string,
     query: IndexQuery,
     only?: IndexDefinition,
-    version?: VersionView
+    version?: VersionView,
+    effort?: Effort
   ): Promise<IndexPage> {
-    checkOptions(query, ['where', 'reverse', 'limit', 'after'])
+    checkOptions(query, ['where', 'reverse', 'limit', 'after', 'filter'])
     const { reverse = false, limit = INDEX_LIMITS.defaultPage } = query
     if (!Number.isInteger(limit) || limit < 1 || limit > INDEX_LIMITS.page)
       throw new HalleyError(
@@ -163,33 +165,7 @@ export class Indexes {
       )
     if (typeof reverse !== 'boolean')
       throw new HalleyError('REQUEST_INVALID', '"reverse" must be true or false')
-    const read = async (limit: number) => {
-      const found = await this.#read({ className, index, only, version }, ({ id, definition }) => {
-        return { op: 'page', id, limit, span: spanOfPage({ className, index, definition, query }) }
-      })
-      const types = declaredTypes(found.definition)
-      const typed = checked(() =>
-        found.answer.entries.filter(([position]) => !mistypedField(position, types))
-      )
-      return { ...found, typed, mistyped: found.answer.entries.length - typed.length }
-    }
-    let found = await read(limit)
-    // Entries with a value of the wrong type are left out, so further ones have to fill the page.
-    if (found.mistyped > 0 && found.answer.hasMore && limit < INDEX_LIMITS.page) {
-      const spare = isCounted(found.answer) ? found.answer.unindexed : INDEX_LIMITS.page
-      found = await read(Math.min(limit + spare, INDEX_LIMITS.page))
-    }
-
-    const { definition, answer, missing, typed, mistyped } = found
-    const items = checked(() => typed.slice(0, limit).map((entry) => itemOfEntry(definition, entry)))
-    const last = typed.length > limit ? typed[limit - 1] : answer.hasMore ? answer.entries.at(-1) : undefined
-    const isLegacy = (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields
-    const unindexed = answer.unindexed + (isCounted(answer) ? 0 : mistyped)
-    return {
-      items: items.map(({ id, fields }) => ({ id, fields: { ...missing, ...fields } })),
-      ...(last && { next: cursorAt(last[0], { className, index, definition, query }, isLegacy) }),
-      ...(unindexed > 0 && { unindexed })
-    }
+    return readPage(this.#sourceOf({ className, index, only, version }, effort), query)
   }
 
   async count(className: string, index: string, range: IndexRange, only?: IndexDefinition): Promise<number> {
@@ -201,13 +177,46 @@ export class Indexes {
     index: string,
     range: IndexRange,
     only?: IndexDefinition,
-    version?: VersionView
+    version?: VersionView,
+    effort?: Effort
   ): Promise<IndexCount> {
-    checkOptions(range, ['where'])
-    const { answer } = await this.#read({ className, index, only, version }, ({ id, definition }) => {
-      return { op: 'count', id, span: spanOfRange(definition, range) }
-    })
-    return { count: answer.count, ...(answer.unindexed > 0 && { unindexed: answer.unindexed }) }
+    checkOptions(range, ['where', 'filter'])
+    return readCount(this.#sourceOf({ className, index, only, version }, effort), range)
+  }
+
+  #sourceOf(asked: Asked, effort: Effort = { reads: 0, ranges: 0, entries: 0 }): IndexSource {
+    const { className, index } = asked
+    let { only } = asked
+    return {
+      className,
+      index,
+      isLegacy: (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields,
+      secret: () => this.#cursorSecret(asked),
+      read: async (questionFor) => {
+        let ranges = 1
+        const found = await this.#read({ ...asked, only }, (variant) => {
+          const question = questionFor(variant)
+          ranges = question.spans?.length ?? 1
+          return question
+        })
+        only = found.definition
+        effort.reads++
+        effort.ranges += ranges
+        effort.entries += found.answer.entries.length
+        return found
+      }
+    }
+  }
+
+  /** Every node must read the cursors of every other, so the secret is in the catalog. */
+  async #cursorSecret(asked: Asked): Promise<string> {
+    const [record] = await this.#find(asked)
+    if (record.cursorSecret !== undefined) return record.cursorSecret
+    const cursorSecret = randomBytes(32).toString('hex')
+    await this.#catalog.update(asked.className, (own) =>
+      own && own.cursorSecret === undefined ? { ...own, cursorSecret } : own
+    )
+    return this.#cursorSecret(asked)
   }
 
   /** Waits a few seconds for an index that cannot answer yet. */
@@ -396,11 +405,6 @@ export class Indexes {
     }
     this.#polls.delete(id)
   }
-}
-
-/** Whether all groups have a census, so that `unindexed` includes the instances with a value of the wrong type. */
-function isCounted({ versions }: IndexAnswer): boolean {
-  return versions !== undefined
 }
 
 function building({ className, index }: Asked, { ready, all }: IndexAnswer): HalleyError {

@@ -25,6 +25,8 @@ export interface ClassRecord
   readonly round?: number
   /** The sweep of this round waits for an import. */
   readonly isImporting?: boolean
+  /** Seals the cursors of filtered queries (index-cursors.ts). The first node that needs it adds it. */
+  readonly cursorSecret?: string
 }
 
 /** Why the sweep of a rollout cannot finish. */
@@ -66,6 +68,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     stall,
     migrating,
     owner = '',
+    cursorSecret = '',
     round = 1
   } = {
     ...(value as Partial<ClassRecord>)
@@ -77,6 +80,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
   return (
     typeof ordered === 'boolean' &&
     typeof owner === 'string' &&
+    typeof cursorSecret === 'string' &&
     [percent, stable, round, versions?.length].every(isNumber) &&
     (!stall || typeof stall.reason === 'string') &&
     (!migrating || [migrating.instances, migrating.failing].every(Number.isInteger)) &&
@@ -166,10 +170,11 @@ export function deployed(
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
   const versions = isKnownVersion ? before.versions : [...before.versions.slice(0, -1), replaced, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
-  const { owner } = before
+  const { owner, cursorSecret } = before
   return {
     ...described,
     ...(owner && { owner }),
+    ...(cursorSecret && { cursorSecret }),
     versions,
     percent,
     stable,

@@ -159,25 +159,33 @@ function questionOf({ type, key: kind, payload }: Call, version: VersionView): Q
 const QUERY_MS = 0.5
 const BYTE_MS = 0.000_1
 const COUNTED_MS = 0.000_5
+/** Of each further range of a list, and of an entry that a filter has read. */
+const RANGE_MS = 0.2
+const FILTERED_MS = 0.005
 
 export async function ask(
   indexes: Indexes,
   className: string,
   { kind, index, version, definition, range }: Question
 ): Promise<Answer> {
+  const effort = { reads: 0, ranges: 0, entries: 0 }
+  const readingMs = (): number =>
+    Math.max(1, effort.reads) * QUERY_MS +
+    (effort.ranges - effort.reads) * RANGE_MS +
+    (range.filter === undefined ? 0 : effort.entries * FILTERED_MS)
   try {
     const method = kind === 'count' ? 'countEntries' : kind
-    const found = await indexes[method](className, index, range, definition, version)
+    const found = await indexes[method](className, index, range, definition, version, effort)
     const missing = Object.fromEntries((definition.with ?? []).map((field) => [field, null]))
     const completed = ({ id, fields }: IndexItem) => ({ id, fields: { ...missing, ...fields } })
     const shown = 'items' in found ? { ...found, items: found.items.map(completed) } : found
     const value = encodeValue(shown as Value, `the page of the index ${index}`, PLAIN_VALUE_BYTES)
-    return { value, ms: QUERY_MS + ('items' in found ? value.length * BYTE_MS : found.count * COUNTED_MS) }
+    return { value, ms: readingMs() + ('items' in found ? value.length * BYTE_MS : found.count * COUNTED_MS) }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     return {
       error: error instanceof HalleyError ? error : new HalleyError(error.code, error.message),
-      ms: QUERY_MS
+      ms: readingMs()
     }
   }
 }
