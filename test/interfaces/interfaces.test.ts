@@ -14,6 +14,8 @@ const CORRECTED: Readonly<Record<string, string>> = {
   '@halley/testing TestNetwork.drop(2)?': 'it takes what it took, and everything else that has an id',
   '@halley/testing TestNetwork.partition(1)!': 'the same',
   '@halley/aso TimerOptions.at?': 'it takes what it took, and a Date',
+  '@halley/aso Query.where?': 'it takes what it took, and lists of values',
+  '@halley/aso count(3).where?': 'the same',
   'halley Logs.heard(3)!': 'it takes what it took, and the outcomes of a batch',
   'halley Value': 'it has gained Date, Map and Set, which only programs that store them get back',
   '@halley/client Value': 'the same',

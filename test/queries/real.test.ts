@@ -167,6 +167,14 @@ test('queries', async (t) => {
       (await halley('index', 'lot', 'ending', '2020-01-01', '--gt', '1')).err,
       /the key has only 1 field: endsAt/
     )
+    const counted = async (...args: string[]) => (await halley('index', 'lot', ...args, '--count')).out.trim()
+    assert.equal(await counted('bids', '{"in":["12","nobody"]}'), '1')
+    assert.equal(await counted('ending', '--filter', '{"price":{"gt":12},"endsAt":{"gt":"2020-01-01"}}'), '1')
+    assert.equal(await counted('ending', JSON.stringify({ in: [ends[1]] })), '1')
+    assert.match(
+      (await halley('index', 'lot', 'ending', '--filter', 'open')).err,
+      /a filter must be an object/
+    )
     assert.match((await halley('index', 'lot', 'endng')).err, /has no index "endng"; it has/)
     assert.match((await halley('index', 'lot')).out, /ending +endsAt +2 +[\d,]+ +ready/)
     const status = (await halley('class', 'status', 'lot', '--wait')).out

@@ -33,7 +33,7 @@ export async function query<Class extends IndexedClass, Name extends IndexName<C
 export async function count<Class extends IndexedClass, Name extends IndexName<Class>>(
   _class: Class,
   _index: Name,
-  _range?: Pick<Query<Class, Name>, 'where'>
+  _range?: Pick<Query<Class, Name>, 'where' | 'filter'>
 ): Promise<number> {
   throw new TypeError(`count() ${ONLY_IN_SANDBOX}`)
 }
@@ -56,8 +56,10 @@ type Essence<Class extends IndexedClass> = Class extends {
 type IndexName<Class extends IndexedClass> = keyof Class['indexes'] & string
 
 export interface Query<Class extends IndexedClass, Name extends IndexName<Class>> {
-  /** Values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
+  /** Values or lists of values for the first fields of the key, and bounds for the next one: `{ seller: 'ann', endsAt: { gte: now } }`. */
   readonly where?: Where<Class['prototype'], Class['indexes'][Name]['key']> | undefined
+  /** Conditions for any fields of `key` and `with`, which apply before the page is cut: `{ status: { not: 'closed' } }`. */
+  readonly filter?: Filter<Class['prototype'], Class['indexes'][Name]> | undefined
   /** From the highest key to the lowest. */
   readonly reverse?: boolean | undefined
   /** At most 1,000. Default: 100. */
@@ -75,6 +77,8 @@ export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Cl
   }[]
   /** Absent on the last page. */
   readonly next?: string
+  /** The page is not full, because its filter has scanned as many entries as one query may. `next` continues the scan. */
+  readonly isPartial?: true
   /** How many instances the index cannot hold, if any. `halley class status` names them. */
   readonly unindexed?: number
 }
@@ -90,11 +94,26 @@ type Carried<Index> = Index extends { readonly with: readonly (infer Path extend
 /** A field has a value only if all before it have one, and no field follows one with bounds. */
 type Where<State, Key> = Key extends readonly [infer First extends string, ...infer Rest extends string[]]
   ?
-      | ({ readonly [_ in First]?: Bounds<NonNullable<KeyPart<State, First>>> } & {
+      | ({ readonly [_ in First]?: Bounds<NonNullable<KeyPart<State, First>>> & { readonly in?: never } } & {
           readonly [_ in Rest[number]]?: never
         })
-      | ({ readonly [_ in First]: KeyPart<State, First> } & Where<State, Rest>)
+      | ({ readonly [_ in First]: KeyPart<State, First> | OneOf<KeyPart<State, First>> } & Where<State, Rest>)
   : unknown
+
+type Filter<State, Index extends IndexDeclaration> = {
+  readonly [Path in Index['key'][number] | Carried<Index>]?: Condition<
+    Extract<KeyPart<State, Path>, Comparable>
+  >
+} & {
+  /** One of these filters must hold. */
+  readonly or?: readonly Filter<State, Index>[]
+}
+
+type Condition<T> = T | (Bounds<NonNullable<T>> & Partial<OneOf<T>> & { readonly not?: Condition<T> })
+
+type OneOf<T> = { readonly in: readonly T[] }
+
+type Comparable = null | boolean | number | bigint | string | Date
 
 type Bounds<T> = { readonly [_ in 'gt' | 'gte' | 'lt' | 'lte']?: T | undefined } & {
   readonly prefix?: (Extract<T, string> extends never ? never : string) | undefined
@@ -103,7 +122,7 @@ type Bounds<T> = { readonly [_ in 'gt' | 'gte' | 'lt' | 'lte']?: T | undefined }
 type KeyPart<State, Path extends string> = Known<OrNull<ItemOf<At<State, Path>>>>
 
 /** Types cannot see a `#private` field. */
-type Known<T> = unknown extends T ? null | boolean | number | bigint | string | Date : T
+type Known<T> = unknown extends T ? Comparable : T
 
 /** Unlike `keyof`, the intersection also finds `private` fields. */
 type At<T, Path extends string> = T extends null | undefined

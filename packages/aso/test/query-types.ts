@@ -36,6 +36,11 @@ export async function accepted(lots: RemoteQueries<typeof Lot>) {
   const { fields } = (await query(Lot, 'selling', { where: {}, reverse: true, limit: 1 })).items[0]!
   const { tags } = (await query(Lot, 'tagged', { where: { tags: 'old' } })).items[0]!.fields
   const bid = (await query(Lot, 'bids', { where: { 'bids.user': 'ann' } })).items[0]!.fields
+  await count(Lot, 'selling', { where: { seller: { in: ['ann', null] }, endsAt: { gt: new Date() } } })
+  await count(Lot, 'selling', { filter: { tags: 'old', note: { not: null }, reserve: { in: [1, 2] } } })
+  await query(Lot, 'selling', {
+    filter: { or: [{ title: { prefix: 'a' } }, { tags: { not: { in: ['x'] } } }] }
+  })
   const titles = await lots.titles('ann')
   const all = [
     fields.seller,
@@ -74,6 +79,14 @@ export async function refused(lots: RemoteQueries<typeof Lot>) {
   await query(Lot, 'tagged', { where: { tags: ['old'] } })
   // @ts-expect-error a field that the index does not return
   void (await query(Lot, 'tagged')).items[0]?.fields.title
+  // @ts-expect-error a list with a value of another type
+  await query(Lot, 'selling', { where: { seller: { in: ['ann', 1] } } })
+  // @ts-expect-error a filter of a field that the index does not have
+  await query(Lot, 'tagged', { filter: { title: 'vase' } })
+  // @ts-expect-error the same in an alternative
+  await query(Lot, 'tagged', { filter: { or: [{ title: 'vase' }] } })
+  // @ts-expect-error a filter with a value of another type
+  await count(Lot, 'selling', { filter: { title: { not: 1 } } })
   // @ts-expect-error a wrong argument
   await lots.titles(1)
   // @ts-expect-error a static method that is no query function

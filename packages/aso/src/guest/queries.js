@@ -9,7 +9,7 @@
 // This module imports nothing, because that would change the order of modules, and so the hash, of bundles that do not use it.
 /** @import { AuthorClass, Description, Handlers, Method, Signatures, State } from './types.js' */
 
-/** @typedef {(Class: object | undefined, index: string, range?: { where?: object }) => Promise<unknown>} Query */
+/** @typedef {(Class: object | undefined, index: string, range?: { where?: object, filter?: object }) => Promise<unknown>} Query */
 
 /** The query function that runs. @type {{ Class: AuthorClass, definitions: object, needs: string[] } | undefined} */
 let running
@@ -19,6 +19,28 @@ export const indexes = (declared) => declared
 
 /** @param {string} code @param {string} message */
 const coded = (code, message) => Object.assign(new Error(message), { code })
+
+/** @param {unknown} wanted @returns {boolean} */
+const lacksValue = (wanted) => {
+  if (typeof wanted !== 'object' || wanted === null) return wanted === undefined
+  if ('not' in wanted && lacksValue(wanted.not)) return true
+  return 'in' in wanted && [wanted.in].flat().includes(undefined)
+}
+
+/**
+ * The node would not see what is undefined, and a caller without a user would get everybody's entries.
+ * @param {object | undefined} conditions @param {string} option
+ */
+const checkDefined = (conditions, option) => {
+  /** @param {string} why */
+  const misfit = (why) => coded('REQUEST_INVALID', `the query does not fit the index: ${why}`)
+  if (typeof conditions === 'function')
+    throw misfit(`"${option}" takes conditions such as { status: 'open' }, and no function`)
+  for (const [field, wanted] of Object.entries(conditions ?? {}))
+    if (field === 'or' && Array.isArray(wanted)) for (const one of wanted) checkDefined(one, option)
+    else if (lacksValue(wanted))
+      throw misfit(`${field} is undefined in "${option}"; give it a value, or null, or leave it out`)
+}
 
 /** @type {(kind: 'query' | 'count', ...query: Parameters<Query>) => Promise<unknown>} */
 const ask = (kind, Class, index, range = {}) => {
@@ -37,13 +59,8 @@ const ask = (kind, Class, index, range = {}) => {
       `there is no index ${String(index).slice(0, 64)}; the class has ${Object.keys(running.definitions).join(', ')}`
     )
   if (running.needs.length > 0) throw new Error('the caller is hidden')
-  // The node would not see such a field, and a caller without a user would get everybody's entries.
-  for (const [field, value] of Object.entries(range?.where ?? {}))
-    if (value === undefined)
-      throw coded(
-        'REQUEST_INVALID',
-        `the query does not fit the index: ${field} is undefined in "where"; give it a value, or null, or leave it out`
-      )
+  checkDefined(range?.where, 'where')
+  checkDefined(range?.filter, 'filter')
   return globalThis.comet.get(kind, undefined, { index, range })
 }
 

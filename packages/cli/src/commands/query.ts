@@ -71,6 +71,7 @@ const BOUNDS = {
 } as const
 
 interface IndexCommand extends NodeOptions, Partial<Record<keyof typeof BOUNDS, string>> {
+  readonly filter?: string
   readonly reverse?: boolean
   readonly limit?: number
   readonly after?: string
@@ -86,10 +87,14 @@ export function addIndex(program: Command, terminal: Terminal): void {
     )
     .argument('<class>', 'name of the class', classArgument)
     .argument('[index]', 'name of the index')
-    .argument('[values...]', 'values of the first fields of its key; a date is ISO text')
+    .argument(
+      '[values...]',
+      `values of the first fields of its key, or lists such as '{"in":[1,2]}'; a date is ISO text`
+    )
   for (const [name, does] of Object.entries(BOUNDS))
     command.option(`--${name} <value>`, `only entries whose next field ${does}`)
   command
+    .option('--filter <json>', `only entries that meet these conditions, such as '{"price":{"lt":20}}'`)
     .option('--reverse', 'from the highest key to the lowest')
     .addOption(integerOption('--limit <entries>', 'entries of a page', [1, 1_000], '100'))
     .option('--after <cursor>', 'continue after the page that printed this cursor')
@@ -111,6 +116,8 @@ export function addIndex(program: Command, terminal: Terminal): void {
       // The node explains an unknown class or index.
       const where = definition === undefined ? {} : whereOf(command, definition, values, options)
       const query = new URLSearchParams({ where: JSON.stringify(toJson(where)) })
+      if (options.filter !== undefined)
+        query.set('filter', JSON.stringify(toJson(parsedValue(command, '--filter', options.filter))))
       const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
       const note = ({ unindexed }: Pick<IndexPage, 'unindexed'>): void => {
         if (unindexed)
@@ -129,10 +136,13 @@ export function addIndex(program: Command, terminal: Terminal): void {
       do {
         if (after !== undefined) query.set('after', after)
         const page = (await get(`${path}?${query}`)) as unknown as IndexPage
-        printPage(terminal, page, options.json === true)
+        if (page.items.length > 0 || !page.isPartial) printPage(terminal, page, options.json === true)
         after = page.next
         if (after !== undefined && options.all) continue
-        if (after !== undefined) terminal.err(`there are more; add --all, or --after ${after}`)
+        const why = page.isPartial
+          ? 'the filter has scanned as many entries as one page may'
+          : 'there are more'
+        if (after !== undefined) terminal.err(`${why}; add --all, or --after ${after}`)
         note(page)
       } while (after !== undefined && options.all && (await outputDrained()))
     })
@@ -140,7 +150,8 @@ export function addIndex(program: Command, terminal: Terminal): void {
     withNode(command),
     'halley index lot',
     'halley index lot ending --lt 2026-02-01 --limit 20',
-    'halley index lot bids ann --count'
+    'halley index lot bids ann --count',
+    `halley index lot ending --filter '{"price":{"lt":20}}'`
   )
 }
 
@@ -158,14 +169,9 @@ function whereOf(
     command.error(printableLine(`error: the key has only ${plural(key.length, 'field')}: ${key.join(', ')}`))
   const read = (field: string, text: string): Value => {
     // A field that is declared as text takes 12 as text.
-    if (text === '' || (types[field] === 'string' && !/^(?:"|null$)/.test(text))) return text
+    if (text === '' || (types[field] === 'string' && !/^(?:"|null$|\{\s*"in"\s*:)/.test(text))) return text
     if (types[field] === 'bigint' && /^-?\d+$/.test(text)) return BigInt(text)
-    try {
-      return typedValue(text) as Value
-    } catch (error) {
-      if (!(error instanceof ModelError)) throw error
-      return command.error(printableLine(`error: the value of ${field}: ${error.message}`))
-    }
+    return parsedValue(command, field, text)
   }
   const where = Object.fromEntries(
     key.slice(0, values.length).map((field, at) => [field, read(field, values[at] as string)])
@@ -176,6 +182,15 @@ function whereOf(
       bounds.map(([name, text]) => [name, name === 'prefix' ? text : read(next, text)])
     )
   return where
+}
+
+function parsedValue(command: Command, name: string, text: string): Value {
+  try {
+    return typedValue(text) ?? null
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return command.error(printableLine(`error: the value of ${name}: ${error.message}`))
+  }
 }
 
 function printPage(terminal: Terminal, { items }: IndexPage, isJson: boolean): void {

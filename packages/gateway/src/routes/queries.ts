@@ -1,6 +1,14 @@
 // The routes that call and watch the query functions of a class, which visitors may use like its methods (methods.ts), and those by which
 // operators read any index directly.
-import { boxedFromJson, type IndexQuery, isPlainObject, PAYLOAD_BYTES, type Value } from '@halley/model'
+import {
+  boxedFromJson,
+  type IndexDefinition,
+  type IndexFilter,
+  type IndexQuery,
+  isPlainObject,
+  PAYLOAD_BYTES,
+  type Value
+} from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -83,7 +91,9 @@ const COUNT: RouteDescription = {
   path: { class: FUNCTION.class, index: 'name of the index' },
   query: {
     where:
-      'JSON with values for the first fields of the key, and bounds for the next one: `{"seller":"ann","price":{"gte":10}}`. A date may be ISO text. Default: all entries'
+      'JSON with values for the first fields of the key, and bounds for the next one: `{"seller":"ann","price":{"gte":10}}`. `{"in":[…]}` is a list of values. A date may be ISO text. Default: all entries',
+    filter:
+      'JSON with [conditions](../build/indexes.md#filters) for fields of `key` and `with`: `{"status":{"not":"sold"}}`. A date may be ISO text in a field of the key. Default: none'
   },
   statuses: { 200: 'all groups have answered' },
   answer: { count: 'the number of entries', unindexed: UNINDEXED },
@@ -104,6 +114,8 @@ const PAGE: RouteDescription = {
   answer: {
     items: 'of each: the `id` of the instance, and its `fields`',
     next: 'present if there is another page',
+    isPartial:
+      'present if the page is not full because its filter has scanned as many entries as one query may',
     unindexed: UNINDEXED
   },
   example: "'http://127.0.0.1:7070/v1/indexes/lot/ending?limit=20'"
@@ -172,7 +184,7 @@ async function callQuery(classes: Classes, call: Call): Promise<Answer> {
 async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery> {
   const [name, index = ''] = call.params
   const query = readQuery(call)
-  const { limit, after } = query
+  const { limit, after, filter } = query
   if (limit !== undefined && !/^\d{1,9}$/.test(limit)) throw invalid('"limit" has to be a whole number')
   const where = boxedFromJson(parseStrictJson(query.where ?? '{}', 'the parameter "where"'))
   if (!isPlainObject(where)) throw invalid('"where" has to be an object, such as {"seller":"ann"}')
@@ -184,14 +196,32 @@ async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery>
   ])
   return {
     where: Object.fromEntries(entries),
+    ...(filter !== undefined && {
+      filter: filterWithDates(
+        boxedFromJson(parseStrictJson(filter, 'the parameter "filter"')),
+        types
+      ) as IndexFilter
+    }),
     ...(readFlag(query, 'reverse') && { reverse: true }),
     ...(limit !== undefined && { limit: Number(limit) }),
     ...(after !== undefined && { after })
   }
 }
 
-/** A value or its bounds, with dates in place of ISO text. */
+/** Only the fields of the key have declared types. For the others, a date needs its tag. */
+function filterWithDates(filter: unknown, types: NonNullable<IndexDefinition['types']>): unknown {
+  if (!isPlainObject(filter)) return filter
+  const entries = Object.entries(filter).map(([field, wanted]) => {
+    if (field === 'or' && Array.isArray(wanted))
+      return [field, wanted.map((one) => filterWithDates(one, types))]
+    return [field, types[field] === 'date' ? withDates(wanted) : wanted]
+  })
+  return Object.fromEntries(entries)
+}
+
+/** A value, a list or bounds, with dates in place of ISO text. */
 function withDates(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withDates)
   if (isPlainObject(value))
     return Object.fromEntries(Object.entries(value).map(([name, bound]) => [name, withDates(bound)]))
   if (typeof value !== 'string') return value
