@@ -23,13 +23,21 @@ const CLASSES = {
       times({ by }: { by: number }) { return by * this.score }
       log() { return this.visits }
     }`,
+  task: `import { indexes, query } from 'halley-dht/object'
+    export default class Task {
+      static indexes = indexes({ ranked: { key: ['rank'], with: ['isDone'] } })
+      static async list(isDone: boolean, after?: string) { return query(Task, 'ranked', { filter: { isDone }, limit: 2, after }) }
+      rank = 0
+      isDone = false
+      set(rank: number, isDone = false) { Object.assign(this, { rank, isDone }) }
+    }`,
   pay: `import { comet } from 'halley-dht/object'
     export default async function pay() { return await comet.receive('paid') }`
 }
 
 const APP = `
   import { StrictMode, useEffect, useState } from 'react'
-  import { useQuery, useRoom, useRun, useUser, useWatch } from '../src/react/index.ts'
+  import { usePaginatedQuery, useQuery, useRoom, useRun, useUser, useWatch } from '../src/react/index.ts'
 
   const show = (name, { value, error, isLoading }) => <p>{name + ': ' + (isLoading ? 'loading' : (error?.code ?? JSON.stringify(value)))}</p>
 
@@ -49,6 +57,13 @@ const APP = `
     </>
   }
 
+  function Tasks({ client }) {
+    const { items, hasMore, loadMore } = usePaginatedQuery(client.queries('task').list, false)
+    const ids = items.map(({ id }) => id).join('')
+    useEffect(() => void (globalThis.lists ??= new Set()).add(ids))
+    return <><p>{'tasks: ' + ids + ' ' + hasMore}</p><button onClick={loadMore}>more</button></>
+  }
+
   function Page({ client }) {
     const [by, setBy] = useState(1)
     const run = useRun(client.workflow('pay', 'a'))
@@ -64,6 +79,7 @@ const APP = `
       {show('best', useQuery(client.queries('game').best))}
       {show('run', { ...run, value: run.value && [run.value.state, run.value.result] })}
       {show('user', { ...user, value: user.value && [user.value.user, user.value.claims?.role] })}
+      <Tasks client={client} />
       <Child room={later} />
       <p>{'later: ' + later.status + ' ' + refusal}</p>
       {by === 1 && <Game client={client} />}
@@ -101,6 +117,7 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
   for (const [name, text] of Object.entries(CLASSES))
     await node.classes.deploy(name, { code: await classCode(text) })
   const game = node.object('game', 'a')
+  for (const [rank, id] of [...'abcde'].entries()) await node.object('task', id).set!(rank + 1)
   const client = `createClient({ nodes: '${gateway.url}', jwt: () => globalThis.jwt })`
 
   const server = await bundle(
@@ -149,6 +166,24 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
     await shows('room: joined [[2,3],["there"]]', 'score: 5', 'again: 5', 'best: ["a"]')
     await other.leave()
     assert.deepEqual(await game.log!(), ['join', 'join', 'leave'])
+  })
+
+  await t.test('live pages have each item once, in every render', async () => {
+    await shows('tasks: ab true')
+    await page.getByRole('button', { name: 'more' }).click()
+    await shows('tasks: abcd true')
+    await page.evaluate('lists.clear()')
+    await node.object('task', 'd').set!(-1)
+    await shows('tasks: dabc true')
+    await node.object('task', 'b').set!(1, true)
+    await shows('tasks: dac true')
+    await page.getByRole('button', { name: 'more' }).click()
+    await shows('tasks: dace false')
+    const lists = await page.evaluate<string[]>('[...lists]')
+    assert.deepEqual(
+      lists.filter((ids) => ids !== 'abcd'),
+      ['dabc', 'dac', 'dace']
+    )
   })
 
   await t.test('a class that is deployed later, a run, and a user who signs in', async () => {

@@ -8,9 +8,10 @@ import type { Client, Identity } from '../client.ts'
 import { HalleyError } from '../errors.ts'
 import { toJson } from '../values.ts'
 import { keepLive, type Live, type LiveError, LOADING } from './live.ts'
+import { type Identified, type LivePages, type Page, PagedList, type PageSource } from './pages.ts'
 import { handleOf, type Subscription, useShared } from './shared.ts'
 
-export type { Live, LiveError }
+export type { Live, LiveError, LivePages }
 
 interface Watchable<Args extends unknown[], T> {
   watch(...args: Args): AsyncGenerator<Watched<T>, void, void>
@@ -31,6 +32,33 @@ export function useWatch<Args extends unknown[], T>(
 
 /** The same for a query function: `useQuery(client.queries<typeof Lot>('lot').endingSoon)`. */
 export const useQuery = useWatch
+
+interface Paginated<Args extends unknown[], Item extends Identified> extends Watchable<Args, Page<Item>> {
+  (...args: Args): Promise<Page<Item>>
+}
+
+/** All parameters but the last, which is the cursor. Optional ones have to be given too, or the cursor would take their place. */
+type BeforeCursor<Args> = { [At in keyof Args]-?: [Args[At]] } extends [...infer Leading, [infer Cursor]]
+  ? string | undefined extends Cursor
+    ? Extract<{ [At in keyof Leading]: Leading[At] extends [infer Arg] ? Arg : never }, unknown[]>
+    : NoCursor
+  : NoCursor
+
+type NoCursor = [error: 'the last parameter of the function has to be `after?: string`']
+
+const NO_PAGES = { items: [], isLoading: false, isLoadingMore: false, hasMore: false, loadMore() {} } as const
+const LOADING_PAGES = { ...NO_PAGES, isLoading: true } as const
+
+/**
+ * A live list that grows page by page, and has each item once: `usePaginatedQuery(issues.ofTeam, team)`. The query function takes
+ * `after?: string` as its last parameter, passes it to `query`, and returns the page.
+ */
+export function usePaginatedQuery<Args extends unknown[], Item extends Identified>(
+  method: Paginated<Args, Item> | Skipped,
+  ...args: BeforeCursor<Args>
+): LivePages<Item> {
+  return useShared(method ? pagesOf(method, args) : undefined, method ? LOADING_PAGES : NO_PAGES)
+}
 
 /** The status of a run: `useRun(client.workflow<typeof fulfil>('fulfil', id))`. A run that has not started has neither a value nor an error. */
 export function useRun<W extends Workflow, Progress = unknown>(
@@ -150,6 +178,23 @@ function watchOf<Args extends unknown[], T>(method: Watchable<Args, T>, args: Ar
     followsUser: true
   })
   return { client: origin.client, key: keyOf(origin.names, args), start }
+}
+
+function pagesOf<Args extends unknown[], Item extends Identified>(
+  method: Paginated<Args, Item>,
+  args: readonly unknown[]
+): Subscription<LivePages<Item>> {
+  const withCursor = (cursor?: string) => (cursor === undefined ? args : [...args, cursor]) as Args
+  const { client, key } = watchOf(method, withCursor())
+  const source: PageSource<Item> = {
+    read: (cursor) => method(...withCursor(cursor)),
+    watch: (cursor, show) => watchOf(method, withCursor(cursor)).start(show)
+  }
+  const start: Subscription<LivePages<Item>>['start'] = (show) => {
+    const list = new PagedList(source, show)
+    return { handle: undefined, retry: () => list.retry(), stop: () => list.stop() }
+  }
+  return { client, key: `pages ${key}`, start }
 }
 
 /** @throws HalleyError VALUE_INVALID */
