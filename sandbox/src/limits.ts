@@ -188,6 +188,20 @@ export function withRoomForStreams(limits: RunLimits): RunLimits {
   }
 }
 
+/** An event of a workflow may replay many entries of a journal, each of which has fitted the limits by itself. */
+export const REPLAY = {
+  /** The event begins no further entry after this many steps or instructions, or when its heap has grown by these bytes. */
+  sliceSteps: 30_000_000,
+  sliceBytes: 4_000_000,
+  /**
+   * What replayed entries get besides the limits. Garbage is collected at other moments than the first time, when the heap has grown by half.
+   * The constant, in each limit's unit, covers the entries before in the slice. The event may also have reached the function by more calls.
+   */
+  share: 0.5,
+  constant: 32_000_000,
+  stackBytes: 8_192
+} as const
+
 /** The limits of `comet.rows`. What a handler writes becomes one entry of a log, which has to fit into a message. */
 export const ROW_LIMITS = {
   /** UTF-8 bytes of a key. */

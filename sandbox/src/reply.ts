@@ -289,7 +289,7 @@ function withLogs(failed: Failed, logs: readonly string[], { code }: Invocation)
 }
 
 function placed(error: InvocationError, { name, code }: Invocation): InvocationError {
-  const map = error.line === undefined ? undefined : SourceMap.of(code)
+  const map = error.line !== undefined || error.stack ? SourceMap.of(code) : undefined
   if (map !== undefined) return atOrigin(error, map)
   if (name === undefined) return error
   const named = (text: string) => text.replaceAll(MODULE_NAME, name)

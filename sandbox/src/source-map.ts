@@ -1,6 +1,6 @@
 // Translates positions in an object's bundled code into positions in its author's files, by the inline source map in the code's last line.
 //
-// The map is untrusted, like the code. It is read only when an event fails or logs a stack, and one that is malformed is ignored.
+// The map is untrusted, like the code. It is read only when an event fails, logs a stack or makes an error in a workflow, and one that is malformed is ignored.
 import { decode } from '@jridgewell/sourcemap-codec'
 import { LRUCache } from 'lru-cache'
 import { MODULE_NAME } from './machine/interpreter.ts'
@@ -14,6 +14,7 @@ export interface Origin {
 
 const PREFIX = '\n//# sourceMappingURL=data:application/json;base64,'
 const PLACE = new RegExp(`${MODULE_NAME.replaceAll('.', '\\.')}:(\\d+):(\\d+)`, 'g')
+const FRAME = / \((.{1,200}):(\d{1,9}):(\d{1,9})\)$/m
 const PACKAGES = 'node_modules/'
 const NAME_CHARACTERS = 200
 const FIELDS = 5
@@ -64,8 +65,11 @@ export class SourceMap {
     return found?.file.startsWith(PACKAGES) ? undefined : found
   }
 
-  /** The first place in the author's files that a stack mentions. */
+  /** The first place in the author's files that a stack mentions. That of a workflow is translated already. */
   firstIn(stack: string): Origin | undefined {
+    const [, file = '', ownLine, ownColumn] = FRAME.exec(stack) ?? []
+    if (ownLine !== undefined && this.#sources.includes(file))
+      return { file, line: Number(ownLine), column: Number(ownColumn) }
     return [...stack.matchAll(PLACE)]
       .map(([, line, column]) => this.origin(Number(line), Number(column)))
       .find(Boolean)

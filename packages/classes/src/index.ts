@@ -54,6 +54,6 @@ export type {
 export { roomOf } from './rooms/handle.ts'
 export { NodeRooms } from './rooms/rooms.ts'
 export { countRunEvent } from './workflows/counts.ts'
-export { evaluateRun } from './workflows/events.ts'
+export { evaluateRun, isRunBehind } from './workflows/events.ts'
 export { workflowOf } from './workflows/handle.ts'
 export type { ListedRun, RunCounts, RunsOptions, RunsPage } from './workflows/listing.ts'

@@ -4,6 +4,9 @@
 /** Adds a line to the event's log. */
 export function log(line: string): void
 
+/** Runs the task, and discards what it logs. */
+export function quietly<Result>(task: () => Result): Result
+
 /** Unguessable bytes. @param what names the caller in the error of an event that must be deterministic */
 export function random(what: string, length: number): Uint8Array
 
@@ -79,6 +82,7 @@ export function host<Value>(name: 'subtle', operation: string, request: object):
 // The operations of workflows (../web/runs.ts).
 export function host<Value>(name: 'measure', boxed: { value: Value }, isCopied: boolean): Measured<Value>
 export function host(name: 'continue', seed: string, time: number): number | null
+export function host(name: 'begin', isReplay: boolean): boolean
 export function host(name: 'duration', text: string): number | { message: string }
 export function host(name: 'isInstance', className: string, id: string): boolean
 
@@ -87,6 +91,8 @@ export interface Measured<Value> {
   bytes: number
   copy: Value
   digest: string
+  /** With the digest: whether a text in the value has a frame of an error's stack. */
+  hasStack: boolean
 }
 
 /** A result, or else the name and the message of an error (../web/services.ts). */

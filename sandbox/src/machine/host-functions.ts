@@ -15,7 +15,7 @@ import { type Services, settled } from '../web/services.ts'
 import { HOST } from './bootstrap.ts'
 import { InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
-import { seedStream } from './random.ts'
+import { runTurn } from './turns.ts'
 
 /** The cost of copying the operands out and the result in: about 5 µs, or twice that until V8 has optimised the code. */
 const CALL_STEPS = 2_500
@@ -53,6 +53,7 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
 
 function servicesOf(interpreter: Interpreter): Services {
   const charge = (steps: number) => spend(interpreter, Math.ceil(steps))
+  const { host } = interpreter.instance
   let turn: { readonly seed: string; draws: number } | undefined
   return {
     spend: charge,
@@ -61,24 +62,14 @@ function servicesOf(interpreter: Interpreter): Services {
     nextDraw: () => turn && ++turn.draws,
     takeTurn: (seed, time) => {
       // Turns do not nest, and give no clock to an event that has none.
-      if (turn !== undefined || interpreter.instance.host.clock === undefined) return null
+      if (turn !== undefined || host.clock === undefined) return null
       turn = { seed, draws: 0 }
-      runJobsAt(interpreter, seed, time)
+      runTurn(interpreter, seed, time, charge)
       turn = undefined
-      return interpreter.instance.meters.steps.value
-    }
+      return host.journal?.run?.meter.sliceSteps ?? null
+    },
+    beginEntry: (isReplay) => host.journal?.run?.meter.beginEntry(isReplay) === true
   }
-}
-
-function runJobsAt(interpreter: Interpreter, seed: string, time: number): void {
-  const { instance, runtime, argumentsAt } = interpreter
-  const { host, native } = instance
-  const { clock } = host
-  seedStream(interpreter, { seed: hash('sha256', seed, 'buffer').readBigUInt64LE() })
-  // The jobs may have used either, so the event is not repeatable.
-  Object.assign(host, { clock: time, clockRead: true })
-  while (native.isJobPending(runtime) !== 0) native.runJobs(runtime, -1, argumentsAt)
-  host.clock = clock
 }
 
 /**

@@ -53,6 +53,8 @@ export interface Host {
   compute: (id: number, operand: number) => number
   /** Like `compute`, for `comet.rows` of the running handler. */
   rows: (operand: number) => number
+  /** In a turn of a workflow (turns.ts): takes the address of an error's stack as text, and returns that of the text to use. */
+  rewriteStack: ((text: number) => number) | undefined
   /** Where the running handler's log lines, copies and rejections go (journal.ts). Undefined while a module loads. */
   journal:
     | {
@@ -60,8 +62,18 @@ export interface Host {
         copy(operands: number): number
         rejected(promise: bigint, isHandled: boolean): void
         exempt(work: 'check' | 'load' | undefined): void
+        /** Of a workflow: its code, and the event's meter (meter.ts). */
+        readonly run: { readonly code: string; readonly meter: JournalMeter } | undefined
       }
     | undefined
+}
+
+/** Meters an event of a workflow, which may show the function several entries of its journal. */
+export interface JournalMeter {
+  /** The steps that are left before the event should leave further entries to the next one. */
+  readonly sliceSteps: number
+  /** Makes sure that the entries before do not count against the next one. Returns false if the slice is over. */
+  beginEntry(isReplay: boolean): boolean
 }
 
 /** Thrown through the interpreter when a program reads the clock where that is forbidden. */
@@ -96,23 +108,31 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
     call: () => 0,
     compute: () => 0,
     rows: () => 0,
+    rewriteStack: undefined,
     journal: undefined
   }
   const imports = importsFor(module, memory, setWord, host)
   const { exports } = new WebAssembly.Instance(module, { [LAYOUT.importModule]: imports })
   const native = byMeaning(LAYOUT.exports, (field) => exports[field] as Native)
   native.start()
+  const meters = Object.fromEntries(
+    METERS.map((meter) => [meter, exports[meterExport(meter)]])
+  ) as Instance['meters']
+  meters.stackHook.value = install(exports, STACK_HOOK, (text: number) => host.rewriteStack?.(text) ?? text)
   return {
     memory: bytes,
     view,
     setWord,
     native,
-    meters: Object.fromEntries(
-      METERS.map((meter) => [meter, exports[meterExport(meter)]])
-    ) as Instance['meters'],
+    meters,
     stackPointer: exports[STACK_POINTER_EXPORT] as WebAssembly.Global<'i32'>,
     allocator: installAllocator(exports),
-    tracker: installTracker(exports, host),
+    tracker: install(
+      exports,
+      TRACKER,
+      (_context: number, promise: bigint, _reason: bigint, isHandled: number) =>
+        host.journal?.rejected(promise, isHandled !== 0)
+    ),
     host
   }
 }
@@ -188,27 +208,36 @@ export function readClock(host: Host): number {
 const UTC = 0x00_43_54_55 // "UTC\0", little endian
 
 /**
- * A table only takes WebAssembly functions. This module makes one of a JavaScript function, by exporting its import:
+ * A table only takes WebAssembly functions. Such a module makes one of a JavaScript function, by exporting its import:
  *
- *   (module (import "a" "f" (func (param i32 i64 i64 i32 i32))) (export "f" (func 0)))
+ *   (module (import "a" "f" (func (param …) (result …))) (export "f" (func 0)))
  */
-const TRACKER = new WebAssembly.Module(
-  Uint8Array.from(
-    [
-      [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-      [SECTION.type, 9, 1, 0x60, 5, I32, I64, I64, I32, I32, 0],
-      [SECTION.import, 7, 1, ...name('a'), ...name('f'), 0, 0],
-      [SECTION.export, 5, 1, ...name('f'), 0, 0]
-    ].flat()
+function adapterFor(parameters: readonly number[], results: readonly number[]): WebAssembly.Module {
+  const types = [1, 0x60, parameters.length, ...parameters, results.length, ...results]
+  return new WebAssembly.Module(
+    Uint8Array.from(
+      [
+        [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
+        [SECTION.type, types.length, ...types],
+        [SECTION.import, 7, 1, ...name('a'), ...name('f'), 0, 0],
+        [SECTION.export, 5, 1, ...name('f'), 0, 0]
+      ].flat()
+    )
   )
-)
+}
 
-function installTracker(exports: WebAssembly.Exports, host: Host): number {
-  const f = (_context: number, promise: bigint, _reason: bigint, isHandled: number) =>
-    host.journal?.rejected(promise, isHandled !== 0)
+const TRACKER = adapterFor([I32, I64, I64, I32, I32], [])
+const STACK_HOOK = adapterFor([I32], [I32])
+
+/** Returns a function pointer for `f`. */
+function install(
+  exports: WebAssembly.Exports,
+  adapter: WebAssembly.Module,
+  f: WebAssembly.ImportValue
+): number {
   const table = exports[TABLE_EXPORT] as WebAssembly.Table
   const index = table.grow(1)
-  table.set(index, new WebAssembly.Instance(TRACKER, { a: { f } }).exports.f)
+  table.set(index, new WebAssembly.Instance(adapter, { a: { f } }).exports.f)
   return index
 }
 

@@ -213,7 +213,7 @@ function writeBytes(instance: Instance, bytes: Uint8Array): number {
   return at
 }
 
-function writeText(instance: Instance, text: string): number {
+export function writeText(instance: Instance, text: string): number {
   return writeBytes(instance, new TextEncoder().encode(text))
 }
 

@@ -417,6 +417,7 @@ export class Machine {
       log: (line) => journal.lines.push(interpreter.heap.textAt(line)!),
       copy: (operands) => journal.copy(interpreter, meter, operands, { strictness, limits }),
       exempt: (work) => meter.exempt(work),
+      run: program.code === undefined ? undefined : { code: program.code, meter },
       rejected: (promise, isHandled) => {
         if (program.isClass) journal.rejections.track(interpreter, promise, isHandled)
       }

@@ -15,13 +15,14 @@ import {
   extraFor,
   INPUT,
   type Limits,
+  REPLAY,
   ROW_LIMITS,
   type RunLimits,
   withRoomForStreams
 } from '../limits.ts'
 import { type Budget, explain, formatNumber, HANDLER_NAMES } from './exhaustion.ts'
 import { tooDeep } from './failures.ts'
-import type { Instance } from './instance.ts'
+import type { Instance, JournalMeter } from './instance.ts'
 import type { Interpreter } from './interpreter.ts'
 import type { InvocationError, Usage, Used } from './outcome.ts'
 
@@ -105,7 +106,12 @@ interface Exemption {
 
 type Phase = 'before' | 'input' | 'handler' | 'outcome' | 'described'
 
-export class InvocationMeter {
+/** What is added to the limits of a workflow's event. */
+type Room = Omit<Budget, 'names'>
+
+const NO_ROOM: Room = { instructions: 0, steps: 0, memoryBytes: 0, stackBytes: 0 }
+
+export class InvocationMeter implements JournalMeter {
   /** The heap that loading the object's module took. The machine sets it before the handler runs. */
   moduleBytes = 0
   readonly #instance: Instance
@@ -135,6 +141,7 @@ export class InvocationMeter {
   #saved: Exemption | undefined
   // What the loads of caches have taken.
   readonly #loads = { instructions: 0, steps: 0 }
+  #room = NO_ROOM
 
   /** @param before the usage before the handler was suspended; one budget covers all its resumptions */
   constructor(
@@ -291,6 +298,39 @@ export class InvocationMeter {
     this.refund(taken)
   }
 
+  get sliceSteps(): number {
+    const { instructions, steps, memoryBytes } = this.#spentSoFar()
+    return memoryBytes > REPLAY.sliceBytes ? 0 : REPLAY.sliceSteps - Math.max(instructions, steps)
+  }
+
+  /** The room is bounded, however often this is called, because it does not change after the slice. */
+  beginEntry(isReplay: boolean): boolean {
+    if (this.#limits.isDeployed !== true || this.#saved !== undefined || this.sliceSteps <= 0) return false
+    const { meters, host } = this.#instance
+    const before = this.#budget()
+    const room = isReplay ? roomForReplay(this.#limits) : this.#spentSoFar()
+    // A run that only tries whether the event is short must stay short.
+    this.#room = host.attempted || this.#limits.isShort ? { ...NO_ROOM, stackBytes: room.stackBytes } : room
+    const after = this.#budget()
+    this.#armed += after.steps - before.steps
+    meters.steps.value += after.steps - before.steps
+    meters.instructions.value += after.instructions - before.instructions
+    meters.memoryLimit.value = Math.min(MAX_INT32, this.#floor + after.memoryBytes)
+    meters.stackLimit.value -= after.stackBytes - before.stackBytes
+    return true
+  }
+
+  #spentSoFar(): Room {
+    const { meters } = this.#instance
+    const { instructions, steps } = this.#budget()
+    return {
+      instructions: instructions - meters.instructions.value,
+      steps: steps - meters.steps.value,
+      memoryBytes: Math.max(0, meters.memory.value - this.#floor),
+      stackBytes: 0
+    }
+  }
+
   /** A run that only tries whether the event is short must stay short. */
   get #exemptSteps(): number {
     return this.#instance.host.attempted || this.#limits.isShort ? this.#limits.steps : EXEMPT_STEPS
@@ -368,7 +408,7 @@ export class InvocationMeter {
 
   /** @param handler what was running, for the message */
   explain(stopped: unknown, handler: string): InvocationError {
-    const error = explain(this.#instance, stopped, handler, this.#budget(), this.#floor)
+    const error = explain(this.#instance, stopped, handler, this.#budget(NO_ROOM), this.#floor)
     if (this.#phase === 'before') return error
     if (this.#saved !== undefined && (error.limit === 'steps' || error.limit === 'instructions')) {
       const { isLoad } = this.#saved
@@ -414,18 +454,28 @@ export class InvocationMeter {
     return extraFor(this.#input, hasRoom ? this.moduleBytes : 0)
   }
 
-  #budget(): Budget {
+  #budget(room = this.#room): Budget {
     const { instructions, steps, memoryBytes, stackBytes } = this.#limits
     const extra = this.#extra
     return {
-      instructions,
+      instructions: instructions + room.instructions,
       steps: Math.min(
         MAX_INT32,
-        steps + Math.min(extra, this.#limits.isShort ? steps : this.#overheads.extraSteps)
+        steps + room.steps + Math.min(extra, this.#limits.isShort ? steps : this.#overheads.extraSteps)
       ),
-      memoryBytes: memoryBytes + extra,
-      stackBytes,
+      memoryBytes: memoryBytes + room.memoryBytes + extra,
+      stackBytes: stackBytes + room.stackBytes,
       names: HANDLER_NAMES
     }
+  }
+}
+
+function roomForReplay({ instructions, steps, memoryBytes }: Limits): Room {
+  const more = (limit: number) => Math.floor(REPLAY.share * limit) + REPLAY.constant
+  return {
+    instructions: more(instructions),
+    steps: more(steps),
+    memoryBytes: more(memoryBytes),
+    stackBytes: REPLAY.stackBytes
   }
 }

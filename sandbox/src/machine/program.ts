@@ -44,6 +44,8 @@ export interface Program {
   readonly isClass: boolean
   /** Whether it is a workflow. */
   readonly isRun: boolean
+  /** Only that of a workflow is kept, for the source map of its stacks. */
+  readonly code: string | undefined
   readonly hasStandardStreams: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
@@ -94,6 +96,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
     number: next++,
     ...described,
     isRun,
+    code: isRun ? code : undefined,
     hasStandardStreams,
     used,
     sourceBytes: Buffer.byteLength(code)

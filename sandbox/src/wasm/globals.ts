@@ -21,7 +21,9 @@ export const METERS = [
   /** The end of the highest chunk that the allocator has handed out. */
   'heapTop',
   /** The interpreter's program counter when the instructions ran out. */
-  'programCounter'
+  'programCounter',
+  /** Counts nothing: the pointer to the function that gets the text of each error's stack, and returns the text to use. */
+  'stackHook'
 ] as const
 
 export type Meter = (typeof METERS)[number]

@@ -27,6 +27,8 @@ export interface Instrumentation {
   readonly sites: ReadonlyMap<number, readonly ProbeSite[]>
   /** Calls of the first function become calls of the second. */
   readonly redirected: ReadonlyMap<number, number>
+  /** Code to insert before the call at this offset of the binary. */
+  readonly hook: { readonly at: number; readonly code: readonly number[] }
   /** How many probes of each kind were written. */
   readonly probes: ProbeCounts
 }
@@ -46,7 +48,7 @@ export interface ProbeCounts {
  * @throws RewriteError UNRECOGNISED if the function grows the memory
  */
 export function instrument(instrumentation: Instrumentation, body: FunctionCode): Uint8Array {
-  const { code, places, dispatch, redirected, probes } = instrumentation
+  const { code, places, dispatch, redirected, hook, probes } = instrumentation
   const { bytes } = code
   const writer = new Writer((body.end - body.start) * 2 + 64)
   const reader = new Reader(bytes, body.start, body.end)
@@ -101,6 +103,7 @@ export function instrument(instrumentation: Instrumentation, body: FunctionCode)
         replace(at, setStackPointer(places, scratch, operand))
         break
       case OP.call: {
+        if (code.start[at] === hook.at) insertBefore(at, hook.code)
         const target = redirected.get(operand)
         if (target !== undefined) replace(at, [OP.call, ...u32(target)])
         break

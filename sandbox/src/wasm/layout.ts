@@ -2,8 +2,8 @@
 //
 // Its import and export names are minified, so their meaning belongs to exactly this build. `sha256` pins it. To move to another build:
 //
-//   1. Read the names of imports and exports from the package's emscripten-module.mjs, and the number of opcodes and the index of
-//      `realloc` from the binary.
+//   1. Read the names of imports and exports from the package's emscripten-module.mjs, and the number of opcodes, the index of
+//      `realloc` and `stackTextAt` from the binary.
 //   2. Run the tests of sandbox/test/wasm, which report what has changed shape. The numbers of counters will differ: review, then update them.
 //   3. The longest path without a counter must stay short. The counts of known programs change only if QuickJS emits different bytecode:
 //      read its change log before you accept that.
@@ -62,6 +62,8 @@ export interface Layout {
   readonly opcodes: number
   /** The index of `realloc`, which is not exported. */
   readonly realloc: number
+  /** The offset of the call that makes a string of an error's stack: the last `JS_NewString` in the function that prints "    at %s". */
+  readonly stackTextAt: number
   /** The module name of all imports, and the field of the memory. */
   readonly importModule: string
   readonly memory: string
@@ -73,6 +75,7 @@ export const LAYOUT: Layout = {
   sha256: '105c3bed22d457e43e3d1c3c1c6959fda62a8fe06f0fc8a985303c3a2be72232',
   opcodes: 243,
   realloc: 775,
+  stackTextAt: 130_822,
   importModule: 'a',
   memory: 'a',
   imports: IMPORTS,

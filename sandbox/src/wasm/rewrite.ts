@@ -6,6 +6,7 @@
 //   stack pointer writes      note the lowest, trap below a limit               stack-pointer.ts
 //   malloc, realloc calls     note how far up the heap reaches                  appended.ts
 //   stores                    mark what was written                             marks.ts
+//   the stack of an error     passes through the host                           ../machine/turns.ts
 //
 // Everything else is copied byte for byte. New globals, functions and exports go after the existing ones, so no index changes. The result
 // is validated by the engine before it is returned. docs/internals/sandbox.md explains why this bounds the running time.
@@ -80,6 +81,8 @@ function* planFor(module: BinaryModule, layout: Layout): Sliced<Plan> {
   const malloc = exportedFunction(module, layout.exports.malloc)
   const free = exportedFunction(module, layout.exports.free)
   const { realloc } = layout
+  // The hook takes a pointer and returns one, as malloc does.
+  const hookType = u32(module.types + APPENDED.indexOf('malloc'))
   return {
     module,
     places,
@@ -93,6 +96,10 @@ function* planFor(module: BinaryModule, layout: Layout): Sliced<Plan> {
         [malloc, index('malloc')],
         [realloc, index('realloc')]
       ]),
+      hook: {
+        at: layout.stackTextAt,
+        code: [OP.globalGet, ...u32(meter('stackHook')), OP.callIndirect, ...hookType, 0]
+      },
       probes: { entries: 0, loops: 0, bulk: 0, stack: 0, marks: 0 }
     }
   }

@@ -20,10 +20,12 @@ export function operateForRun(
       const value = isPlainObject(first) ? (first.value ?? null) : null
       const bytes = encodedSize(value)
       services.spend(DIGEST_STEPS * bytes)
-      return { bytes, ...(second === true ? { copy: value } : { digest: digestOf(value) }) }
+      return { bytes, ...(second === true ? { copy: value } : digestOf(value)) }
     }
     case 'continue':
       return Number.isSafeInteger(second) ? services.takeTurn(text, second as number) : null
+    case 'begin':
+      return services.beginEntry(first === true)
     case 'duration':
       return unlessInvalid(() => parseDuration(text))
     case 'isInstance':
@@ -42,13 +44,20 @@ function unlessInvalid(parse: () => Value): Value {
   }
 }
 
-/** Journals store it, so it must not depend on the interpreter's format, or change with a release. */
-function digestOf(value: Value): string {
+/** The end of a frame in a stack, such as `at pay (order.ts:12:5)`. */
+const FRAME = /\.[cm]?[jt]sx?:\d{1,9}:\d{1,9}\)/
+
+/** Journals store the digest, so it must not depend on the interpreter's format, or change with a release. */
+function digestOf(value: Value): { digest: string; hasStack: boolean } {
+  let hasStack = false
   const text = JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
     const own = this[key]
-    if (own instanceof Uint8Array) return { $bytes: hash('sha256', own, 'base64') }
+    if (own instanceof Uint8Array) {
+      hasStack ||= FRAME.test(Buffer.from(own.buffer, own.byteOffset, own.length).toString('latin1'))
+      return { $bytes: hash('sha256', own, 'base64') }
+    }
     if (own instanceof Map || own instanceof Set) return { $items: [...own] }
     return typeof own === 'bigint' ? { $bigint: own.toString(16) } : part
   })
-  return hash('sha256', text, 'base64url').slice(0, 16)
+  return { digest: hash('sha256', text, 'base64url').slice(0, 16), hasStack: hasStack || FRAME.test(text) }
 }

@@ -8,8 +8,10 @@ export interface Services {
   /** The event's seed. */
   seed(): string
   readonly formatters: Formatters
-  /** For a workflow: runs all pending promise jobs, with this seed and this time in place of the event's. Returns the steps that are left. */
+  /** For a workflow: runs all pending promise jobs, with this seed and this time in place of the event's. Returns what is left of its slice. */
   takeTurn(seed: string, time: number): number | null
+  /** For a workflow: gives the next entry of its journal the whole of the limits. Returns false if it has to wait for another event. */
+  beginEntry(isReplay: boolean): boolean
   /** In a turn: counts its draws of random bytes. */
   nextDraw(): number | undefined
 }

@@ -50,6 +50,11 @@ export function evaluateRun(
   )
 }
 
+/** Whether the run has left a part of its replay to this event. It would never finish if its heap were dropped each time. */
+export function isRunBehind({ state }: Invocation): boolean {
+  return state !== undefined && 'isBehind' in (decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as object)
+}
+
 function after(
   outcomes: Outcomes | Promise<Outcomes>,
   next: (outcomes: Outcomes) => Outcomes | Promise<Outcomes>
@@ -67,7 +72,7 @@ function stoppedBy({ code, message, details = {} }: Failure): object | undefined
   const isThrown = code === 'HANDLER_THREW' && thrown === 'RUN_FAILED'
   if (!isThrown && !OF_THE_CODE.test(code)) return undefined
   const own = message
-    .replace(/^(?:on[A-Z]\w+|start(?:As)?|signal|cancel|resume|ended)\b/, 'the workflow')
+    .replace(/^(?:on[A-Z]\w+|start(?:As|For)?|signal|cancel|resume|ended)\b/, 'the workflow')
     // These are the only fields of a run's state that its author chooses.
     .replace(/^(?:the workflow: )?the state\.(result|progress)\b/, 'the $1')
     .replace(/^(?:the workflow: )?the state takes\b/, 'the result and the progress take')

@@ -65,6 +65,17 @@ export const log = (line) => {
   logLine(lines > MAX_LINES ? '(further lines of this event are left out)' : line)
 }
 
+/** Runs the task, and discards what it gives to `log`. @type {<Result>(task: () => Result) => Result} */
+export const quietly = (task) => {
+  const before = lines
+  lines = LAST_LINE
+  try {
+    return task()
+  } finally {
+    lines = before
+  }
+}
+
 export const forgetActions = () => {
   actions = undefined
   spent = lines = 0

@@ -1,5 +1,5 @@
 // Installs the globals that a script defines, such as `URL` (../../web/globals.ts), and gives that script its services (../host.d.ts).
-import { log } from './actions.js'
+import { log, quietly } from './actions.js'
 import { define, Failure, NativeError, nativeRandom, ownKeys, world } from './built-ins.js'
 import { impure, loading, pure } from './event.js'
 import { collate, web } from './host.js'
@@ -47,6 +47,7 @@ const isPure = () => pure && !loading
 const services = /** @type {Services} */ ({
   host,
   log,
+  quietly,
   random: drawBytes,
   failure: namedError,
   collate,

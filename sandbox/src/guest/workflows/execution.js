@@ -16,7 +16,7 @@ export const execution = {
   cancellation: undefined,
   /** Whether the function has yet to be told of the cancellation, because it was awaiting no step. */
   isCancellationDue: false,
-  /** The event's native steps that were left after the function's latest turn. */
+  /** The native steps that were left of the event's slice after the function's latest turn. */
   stepsLeft: 0
 }
 

@@ -14,10 +14,15 @@ export const refuse = (code, message) => {
   throw coded(code, message)
 }
 
+/** The digests of values that have the stack of an error in them. @type {Set<string>} */
+export const withStack = new Set()
+
 /** @type {<Value>(value: Value, name: string, isCopied?: boolean) => Measured<Value>} */
 export const measure = (value, name, isCopied = false) => {
   try {
-    return host('measure', { value }, isCopied)
+    const measured = host('measure', { value }, isCopied)
+    if (measured.hasStack) withStack.add(measured.digest)
+    return measured
   } catch {
     const message = `${name} must be a value, without functions, symbols, errors or undefined in an array`
     throw coded('VALUE_INVALID', message, new TypeError())

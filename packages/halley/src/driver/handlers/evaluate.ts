@@ -1,7 +1,7 @@
 // The sandbox adapter: runs the handlers that the node's state machines (the cores) ask for. It translates each invocation for the sandbox
 // and the outcome back (outcomes.ts), with the cache of gets in front.
 
-import { countRunEvent, evaluateRun } from '@halley/classes'
+import { countRunEvent, evaluateRun, isRunBehind } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import {
   type Attachments,
@@ -201,9 +201,10 @@ export function evaluateJob(
 ): JobOutcomes | Promise<JobOutcomes> {
   if ('chain' in asked) return resume(sandbox, asked, node).then((outcome) => [outcome])
   const outcomes = isWorkflow(asked.source)
-    ? evaluateRun(asked, node.readByAll?.() ?? Infinity, (one) =>
-        evaluateBatch(sandbox, [one], { ...node, recollections: undefined })
-      )
+    ? evaluateRun(asked, node.readByAll?.() ?? Infinity, (one) => {
+        const dropsCache = node.dropsCache && !isRunBehind(one) ? node.dropsCache : undefined
+        return evaluateBatch(sandbox, [one], { ...node, recollections: undefined, dropsCache })
+      })
     : evaluateBatch(sandbox, batchOf(asked, behind ?? []), node)
   return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
 }

@@ -1,0 +1,69 @@
+// Runs one turn of a workflow's function (../guest/workflows/inputs.js): its pending promise jobs, with the time and the seed of a journal's
+// entry. The function must not be able to tell which event has brought that entry, so the stacks of its errors leave out the engine.
+import { hash } from 'node:crypto'
+import { SourceMap } from '../source-map.ts'
+import { type Interpreter, writeText } from './interpreter.ts'
+import { seedStream } from './random.ts'
+
+/** Of a stack: the bytes that are read, and the frames that are kept. */
+const STACK = { bytes: 8_192, frames: 32 }
+
+/** For each frame that is read. Finding its place takes about 0.5 µs. */
+const FRAME_STEPS = 200
+
+/** @param spend charges steps */
+export function runTurn(
+  interpreter: Interpreter,
+  seed: string,
+  time: number,
+  spend: (steps: number) => void
+): void {
+  const { instance, runtime, argumentsAt } = interpreter
+  const { host, native, memory } = instance
+  const { clock } = host
+  const code = host.journal?.run?.code
+  seedStream(interpreter, { seed: hash('sha256', seed, 'buffer').readBigUInt64LE() })
+  // The jobs may have used either, so the event is not repeatable.
+  Object.assign(host, { clock: time, clockRead: true })
+  let written = 0
+  host.rewriteStack = (at) => {
+    const bytes = Buffer.from(memory.buffer, at, Math.min(STACK.bytes, memory.length - at))
+    const end = bytes.indexOf(0)
+    // What follows the last line break is empty, or was cut.
+    const frames = bytes
+      .toString('utf8', 0, end < 0 ? undefined : end)
+      .split('\n')
+      .slice(0, -1)
+    spend(FRAME_STEPS * frames.length)
+    // The interpreter has copied the last one.
+    native.free(written)
+    written = writeText(instance, authorsStack(frames, code === undefined ? undefined : SourceMap.of(code)))
+    return written
+  }
+  try {
+    while (native.isJobPending(runtime) !== 0) native.runJobs(runtime, -1, argumentsAt)
+  } finally {
+    host.rewriteStack = undefined
+  }
+  native.free(written)
+  host.clock = clock
+}
+
+/** The frames of the author's files and packages, at their places in the source, and those of the built-ins that they have called. */
+function authorsStack(frames: readonly string[], map: SourceMap | undefined): string {
+  const kept: string[] = []
+  let builtIns: string[] = []
+  for (const frame of frames) {
+    if (kept.length >= STACK.frames) break
+    const line = `${map?.translate(frame) ?? frame}\n`
+    if (line.endsWith(' (native)\n')) builtIns.push(line)
+    else {
+      if (!NOT_THE_AUTHORS.test(line)) kept.push(...builtIns, line)
+      builtIns = []
+    }
+  }
+  return kept.join('')
+}
+
+/** The sandbox's own scripts, what the bundler has added, and the text that `JSON.parse` reads. */
+const NOT_THE_AUTHORS = / \((?:sandbox(?::\d+:\d+)?|generated code)\)\n$|^ {4}at <input>:/
