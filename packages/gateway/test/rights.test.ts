@@ -302,7 +302,7 @@ const RUN_METHODS = {
 const HOOKS = [
   ...['http.onRequest', 'onRequest', 'onJoin', '#onJoin', 'onLeave', '#onLeave', 'deposit', 'hidden'],
   ...['onGet', 'onPut', 'onUpdate', 'onUpgrade', 'onDelete', 'onTimer', 'onMessage', 'onAnswer'],
-  ...['startAs', 'subscribe', 'ended', 'constructor', '__proto__']
+  ...['startAs', 'startFor', 'subscribe', 'ended', 'constructor', '__proto__']
 ]
 
 const FORGED = [{ url: 'https://other.test/', method: 'GET', headers: [['cookie', 'a=1']] }]

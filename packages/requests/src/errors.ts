@@ -83,6 +83,12 @@ export const LIBRARY_ERRORS = {
     means: 'the run has completed or was cancelled, and takes no signals',
     advice: 'Its status has the result.'
   },
+  RUN_EXISTS: {
+    means:
+      'a run has called `run()` for a child that it had started before its restart, so the result would be that of the earlier arguments',
+    advice:
+      'Give the child a new id, such as `crypto.randomUUID()`. To wait for the earlier child, call `result()`.'
+  },
   RUN_CANCELLED: {
     means: 'the run was cancelled. Its current `await` throws this, and its result rejects with it',
     advice: 'The message has the reason.'

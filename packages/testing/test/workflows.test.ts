@@ -403,7 +403,7 @@ test('the error of a run says what its author has to change', async (t) => {
     if (input === 'timeout') await Promise.race([comet.receive('go', '1h'), comet.sleep(1)])
     if (input === 'itself') await Promise.race([comet.workflow('flow', input).result(), comet.sleep(1)])
     if (input === 'progress') comet.progress(() => 1)
-    return input === 'result' ? [new Error()] : input === 'large' ? 'x'.repeat(2 ** 20) : null`
+    return input === 'result' ? [0 / 0] : input === 'large' ? 'x'.repeat(2 ** 20) : null`
   )
   const unlisted = /^Connection error\. \(caused by: .*no destination at https:\/\/unlisted\.test.*\)$/
   for (const [input, message] of Object.entries({
@@ -412,7 +412,7 @@ test('the error of a run says what its author has to change', async (t) => {
     timeout: /takes its timeout in an object/,
     itself: /cannot wait for its own result/,
     progress: /^the progress is a function/,
-    result: /^the result\[0\] is an instance of Error/,
+    result: /^the result\[0\] is NaN/,
     large: /^the result and the progress take \d+ bytes/
   }))
     await assert.rejects(node.workflow('flow', input).run(input), { message }, input)

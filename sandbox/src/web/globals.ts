@@ -33,6 +33,8 @@ const WITH_EXCEPTIONS = ['base64', 'clone', 'random', 'subtle', 'scope', 'events
 /** The names without which code cannot tell the two kinds of streams apart: it can only pass a body on, iterate it or cancel it. */
 const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|tee)\b/
 
+const LOCALE_NAMES = /toLocale|localeCompare/
+
 export interface Globals {
   /** The scripts that define them, in order. */
   readonly installers: readonly string[]
@@ -56,6 +58,8 @@ export function globalsFor(code: string): Globals {
     if (group === 'streams') return streamsInstallers(hasStandardStreams)
     return guestScript(group === 'run' ? 'workflows/main' : `web/${group}`)
   })
+  if (isStandard && groups.includes('run') && LOCALE_NAMES.test(code))
+    installers.push(guestScript('workflows/locales'))
   return { installers, rules, hasStandardStreams }
 }
 

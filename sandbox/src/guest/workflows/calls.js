@@ -1,6 +1,6 @@
 // The steps that go through the outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
 /** @import { Step } from './formats.js' */
-import { host } from '../host.js'
+import { host, rules } from '../host.js'
 import { execution, needRunning, start } from './execution.js'
 import { awaited, drop, idempotencyKey, perform } from './steps.js'
 import { coded, measure, packed, real, unpacked } from './values.js'
@@ -71,9 +71,16 @@ export const remoteRun = (name, id) => {
     (called) =>
     (...args) =>
       call(key, called, args, 'workflow')
+  /** @param {unknown[]} args @param {boolean} needsResult */
+  const startChild = (args, needsResult) => {
+    const { user } = start.caller
+    return rules > 1
+      ? call(key, 'startFor', [{ user, round: start.index, needsResult }, ...args], 'workflow', 'start')
+      : call(key, 'startAs', [user, ...args], 'workflow', 'start')
+  }
   /** @type {Record<string, (...args: unknown[]) => Promise<unknown>>} */
   const handle = {
-    start: (...args) => call(key, 'startAs', [start.caller.user, ...args], 'workflow', 'start'),
+    start: (...args) => startChild(args, false),
     result: () =>
       awaited(() => {
         if (key === real.getASOKey()) throw coded('PROMISE_PENDING', 'a run cannot wait for its own result')
@@ -81,7 +88,7 @@ export const remoteRun = (name, id) => {
         const send = (context) => real.send(key, { context })[`${CALL}subscribe`](context, start.origin)
         return { kind: 'workflow', name: `${key} result`, send, isWait: true }
       }),
-    run: (...args) => handle.start(...args).then(handle.result),
+    run: (...args) => startChild(args, true).then(handle.result),
     signal: method('signal'),
     status: method('status'),
     cancel: method('cancel')

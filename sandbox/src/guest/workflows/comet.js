@@ -1,10 +1,14 @@
 // The `comet` that a workflow's function gets, and the changes to other globals that keep the function deterministic.
-import { log } from '../host.js'
+import { log, rules } from '../host.js'
 import { remoteInstance, remoteQueries, remoteRun } from './calls.js'
-import { execution, finish, isSilent, needRunning, start } from './execution.js'
+import { finish, needRunning, start } from './execution.js'
+import { setProgress } from './reports.js'
 import { NativePromise } from './steps.js'
 import { coded, measure, packed, real } from './values.js'
 import { receive, sleep } from './waits.js'
+
+/** The arguments become one row of the journal. */
+const RESTART_BYTES = 64 * 1024
 
 /** @param {string} what */
 const unavailable = (what) => () => {
@@ -27,16 +31,19 @@ export const workflowComet = Object.freeze({
     return key?.slice(key.indexOf('/') + 1)
   },
   /** @param {unknown[]} parts */
-  log: (...parts) => void (isSilent || log(parts.map(String).join(' '))),
+  log: (...parts) => log(parts.map(String).join(' ')),
   /** @param {unknown} value */
   progress(value) {
     needRunning('comet.progress()')
-    execution.progress = value
+    setProgress(value)
   },
   /** @param {unknown[]} args */
   restart(...args) {
     needRunning('comet.restart()')
-    finish({ restart: measure(packed(args), 'each argument of comet.restart()', true).copy })
+    const { copy, bytes } = measure(packed(args), 'each argument of comet.restart()', true)
+    if (rules > 1 && bytes > RESTART_BYTES)
+      throw coded('VALUE_TOO_LARGE', `the arguments of comet.restart() may take ${RESTART_BYTES} bytes`)
+    finish({ restart: copy })
     return new NativePromise(() => {})
   }
 })
@@ -53,8 +60,3 @@ if (subtle) {
     return sign.call(subtle, algorithm, ...rest)
   }
 }
-
-// A replay logs nothing.
-const printers = globalThis.console ?? {}
-for (const [name, print] of Object.entries(printers))
-  printers[name] = (...parts) => (isSilent ? undefined : print(...parts))

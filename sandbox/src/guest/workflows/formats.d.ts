@@ -7,6 +7,8 @@ export interface Run {
   state: 'running' | 'waiting' | 'completed' | 'failed' | 'cancelled'
   /** Who has started the run. */
   caller: Starter
+  /** If that was another run: the index of the start entry of its journal at the time. Absent under the first rules. */
+  callerRound?: number
   /** The version of the code. The node writes it (packages/objects/src/events/runs.ts). */
   version?: number
   /**

@@ -11,6 +11,7 @@ import { abandon, abandonSoon, advance, appendStart, endRun, hasEnded, takeInput
 import { packed, real, refuse, shortened } from './values.js'
 
 /** @typedef {{ method(run: Run | NoRun, caller: Caller, ...args: unknown[]): unknown }['method']} RunMethod */
+/** @typedef {{ user?: string, round: number, needsResult: boolean }} Parent the run that starts another (calls.js) */
 
 /** Signals that wait to be received. A restart writes all of them in one event. */
 const SIGNALS = { count: 800, bytes: 768 * 1024 }
@@ -66,8 +67,8 @@ const checkArguments = (args) => {
   refuse('ARGUMENTS_INVALID', `${workflow.name}(${parameters.join(', ')}) was started with ${given}`)
 }
 
-/** @param {Run | NoRun} instance @param {Caller} caller @param {unknown[]} args */
-const startRun = (instance, caller, args) => {
+/** @param {Run | NoRun} instance @param {Caller} caller @param {unknown[]} args @param {number} [callerRound] */
+const startRun = (instance, caller, args, callerRound) => {
   checkArguments(args)
   if (caller.object === undefined) authorize(instance, caller, 'start', { args })
   if (instance.state !== undefined) return { isNew: false }
@@ -75,6 +76,7 @@ const startRun = (instance, caller, args) => {
   const initial = {
     state: 'running',
     caller: callerOf(caller),
+    callerRound,
     rules,
     startedAt: Date.now(),
     steps: 0,
@@ -189,6 +191,17 @@ const FOR_OBJECTS = {
   __proto__: null,
   startAs: (run, caller, /** @type {string | null | undefined} */ user, ...args) =>
     startRun(run, { ...caller, user: user ?? undefined }, args),
+  /** The same for a run that may restart. `needsResult` says that it would take an earlier run's result for that of its arguments. */
+  startFor(run, caller, /** @type {Parent} */ { user, round, needsResult }, ...args) {
+    const isEarlier =
+      run.state !== undefined && run.caller.object === caller.object && run.callerRound !== round
+    if (needsResult && round > 0 && isEarlier)
+      refuse(
+        'RUN_EXISTS',
+        `this run has started ${real.getASOKey()} before its restart; choose a new id, such as crypto.randomUUID()`
+      )
+    return startRun(run, { ...caller, user }, args, round)
+  },
   subscribe(run, /** @type {{ object: string }} */ { object }, step, origin) {
     needRun(run)
     if (hasEnded(run)) return outcomeOf(run)

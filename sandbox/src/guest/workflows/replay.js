@@ -6,18 +6,23 @@
 // The heap is a cache. Without it, `position` begins at `first`, and each replayed entry must make the function begin the steps that it
 // began before. A long replay takes several events. Nothing is sent until `position` has reached the end.
 /** @import { Effects, Entry, Run, Step } from './formats.js' */
+import { host, quietly } from '../host.js'
 import { execution, hasThrown } from './execution.js'
 import { applyEntry } from './inputs.js'
 import { amendEntry, readEffects, readEntry, writeEffects } from './journal.js'
+import { currentProgress, settleResult } from './reports.js'
 import { pending } from './steps.js'
-import { coded, errorOf, real, refuse } from './values.js'
+import { coded, errorOf, real, refuse, withStack } from './values.js'
 
 /** @typedef {Entry & Partial<Effects> & { isNew?: true }} ExportedEntry as the method `journal` returns it. `isNew` says that the function has not got past it */
 
 const JOURNAL = { entries: 50_000, bytes: 64 * 2 ** 20 }
 
-/** An event stops replaying after this much. A new entry counts as ten, because it writes rows. */
-const SLICE = { entries: 4_000, bytes: 2 ** 20, steps: 30_000_000 }
+/**
+ * An event stops replaying after this much, or when the host says so (REPLAY in ../../limits.ts). A new entry counts as ten, because it
+ * writes rows.
+ */
+const SLICE = { entries: 4_000, bytes: 2 ** 20 }
 
 /** @type {(what: string) => never} */
 const differs = (what) => {
@@ -38,13 +43,21 @@ const insteadOf = (before, step) => {
 }
 
 /**
+ * A stack has the lines of the code, which a fix moves, and release 0.3.0 put its own frames into it. So content with a stack is not compared.
+ * @param {Step} before @param {Step | undefined} step
+ */
+const isSameStep = (before, step) =>
+  step !== undefined &&
+  (step.digest === before.digest || (withStack.has(step.digest) && labelOf(step) === labelOf(before)))
+
+/**
  * @param {Omit<Effects, 'ended'>} recorded @param {Effects} repeated
  * @param {boolean} isComplete false if the run failed at this entry, so that fixed code may do more
  */
 const compare = (recorded, { began, isEnd }, isComplete) => {
   for (let at = 0; at < recorded.began.length; at++) {
     const before = recorded.began[at]
-    if (began[at]?.digest !== before.digest)
+    if (!isSameStep(before, began[at]))
       differs(`step ${before.step} was ${labelOf(before)}, and ${insteadOf(before, began[at])}`)
   }
   if (!isComplete) return
@@ -77,6 +90,16 @@ export const retryStep = (run) => {
 }
 
 /**
+ * Lines that were logged before are still formatted, because that may run the author's code, or throw.
+ * @param {Entry} entry @param {boolean} wasLogged
+ */
+const showEntry = (entry, wasLogged) => {
+  const done = wasLogged ? quietly(() => applyEntry(entry, true)) : applyEntry(entry, false)
+  if (done.isEnd) settleResult()
+  return done
+}
+
+/**
  * Shows the function the entries that it has not seen. Returns false if some are left for another event.
  * @param {Run} run
  * @param {Entry} [fresh] the entry that this event has appended
@@ -85,13 +108,14 @@ export const catchUp = (run, fresh) => {
   const cursor = real.cached('run', () => ({ position: run.first }))
   let entries = 0
   let bytes = 0
-  /** The slice ends when the event has fewer steps left. They are known after the function's first turn. @type {number | undefined} */
-  let fewestSteps
+  execution.stepsLeft = Number.POSITIVE_INFINITY
   while (cursor.position < run.entries && !hasThrown()) {
-    if (entries > SLICE.entries || bytes > SLICE.bytes) return false
-    if (fewestSteps !== undefined && execution.stepsLeft < fewestSteps) return false
+    if (entries > SLICE.entries || bytes > SLICE.bytes || execution.stepsLeft <= 0) return false
+    const isReplay = cursor.position < run.done
+    // Replayed entries share a larger allowance. A new one gets exactly the limits, whatever came before it in this event.
+    if (isReplay && entries === 0) host('begin', true)
+    if (!isReplay && entries > 0 && !host('begin', false)) return false
     const index = cursor.position++
-    const isReplay = index < run.done
     if (!isReplay && (index - run.first >= JOURNAL.entries || run.bytes > JOURNAL.bytes))
       refuse(
         'JOURNAL_FULL',
@@ -101,12 +125,11 @@ export const catchUp = (run, fresh) => {
     const recorded = entry === fresh ? undefined : readEffects(index)
     if (entry.type === 'outcome' && entry.isRetried && pending.get(entry.step)?.hasOutcome)
       differs(`step ${entry.step} cannot be retried, because the code has read a part of its response`)
-    const done = applyEntry(entry, isReplay || run.stopped !== undefined)
+    const done = showEntry(entry, isReplay || run.stopped !== undefined)
     if (recorded && run.retry !== undefined) amend(index, recorded, done, run.retry)
     if (recorded) compare(recorded, done, isReplay)
     entries += isReplay ? 1 : 10
     bytes += entry.bytes + 256 * done.began.length
-    if (fewestSteps === undefined && execution.stepsLeft > 0) fewestSteps = execution.stepsLeft - SLICE.steps
     if (isReplay) continue
     if (done.began.length + done.ended.length > 0 || done.isEnd || recorded?.isEnd) writeEffects(index, done)
     run.steps = execution.lastStep
@@ -122,10 +145,15 @@ export const catchUp = (run, fresh) => {
 export const replayExported = (report, { began = [], isEnd, isNew, ...entry }) => {
   real.cached('run', () => ({}))
   if (hasThrown()) return
-  const done = applyEntry(entry, false)
+  host('begin', !isNew)
+  const done = showEntry(entry, false)
   compare({ began, isEnd }, done, !isNew)
-  const { lastStep, progress, end, cancellation } = execution
-  Object.assign(report, { steps: lastStep, progress, began: done.began.slice(began.length) })
+  const { lastStep, end, cancellation } = execution
+  Object.assign(report, {
+    steps: lastStep,
+    progress: currentProgress(),
+    began: done.began.slice(began.length)
+  })
   if (hasThrown()) throw end?.thrown
   if (end) Object.assign(report, { state: cancellation ? 'cancelled' : 'completed', result: end.result })
 }

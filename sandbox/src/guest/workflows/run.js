@@ -10,6 +10,7 @@ import { dispatch, notify } from './dispatch.js'
 import { execution, hasThrown } from './execution.js'
 import { amendEntry, append, removeEntry } from './journal.js'
 import { catchUp } from './replay.js'
+import { currentProgress } from './reports.js'
 import { pending, unsent } from './steps.js'
 import { earliestDue } from './timers.js'
 import { coded, errorOf, isCancellation, real, shortened } from './values.js'
@@ -146,7 +147,8 @@ const execute = (run, fresh) => {
     return schedule(run)
   }
   const { count, hasMore } = dispatch(run)
-  const { progress, end } = execution
+  const { end } = execution
+  const progress = currentProgress()
   if (progress !== undefined) run.progress = progress
   run.signals = { count: signals.size, bytes: 0 }
   for (const { bytes } of signals) run.signals.bytes += bytes
