@@ -5,7 +5,7 @@ import { get } from 'node:http'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { NO_BROWSER, startBrowser } from '../../packages/client/test/browser.ts'
+import { INSECURE_HOST, NO_BROWSER, startBrowser } from '../../packages/client/test/browser.ts'
 import { freePorts } from '../support/program.ts'
 import { LIMIT_MS } from '../support/wait.ts'
 import { commandsOf, pageOf } from './blocks.ts'
@@ -47,12 +47,24 @@ test('a React application, from the first line to production and back', {
   await t.test('Vite starts the nodes', async () => {
     await change('vite.config.ts', 'halley()', "halley({ flags: ['--node-port', '0'] })")
     // Its cache would otherwise land in the checkout.
-    await change('vite.config.ts', 'plugins:', "cacheDir: '.vite', plugins:")
+    await change(
+      'vite.config.ts',
+      'plugins:',
+      `cacheDir: '.vite', server: { allowedHosts: ['${INSECURE_HOST}'] }, plugins:`
+    )
     const vite = checkout.start(`cd shop && exec npx vite --host 127.0.0.1 --port ${port + 9}`)
     const [, url] = await vite.matches(/Local: +(\S+)/)
     const [one, other] = [await open(url!), await open(`${url}?user=ben`)]
     await post(one, '<b>first</b>')
     await other.getByText('<b>first</b>').waitFor()
+    const phone = await open(url!.replace('127.0.0.1', INSECURE_HOST))
+    assert.equal(await phone.evaluate('crypto.subtle'), undefined)
+    await post(phone, 'on plain HTTP')
+    await other.getByText('on plain HTTP').waitFor()
+    await phone.reload()
+    await phone.getByRole('button', { name: 'Remove' }).click()
+    await other.getByText('on plain HTTP').waitFor({ state: 'detached' })
+    await phone.close()
     const overlay = other.locator('vite-error-overlay')
 
     await change('board.ts', '  list() {', '  list() { +')

@@ -13,8 +13,8 @@ export const CLIENT_ERRORS = {
     advice: 'Update that node, or ask another one.'
   },
   CRYPTO_MISSING: {
-    means: 'the page may not use cryptography, or the browser has no Ed25519, so no user can sign',
-    advice: 'Serve the page over HTTPS, or from localhost. Update the browser: all have Ed25519 since 2025.'
+    means: 'the page is on plain HTTP, where browsers do not encrypt or decrypt private values',
+    advice: 'Serve the page over HTTPS, or from localhost.'
   },
   DECRYPTION_FAILED: {
     means:

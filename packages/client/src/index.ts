@@ -7,6 +7,7 @@ export { Client, type ClientOptions, createClient, type Identity } from './clien
 export { HalleyError } from './errors.ts'
 export type { JwtSource } from './jwt.ts'
 export type { KeySpace } from './key-space.ts'
+export { createUser } from './keys.ts'
 export { createSecret } from './owned/cryptography.ts'
 export {
   type OwnedChange,
@@ -35,5 +36,5 @@ export type {
   WatchOptions,
   WriteResult
 } from './types.ts'
-export { createUser, type User } from './user.ts'
+export type { User } from './user.ts'
 export type { Value } from './values.ts'

@@ -38,52 +38,24 @@ export interface User {
   readonly secret: string
 }
 
-/** Browsers and Node.js have different names for this type. */
-type PrivateKey = Parameters<typeof crypto.subtle.sign>[1]
-
-const keys = new WeakMap<User, PrivateKey>()
-
-/**
- * Creates a user, or restores one from its secret.
- * @param secret the secret of an existing user
- * @throws HalleyError CRYPTO_MISSING where a page may not use cryptography; SECRET_INVALID
- */
-export async function createUser(secret?: string): Promise<User> {
-  const subtle = subtleCrypto()
-  try {
-    if (secret === undefined) {
-      const made = (await subtle.generateKey('Ed25519', true, ['sign', 'verify'])) as {
-        privateKey: PrivateKey
-      }
-      const { x, d } = await subtle.exportKey('jwk', made.privateKey)
-      return await createUser(`${x}.${d}`)
-    }
-    const [x = '', d = ''] = secret.split('.')
-    const user = { id: x, secret }
-    const jwk = { kty: 'OKP', crv: 'Ed25519', x, d }
-    keys.set(user, await subtle.importKey('jwk', jwk, 'Ed25519', false, ['sign']))
-    return user
-  } catch (error) {
-    if ((error as Error).name === 'NotSupportedError')
-      throw missing('have Ed25519 since 2025; update this one')
-    throw new HalleyError('SECRET_INVALID', 'this is not the secret of a user')
-  }
+/** What a user signs with (keys.ts). */
+export interface Signer {
+  /** SHA-256. */
+  hash(data: Uint8Array<ArrayBuffer>): Promise<Uint8Array>
+  sign(data: Uint8Array<ArrayBuffer>): Promise<Uint8Array>
 }
 
-/** @throws HalleyError CRYPTO_MISSING */
-export function subtleCrypto(): typeof crypto.subtle {
-  if (crypto.subtle === undefined) throw missing('offer cryptography only to pages from HTTPS or localhost')
-  return crypto.subtle
-}
+export const signers = new WeakMap<User, Signer>()
 
-function missing(what: string): HalleyError {
-  return new HalleyError('CRYPTO_MISSING', `browsers ${what}`)
+function signerOf(user: User): Signer {
+  const signer = signers.get(user)
+  if (signer === undefined) throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
+  return signer
 }
 
 /** Signs the request, and returns the proof (a JWT). */
 export async function prove(user: User, signed: Signed, terms: Terms = {}): Promise<string> {
-  const hash = await subtleCrypto().digest('SHA-256', bytesOf(textOf(signed)))
-  const req = hexOf(new Uint8Array(hash))
+  const req = hexOf(await signerOf(user).hash(bytesOf(textOf(signed))))
   const claims = { sub: user.id, iat: Math.floor(wallMs() / 1_000), jti: newId(), req, ...terms }
   // Nodes of earlier versions accept no other header.
   const text = ['{"alg":"EdDSA"}', JSON.stringify(claims)].map((json) => toBase64Url(bytesOf(json))).join('.')
@@ -92,9 +64,7 @@ export async function prove(user: User, signed: Signed, terms: Terms = {}): Prom
 
 /** The user's signature, in base64url. */
 export async function signText(user: User, text: string): Promise<string> {
-  const key = keys.get(user)
-  if (key === undefined) throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
-  return toBase64Url(new Uint8Array(await crypto.subtle.sign('Ed25519', key, bytesOf(text))))
+  return toBase64Url(await signerOf(user).sign(bytesOf(text)))
 }
 
 /** 96 random bits. */

@@ -21,6 +21,9 @@ const BROWSER = (process.env.PATH ?? '')
 /** Why pages cannot be tested on this machine, or false if they can. */
 export const NO_BROWSER = !BROWSER && 'there is no chromium on the PATH'
 
+/** To the browser, this name is another machine, so a page there is no secure context. It leads to 127.0.0.1. */
+export const INSECURE_HOST = 'laptop.test'
+
 /** A server for an application's page. */
 export async function servePage(t: TestContext, html: () => string): Promise<string> {
   const server = createServer((_, response) => {
@@ -37,7 +40,8 @@ export async function startBrowser(t: TestContext): Promise<Browser> {
     '--no-first-run',
     '--disable-background-networking',
     '--disable-component-update',
-    '--disable-sync'
+    '--disable-sync',
+    `--host-resolver-rules=MAP ${INSECURE_HOST} 127.0.0.1`
   ]
   const browser = await chromium.launch({
     executablePath: BROWSER as string,

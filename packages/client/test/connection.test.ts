@@ -8,8 +8,8 @@ import { steadyMs } from '@halley/clock'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { createClient } from '../src/client.ts'
 import { Connection, type Reply } from '../src/connection.ts'
+import { createUser } from '../src/keys.ts'
 import { Link, TIMEOUTS } from '../src/link.ts'
-import { createUser } from '../src/user.ts'
 
 /** What is in a message. */
 interface Message {

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { orderedKey } from '@halley/model'
 import { createNode } from 'halley'
-import { createUser, prove } from '../src/user.ts'
+import { createUser } from '../src/keys.ts'
+import { prove } from '../src/user.ts'
 
 test('a proof holds only in the key space that it was made for', async (t) => {
   const node = await createNode({ n: 1, r: 1, w: 1 })

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SignedEntry } from '@halley/model/entries'
 import { HalleyError } from '../src/errors.ts'
+import { createUser } from '../src/keys.ts'
 import { sign } from '../src/owned/cryptography.ts'
 import { OwnedKeys } from '../src/owned/owned-keys.ts'
 import type { EntrySource } from '../src/owned/source.ts'
 import { States } from '../src/states.ts'
-import { createUser, type User } from '../src/user.ts'
+import type { User } from '../src/user.ts'
 
 const [ann, bob, eve] = [await createUser(), await createUser(), await createUser()]
 const key = `${ann.id}/page`

@@ -1,7 +1,8 @@
-// Signs, verifies, encrypts and decrypts the entries of owned keys, with Web Crypto.
+// Signs, verifies, encrypts and decrypts the entries of owned keys.
 import { type SignedEntry, signedText } from '@halley/model/entries'
 import { HalleyError } from '../errors.ts'
-import { bytesOf, signText, subtleCrypto, type User } from '../user.ts'
+import { verify } from '../keys.ts'
+import { bytesOf, signText, type User } from '../user.ts'
 import { fromBase64Url, toBase64Url } from '../values.ts'
 
 export type UnsignedEntry = Omit<SignedEntry, 'signature'>
@@ -28,14 +29,12 @@ export class Signatures {
   async isValid(key: string, entry: SignedEntry): Promise<boolean> {
     const text = signedText(key, entry)
     if (this.#valid.has(entry.signature + text)) return true
-    const subtle = subtleCrypto()
     try {
-      const author = await subtle.importKey('raw', fromBase64Url(entry.author), 'Ed25519', false, ['verify'])
-      if (!(await subtle.verify('Ed25519', author, fromBase64Url(entry.signature), bytesOf(text))))
+      if (!(await verify(fromBase64Url(entry.author), fromBase64Url(entry.signature), bytesOf(text))))
         return false
-    } catch (error) {
-      if ((error as Error).name !== 'NotSupportedError') return false
-      throw new HalleyError('CRYPTO_MISSING', 'browsers have Ed25519 since 2025; update this one')
+    } catch {
+      // The key or the signature is malformed.
+      return false
     }
     if (this.#characters > CACHED_CHARACTERS) {
       this.#valid.clear()
@@ -51,16 +50,19 @@ export class Signatures {
 export class Cipher {
   readonly #secret: Parameters<typeof crypto.subtle.encrypt>[1]
 
-  /** @throws HalleyError SECRET_INVALID */
+  /** @throws HalleyError SECRET_INVALID, CRYPTO_MISSING */
   static async of(secret: string): Promise<Cipher> {
     if (typeof secret !== 'string' || !/^[\w-]{43}$/.test(secret))
       throw new HalleyError(
         'SECRET_INVALID',
         'a secret has to come from `createSecret`; is the link cut off?'
       )
+    // Whoever can read a page's traffic on plain HTTP can also change the page, and take the secret.
+    if (crypto.subtle === undefined)
+      throw new HalleyError('CRYPTO_MISSING', 'private values need a page from HTTPS or localhost')
     const usages = ['encrypt', 'decrypt'] as const
     return new Cipher(
-      await subtleCrypto().importKey('raw', fromBase64Url(secret), 'AES-GCM', false, [...usages])
+      await crypto.subtle.importKey('raw', fromBase64Url(secret), 'AES-GCM', false, [...usages])
     )
   }
 

@@ -1,0 +1,84 @@
+// Ed25519 keys. Browsers offer Web Crypto only to pages from HTTPS or localhost, and had no Ed25519 before 2025. Without it, as on a phone
+// that opens a development server, a library in JavaScript computes the same. That is slower, and cannot promise constant time.
+import { ed25519 } from '@noble/curves/ed25519.js'
+import { sha256 } from '@noble/hashes/sha2.js'
+import { HalleyError } from './errors.ts'
+import { type Signer, signers, type User } from './user.ts'
+import { fromBase64Url, toBase64Url } from './values.ts'
+
+type Bytes = Uint8Array<ArrayBuffer>
+
+/**
+ * Creates a user, or restores one from its secret.
+ * @param secret the secret of an existing user
+ * @throws HalleyError SECRET_INVALID
+ */
+export async function createUser(secret?: string): Promise<User> {
+  if (secret === undefined) return createUser(await newSecret())
+  try {
+    const [x = '', d = ''] = secret.split('.')
+    const signer = await withFallback(
+      (subtle) => nativeSigner(subtle, x, d),
+      () => portableSigner(x, d)
+    )
+    const user = { id: x, secret }
+    signers.set(user, signer)
+    return user
+  } catch {
+    throw new HalleyError('SECRET_INVALID', 'this is not the secret of a user')
+  }
+}
+
+/** @throws Error if the key or the signature is malformed */
+export function verify(publicKey: Bytes, signature: Bytes, data: Bytes): Promise<boolean> {
+  return withFallback(
+    async (subtle) => {
+      const key = await subtle.importKey('raw', publicKey, 'Ed25519', false, ['verify'])
+      return subtle.verify('Ed25519', key, signature, data)
+    },
+    // The rules of RFC 8032, which Web Crypto follows too.
+    () => ed25519.verify(signature, data, publicKey, { zip215: false })
+  )
+}
+
+/** The public and the private key, as a JWK has them. */
+function newSecret(): Promise<string> {
+  return withFallback(
+    async (subtle) => {
+      const made = await subtle.generateKey('Ed25519', true, ['sign', 'verify'])
+      const { x, d } = await subtle.exportKey('jwk', 'privateKey' in made ? made.privateKey : made)
+      return `${x}.${d}`
+    },
+    () => {
+      const { publicKey, secretKey } = ed25519.keygen()
+      return `${toBase64Url(publicKey)}.${toBase64Url(secretKey)}`
+    }
+  )
+}
+
+async function withFallback<T>(
+  native: (subtle: typeof crypto.subtle) => Promise<T>,
+  portable: () => T
+): Promise<T> {
+  if (crypto.subtle === undefined) return portable()
+  try {
+    return await native(crypto.subtle)
+  } catch (error) {
+    if ((error as Error).name !== 'NotSupportedError') throw error
+    return portable()
+  }
+}
+
+async function nativeSigner(subtle: typeof crypto.subtle, x: string, d: string): Promise<Signer> {
+  const key = await subtle.importKey('jwk', { kty: 'OKP', crv: 'Ed25519', x, d }, 'Ed25519', false, ['sign'])
+  return {
+    hash: async (data) => new Uint8Array(await subtle.digest('SHA-256', data)),
+    sign: async (data) => new Uint8Array(await subtle.sign('Ed25519', key, data))
+  }
+}
+
+function portableSigner(x: string, d: string): Signer {
+  const key = fromBase64Url(d)
+  if (toBase64Url(ed25519.getPublicKey(key)) !== x) throw new Error('the two keys are no pair')
+  return { hash: async (data) => sha256(data), sign: async (data) => ed25519.sign(data, key) }
+}
