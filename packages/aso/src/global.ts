@@ -4,6 +4,8 @@ import type { Caller } from './object.ts'
 import type { WorkflowComet } from './workflows/comet.ts'
 
 interface CometInClass extends Comet, WorkflowComet {
+  /** The id of this instance or run: `plans` for `board/plans`. */
+  readonly id: string
   /** The caller of this event, as handlers get it. `onTimer`, `onAnswer`, `onMerge` and `selectReplicas` have none. In a workflow: who has started the run. */
   readonly caller: Caller
 }

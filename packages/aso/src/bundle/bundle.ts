@@ -121,7 +121,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     sourcemap: 'inline',
     plugins: [{ name: 'halley', setup }]
   }).catch((error: BuildFailure) => explained(error, sources))
-  const portable = withNodeDefaults(outputFiles[0]?.text ?? '').replace(WRAPPER_NAME, '$1"')
+  const portable = withCometId(withNodeDefaults(outputFiles[0]?.text ?? '')).replace(WRAPPER_NAME, '$1"')
   const program = parseOutput(portable)
   checkOutput(portable, program, sources, ownName, className !== undefined && !isWorkflow)
   const sections = sectionsOf(portable, program)
@@ -155,6 +155,16 @@ function withNodeDefaults(code: string): string {
     .replace(/\b(import_[\w$]+) = __toESM\(require_[\w$]+\(\)(?=\))/g, (call, name) =>
       code.includes(`${name}.default.default`) ? `${call}, 1` : call
     )
+}
+
+/** Workflows, and nodes of 0.3.0, have no `comet.id`. So a bundle that reads it from the imported `comet` brings its own. */
+function withCometId(code: string): string {
+  const getter = "get id() { const key = this.getASOKey(); return key?.slice(key.indexOf('/') + 1) }"
+  return code.replace(/^var (comet\d*) = (globalThis[.[].*);$/m, (line, name, comet) =>
+    new RegExp(`\\b${name}\\.id\\b|\\bid\\b[^{};]*\\} = ${name}\\b`).test(code)
+      ? `var ${name} = { __proto__: ${comet}, ${getter} };`
+      : line
+  )
 }
 
 /** Code that runs first, if the bundle contains the text beside it. */

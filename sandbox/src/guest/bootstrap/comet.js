@@ -9,7 +9,9 @@ import {
   freeze,
   getOwnPropertyDescriptor,
   getPrototypeOf,
+  indexOf,
   NativeString,
+  slice,
   world
 } from './built-ins.js'
 import { cacheMethods, uncounted } from './cache.js'
@@ -103,6 +105,12 @@ const api = {
   ...callMethods,
   ...replyMethods
 }
+
+// It is not enumerable, because workflows replace each member that is.
+defineProperty(api, 'id', {
+  __proto__: null,
+  get: () => key && apply(slice, key, [apply(indexOf, key, ['/']) + 1])
+})
 
 define(world, 'comet', freeze(api), true, false)
 defineProperty(world, 'local', {
