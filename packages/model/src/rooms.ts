@@ -16,6 +16,9 @@ export const ROOM_LIMITS = {
   nameBytes: 256,
   /** Of the message that `disconnect` gives the client. */
   messageBytes: 1_024,
+  /** The longest grace period, and the connections of a room that has one. A join there reads them all. */
+  graceMs: 600_000,
+  connectionsWithGrace: 1_000,
   /** What one handler may read of the connections. */
   readBytes: 8 * 1024 * 1024
 } as const
@@ -24,7 +27,7 @@ export const ROOM_LIMITS = {
 export const CONNECTIONS_TABLE = 'c'
 export const LEAVING_TABLE = 'l'
 
-/** The gateway of a connection that no client holds: it was imported, or cannot be read. */
+/** The gateway of a connection that no client holds: its client is away, or it was imported, or cannot be read. */
 export const NO_GATEWAY = '-'
 
 /** The methods of the calls that run the hooks. No public method can have such a name. */
@@ -72,11 +75,13 @@ export interface StoredConnection {
   readonly isListed: boolean
   /** From `disconnect`. */
   readonly message: string | undefined
+  /** Set while its client is away: the length of the grace period, after which it leaves. */
+  readonly graceMs: number | undefined
 }
 
 /** The class's code writes the value, so each field is checked. @throws ModelError */
 export function storedConnection(value: Value): StoredConnection {
-  const { gateway, user, address, info, joinedAt, isListed, message } = fieldsOf(value)
+  const { gateway, user, address, info, joinedAt, isListed, message, graceMs } = fieldsOf(value)
   return {
     gateway: text(gateway, 'the gateway', 128),
     user: user === undefined ? user : text(user, 'the user', USER_BYTES),
@@ -84,7 +89,8 @@ export function storedConnection(value: Value): StoredConnection {
     info: info === undefined ? info : encodeValue(info, 'what onJoin returns', ROOM_LIMITS.presenceBytes),
     joinedAt: Number.isSafeInteger(joinedAt) ? Math.max(0, Number(joinedAt)) : 0,
     isListed: isListed === true,
-    message: message === undefined ? message : text(message, 'the message', ROOM_LIMITS.messageBytes)
+    message: message === undefined ? message : text(message, 'the message', ROOM_LIMITS.messageBytes),
+    graceMs: Number.isSafeInteger(graceMs) ? Math.min(Number(graceMs), ROOM_LIMITS.graceMs) : undefined
   }
 }
 

@@ -8,6 +8,8 @@ import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index
 
 const code = await readObject(`${import.meta.dirname}/../../../test/support/board.ts`)
 
+const codeWithGrace = await readObject(`${import.meta.dirname}/../../../test/support/patient-board.ts`)
+
 /** After `missed`, the client reads how much has been said. */
 type Heard = { readonly number: number; readonly text?: string } | { read?: number }
 
@@ -18,7 +20,7 @@ interface User {
 }
 
 /** With an even seed, only leaders fail, and never the clients' gateway. @throws AssertionError */
-export async function runRoom(seed: number): Promise<void> {
+export async function runRoom(seed: number, { hasGrace = false } = {}): Promise<void> {
   const prng = createPrng(`room ${seed}`)
   const isCalm = seed % 2 === 0
   const latencyMs = prng.pick([1, 5, 20])
@@ -30,7 +32,7 @@ export async function runRoom(seed: number): Promise<void> {
     story: false
   })
   const [first] = network.nodes as [TestNode]
-  await first.classes.deploy('board', { code })
+  await first.classes.deploy('board', { code: hasGrace ? codeWithGrace : code })
   const id = await instanceLedElsewhere(network)
   const board = first.object<Board>('board', id)
   const everybody: User[] = []
@@ -110,7 +112,7 @@ export async function runRoom(seed: number): Promise<void> {
     return room.status === 'joined' && seen.sort().join() === others.sort().join()
   }
   await network.until(() => users.every(isRight), '15s').catch(() => assert.fail('the peers are still wrong'))
-  await network.advance('25s')
+  await network.advance(hasGrace ? '35s' : '25s')
   await board.say('last')
   await network.advance('1s')
 

@@ -11,6 +11,10 @@ const SEEDS = Array.from({ length: 10 }, (_, at) => at + 1)
 for (const seed of SEEDS)
   test(`a room keeps its promises under the faults of seed ${seed}`, () => runRoom(seed))
 
+for (const seed of [1, 3, 5])
+  test(`so does a room with a grace period, under those of seed ${seed}`, () =>
+    runRoom(seed, { hasGrace: true }))
+
 /** `seed`: where the search begins. */
 const PLANTED = [
   {

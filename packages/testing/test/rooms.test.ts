@@ -505,6 +505,115 @@ test('of two simultaneous joins of a session, one has to be repeated', async () 
   assert.deepEqual([ends, (await board().present()).size], [['lost'], 1])
 })
 
+test('comet.id names the instance or the run, however comet is reached', async () => {
+  await using world = await start(3)
+  const { a } = world
+  const imported = "import { comet } from 'halley-dht/object'\n"
+  const sources = {
+    global: 'export default class { read() { return comet.id } }',
+    imported: `${imported}export default class { own = comet.id; read() { return comet.caller && this.own } }`,
+    unpacked: `${imported}export default class { read() { const { id } = comet; return id } }`
+  }
+  for (const [name, source] of Object.entries(sources)) {
+    const code = await classCode(source)
+    assert.equal(code.includes('getASOKey'), name !== 'global', 'the bundle needs no node of 0.4.0')
+    await a.classes.deploy(name, { code })
+    assert.equal((await a.classes.call(name, 'a/é', 'read')).value, 'a/é', name)
+  }
+  const code = await classCode(`${imported}export default async function flow() { return comet.id }`)
+  await a.classes.deploy('flow', { code })
+  assert.equal(await a.workflow('flow', 'first').run(), 'first')
+})
+
+const PATIENT = `static roomOptions = { graceMs: 20_000, maxConnections: 1 }
+  hooks = []
+  onJoin({ user }, name = '') {
+    if (name === 'banned') return false
+    this.hooks.push(['join', user ?? null, comet.caller.user ?? null])
+  }
+  async onLeave({ user }, reason, successor) {
+    this.hooks.push([reason, user ?? null, comet.caller.user ?? null, successor?.id ?? null])
+  }
+  kickAll() { for (const connection of this.room.connections()) this.room.disconnect(connection) }
+  read() { return this.hooks }`
+
+test('a grace period keeps the seat, and ends with a return, a disconnect or its time', async () => {
+  await using world = await start(3)
+  const { network, a, b } = world
+  await a.classes.deploy('hall', { code: await roomCode(PATIENT) })
+  let seen = 0
+  const news = async () => {
+    const hooks = ((await a.classes.call('hall', 'h', 'read')).value as unknown[]).slice(seen)
+    seen += hooks.length
+    return hooks
+  }
+  const vanish = async (user: string) => {
+    const connection = b.classes.join('hall', 'h', { actAs: { user } }, () => {})
+    await network.advance('1s')
+    connection.leave('lost')
+    await network.advance('18s')
+    assert.deepEqual(await news(), [['join', user, user]])
+    return connection.id
+  }
+
+  // The same user returns with another client, as after a reload.
+  await vanish('ann')
+  await assert.rejects(a.as('bob').room('hall', 'h').ready, { code: 'ROOM_FULL' })
+  await assert.rejects(a.as('ann').room('hall', 'h', { args: ['banned'] }).ready, { code: 'REFUSED' })
+  const ann = a.as('ann').room('hall', 'h')
+  await ann.ready
+  assert.deepEqual(await news(), [
+    ['lost', 'ann', 'ann', ann.id],
+    ['join', 'ann', 'ann']
+  ])
+  await ann.leave()
+  assert.deepEqual(await news(), [['left', 'ann', 'ann', null]])
+
+  // A client without a user is known by its session.
+  const guest = a.room('hall', 'h')
+  await guest.ready
+  network.dropConnection(guest)
+  await network.advance('1s')
+  assert.deepEqual((await news())[1], ['lost', null, null, guest.id])
+  await guest.leave()
+  await news()
+
+  // Whoever is next at the same client is no successor.
+  const next = a.classes.join('hall', 'h', { replaces: await vanish('cyd') }, () => {})
+  await network.advance('1s')
+  assert.deepEqual(await news(), [
+    ['lost', 'cyd', 'cyd', null],
+    ['join', null, null]
+  ])
+  next.leave()
+  await network.advance('1s')
+  await news()
+
+  await vanish('dan')
+  await a.classes.call('hall', 'h', 'kickAll')
+  await network.advance('30s')
+  assert.deepEqual(await news(), [['disconnected', 'dan', 'dan', null]])
+
+  await vanish('eve')
+  await network.advance('3s')
+  assert.deepEqual(await news(), [['lost', 'eve', 'eve', null]])
+
+  // A restart of all nodes begins the period again.
+  await vanish('fay')
+  for (const node of network.nodes) node.crash()
+  for (const node of network.nodes) node.restart()
+  await network.advance('15s')
+  assert.deepEqual(await news(), [])
+  await network.advance('1m')
+  assert.deepEqual(await news(), [['lost', 'fay', 'fay', null]])
+
+  for (const wrong of ["graceMs: '5s'", 'graceMs: 600_001', 'graceMs: 1, maxConnections: 1_001'])
+    await assert.rejects(
+      a.classes.deploy('wrong', { code: await roomCode(`static roomOptions = { ${wrong} }`) }),
+      /roomOptions has/
+    )
+})
+
 test('an event for a connection that is gone reaches nobody', async () => {
   await using world = await start(3)
   const { network, a } = world

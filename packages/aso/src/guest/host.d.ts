@@ -10,6 +10,9 @@ export const CONNECTIONS_TABLE: string
 export const LEAVING_TABLE: string
 export const JOIN_METHOD: string
 export const LEAVE_METHOD: string
+export const NO_GATEWAY: string
 export const SESSION_CHARACTERS: number
 export const ROOM_CONNECTIONS: number
+export const ROOM_GRACE_MS: number
+export const ROOM_GRACE_CONNECTIONS: number
 export const ROOM_EVENT_BYTES: number

@@ -6,13 +6,16 @@ import {
   JOIN_METHOD,
   LEAVE_METHOD,
   LEAVING_TABLE,
+  NO_GATEWAY,
   ROOM_CONNECTIONS,
   ROOM_EVENT_BYTES,
+  ROOM_GRACE_CONNECTIONS,
+  ROOM_GRACE_MS,
   SESSION_CHARACTERS
 } from './host.js'
 
 /** @typedef {Pick<Caller, 'user' | 'claims' | 'address'> & { id: string, info?: unknown }} Connection as the author sees it */
-/** @typedef {Connection & { gateway?: string, joinedAt: number, isListed: boolean, message?: unknown }} StoredConnection */
+/** @typedef {Connection & { gateway?: string, joinedAt: number, isListed: boolean, message?: unknown, graceMs?: number, reason?: unknown }} StoredConnection */
 /** @typedef {Caller & { connection?: { id: string, event?: 'join' | 'leave' } }} RoomCaller the node adds the connection of the event */
 
 /**
@@ -38,7 +41,7 @@ function roomRows(method, key, value) {
 
 /** @param {StoredConnection} stored @returns {Connection} */
 function shownConnection(stored) {
-  const { gateway, joinedAt, isListed, message, ...connection } = stored
+  const { gateway, joinedAt, isListed, message, graceMs, reason, ...connection } = stored
   return connection
 }
 
@@ -127,16 +130,24 @@ export { HalleyRoom as Room }
 
 /** @param {AuthorClass} Class */
 function roomOptionsOf({ prototype, ordered = !prototype.onMerge, roomOptions = {} }) {
-  const { maxConnections = ROOM_CONNECTIONS, presence = true, ...unknown } = roomOptions
+  const allowed = roomOptions.graceMs ? ROOM_GRACE_CONNECTIONS : ROOM_CONNECTIONS
+  const { maxConnections = allowed, presence = true, graceMs = 0, ...unknown } = roomOptions
   if (!ordered)
     throw new TypeError('a room is ordered, so its class cannot have an onMerge or ordered = false')
-  const isInRange =
-    Number.isInteger(maxConnections) && maxConnections >= 1 && maxConnections <= ROOM_CONNECTIONS
+  /** @param {number} value @param {number} least @param {number} most */
+  const isWithin = (value, least, most) => Number.isInteger(value) && value >= least && value <= most
+  const isInRange = isWithin(maxConnections, 1, allowed) && isWithin(graceMs, 0, ROOM_GRACE_MS)
   if (!isInRange || typeof presence !== 'boolean' || Object.keys(unknown).length > 0)
     throw new TypeError(
-      `roomOptions has maxConnections, from 1 to ${ROOM_CONNECTIONS}, and presence, true or false`
+      `roomOptions has maxConnections, from 1 to ${ROOM_CONNECTIONS} (${ROOM_GRACE_CONNECTIONS} with a grace period); presence, true or false; and graceMs, from 0 to ${ROOM_GRACE_MS}`
     )
-  return { maxConnections, presence }
+  return { maxConnections, presence, graceMs }
+}
+
+/** The connection of this user whose client is away. @param {string} user */
+function awayConnectionOf(user) {
+  const all = roomRows('list', { limit: ROOM_GRACE_CONNECTIONS })
+  return all.find(({ value }) => value.graceMs !== undefined && value.user === user)?.value
 }
 
 /** A call through a connection is made by the user who has joined. @param {Caller} caller @param {Connection} connection */
@@ -147,30 +158,53 @@ function actAsConnection(caller, connection) {
   if (connection.claims) caller.claims = connection.claims
 }
 
+/** For the one event that runs the hooks of two connections. @param {Caller} caller @param {Omit<Connection, 'id'>} connection */
+function actAsUser(caller, connection) {
+  for (const name of /** @type {const} */ (['user', 'claims', 'address']))
+    if (connection[name] === undefined) delete caller[name]
+    else Object.assign(caller, { [name]: connection[name] })
+}
+
 /** @param {AuthorClass} Class @param {Signatures} methods @param {(methods: Signatures) => Handlers} adapt */
 export function withRoom(Class, methods, adapt) {
   const own = Class.prototype
   const signature = methods.onJoin
   delete methods.onJoin
   delete methods.onLeave
-  const { maxConnections, presence } = roomOptionsOf(Class)
+  const { maxConnections, presence, graceMs } = roomOptionsOf(Class)
   const object = adapt(methods)
   const { onGet } = object
   /** @param {unknown} result @param {(result: unknown) => unknown} next */
   const then = (result, next) => (result instanceof Promise ? result.then(next) : next(result))
 
+  /** @param {State} state @param {StoredConnection} stored @param {unknown[]} args */
+  const admit = (state, stored, args) =>
+    then(own.onJoin?.apply(state, args), (info) => {
+      if (info === false || info === null) throw roomError('REFUSED', 'the room has refused this client')
+      if (info === state)
+        throw new TypeError('onJoin has returned this, which would show the state to all who have joined')
+      // The hook may have disconnected it.
+      if (info !== undefined && info !== true && roomRows('get', CONNECTIONS_TABLE + stored.id))
+        roomRows('put', CONNECTIONS_TABLE + stored.id, { ...stored, info })
+      return graceMs > 0 || undefined
+    })
+
   /**
-   * Returns false if the join has to be repeated, because the earlier connection of its session is yet to leave.
+   * Returns false if the join has to be repeated, because the earlier connection of its session is yet to leave. Returns true if the room
+   * has a grace period. A connection whose client has been away leaves in the same event, so it stays if `onJoin` refuses.
    * @param {State} state @param {Caller} caller @param {string} id @param {unknown[]} args
    */
   const join = (state, caller, id, args) => {
     if (roomRows('get', CONNECTIONS_TABLE + id) ?? roomRows('get', LEAVING_TABLE + id))
       throw roomError('REQUEST_INVALID', 'this connection has joined already')
-    const session = CONNECTIONS_TABLE + id.slice(0, SESSION_CHARACTERS)
-    if (roomRows('list', { after: session, limit: 1 })[0]?.key.startsWith(session)) return false
-    if (roomContext.size >= maxConnections)
-      throw roomError('ROOM_FULL', `the room has ${maxConnections} connections, and takes no more`)
     const { id: gateway, user, claims, address } = caller
+    const session = CONNECTIONS_TABLE + id.slice(0, SESSION_CHARACTERS)
+    const [first] = roomRows('list', { after: session, limit: 1 })
+    const ofSession = first?.key.startsWith(session) ? first.value : undefined
+    if (ofSession && ofSession.graceMs === undefined) return false
+    const away = ofSession ?? (graceMs > 0 && user ? awayConnectionOf(user) : undefined)
+    if (roomContext.size - (away ? 1 : 0) >= maxConnections)
+      throw roomError('ROOM_FULL', `the room has ${maxConnections} connections, and takes no more`)
     const stored = {
       id,
       gateway,
@@ -187,20 +221,19 @@ export function withRoom(Class, methods, adapt) {
         'ARGUMENTS_INVALID',
         `the arguments of the join do not fit onJoin(${signature[0].join(', ')})`
       )
-    roomRows('put', CONNECTIONS_TABLE + id, stored)
-    roomCallers.set(caller, connection)
-    return then(own.onJoin?.apply(state, all), (info) => {
-      if (info === false || info === null) throw roomError('REFUSED', 'the room has refused this client')
-      if (info === state)
-        throw new TypeError('onJoin has returned this, which would show the state to all who have joined')
-      // The hook may have disconnected it.
-      if (info !== undefined && info !== true && roomRows('get', CONNECTIONS_TABLE + id))
-        roomRows('put', CONNECTIONS_TABLE + id, { ...stored, info })
+    const successor = away?.user === user ? shownConnection(stored) : undefined
+    const joiner = { user, claims, address }
+    if (away) actAsUser(caller, away)
+    return then(away && leave(state, caller, away.id, 'lost', successor), () => {
+      if (away) actAsUser(caller, joiner)
+      roomRows('put', CONNECTIONS_TABLE + id, stored)
+      roomCallers.set(caller, connection)
+      return admit(state, stored, all)
     })
   }
 
-  /** @param {State} state @param {Caller} caller @param {string} id @param {unknown} reason */
-  const leave = (state, caller, id, reason) => {
+  /** @param {State} state @param {Caller} caller @param {string} id @param {unknown} reason @param {Connection} [successor] */
+  const leave = (state, caller, id, reason, successor) => {
     const joined = roomRows('get', CONNECTIONS_TABLE + id)
     const stored = joined ?? roomRows('get', LEAVING_TABLE + id)
     if (stored === undefined) return undefined
@@ -208,7 +241,16 @@ export function withRoom(Class, methods, adapt) {
     roomRows('delete', (joined ? CONNECTIONS_TABLE : LEAVING_TABLE) + id)
     if (connection.address) caller.address = connection.address
     actAsConnection(caller, connection)
-    return then(own.onLeave?.call(state, connection, joined ? reason : 'disconnected'), () => {})
+    const why = joined ? (joined.reason ?? reason) : 'disconnected'
+    return then(own.onLeave?.call(state, connection, why, successor), () => {})
+  }
+
+  /** Begins the grace period of a connection that has not left on purpose. Returns whether it has one. @param {string} id @param {unknown} reason */
+  const beginGrace = (id, reason) => {
+    const stored = graceMs > 0 && reason !== 'left' ? roomRows('get', CONNECTIONS_TABLE + id) : undefined
+    if (stored && stored.graceMs === undefined)
+      roomRows('put', CONNECTIONS_TABLE + id, { ...stored, gateway: NO_GATEWAY, graceMs, reason })
+    return stored !== undefined
   }
 
   object.onGet = function (/** @type {RoomCaller & { payload: unknown[] }} */ caller) {
@@ -221,7 +263,10 @@ export function withRoom(Class, methods, adapt) {
     if (terms.event === 'join' && payload[0] === JOIN_METHOD)
       return join(this, caller, terms.id, payload.slice(1))
     if (terms.event === 'leave' && payload[0] === LEAVE_METHOD)
-      return leave(this, caller, terms.id, payload[1])
+      // The last element says that the leader will end a grace period, and has not seen one begin.
+      return payload[2] && beginGrace(terms.id, payload[1])
+        ? undefined
+        : leave(this, caller, terms.id, payload[1])
     const stored = roomRows('get', CONNECTIONS_TABLE + terms.id)
     if (!stored || stored.gateway !== caller.id || (caller.user ?? stored.user) !== stored.user)
       throw roomError('NOT_JOINED', 'this connection has left the room, or belongs to another user')

@@ -16,7 +16,7 @@ export interface AuthorClass {
   prototype: Prototype
   ordered?: unknown
   senders?: Record<string, unknown>
-  roomOptions?: { maxConnections?: number; presence?: unknown }
+  roomOptions?: { maxConnections?: number; presence?: unknown; graceMs?: number }
   migrations?: { '@halley.migrations'?: MigrationHooks }
   '@halley.http'?: true
 }

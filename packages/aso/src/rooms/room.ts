@@ -4,12 +4,12 @@ import type { Caller } from '../object.ts'
 /** One client that has joined the instance. A user with two tabs has two connections, and a client that joins again gets a new one. */
 export interface Connection<Info = unknown> extends Pick<Caller, 'user' | 'claims' | 'address'> {
   readonly id: string
-  /** What `onJoin` has returned. All who have joined see it. */
+  /** What `onJoin` has returned. All who have joined see it. It is absent during `onJoin`. */
   readonly info?: Info
 }
 
 /**
- * - `left`: the client has left, or its socket has closed
+ * - `left`: the client has left, or its socket has closed in a room without a grace period
  * - `lost`: its gateway has stopped, or was silent for too long, or the client has joined again
  * - `expired`: its token has ended
  * - `disconnected`: the class has ended it
@@ -27,14 +27,14 @@ export interface BroadcastOptions {
 }
 
 /** `this.room`. */
-export interface RoomContext<Events> {
+export interface RoomContext<Events, Info = unknown> {
   /** The connection that has made this call, or that joins or leaves. Undefined in any other call. */
-  readonly connection: Connection | undefined
+  readonly connection: Connection<Info> | undefined
   /** The number of connections. */
   readonly size: number
   /** All connections, in no particular order. */
-  connections(): Connection[]
-  get(id: string): Connection | undefined
+  connections(): Connection<Info>[]
+  get(id: string): Connection<Info> | undefined
   /** Sends an event to those who have joined, once the call is committed. */
   broadcast<Name extends keyof Events & string>(
     name: Name,
@@ -47,24 +47,27 @@ export interface RoomContext<Events> {
 
 /** `static roomOptions`. */
 export interface RoomSettings {
-  /** Further joins fail with ROOM_FULL. Default and maximum: 20,000. */
+  /** Further joins fail with ROOM_FULL. Default and maximum: 20,000, or 1,000 with a grace period. */
   readonly maxConnections?: number
   /** False: clients do not see each other. Default: true. */
   readonly presence?: boolean
+  /** How long `onLeave` waits for the return of a client that has not left on purpose. Default: 0. Maximum: 600,000. */
+  readonly graceMs?: number
 }
 
 declare const TYPES: unique symbol
 
 /**
- * A class that extends this one can be joined. It may define `onJoin(connection, ...args)` and `onLeave(connection, reason)`.
+ * A class that extends this one can be joined. It may define `onJoin(connection, ...args)` and `onLeave(connection, reason, successor)`.
  *
  * @typeParam Events the value of each event that it broadcasts, by name
  * @typeParam Presence the value that each client shows to the others. Clients can send anything, so the type is only an expectation
+ * @typeParam Info what `onJoin` returns, and so the `info` of the connections in `this.room`
  */
-export class Room<Events extends object = Record<string, unknown>, Presence = unknown> {
+export class Room<Events extends object = Record<string, unknown>, Presence = unknown, Info = unknown> {
   declare readonly [TYPES]?: { readonly events: Events; readonly presence: Presence }
 
-  protected get room(): RoomContext<Events> {
+  protected get room(): RoomContext<Events, Info> {
     throw new TypeError('this.room exists only in the sandbox; run the class with halley-dht/testing')
   }
 }

@@ -25,6 +25,8 @@ export type RoomListener = (update: RoomUpdate) => void
 
 export interface RoomConnection {
   readonly id: string
+  /** Whether the room has a grace period. A broken socket is then to be reported as `lost`. */
+  readonly hasGrace: boolean
   /** Only the latest value is passed on, so calling this often costs the room nothing. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
   setPresence(presence: Value): void
   /**
@@ -53,7 +55,7 @@ export interface RoomConnection {
 /** A connection as an operator sees it. */
 export interface ConnectionView {
   readonly id: string
-  /** The node at which it has joined. */
+  /** The node at which it has joined, or `-` during its grace period. */
   readonly gateway: string
   readonly user?: string
   readonly address?: string

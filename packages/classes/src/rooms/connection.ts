@@ -56,6 +56,7 @@ export class Connection implements RoomConnection {
   /** For the values of events. */
   readonly decode: ResultDecoder
   key: Key = ''
+  hasGrace = false
   upstream: Upstream | undefined
   state: 'joining' | 'joined' | 'leaving' | 'ended' = 'joining'
   presence: EncodedValue

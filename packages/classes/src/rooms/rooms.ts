@@ -134,8 +134,10 @@ export class NodeRooms implements RoomCommands {
       if (connection.state !== 'joining') return connection.end('left')
       connection.key = key
       group.subscription.add(connection)
-      if ((await send()).value === false)
+      const { value } = await send()
+      if (value === false)
         throw new HalleyError('BUSY', 'the earlier connection of this client is yet to leave')
+      connection.hasGrace = value === true
       connection.admittedAt = this.#parts.steady()
     } finally {
       passTurn(group)

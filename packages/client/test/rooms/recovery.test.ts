@@ -12,10 +12,10 @@ import { type ClientOptions, createClient } from '../../src/index.ts'
 import { useRoom, useUser, useWatch } from '../../src/react/index.ts'
 import { startProxy } from '../proxy.ts'
 
-const gameCode = (mistake = '') =>
+const gameCode = ({ mistake = '', graceMs = 0 } = {}) =>
   classCode(`import { comet, Refusal, Room } from 'halley-dht/object'
   export default class Game extends Room {
-    static roomOptions = { maxConnections: 1 }
+    static roomOptions = { maxConnections: 1, graceMs: ${graceMs} }
     hooks = []
     isClosed = false
     onJoin({ user }, name = '') {
@@ -24,7 +24,7 @@ const gameCode = (mistake = '') =>
       if (this.isClosed) throw new Refusal('CLOSED_TODAY')
       this.hooks.push('join ' + name)
     }
-    onLeave() { this.hooks.push('leave') }
+    onLeave(_, reason, successor) { this.hooks.push(successor ? 'return' : 'leave') }
     close(isClosed) { this.isClosed = isClosed }
     kick() { this.room.disconnect(this.room.connection) }
     history() { return this.hooks }
@@ -32,18 +32,18 @@ const gameCode = (mistake = '') =>
   }`)
 
 /** Runs a hook in a component that draws nothing, so that a stub can stand for the page. `seen` has the result of each render. */
-function mount<Props, Result>(t: TestContext, hook: (props: Props) => Result, first: Props) {
+function mount<Props, Result>(t: TestContext, hook: (props: Props) => Result, first: NoInfer<Props>) {
   const target = { addEventListener() {}, removeEventListener() {} }
   Object.assign(globalThis, { window: { HTMLIFrameElement: class {} } })
   const root = createRoot({ ...target, nodeType: 1, tagName: 'DIV', ownerDocument: target } as never)
   const seen: Result[] = []
   const Component = ({ props }: { props: Props }) => void seen.push(hook(props))
   const render = (props: Props, key?: string) => root.render(createElement(Component, { props, key }))
-  const shows = (condition: (result: Result) => unknown) =>
-    until(
-      () => seen.length > 0 && condition(seen.at(-1)!) && seen.at(-1),
-      () => `${condition} of ${JSON.stringify(seen.at(-1))}`
-    )
+  const shows = async (condition: (result: Result) => unknown): Promise<Result> => {
+    const describe = () => `${condition} of ${JSON.stringify(seen.at(-1))}`
+    await until(() => seen.length > 0 && condition(seen.at(-1)!), describe)
+    return seen.at(-1)!
+  }
   t.after(() => root.unmount())
   render(first)
   return { seen, render, shows }
@@ -61,7 +61,7 @@ test('recovery', { concurrency: true }, async (t) => {
   })
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop().then(() => node.stop()))
-  const [code, broken] = await Promise.all([gameCode(), gameCode('name.no.such')])
+  const [code, broken] = await Promise.all([gameCode(), gameCode({ mistake: 'name.no.such' })])
   for (const name of ['game', 'fragile']) await node.classes.deploy(name, { code })
   const [ann, bob] = [await idp.sign('ann'), await idp.sign('bob')]
   const stale = await idp.sign('ann', { exp: inSeconds(-1) })
@@ -160,32 +160,45 @@ test('recovery', { concurrency: true }, async (t) => {
       assert.deepEqual(await gameOf(t).history!(), ['join first', 'leave', 'join second'])
     }),
 
-    t.test(
-      'useRoom follows a sign-in and its arguments, and stays away once it is disconnected',
-      async (t) => {
-        let jwt: string | undefined
-        const client = connect(t, { jwt: () => jwt })
-        const { seen, render, shows } = mount(
-          t,
-          (name) => useRoom(client, 'game', t.name, { args: [name] }),
-          'A'
-        )
-        await shows(({ status, error }) => status === 'left' && error?.code === 'SIGN_IN')
-        jwt = ann
-        const { id } = await shows(({ status }) => status === 'joined')
-        render('B')
-        const room = await shows((room) => room.status === 'joined' && room.id !== id)
-        assert.ok(seen.every(({ error }) => error?.code !== 'ROOM_FULL'))
-        for (const retry of [() => room.rejoin(), () => render('B', 'afresh')]) {
-          await room.call.kick!()
-          await shows(({ error }) => error?.code === 'DISCONNECTED')
-          retry()
-          await shows(({ status }) => status === 'joined')
-        }
-        const hooks = ['join A', 'leave', 'join B', 'leave', 'join B', 'leave', 'join B']
-        await eventually(async () => assert.deepEqual(await gameOf(t).history!(), hooks))
+    t.test('a closed tab keeps its seat for the grace period', async (t) => {
+      await node.classes.deploy('patient', { code: await gameCode({ graceMs: 600_000 }) })
+      const tab = connect(t, { jwt: ann })
+      const first = tab.room('patient', 'p')
+      await first.call.who!()
+      tab.close()
+      await until(
+        async () => (await node.classes.connections('patient', 'p')).connections[0]?.gateway === '-'
+      )
+      const second = connect(t, { jwt: ann }).room('patient', 'p')
+      await second.ready
+      await second.leave()
+      const history = () => node.object('patient', 'p').history!()
+      await eventually(async () => assert.deepEqual(await history(), ['join ', 'return', 'join ', 'leave']))
+    }),
+
+    t.test('useRoom follows a sign-in and its arguments, and joins again on request', async (t) => {
+      let jwt: string | undefined
+      const client = connect(t, { jwt: () => jwt })
+      const { seen, render, shows } = mount(
+        t,
+        (name: string) => useRoom(client, 'game', t.name, { args: [name] }),
+        'A'
+      )
+      await shows(({ status, error }) => status === 'left' && error?.code === 'SIGN_IN')
+      jwt = ann
+      const { id } = await shows(({ status }) => status === 'joined')
+      render('B')
+      const room = await shows((room) => room.status === 'joined' && room.id !== id)
+      assert.ok(seen.every(({ error }) => error?.code !== 'ROOM_FULL'))
+      for (const retry of [() => room.rejoin(), () => render('B', 'afresh')]) {
+        await room.call.kick!()
+        await shows(({ error }) => error?.code === 'DISCONNECTED')
+        retry()
+        await shows(({ status }) => status === 'joined')
       }
-    ),
+      const hooks = ['join A', 'leave', 'join B', 'leave', 'join B', 'leave', 'join B']
+      await eventually(async () => assert.deepEqual(await gameOf(t).history!(), hooks))
+    }),
 
     t.test(
       'hooks drop the value of a user who has signed out, even if the next one is refused',

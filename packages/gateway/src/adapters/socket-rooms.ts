@@ -156,7 +156,7 @@ class Member {
     this.#shown = shown
     this.connection = open((update) => this.#hear(update))
     if (signal.aborted) this.leave('left')
-    else signal.addEventListener('abort', () => this.leave('left'))
+    else signal.addEventListener('abort', () => this.leave(this.connection.hasGrace ? 'lost' : 'left'))
   }
 
   /** The events of a call arrive before its answer, if the node has them by then. */

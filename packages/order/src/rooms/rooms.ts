@@ -5,6 +5,7 @@
 //   announce ──► presence ────────────────────────────┴──► the stream of each gateway in the room ──► listen
 //       └──► leaves ──┐
 //   a lease ends ─────┴──► the event of onLeave, which also removes the connection
+//                            └──► or the class marks it as away ──► its grace period ends ──► the event of onLeave
 //
 // Only the connections are stored. A new leader reads them, and each gateway announces its values again.
 import {
@@ -84,6 +85,8 @@ interface Connection {
   presence?: EncodedValue | undefined
   /** Set once it is to leave. */
   reason?: LeaveReason
+  /** How long its client has been away. It is counted in heartbeats, and each leader begins again. */
+  awayMs: Millis
 }
 
 interface Gateway {
@@ -148,7 +151,8 @@ export class Rooms {
   /** A join is about to run. The earlier connection of its session leaves first, or it would keep the client's place until its lease ends. */
   joining(key: Key, id: string): void {
     const earlier = this.#rooms.get(key)?.bySession.get(sessionOf(id))
-    if (earlier === undefined || earlier.id === id) return
+    // The join itself ends a grace period.
+    if (earlier === undefined || earlier.id === id || isAway(earlier.stored)) return
     this.#leave(earlier, 'lost')
     if (this.#init.hasRoom() && this.#leaving.delete(earlier)) this.#runLeave(earlier)
     this.#changed()
@@ -166,7 +170,7 @@ export class Rooms {
     for (const [name] of changes) {
       const connection = room.connections.get(name.slice(1))
       if (connection !== undefined && !stored.has(connection.id))
-        this.#remove(connection, connection.reason ?? 'left')
+        this.#remove(connection, connection.reason ?? (isAway(connection.stored) ? 'lost' : 'left'))
     }
     this.#changed()
   }
@@ -210,8 +214,13 @@ export class Rooms {
         for (const connection of gateway.connections) this.#show(connection, undefined)
       }
       if (gateway.silentMs <= LEASE_MS) continue
-      for (const connection of gateway.connections) this.#leave(connection, 'lost')
+      for (const connection of gateway.connections)
+        if (!isAway(connection.stored)) this.#leave(connection, 'lost')
       if (gateway.connections.size === 0) this.#gateways.delete(gateway.id)
+    }
+    for (const connection of this.#gateways.get(NO_GATEWAY)?.connections ?? []) {
+      connection.awayMs += this.#init.options.heartbeatMs
+      if (connection.awayMs > (connection.stored.graceMs ?? 0)) this.#leave(connection, 'lost')
     }
     for (const connection of this.#postponed.splice(0)) this.#leaving.add(connection)
     if (this.#init.hasRoom()) this.#removeMarks()
@@ -243,8 +252,13 @@ export class Rooms {
     return { born: version?.born ?? '', connections }
   }
 
-  #store(key: Key, born: string, name: string, bytes: Uint8Array, isOld = false): void {
+  #store(key: Key, born: string, name: string, bytes: Uint8Array, isLoaded = false): void {
     const [id, stored] = [name.slice(1), connectionIn(bytes)]
+    const known = this.#rooms.get(key)?.connections.get(id)
+    // To its gateway, the connection has left. It continues without one.
+    if (known !== undefined && isAway(stored) && !isAway(known.stored))
+      this.#detach(known, known.reason ?? 'lost')
+    const isOld = isLoaded || known !== undefined
     const room = this.#rooms.get(key) ?? {
       key,
       born,
@@ -256,7 +270,7 @@ export class Rooms {
     let connection = room.connections.get(id)
     if (connection === undefined) {
       const gateway = this.#gateways.get(stored.gateway) ?? this.#addGateway(stored.gateway, !isOld)
-      connection = { id, room, gateway, stored }
+      connection = { id, room, gateway, stored, awayMs: 0 }
       room.connections.set(id, connection)
       room.bySession.set(sessionOf(id), connection)
       gateway.connections.add(connection)
@@ -267,10 +281,16 @@ export class Rooms {
     }
     connection.stored = stored
     if (name.startsWith(LEAVING_TABLE)) this.#leave(connection, 'disconnected')
-    else if (stored.gateway === NO_GATEWAY) this.#leave(connection, 'lost')
+    else if (stored.gateway === NO_GATEWAY && !isAway(stored)) this.#leave(connection, 'lost')
   }
 
   #remove(connection: Connection, reason: LeaveReason): void {
+    this.#init.counts.add('roomLeaves')
+    if (reason === 'lost') this.#init.counts.add('roomConnectionsLost')
+    this.#detach(connection, reason)
+  }
+
+  #detach(connection: Connection, reason: LeaveReason): void {
     const { id, room, gateway, stored } = connection
     const others = (room.gateways.get(gateway) ?? 1) - 1
     this.#show(connection, undefined)
@@ -279,8 +299,6 @@ export class Rooms {
     if (room.bySession.get(sessionOf(id)) === connection) room.bySession.delete(sessionOf(id))
     gateway.connections.delete(connection)
     gateway.stream?.add({ type: 'left', key: room.key, id, reason, message: stored.message })
-    this.#init.counts.add('roomLeaves')
-    if (reason === 'lost') this.#init.counts.add('roomConnectionsLost')
     if (others > 0) return void room.gateways.set(gateway, others)
     room.gateways.delete(gateway)
     gateway.stream?.unfollow(room.key)
@@ -325,7 +343,7 @@ export class Rooms {
     if (version?.born !== room.born) return void this.#postponed.push(connection)
     const stub = parseStub(version.code?.source)
     if (stub === undefined) return this.#removeWithoutHook(connection)
-    const payload = encodeValue([LEAVE_METHOD, reason])
+    const payload = encodeValue([LEAVE_METHOD, reason, !isAway(connection.stored)])
     const request = {
       op: 'call',
       key: room.key,
@@ -465,6 +483,11 @@ function connectionIn(bytes: Uint8Array): StoredConnection {
     if (!(error instanceof ModelError)) throw error
     return storedConnection({ gateway: NO_GATEWAY })
   }
+}
+
+/** Whether the connection is in its grace period. */
+function isAway({ gateway, graceMs }: StoredConnection): boolean {
+  return gateway === NO_GATEWAY && graceMs !== undefined
 }
 
 function mayPass(failure: Failure): boolean {
