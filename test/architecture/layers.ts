@@ -57,6 +57,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   // Its short names, such as `text` and `list`, would crowd the index.
   ['@halley/model/codecs', 'packages/model/src/wire/codecs.ts'],
   ['@halley/model/entries', 'packages/model/src/entries.ts'],
+  ['@halley/model/recovery', 'packages/model/src/recovery.ts'],
   ['@halley/model/retries', 'packages/model/src/retries.ts'],
   ['@halley/model/sessions', 'packages/model/src/sessions.ts'],
   ['@halley/model/spelling', 'packages/model/src/spelling.ts'],

@@ -5,11 +5,11 @@ import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { type Recovery, recoveryOf, recoveryPauseMs } from '@halley/model/recovery'
 import { WebSocketServer } from 'ws'
-import { LIMIT_MS, until } from '../../../test/support/wait.ts'
-import { STATUSES } from '../../gateway/src/errors/statuses.ts'
-import { CLIENT_ERRORS } from '../src/errors.ts'
-import { createClient } from '../src/index.ts'
-import { keepLive, type Live } from '../src/react/live.ts'
+import { CLIENT_ERRORS } from '../../packages/client/src/errors.ts'
+import { createClient } from '../../packages/client/src/index.ts'
+import { keepLive, type Live } from '../../packages/client/src/react/live.ts'
+import { STATUSES } from '../../packages/gateway/src/errors/statuses.ts'
+import { LIMIT_MS, until } from '../support/wait.ts'
 
 const CODES = [...new Set([...Object.keys(STATUSES), ...Object.keys(CLIENT_ERRORS)])]
 
