@@ -11,13 +11,14 @@ const workflow = (result: string) =>
     `export default async function flow(waits) { if (waits) await comet.receive('go'); return ${result} }`
   )
 
-test('a downgrade names the unfinished runs that have the standard streams, and needs --force', async () => {
+test('a downgrade names the unfinished runs that depend on the later rules, and needs --force', async () => {
   await using nodes = new Nodes({ n: 1, r: 1, w: 1 })
   await nodes.start('a')
   await nodes.found(1)
   const node = nodes.at('a')
   const streaming = await workflow("new Response('a').text()")
-  const codes = { streaming, earlier: withRules(streaming, RULES.first), plain: await workflow('1') }
+  const parent = await workflow("comet.workflow('plain', 'child').run(false)")
+  const codes = { parent, streaming, earlier: withRules(streaming, RULES.first), plain: await workflow('1') }
   for (const [name, code] of Object.entries(codes)) {
     await node.classes.deploy(name, { code })
     await node.workflow(name, 'waiting').start(true)
@@ -27,6 +28,9 @@ test('a downgrade names the unfinished runs that have the standard streams, and 
 
   const refused = await captured('downgrade', nodes.folderOf('a'))
   assert.match(refused.err, /DOWNGRADE_UNSAFE/)
-  assert.deepEqual(refused.err.match(/\w+\/(?:waiting|completed)/g), ['streaming/waiting'])
+  assert.deepEqual(refused.err.match(/\w+\/(?:waiting|completed)/g)?.sort(), [
+    'parent/waiting',
+    'streaming/waiting'
+  ])
   assert.equal((await captured('downgrade', nodes.folderOf('a'), '--force')).code, 0)
 })

@@ -113,3 +113,13 @@ test('the clock of a run that restarts after each signal is the real one', async
   const began = (await run.result()) as number
   assert.ok(Math.abs(network.time - began) < 200, `${began - network.time} ms ahead`)
 })
+
+test('a resumed run has the real time, and sleeps as long as it says', async (t) => {
+  const { network, run, deploy } = await startFlow(t, "await log.add('a')\nthrow new Error('a bug')")
+  await assert.rejects(run.run(null), { message: 'a bug' })
+  await network.advance('3d')
+  await deploy("await log.add('a')\nconst began = Date.now()\nawait comet.sleep('1h')\nreturn began")
+  const resumedAt = network.time
+  assert.equal((await run.resume()).state, 'waiting')
+  assert.ok(((await run.result()) as number) >= resumedAt)
+})

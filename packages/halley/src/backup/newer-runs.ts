@@ -6,9 +6,9 @@ import type { Storage } from '@halley/storage'
 import { orderDisk } from '../driver/disk/order-disk.ts'
 import { withStorages } from './folder.ts'
 
-/** Code that has streams, or may catch a `DOMException`. Other code does the same under both rules. */
+/** Code that has streams, child runs or locales, or may catch a `DOMException` or a bad progress. Other code does the same under both rules. */
 const DEPENDS_ON_RULES =
-  /^\/\/ halley globals: .*\bstreams\b|\b(?:DOMException|AbortSignal|AbortController|atob|btoa|structuredClone|crypto)\b/m
+  /^\/\/ halley globals: .*\bstreams\b|\b(?:DOMException|AbortSignal|AbortController|atob|btoa|structuredClone|crypto|localeCompare|toLocale\w+)\b|\b(?:workflow|progress)\(/m
 
 /**
  * The keys of such runs in the data folder of a stopped node. Runs that have failed count, because they may be resumed.

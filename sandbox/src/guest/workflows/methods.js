@@ -7,7 +7,7 @@ import { workflow } from './definition.js'
 import { outcomeOf } from './dispatch.js'
 import { readEffects, readEntry } from './journal.js'
 import { retryStep } from './replay.js'
-import { abandon, abandonSoon, advance, appendStart, endRun, hasEnded, takeInput } from './run.js'
+import { abandon, abandonSoon, advance, appendStart, endRun, hasEnded, resumeNow, takeInput } from './run.js'
 import { packed, real, refuse, shortened } from './values.js'
 
 /** @typedef {{ method(run: Run | NoRun, caller: Caller, ...args: unknown[]): unknown }['method']} RunMethod */
@@ -180,7 +180,7 @@ const PUBLIC = {
     delete run.endedAt
     delete run.error
     delete run.wakeAt
-    run.updatedAt = Date.now()
+    resumeNow(run)
     advance(run, undefined, true)
     return statusOf(run)
   }

@@ -8,7 +8,7 @@ import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'
 import { dispatch, notify } from './dispatch.js'
 import { execution, hasThrown } from './execution.js'
-import { amendEntry, append, removeEntry } from './journal.js'
+import { amendEntry, append, readEffects, readEntry, removeEntry } from './journal.js'
 import { catchUp } from './replay.js'
 import { currentProgress } from './reports.js'
 import { pending, unsent } from './steps.js'
@@ -89,6 +89,18 @@ const beginRound = (run) => {
   run.rules = rules
   run.restartedAt = run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
   amendEntry(run.first, { rules, at: run.updatedAt })
+}
+
+/**
+ * Moves the entry on which the run has failed to the present, or a sleep that fixed code begins there might be over at once. Not if steps
+ * have to be repeated, which may have the time in them. And not if that would fire a timeout ahead of a signal that came in time.
+ * @param {Run} run
+ */
+export const resumeNow = (run) => {
+  const { done, entries } = run
+  run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
+  if (done === entries || readEffects(done).began.length > 0) return
+  if (done === entries - 1 || readEntry(done).type !== 'timer') amendEntry(done, { at: run.updatedAt })
 }
 
 /** Tells the subscribers of a run that has ended, and then waits out its retention. @param {Run} run @param {number} endedAt */
