@@ -196,4 +196,15 @@ test('filters and lists', async (t) => {
       code: 'SCAN_EXCEEDED'
     })
   })
+
+  await t.test('during a rollout to a share, a filter sees the initial value of a new field', async () => {
+    const source = SOURCE.replace("team = ''", "team = ''; level = 3").replace(
+      "['labels', 'owner']",
+      "['labels', 'level']"
+    )
+    await a.classes.deploy('issue', { code: await classCode(source), percent: 50 })
+    const all = await b.classes.count('issue', 'ranked')
+    assert.equal(await b.classes.count('issue', 'ranked', { filter: { level: 3 } }), all)
+    assert.equal(await b.classes.count('issue', 'ranked', { filter: { level: null } }), 0)
+  })
 })

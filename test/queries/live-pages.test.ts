@@ -1,5 +1,5 @@
 // The live pages of `usePaginatedQuery`, compared with a plain model. The pages and cursors are a node's real ones. The groups are a sorted
-// list, which ignores `spans` as a leader of 0.3.0 does, and the watches report in a drawn order.
+// list, which ignores `spans` as a leader of 0.3.0 does, and the watches report in a drawn order. Set SEEDS for a wider search.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
@@ -41,27 +41,24 @@ function start(t: TestContext, query: IndexQuery) {
     }
   }
   const watches = new Set<() => Promise<void>>()
-  const source: PageSource<IndexItem> = {
-    read: (after) => readPage(index, { ...world.query, after }),
-    watch(after, show) {
-      let last: string | undefined
-      let value: Page<IndexItem> | undefined
-      const report = async () => {
-        const state = world.refusal
-          ? { ...(value && { value }), error: world.refusal }
-          : await source.read(after as string).then(
-              (value) => ({ value }),
-              (error) => ({ error })
-            )
-        if (last === JSON.stringify(state)) return
-        last = JSON.stringify(state)
-        if ('value' in state) value = state.value
-        show({ ...state, isLoading: false })
+  const source: PageSource<IndexItem> = (after, show) => {
+    let last: string | undefined
+    let value: Page<IndexItem> | undefined
+    const report = async () => {
+      let error = world.refusal
+      try {
+        if (error === undefined) value = await readPage(index, { ...world.query, after })
+      } catch (thrown) {
+        error = thrown as Error
       }
-      watches.add(report)
-      world.signOut = () => show({ isLoading: true })
-      return { retry() {}, stop: () => watches.delete(report) }
+      const state = { ...(value && { value }), ...(error && { error }), isLoading: false }
+      if (last === JSON.stringify(state)) return
+      last = JSON.stringify(state)
+      show(state)
     }
+    watches.add(report)
+    world.signOut = () => show({ isLoading: true })
+    return { retry() {}, stop: () => watches.delete(report) }
   }
   const world = {
     ...{ query, model, watches, refusal: undefined as Error | undefined, check: (_: string[]) => {} },
@@ -83,7 +80,7 @@ function start(t: TestContext, query: IndexQuery) {
       await settled()
     },
     async settle() {
-      for (let round = 0; round < 3; round++) {
+      for (let round = 0; round < 5; round++) {
         for (const report of watches) await report()
         await world.tick()
       }
@@ -166,6 +163,19 @@ test('a list stays bounded: empty pages are joined, and a flood of items is not 
   world.fill(-100, 0)
   await world.settle()
   assert.deepEqual([world.ids().length, world.ids().at(-1), world.state.hasMore], [42, 'i-59', true])
+})
+
+test('the last item of a page stays while it moves to the only other page', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const world = start(t, { limit: 2 })
+  world.fill(0, 3)
+  await world.settle()
+  await world.loadMore()
+  world.set('i2', { team: 'a', rank: -1, open: true })
+  world.check = (ids) => assert.deepEqual(ids.toSorted(), ['i0', 'i1', 'i2'])
+  await [...world.watches][1]!()
+  await world.settle()
+  assert.deepEqual(world.ids(), ['i2', 'i0', 'i1'])
 })
 
 test('a refusal hides the items, an outage keeps them, and outdated cursors begin the list again', async (t) => {

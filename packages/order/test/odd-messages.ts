@@ -87,7 +87,7 @@ export function busyCluster(): Cluster {
   for (const query of ofRooms) cluster.answer('b', (core, done) => core.ask({ ...query, group: 0 }, done))
   const [id, span] = ['d'.repeat(16), { after: '', before: '\xff', reverse: false }]
   const questions: IndexQuestion[] = [
-    { op: 'page', id, span, limit: 5 },
+    { op: 'page', id, span, limit: 5, spans: [{ after: 'a', before: 'b' }] },
     { op: 'count', id, span },
     { op: 'watch', id, stamps: [] }
   ]

@@ -33,10 +33,6 @@ export function useWatch<Args extends unknown[], T>(
 /** The same for a query function: `useQuery(client.queries<typeof Lot>('lot').endingSoon)`. */
 export const useQuery = useWatch
 
-interface Paginated<Args extends unknown[], Item extends Identified> extends Watchable<Args, Page<Item>> {
-  (...args: Args): Promise<Page<Item>>
-}
-
 /** All parameters but the last, which is the cursor. Optional ones have to be given too, or the cursor would take their place. */
 type BeforeCursor<Args> = { [At in keyof Args]-?: [Args[At]] } extends [...infer Leading, [infer Cursor]]
   ? string | undefined extends Cursor
@@ -54,7 +50,7 @@ const LOADING_PAGES = { ...NO_PAGES, isLoading: true } as const
  * `after?: string` as its last parameter, passes it to `query`, and returns the page.
  */
 export function usePaginatedQuery<Args extends unknown[], Item extends Identified>(
-  method: Paginated<Args, Item> | Skipped,
+  method: Watchable<Args, Page<Item>> | Skipped,
   ...args: BeforeCursor<Args>
 ): LivePages<Item> {
   return useShared(method ? pagesOf(method, args) : undefined, method ? LOADING_PAGES : NO_PAGES)
@@ -181,15 +177,12 @@ function watchOf<Args extends unknown[], T>(method: Watchable<Args, T>, args: Ar
 }
 
 function pagesOf<Args extends unknown[], Item extends Identified>(
-  method: Paginated<Args, Item>,
+  method: Watchable<Args, Page<Item>>,
   args: readonly unknown[]
 ): Subscription<LivePages<Item>> {
   const withCursor = (cursor?: string) => (cursor === undefined ? args : [...args, cursor]) as Args
   const { client, key } = watchOf(method, withCursor())
-  const source: PageSource<Item> = {
-    read: (cursor) => method(...withCursor(cursor)),
-    watch: (cursor, show) => watchOf(method, withCursor(cursor)).start(show)
-  }
+  const source: PageSource<Item> = (cursor, show) => watchOf(method, withCursor(cursor)).start(show)
   const start: Subscription<LivePages<Item>>['start'] = (show) => {
     const list = new PagedList(source, show)
     return { handle: undefined, retry: () => list.retry(), stop: () => list.stop() }

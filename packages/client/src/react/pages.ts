@@ -31,11 +31,11 @@ export interface LivePages<Item> {
   loadMore(): void
 }
 
-/** The query function, with all arguments but its cursor. */
-export interface PageSource<Item extends Identified> {
-  read(cursor: string): Promise<Page<Item>>
-  watch(cursor: string | undefined, show: (state: Live<Page<Item>>) => void): Watch
-}
+/** Watches the query function, with this cursor behind its other arguments. */
+export type PageSource<Item extends Identified> = (
+  cursor: string | undefined,
+  show: (state: Live<Page<Item>>) => void
+) => Watch
 
 interface Watch {
   retry(): void
@@ -53,6 +53,8 @@ interface Part<Item> {
   items: readonly Item[]
   /** How many splits in a row have led to it. */
   splits: number
+  /** Its items are still those of two watches. */
+  isJoined?: boolean
 }
 
 interface Watched<Item> extends Part<Item> {
@@ -78,6 +80,7 @@ export class PagedList<Item extends Identified> {
   /** The ids that are shown as they were. */
   #doubted = new Set<string>()
   #isConfirming = false
+  readonly #reads = new Set<Watch>()
   #restartMs = 0
   #restart: ReturnType<typeof setTimeout> | undefined
 
@@ -95,6 +98,7 @@ export class PagedList<Item extends Identified> {
     clearTimeout(this.#restart)
     this.#replace(0, Infinity)
     this.#doubted.clear()
+    for (const read of this.#reads) read.stop()
   }
 
   readonly #loadMore = (): void => {
@@ -115,7 +119,7 @@ export class PagedList<Item extends Identified> {
       const { after, until } = part
       const cursor = until === undefined ? after || undefined : `${after}.${until}`
       let hadValue = false
-      const watch = this.#source.watch(cursor, ({ value, error, isLoading }) => {
+      const watch = this.#source(cursor, ({ value, error, isLoading }) => {
         if (!this.#parts.includes(one)) return
         // A watch drops its value when the user changes, and that user's items must go with it.
         const isForgotten = isLoading || (error !== undefined && hadValue && value === undefined)
@@ -148,14 +152,14 @@ export class PagedList<Item extends Identified> {
       return endsHere ? this.#replace(at, Infinity, first) : this.#replace(at, 1, first, rest)
     }
 
-    Object.assign(part, { items, splits: 0, hasNext: Boolean(page.next) })
+    Object.assign(part, { items, splits: 0, isJoined: false, hasNext: Boolean(page.next) })
     // A page that has always been empty may be so because its filter has scanned all that it may.
     if (items.length > 0 || before.length === 0) return
     const from = Math.max(0, at - 1)
     const [first, second] = this.#parts.slice(from)
     if (first === undefined || second?.until === undefined) return
     const joined = { after: first.after, until: second.until, items: [...first.items, ...second.items] }
-    this.#replace(from, 2, { ...joined, splits: 0 })
+    this.#replace(from, 2, { ...joined, splits: 0, isJoined: true })
   }
 
   /** The cursors belong to another query by now: the user has changed, or a deploy has changed the index. */
@@ -177,7 +181,7 @@ export class PagedList<Item extends Identified> {
     const refusal = errors.find((error) => isThrown(error) || isRefusedCursor(error))
     const reported = refusal ? [] : parts.flatMap(({ items }) => items)
     this.#doubted = new Set()
-    if (parts.length > 1 && !refusal) {
+    if ((parts.length > 1 || parts[0]?.isJoined) && !refusal) {
       const [were, are] = [countsOf(this.#shown), countsOf(reported)]
       for (const id of [...were.keys(), ...are.keys()]) {
         const count = are.get(id) ?? 0
@@ -218,11 +222,24 @@ export class PagedList<Item extends Identified> {
   }
 
   async #read({ after, until }: Pick<Part<Item>, 'after' | 'until'>, splits = 0): Promise<readonly Item[]> {
-    if (until === undefined || splits > MAX_SPLITS) return []
-    const page = await this.#source.read(`${after}.${until}`)
+    if (this.#parts.length === 0 || until === undefined || splits > MAX_SPLITS) return []
+    const page = await this.#fresh(`${after}.${until}`)
     const cut = cutOf(page, after, until)
     if (cut === undefined) return page.items
     return [...page.items, ...(await this.#read({ after: cut, until }, splits + 1))]
+  }
+
+  /** The first result of a new watch is as fresh as that of a call, but all who watch the page at a node share its cost. */
+  #fresh(cursor: string): Promise<Page<Item>> {
+    return new Promise((resolve, reject) => {
+      const read = this.#source(cursor, ({ value, error }) => {
+        this.#reads.delete(read)
+        read.stop()
+        if (error === undefined && isPage(value)) resolve(value as Page<Item>)
+        else reject(error ?? notPage())
+      })
+      this.#reads.add(read)
+    })
   }
 }
 
