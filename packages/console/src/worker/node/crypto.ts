@@ -57,3 +57,10 @@ function refuse(): never {
 }
 
 export { refuse as createPrivateKey, refuse as generateKeyPairSync, refuse as sign }
+
+/** Only the cursors of indexes need these, and the worker runs no queries. */
+function unsupported(): never {
+  throw new Error('the console cannot seal cursors')
+}
+
+export { unsupported as createCipheriv, unsupported as createHmac, unsupported as timingSafeEqual }
