@@ -11,6 +11,8 @@ export interface IndexDeclaration {
   readonly where?: string | Readonly<Record<string, null | boolean | number | string>>
   /** Further fields that a query returns. */
   readonly with?: readonly string[]
+  /** A call fails with `UNIQUE_TAKEN` if it would give its instance a key that another has. Keys with a null are exempt. */
+  readonly unique?: boolean
 }
 
 /** Declares the indexes of a class: `static indexes = indexes({ best: { key: ['score'] } })`. The bundler reads them from the source. */

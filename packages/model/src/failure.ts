@@ -147,6 +147,12 @@ export const FAILURES = {
     means: 'a count with a filter would have to scan more entries than one query may; details: allowed',
     advice: 'Put the fields of the filter into the key of an index, and select them with `where`.'
   },
+  UNIQUE_TAKEN: {
+    means:
+      'the call would give the instance a key of a [unique index](../build/indexes.md#unique-keys) that another instance has; nothing was changed; details: index',
+    advice:
+      'Use another value. If the key is a field’s initial value, such as empty text, make that `null` instead.'
+  },
   INDEX_BUILDING: {
     means:
       'some groups have not built the index yet, or some instances have a version with [other fields](../build/indexes.md#changing-an-indexed-field); details: ready and groups, or version',
@@ -154,7 +160,7 @@ export const FAILURES = {
   },
   INDEX_UNSUPPORTED: {
     means:
-      'a member of a group has no indexes, because it runs a [version](../operate/versions.md) before 0.3.0',
+      'a member of the cluster runs a [version](../operate/versions.md) without indexes (before 0.3.0), or without unique ones (0.3.0)',
     advice: 'Update all nodes.'
   },
   // messages and webhooks

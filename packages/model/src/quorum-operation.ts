@@ -67,6 +67,8 @@ export interface Commit {
   readonly byGet?: true
   /** The visitor whose call made the change. It is charged for the storage (shares.ts). */
   readonly visitor?: string
+  /** The state that an upgrade has left for the rest of the event. A unique index takes its keys even if they are duplicates. */
+  readonly upgradedState?: EncodedValue
   /** The messages and webhooks of an ordered object. */
   readonly sending?: Sending
   /** Present, though perhaps empty, if the event has broadcast or has changed a connection of its room. */

@@ -388,6 +388,7 @@ export class Objects {
   uncommitted(id: number, failure: Failure, mayBeVisible = false): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'committing') return
+    if (REFUSED_BY_INDEX.has(failure.code)) return this.#refusedByIndex(turn, failure)
     const fail = (writer: Turn): void => {
       writer.batch?.discard()
       // No other coordinator repeats a write that had permission, so the client is told that its write may still become visible.
@@ -405,6 +406,17 @@ export class Objects {
     this.#runAgainAlone(shared, again)
     for (const member of failed) fail(member.turn)
     this.#pass(turn.request.key, SHARED)
+  }
+
+  /** The handler is at fault, so its instance's log shows the failure. A timer is put off as if it had thrown, and holds up no other. */
+  #refusedByIndex(turn: Turn, failure: Failure): void {
+    const { id, invocation, outcomes } = turn
+    const last = outcomes.at(-1)
+    turn.batch?.discard()
+    if (invocation !== undefined) this.#emit(violationEffect(id, invocation, failure))
+    if (invocation?.event !== 'timer' || !last?.ok) return this.#end(turn, { ok: false, failure }, true)
+    outcomes[outcomes.length - 1] = { ok: false, failure, usage: last.usage }
+    this.#advance(turn)
   }
 
   /** Bytes of the object were sent to other nodes, as its handlers asked. */
@@ -576,6 +588,7 @@ export class Objects {
     if (record.siblings.length > 0 && formerQuorum.n > quorum.n) commit.formerN = formerQuorum.n
     if (isGetOrCall(turn.request)) commit.byGet = true
     if (turn.visitor !== undefined) commit.visitor = turn.visitor
+    if (step.upgradedState !== undefined) commit.upgradedState = step.upgradedState
     if (attached.length > 0) commit.attached = attached
     if (sending !== undefined) commit.sending = sending
     if (broadcasts !== undefined) commit.broadcasts = broadcasts
@@ -712,6 +725,8 @@ function isEmpty({ code, value, restored, over }: PutRequest): boolean {
   if (over === undefined) return (code ?? value ?? restored) === undefined
   return (over === 'set' ? value : code) === undefined
 }
+
+const REFUSED_BY_INDEX: ReadonlySet<string> = new Set(['INDEX_KEY_INVALID', 'UNIQUE_TAKEN'])
 
 /** After a pause, the node receives its whole backlog within this time. */
 const BACKLOG_MS = 5_000

@@ -101,6 +101,8 @@ export type Step =
       /** Stored with `local`, if they have changed. */
       readonly ticks?: Ticks
       readonly quorum: Quorum
+      /** If the event has upgraded its instance: the state right after that. */
+      readonly upgradedState?: EncodedValue
       /** Whether selectReplicas runs after the commit. */
       readonly selects?: true
       /** The nodes that selectReplicas has chosen. */

@@ -45,7 +45,7 @@ import { LocalGroups, membersOn } from './groups/local-groups.ts'
 import type { Placement } from './groups/reconfiguration.ts'
 import { Background } from './indexes/background.ts'
 import { askAllGroups } from './indexes/fan-out.ts'
-import type { IndexAnswer, IndexCatalog, IndexQuestion } from './indexes/format.ts'
+import type { AnyIndexQuestion, IndexAnswer, IndexCatalog } from './indexes/format.ts'
 import { IndexServer } from './indexes/server.ts'
 import type { OrderedEvent } from './objects/service.ts'
 import { ORDER_COUNTS, type OrderOptions } from './options.ts'
@@ -255,7 +255,7 @@ export class Order {
     )
   }
 
-  #askAboutIndex(question: IndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
+  #askAboutIndex(question: AnyIndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
     if (this.groups === undefined) return done(NO_GROUPS)
     const isLegacy = this.#init.placement.versions.readByAll() < FORMS.fields
     const readable = isLegacy ? { ...question, types: undefined, spans: undefined } : question
@@ -517,7 +517,7 @@ export class Order {
   }
 
   #open(): void {
-    const { secret, emit } = this.#init
+    const { secret, placement, emit } = this.#init
     this.#members = new LocalGroups({
       ...this.#init,
       counts: this.counts,
@@ -525,7 +525,10 @@ export class Order {
       indexing: {
         catalog: () => this.#init.indexes?.() ?? NO_CATALOG,
         background: this.#background,
-        changed: (id) => this.#indexServer.changed(id)
+        changed: (id) => this.#indexServer.changed(id),
+        // A member of 0.3.0 could neither read the question nor enforce the answer.
+        askAllGroups: (question, done) =>
+          placement.versions.readByAll() < FORMS.fields ? done(TOO_NEW) : this.#askAboutIndex(question, done)
       },
       prng: createPrng(`${secret} ${this.#drawn++}`),
       unique: () => this.#unique(),

@@ -85,7 +85,7 @@ function read(
       throw module.mistake(place, `the index ${name} ${why}`)
     }
     if (Object.hasOwn(definitions, name)) refuse('is declared twice')
-    if (Object.hasOwn(literal ?? {}, 'types')) refuse('has "types"; known are key, where and with')
+    if (Object.hasOwn(literal ?? {}, 'types')) refuse('has "types"; known are key, where, with and unique')
     try {
       definitions = parseIndexDefinitions({ ...definitions, [name]: literal })
     } catch (error) {

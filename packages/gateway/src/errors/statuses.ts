@@ -63,6 +63,7 @@ export const STATUSES = {
   REQUEST_SLOW: 408,
   // The request conflicts with the current state of the object, the ring or the disk. The client has to check that state first.
   CONFLICT: 409,
+  UNIQUE_TAKEN: 409,
   SUPERSEDED: 409,
   OWN_COPY_UNAVAILABLE: 409,
   COMPACTION_REFUSED: 409,

@@ -170,6 +170,7 @@ export const ERRORS_OF = {
     'ROW_TOO_LARGE',
     'ROWS_EXCEEDED',
     'INDEX_KEY_INVALID',
+    'UNIQUE_TAKEN',
     'ROWS_FULL'
   ]
 } as const satisfies Readonly<Record<string, readonly AnsweredCode[]>>

@@ -26,6 +26,8 @@ export interface IndexDefinition {
   readonly where?: string | Readonly<Record<string, null | boolean | number | string>>
   /** Further fields of the instance that an entry carries. */
   readonly with?: readonly string[]
+  /** No call may give an instance a key that another has, unless the key has a null. */
+  readonly unique?: boolean
   /** The types of the key's fields, or of their items, where the deploy can know them. A call that stores another type, except null, fails. */
   readonly types?: Readonly<Record<string, IndexType>>
 }
@@ -150,6 +152,15 @@ export interface IndexStatus {
   readonly failures: readonly { readonly id: string; readonly reason: string }[]
   /** On an open network: the groups that refused this node, as `group 3`. The state and the counts are those of the others. */
   readonly silent?: readonly string[]
+  /** Of a unique index that is built, and only in the status of its class. */
+  readonly duplicates?: Duplicates
+}
+
+/** The keys of a unique index that several instances share. */
+export interface Duplicates {
+  readonly keys: number
+  /** For the first few keys: the number of their instances, and the first ids. */
+  readonly named: readonly { readonly instances: number; readonly ids: readonly string[] }[]
 }
 
 export function declaredTypes({ key, types = {} }: IndexDefinition): KeyTypes {
@@ -176,8 +187,10 @@ export function parseIndexDefinition(name: string, value: unknown): IndexDefinit
   if (!/^[a-z]\w{0,63}$/i.test(name))
     refuse('needs a name of up to 64 ASCII letters, digits and underscores, which begins with a letter')
   if (!isPlainObject(value)) return refuse("must be an object such as { key: ['score'] }")
-  const { key, where, with: carried, types, ...rest } = value
-  for (const other of Object.keys(rest)) refuse(`has "${other.slice(0, 80)}"; known are key, where and with`)
+  const { key, where, with: carried, unique = false, types, ...rest } = value
+  for (const other of Object.keys(rest))
+    refuse(`has "${other.slice(0, 80)}"; known are key, where, with and unique`)
+  if (typeof unique !== 'boolean') refuse('can have only true or false in "unique"')
 
   const fields = (list: unknown, what: string, least: number, most: number): string[] => {
     if (!Array.isArray(list) || list.length < least || list.length > most)
@@ -199,6 +212,7 @@ export function parseIndexDefinition(name: string, value: unknown): IndexDefinit
     key: keyFields,
     ...(where !== undefined && { where: where as NonNullable<IndexDefinition['where']> }),
     ...(carried !== undefined && { with: fields(carried, 'with', 0, INDEX_LIMITS.otherFields) }),
+    ...(unique === true && { unique }),
     ...(types !== undefined && { types: types as NonNullable<IndexDefinition['types']> })
   }
 }

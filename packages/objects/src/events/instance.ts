@@ -130,7 +130,9 @@ function upgradeStep<C extends EventContext>(
     after[live.indexOf(version)] = upgraded
     made.set(upgraded, dotsOf(ctx, version))
   }
-  return nextStage({ ...ctx, live: after, made }, runs, event)
+  const step = nextStage({ ...ctx, live: after, made }, runs, event)
+  const [first] = made.keys()
+  return step.do === 'commit' && first !== undefined ? { ...step, upgradedState: first.state } : step
 }
 
 function upgradedVersion(

@@ -4,20 +4,21 @@
 import type { Failure, NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
 import {
+  type AnyIndexQuestion,
   EMPTY_ANSWER,
   type IndexAnswer,
-  type IndexQuestion,
   type IndexResult,
   type PartialAnswer
 } from './format.ts'
 import { distinctVersions, merged, NAMED_FAILURES } from './reads.ts'
+import { lowestRival } from './rivals.ts'
 import type { IndexServer } from './server.ts'
 
 export function askAllGroups(
   router: Router,
   server: IndexServer,
   count: number,
-  { types, spans, ...question }: IndexQuestion,
+  { types, spans, ...question }: AnyIndexQuestion,
   done: (answer: IndexAnswer | Outcome) => void
 ): void {
   const results: IndexResult[] = []
@@ -94,12 +95,13 @@ function isRefusal(outcome: Outcome): boolean {
   return 'response' in outcome && !outcome.response.ok && outcome.response.failure.code === 'NOT_A_HOME'
 }
 
-function joined(question: IndexQuestion, results: readonly IndexResult[]): PartialAnswer {
+function joined(question: AnyIndexQuestion, results: readonly IndexResult[]): PartialAnswer {
   const versions = distinctVersions(results.map((result) => result.versions))
   const answer = {
     ...EMPTY_ANSWER,
     stalled: results.find(({ stalled }) => stalled)?.stalled,
-    ...(versions && { versions })
+    ...(versions && { versions }),
+    ...lowestRival(results.flatMap(({ rival }) => rival ?? []))
   }
   for (const result of results)
     for (const name of ['ready', 'count', 'unindexed', 'scanned', 'bytes'] as const)

@@ -142,16 +142,23 @@ const INDEX_QUESTION = merged(
     count: struct({ span: SPAN }),
     status: struct({}),
     /** A long poll. It is answered when the stamp of a group is not the one in this list, by the group's number, or after some seconds. */
-    watch: struct({ stamps: STAMPS })
+    watch: struct({ stamps: STAMPS }),
+    /** Who has or claims these keys of a unique index, for a claim in this group (claims.ts). The count is 0 unless one is taken. */
+    rivals: struct({ keys: list(BOUND, INDEX_LIMITS.entries), group: GROUP })
   })
 )
 
-export type IndexQuestion = TypeOf<typeof INDEX_QUESTION> & {
+export type AnyIndexQuestion = TypeOf<typeof INDEX_QUESTION> & {
   /** Also asks for the census. A count then leaves out the entries with other types, and `unindexed` includes their instances. */
   readonly types?: KeyTypes | undefined
   /** The parts of a page's span that are wanted, in its direction. While a member runs 0.3.0, the answer has the whole span. */
   readonly spans?: readonly Span[] | undefined
 }
+
+/** Only a leader asks for rivals. */
+export type RivalsQuestion = Extract<AnyIndexQuestion, { readonly op: 'rivals' }>
+
+export type IndexQuestion = Exclude<AnyIndexQuestion, RivalsQuestion>
 
 /** Says that a member is in a term, or asks whether it is. `nonce` is the beginning of the member's id, without its node. */
 const TERM_CHECK = struct({ group: GROUP, epoch: COUNTER, term: COUNTER, nonce: ID })
@@ -208,6 +215,8 @@ const FINDINGS = flagged({
   stalled: optional(text(REASON_CHARACTERS)),
   /** The versions that the instances have, if the request has `types` and all these groups have counted them. */
   versions: optional(list(struct({ version: whole(), hash: SHA_256 }), NAMED_VERSIONS)),
+  /** The lowest group that claims one of the keys, apart from the one that asks for rivals. */
+  rival: optional(GROUP),
   /** The range has further entries. */
   hasMore: BOOLEAN,
   /** Of a page: the first entries, in its direction. Of a status: some ids of instances that are not indexed, with the reasons. */

@@ -8,23 +8,30 @@
 // damage. If the catalog still has it, it is then built again.
 import {
   bareKey,
+  type EncodedValue,
+  expiryOfEntry,
   type Failure,
   INDEX_LIMITS,
   type Indexed,
   Indexer,
+  itemOfEntry,
   type Key,
   keyText,
   LruMap,
   type Millis,
+  ModelError,
   NOT_INDEXED,
+  orderedKey,
   parseStub,
   type Sibling,
   type Span,
+  spanOfKey,
   textKey,
-  under
+  under,
+  uniqueKeyAt
 } from '@halley/model'
 import { type Change, changeBytes, numberKey, type Pair } from '../disk/journal.ts'
-import { unlessDamaged } from '../disk/layout.ts'
+import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import { KEYS, readVersion } from '../objects/format.ts'
 import { Codes } from '../objects/sources.ts'
 import type { Draft, Store } from '../objects/store.ts'
@@ -33,6 +40,7 @@ import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import type { Background } from './background.ts'
 import { Census, kindOf } from './census.ts'
+import { Claims, type ClaimsInit, type NewKeys } from './claims.ts'
 import {
   ENTRIES,
   FAILURES,
@@ -48,14 +56,14 @@ import {
 } from './format.ts'
 
 /** What the indexes of a node's groups share. */
-export interface IndexParts {
+export interface IndexParts extends Pick<ClaimsInit, 'askAllGroups'> {
   readonly catalog: () => IndexCatalog
   readonly background: Background
   /** A group's part of this index has another stamp. */
   readonly changed: (id: string) => void
 }
 
-export interface GroupIndexesInit {
+export interface GroupIndexesInit extends Omit<ClaimsInit, 'askAllGroups'> {
   readonly store: Store
   readonly leader: Leader
   readonly log: Log
@@ -81,6 +89,14 @@ export interface Slot {
   readonly pages: LruMap<string, { readonly stamp: number; readonly pairs: Pair[]; isWhole: boolean }>
 }
 
+/** What a draft does to the indexes, if they can take it. */
+interface Checked {
+  /** In bytes. */
+  readonly growth: number
+  /** It needs a claim to these (claims.ts). */
+  readonly newKeys: readonly NewKeys[]
+}
+
 /** What one step of a build or a sweep reads at most. It takes a few milliseconds. */
 const STEP = { instances: 200, keys: 1_000, bytes: 256 * 1024 }
 
@@ -91,6 +107,7 @@ const NO_SLOTS: readonly Slot[] = []
 const DAMAGED: Indexed = { ...NOT_INDEXED, failure: 'the instance is damaged on the disk' }
 
 export class GroupIndexes {
+  readonly claims: Claims
   readonly #init: GroupIndexesInit
   readonly #byId = new Map<string, Slot>()
   readonly #byClass = new Map<string, readonly Slot[]>()
@@ -103,6 +120,7 @@ export class GroupIndexes {
   constructor(init: GroupIndexesInit) {
     const { store, leader, log, epoch } = init
     this.#init = init
+    this.claims = new Claims({ ...init, askAllGroups: init.indexing.askAllGroups })
     const changes: Change[] = []
     for (const [key, bytes] of store.view.scan(under(INDEX_KEYS.head))) {
       const name = key.slice(INDEX_KEYS.head.length)
@@ -153,6 +171,30 @@ export class GroupIndexes {
     page.isWhole = page.pairs.length < CACHED.entries
   }
 
+  /** Whether an instance has this key. It may append entries. */
+  isTaken(slot: Slot, key: string): boolean {
+    for (let span = spanOfKey(key); ; ) {
+      const [entry] = this.scan(slot, ENTRIES, span)
+      if (entry === undefined) return false
+      if (!this.#removeIfExpired(slot, entry)) return true
+      span = { ...span, after: entry[0] }
+    }
+  }
+
+  /** The key of an expired instance is free only once the instance is removed, because the next leader's clock may be behind. */
+  #removeIfExpired({ head, totals }: Slot, entry: Pair): boolean {
+    const { store } = this.#init
+    if (totals.expiring === 0 || (expiryOfEntry(entry[1]) ?? Infinity) > store.time) return false
+    try {
+      return (
+        store.load(orderedKey(`${head.className}/${itemOfEntry(head.definition, entry).id}`)) === undefined
+      )
+    } catch (error) {
+      if (error instanceof Damaged || error instanceof ModelError) return false
+      throw error
+    }
+  }
+
   /** Creates and drops indexes, if the node's catalog has changed. It may append entries. */
   follow(): void {
     const { indexing, store, leader, log, epoch } = this.#init
@@ -162,8 +204,9 @@ export class GroupIndexes {
     const { revision, indexes } = catalog
     for (const slot of [...this.#byId.values()]) {
       if (revision <= slot.head.revision) continue
-      if (indexes.has(slot.head.id)) slot.head = { ...slot.head, revision }
-      else this.rebuild(slot)
+      const wanted = indexes.get(slot.head.id)
+      if (wanted === undefined) this.rebuild(slot)
+      else this.#keep(slot, wanted.definition, revision)
     }
     for (const [id, { className, definition }] of indexes) {
       if (this.#byId.has(id)) continue
@@ -189,6 +232,17 @@ export class GroupIndexes {
     this.#work()
   }
 
+  /** Uniqueness does not change the entries, so it begins and ends without a build. */
+  #keep(slot: Slot, definition: Head['definition'], revision: number): void {
+    slot.head = { ...slot.head, revision }
+    if (definition.unique === slot.head.definition.unique) return
+    this.#init.store.seal()
+    if (this.#byId.get(slot.head.id) !== slot) return
+    slot.head = { ...slot.head, definition }
+    this.#touch(slot)
+    this.#init.store.append([headChange(slot)])
+  }
+
   /** Drops the index. It is built again if the catalog has it. */
   rebuild(slot: Slot): void {
     this.#init.store.seal()
@@ -201,18 +255,30 @@ export class GroupIndexes {
   }
 
   /**
-   * By how many bytes a draft grows the indexes, or why they cannot take it. Only the instance's own code is refused, and only for a new
-   * fault. Otherwise an index could keep an instance from being imported, upgraded or repaired. A call that upgrades it may be refused,
-   * because the sweep of its class upgrades it anyway.
+   * What a draft does to the indexes, or why they cannot take it. Only the instance's own code is refused, and only for a new fault.
+   * Otherwise an index could keep an instance from being imported, upgraded or repaired. A call that upgrades it may be refused, because
+   * the sweep of its class upgrades it anyway.
+   *
+   * @param upgradedState the state between an upgrade and the rest of its event
    */
-  check({ key, before, after }: Draft, cause: 'call' | 'import' | 'other'): number | Failure {
+  check(
+    { key, before, after }: Draft,
+    cause: 'call' | 'import' | 'other',
+    upgradedState: EncodedValue | undefined
+  ): Checked | Failure {
     const slots = this.#slotsOf(key)
+    const newKeys: NewKeys[] = []
     let growth = 0
     for (const slot of slots) {
       if (isSame(slot, before, after)) continue
       const id = bareKey(key).slice(slot.head.className.length + 1)
       const [was, is] = [indexedIn(slot, id, before), indexedIn(slot, id, after)]
       growth += is.bytes - was.bytes
+      if (slot.head.definition.unique && cause !== 'import') {
+        const upgraded = upgradedState ? slot.indexer.of(id, upgradedState, undefined) : NOT_INDEXED
+        const keys = keysAdded(slot, is, [was, upgraded])
+        if (keys.length > 0) newKeys.push({ ...this.#described(slot), keys })
+      }
       const isUpgrade = before !== undefined && before.code?.hash !== after?.code?.hash
       if (cause === 'import' || was.failure !== undefined || (isUpgrade && cause !== 'call')) continue
       const version = parseStub(after?.code?.source)?.version ?? 0
@@ -226,7 +292,13 @@ export class GroupIndexes {
       const message = `the index ${declared.name} cannot hold the instance: ${reason}. Nothing was changed`
       return { code: 'INDEX_KEY_INVALID', message, details: { index: declared.name } }
     }
-    return growth
+    return { growth, newKeys }
+  }
+
+  /** Only the catalog has the name of an index, and this node's copy may be older than the index. */
+  #described({ head: { id, definition } }: Slot): Omit<NewKeys, 'keys'> {
+    const declared = [...(this.#catalog?.indexes.get(id)?.declared.values() ?? [])]
+    return { id, name: declared.at(-1)?.name ?? id, fields: definition.key }
   }
 
   /** Adds what the next entry has to change in the indexes, because it changes this object. An index without room is built again. */
@@ -255,6 +327,7 @@ export class GroupIndexes {
 
   close(): void {
     this.#isOver = true
+    this.claims.close()
     for (const id of this.#byId.keys()) this.#init.indexing.changed(id)
   }
 
@@ -425,6 +498,13 @@ function indexedIn({ indexer, recent }: Slot, id: string, version: Sibling | und
   const indexed = indexer.of(id, version.state, version.expiresAt)
   if (recent.push([version, indexed]) > 2) recent.shift()
   return indexed
+}
+
+/** The unique keys that an instance has now, and had in none of its earlier states. */
+function keysAdded({ head }: Slot, is: Indexed, earlier: readonly Indexed[]): string[] {
+  return [...is.entries.keys()]
+    .filter((position) => !earlier.some(({ entries }) => entries.has(position)))
+    .flatMap((position) => uniqueKeyAt(head.definition, position) ?? [])
 }
 
 function sumFailure(slots: readonly Slot[], id: string, version: Sibling | undefined): string | undefined {

@@ -63,7 +63,7 @@ export function answerFrom(
       stalled: sources.find(({ slot }) => slot?.stalled)?.slot?.stalled,
       entries: sources.values().flatMap(failuresOf).take(NAMED_FAILURES).toArray()
     }
-  if (question.op === 'watch' || built.length < sources.length) return answer
+  if (!('span' in question) || built.length < sources.length) return answer
   const damaged = new Set<Built>()
   const scan = (source: Built, span: Span) => {
     const { indexes, slot } = source

@@ -16,6 +16,7 @@ import type { Leader } from '../raft/leader.ts'
 import { allVoters, isMajority, type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
 import { EMPTY_ANSWER, type IndexRequest, type TermCheck } from './format.ts'
 import { answerFrom, type Source } from './reads.ts'
+import { rivalsIn } from './rivals.ts'
 
 export interface IndexServerInit {
   readonly self: NodeId
@@ -234,11 +235,12 @@ export class IndexServer {
     const sources = led.map(({ group, service: { indexes } }): Source => {
       return { group, indexes, slot: indexes.slotOf(request.question.id) }
     })
+    const { question } = request
     const result: Result = {
       kind: 'indexed',
       missed: missedBy(asker),
       rest: [],
-      ...answerFrom(sources, request)
+      ...(question.op === 'rivals' ? rivalsIn(sources, question) : answerFrom(sources, request))
     }
     // If this node has asked itself, the rest of a count would follow in the same step.
     const reply: Asker['reply'] =

@@ -31,6 +31,7 @@ import {
 } from '@halley/model'
 import type { Change, Journal } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
+import { type Claim, covers, type NewKeys } from '../indexes/claims.ts'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
 import type { DeadKind } from '../outbox/dead-letters.ts'
 import type { Backlog } from '../outbox/format.ts'
@@ -124,6 +125,8 @@ interface Run extends Reading {
   hasBegun?: true
   /** Why it must not run. That leaves no receipt. */
   refusal?: Failure | undefined
+  /** To the unique keys that it gives its instance. */
+  claim?: Claim
 }
 
 interface Voters extends Pick<ReadObject, 'quorum' | 'list'> {
@@ -245,8 +248,9 @@ export class Service {
 
   /** When `tick` is due. */
   get deadline(): Millis {
-    if (!this.#hasRoom || this.#cuts.isPaused) return Number.POSITIVE_INFINITY
-    return Math.min(this.#init.now() + Math.max(0, this.#timers.dueIn), this.#outbox.deadline)
+    const { deadline } = this.indexes.claims
+    if (!this.#hasRoom || this.#cuts.isPaused) return deadline
+    return Math.min(deadline, this.#init.now() + Math.max(0, this.#timers.dueIn), this.#outbox.deadline)
   }
 
   get backlog(): Backlog | undefined {
@@ -300,6 +304,7 @@ export class Service {
   }
 
   tick(): void {
+    this.indexes.claims.tick()
     // Timers wait too. What they send would overtake the imported messages of their objects.
     if (this.#cuts.isPaused) return
     if (this.#hasRoom) this.#timers.run()
@@ -362,7 +367,12 @@ export class Service {
     const earlier = identified.names.map((name) => this.#byName.get(name)).find((one) => one !== undefined)
     if (earlier !== undefined) {
       if (earlier.waiting.length >= WAITING_ATTEMPTS) this.#answer(requester, failed(BUSY))
-      else earlier.waiting.push(() => this.#admit(requester, request, caller))
+      else
+        earlier.waiting.push(() => {
+          // If this attempt waited for the claim as well, its client would time out without learning that nothing was done.
+          if (earlier.claim?.failure?.code === 'BUSY') this.#fail(requester, earlier.claim.failure)
+          else this.#admit(requester, request, caller)
+        })
       return
     }
     const found = this.#readOrRetire(() => ({ response: this.#receipts.find(identified) }))
@@ -537,7 +547,7 @@ export class Service {
   #commit(
     run: Run,
     request: EventRequest,
-    { key, base, edits, attached, visitor }: Commit
+    { key, base, edits, attached, visitor, upgradedState }: Commit
   ): ReturnType<OrderedEvent['commit']> {
     const found = this.#load(request)
     if ('code' in found) return found
@@ -554,12 +564,27 @@ export class Service {
     const version = this.#store.next(life === undefined ? content : { ...content, ...life })
     const draft = { key, before, after: version.kind === 'value' ? version : undefined, attached, staged }
     const cause = request.op === 'call' ? 'call' : restored === undefined ? 'other' : 'import'
-    const growth = this.#misread(run, key) ?? this.indexes.check(draft, cause)
-    if (typeof growth !== 'number') return growth
+    const checked = this.#misread(run, key) ?? this.indexes.check(draft, cause, upgradedState)
+    if ('code' in checked) return checked
+    const { growth, newKeys } = checked
+    const obstacle = newKeys.length === 0 ? undefined : this.#claim(run, newKeys)
+    if (obstacle !== undefined) return obstacle
     const failure = this.#readOrRetire(() => this.#store.roomFailure(draft, visitor, undefined, growth))
     if (failure !== undefined) return failure
     run.draft = draft
     return { record: this.#store.recordOf(version), dots: [version.dot] }
+  }
+
+  /** Undefined if the event may take these unique keys. */
+  #claim(run: Run, newKeys: readonly NewKeys[]): Failure | Postponed | undefined {
+    const { claims } = this.indexes
+    if (run.claim !== undefined && covers(run.claim, newKeys)) return run.claim.failure
+    return {
+      until(retry) {
+        if (run.claim !== undefined) claims.release(run.claim)
+        run.claim = claims.make(newKeys, retry)
+      }
+    }
   }
 
   #end(run: Run, request: EventRequest, response: ClientResponse | undefined): void {
@@ -575,6 +600,7 @@ export class Service {
         : undefined
     if (failure !== undefined) this.#fail(requester, failure)
     else this.#conclude(run, request, response)
+    if (run.claim !== undefined) this.indexes.claims.release(run.claim)
     if (request.op === 'tick') this.#timers.ended(request.key, draft !== undefined)
     run.ended?.(failure === undefined ? response : undefined)
     this.#init.touched()

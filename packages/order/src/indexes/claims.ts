@@ -1,0 +1,190 @@
+// Keeps the keys of unique indexes unique, for one term of a group's leader. An event that gives its instance a new key needs a claim
+// before it may commit. The leader announces the claim in its memory, and then asks all groups who has the key, or has announced it.
+//
+//   announced ──► ask ──► an instance has the key ─────► UNIQUE_TAKEN
+//       ▲          ├────► nobody has or claims it ─────► commit. The claim ends when the entry is in the log
+//       │          ├────► a higher group claims it ────► ask again
+//       │          └────► a lower group claims it ─────► withdrawn: ask until no group claims it
+//       └────────────────────────────────────────────────────┘
+//
+// Of two rivals, the later one to announce sees the other's claim or entry. The lowest group never withdraws, so one rival gets through.
+// Nothing is stored: a claim ends with its term, and so does its event. docs/internals/raft.md has the whole argument.
+import { type Cancel, Deadlines, type Failure, type Millis } from '@halley/model'
+import type { OrderOptions } from '../options.ts'
+import type { IndexAnswer, RivalsQuestion } from './format.ts'
+
+/** The keys that an event adds to one unique index. */
+export interface NewKeys {
+  readonly id: string
+  /** For messages. */
+  readonly name: string
+  readonly fields: readonly string[]
+  readonly keys: readonly string[]
+}
+
+export interface ClaimsInit {
+  readonly group: number
+  readonly options: OrderOptions
+  readonly now: () => Millis
+  /** The deadline may have moved closer. */
+  readonly touched: () => void
+  readonly askAllGroups: (question: RivalsQuestion, done: (answer: IndexAnswer | Failure) => void) => void
+}
+
+export interface Claim {
+  readonly indexes: readonly NewKeys[]
+  /** Its keys, each after the id of its index. */
+  readonly names: ReadonlySet<string>
+  isAnnounced: boolean
+  pauseMs: Millis
+  /** What has held it up last. */
+  obstacle: string
+  /** Why the event must not commit, once that is known. */
+  failure?: Failure | undefined
+}
+
+const PAUSE_MS = { first: 1, longest: 100 }
+
+export class Claims {
+  readonly #init: ClaimsInit
+  /** The announced keys. Each belongs to one claim, so the rivals within a group take turns. */
+  readonly #announced = new Set<string>()
+  /** The number of claims to each key, announced or not. */
+  readonly #wanted = new Map<string, number>()
+  readonly #undecided = new Map<Claim, { readonly decided: () => void; readonly cancel: Cancel }>()
+  readonly #timers = new Deadlines<() => void>()
+
+  constructor(init: ClaimsInit) {
+    this.#init = init
+  }
+
+  get deadline(): Millis {
+    return this.#timers.next()?.at ?? Number.POSITIVE_INFINITY
+  }
+
+  isAnnounced(id: string, key: string): boolean {
+    return this.#announced.has(id + key)
+  }
+
+  /** `decided` is called in a later step. The event may then commit, unless the claim has a `failure`. `release` has to follow. */
+  make(indexes: readonly NewKeys[], decided: () => void): Claim {
+    const names = new Set(namesOf(indexes))
+    const claim: Claim = { indexes, names, isAnnounced: false, pauseMs: PAUSE_MS.first, obstacle: SILENT }
+    // A stream of newcomers must not keep the lowest group from ever seeing the key unclaimed.
+    if (!names.values().some((name) => this.#wanted.has(name))) this.#announce(claim)
+    for (const name of names) this.#wanted.set(name, (this.#wanted.get(name) ?? 0) + 1)
+    // The client's node must still be waiting when the claim is given up.
+    const cancel = this.#later(this.#init.options.requestTimeoutMs / 2, () =>
+      this.#decide(claim, undecided(claim))
+    )
+    this.#undecided.set(claim, { decided, cancel })
+    this.#ask(claim)
+    return claim
+  }
+
+  release(claim: Claim): void {
+    this.#withdraw(claim)
+    for (const name of claim.names) {
+      const others = (this.#wanted.get(name) ?? 0) - 1
+      if (others > 0) this.#wanted.set(name, others)
+      else this.#wanted.delete(name)
+    }
+  }
+
+  tick(): void {
+    for (const task of this.#timers.due(this.#init.now())) task()
+  }
+
+  /** The term is over. */
+  close(): void {
+    for (const claim of this.#undecided.keys()) this.#decide(claim, undecided(claim))
+  }
+
+  #ask(claim: Claim): void {
+    const { group, askAllGroups } = this.#init
+    const answers: (IndexAnswer | Failure)[] = []
+    for (const index of claim.indexes) {
+      if (!this.#undecided.has(claim)) return
+      askAllGroups({ op: 'rivals', id: index.id, keys: index.keys, group }, (answer) => {
+        if (!this.#undecided.has(claim)) return
+        const refusal = refusalIn(answer, index)
+        if (refusal !== undefined) this.#decide(claim, refusal)
+        else if (answers.push(answer) === claim.indexes.length) this.#judge(claim, answers)
+      })
+    }
+  }
+
+  /** No instance is known to have a key of the claim. Its announcement has not changed since it asked. */
+  #judge(claim: Claim, answers: readonly (IndexAnswer | Failure)[]): void {
+    const { group } = this.#init
+    const obstacle = answers.map(obstacleIn).find((found) => found !== undefined)
+    if (obstacle === undefined && claim.isAnnounced) return this.#decide(claim)
+    if (obstacle === undefined && this.#announce(claim)) return this.#ask(claim)
+    if (answers.some((answer) => 'all' in answer && (answer.rival ?? group) < group)) this.#withdraw(claim)
+    claim.obstacle = obstacle ?? CONTESTED
+    this.#later(claim.pauseMs, () => this.#ask(claim))
+    claim.pauseMs = Math.min(2 * claim.pauseMs, PAUSE_MS.longest)
+  }
+
+  /** Returns false if another claim of this group has announced one of the keys. */
+  #announce(claim: Claim): boolean {
+    if (!claim.names.isDisjointFrom(this.#announced)) return false
+    for (const name of claim.names) this.#announced.add(name)
+    claim.isAnnounced = true
+    return true
+  }
+
+  #withdraw(claim: Claim): void {
+    if (claim.isAnnounced) for (const name of claim.names) this.#announced.delete(name)
+    claim.isAnnounced = false
+  }
+
+  #decide(claim: Claim, failure?: Failure): void {
+    const waiting = this.#undecided.get(claim)
+    this.#undecided.delete(claim)
+    claim.failure = failure
+    waiting?.cancel()
+    waiting?.decided()
+  }
+
+  #later(ms: Millis, task: () => void): Cancel {
+    this.#init.touched()
+    return this.#timers.set(this.#init.now() + ms, 'claim', task)
+  }
+}
+
+/** Whether the claim is to all these keys. A deploy may add a unique index while an event waits. */
+export function covers({ names }: Claim, indexes: readonly NewKeys[]): boolean {
+  return namesOf(indexes).every((name) => names.has(name))
+}
+
+function namesOf(indexes: readonly NewKeys[]): string[] {
+  return indexes.flatMap(({ id, keys }) => keys.map((key) => id + key))
+}
+
+/** The caller may be any visitor, so a refusal names neither the other instance nor the key, which the method may have computed. */
+function refusalIn(answer: IndexAnswer | Failure, { name, fields }: NewKeys): Failure | undefined {
+  const details = { index: name }
+  if ('code' in answer) {
+    const message = `the index ${name} is unique, and on an open network only nodes with --allow-export may check that. Nothing was changed`
+    return answer.code === 'NOT_A_HOME' ? { code: answer.code, message, details } : undefined
+  }
+  const message = `another instance has the same ${fields.join(' and ')}, and the index ${name} is unique. Nothing was changed`
+  return answer.count > 0 ? { code: 'UNIQUE_TAKEN', message, details } : undefined
+}
+
+const SILENT = 'a group of the ordered objects does not answer'
+const CONTESTED = 'another call is trying to take the same key'
+
+function obstacleIn(answer: IndexAnswer | Failure): string | undefined {
+  if ('code' in answer) return answer.message
+  if (answer.ready < answer.all) return 'the index is being built, as "halley class status" shows'
+  return answer.rival === undefined ? undefined : CONTESTED
+}
+
+/** It is BUSY whatever the obstacle, because clients, rooms and the outbox all retry that. */
+function undecided({ indexes, obstacle }: Claim): Failure {
+  const names = indexes.map(({ name }) => name).join(', ')
+  const message = `nothing was changed, because the unique key (${names}) could not be checked in time: ${obstacle}`
+  return { code: 'BUSY', message }
+}
