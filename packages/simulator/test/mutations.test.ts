@@ -54,6 +54,7 @@ const QUICK: Readonly<Record<string, number | string>> = {
   'keeps the former entry of an index': 6,
   'leaves the calls of a batch out of an index': 6,
   'answers a query before what it has read is committed': 86,
+  'takes a unique key that another group has announced': 11,
   'commits an entry of an earlier term by counting its copies': 1
 }
 

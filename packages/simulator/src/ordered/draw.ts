@@ -11,6 +11,7 @@ import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/world.ts'
 import { DESTINATION } from './account.ts'
 import { drawFaults, drawLeave, drawRollback, drawSingleFault } from './draw-faults.ts'
 import { LEAGUE_KEY } from './league.ts'
+import { SIGNUPS_KEY } from './signups.ts'
 
 export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   const prng = createPrng(`${seed}/ordered plan`)
@@ -44,7 +45,7 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     watchers: prng.chance(0.3) ? [{ node: prng.pick(nodes), key: prng.pick(keys).key }] : [],
     faults
   })
-  const plan = withOlderPeers(prng.fork('older peers'), drawn)
+  const plan = hasSignups(seed) ? withSignups(drawn) : withOlderPeers(prng.fork('older peers'), drawn)
   const unmarked = prng.chance(0.15) ? plan.keys.slice(1, 2) : []
   if (hasLeague(seed))
     return withMarks({ ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] }, unmarked)
@@ -91,6 +92,17 @@ function hasBank(seed: string): boolean {
 /** Every tenth world also has a league, with indexes (league.ts). */
 function hasLeague(seed: string): boolean {
   return seed.endsWith('6')
+}
+
+/** About every tenth world also has signups, with a unique index (signups.ts). */
+function hasSignups(seed: string): boolean {
+  return /\d1$/.test(seed)
+}
+
+/** Rivals have to be in different groups. Such a world has no older peers, beside which no call can take a unique key. */
+function withSignups({ world, keys, ...plan }: Plan): Plan {
+  const node = { ...world.node, orderedGroups: 3 }
+  return { ...plan, world: { ...world, node }, keys: [...keys, { key: SIGNUPS_KEY, program: CLASS }] }
 }
 
 const BANK = { destinations: { [DESTINATION]: ['*'] }, webhookTimeoutMs: 1_000 }

@@ -18,6 +18,7 @@ import { checkHistory, decisionsOf, revisionOf } from './history.ts'
 import { LEAGUE_KEY, League } from './league.ts'
 import { checkMargins } from './margins.ts'
 import { isTick } from './programs.ts'
+import { SIGNUPS_KEY, Signups } from './signups.ts'
 import type { OrderedWay } from './ways.ts'
 
 /** Faults last until the clients are done, or for this long. */
@@ -60,10 +61,11 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   for (const client of clients) client.begin()
   const bank = plan.world.node.destinations && new Bank(plan, world)
   bank?.begin()
-  const league = plan.keys.some(({ key }) => bareKey(key) === LEAGUE_KEY)
-    ? new League(plan, world)
-    : undefined
+  const hasKey = (wanted: string): boolean => plan.keys.some(({ key }) => bareKey(key) === wanted)
+  const league = hasKey(LEAGUE_KEY) ? new League(plan, world) : undefined
   league?.begin()
+  const signups = hasKey(SIGNUPS_KEY) ? new Signups(plan, world) : undefined
+  signups?.begin()
   for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
   const areDone = (): boolean => clients.every(({ isDone }) => isDone)
   agenda.run(FOUNDING_MS + Math.max(0, ...plan.faults.map(({ atMs }) => atMs + 1)))
@@ -72,6 +74,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   for (const client of clients) client.stop()
   bank?.close()
   league?.close()
+  signups?.close()
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
@@ -90,6 +93,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
 
   const unbalanced = unwell.length === 0 && aftermath.hasLostNothing ? (bank?.check() ?? []) : []
   const misindexed = unwell.length === 0 ? (league?.check(aftermath.hasLostNothing) ?? []) : []
+  const duplicated = unwell.length === 0 && aftermath.hasLostNothing ? (signups?.check() ?? []) : []
 
   const recoveriesOf = (key: string): Recovery[] =>
     faults.recoveries.filter(
@@ -105,7 +109,8 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     ...checkAvailable(plan, history),
     ...unwell,
     ...unbalanced,
-    ...misindexed
+    ...misindexed,
+    ...duplicated
   ]
   const has = (is: (call: Call) => boolean | undefined, way: OrderedWay): OrderedWay[] =>
     history.some((call) => isOrdered(call.step.key) && is(call)) ? [way] : []
@@ -113,6 +118,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     ...eavesdropper.ways,
     ...(bank?.ways ?? []),
     ...(league?.ways ?? []),
+    ...(signups?.ways ?? []),
     ...has((call) => decisionsOf(call).length > 1, 'receipt'),
     ...has(
       ({ step, response }) => step.waitMs !== undefined && itemsOf(response) !== undefined,

@@ -14,6 +14,7 @@ export const ORDERED_WAYS = [
   'message',
   'repeated webhook',
   'index',
+  'unique',
   'rollback',
   'recovery'
 ] as const

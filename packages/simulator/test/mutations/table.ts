@@ -978,6 +978,24 @@ const INDEXES: readonly Mutation[] = [
     file: 'order/src/indexes/server.ts',
     find: 'if (behind.length === 0) return reply(result)',
     replace: 'if (behind.length >= 0) return reply(result)'
+  },
+  {
+    what: 'takes a unique key that another group has announced',
+    file: 'order/src/indexes/claims.ts',
+    find: 'return this.#announced.has(id + key)',
+    replace: 'return false'
+  },
+  {
+    what: 'takes a unique key without announcing it',
+    file: 'order/src/indexes/claims.ts',
+    find: 'if (obstacle === undefined && claim.isAnnounced)',
+    replace: 'if (obstacle === undefined)'
+  },
+  {
+    what: 'keeps its claim to a unique key after the event',
+    file: 'order/src/objects/service.ts',
+    find: 'if (run.claim !== undefined) this.indexes.claims.release(run.claim)',
+    replace: ''
   }
 ]
 
