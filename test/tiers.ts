@@ -30,7 +30,7 @@ const SLOW: readonly string[] = [
   'test/differential/many.test.ts',
   'packages/testing/test/workflow-faults.test.ts',
   'test/open/*.test.ts',
-  'test/queries/{changed-fields,drawn-deploys,filters,simulated}.test.ts',
+  'test/queries/{changed-fields,drawn-deploys,filters,simulated,unique}.test.ts',
   'test/released/journals/{continue,streams}.test.ts',
   'test/pages/classes.test.ts'
 ]

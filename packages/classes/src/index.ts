@@ -35,7 +35,7 @@ export type {
   VersionView
 } from './classes/api.ts'
 export { Arrivals } from './classes/arrivals.ts'
-export { CATALOG_KEY } from './classes/catalog.ts'
+export { CATALOG_KEY, classesWithUniqueIndexes } from './classes/catalog.ts'
 export { NodeClasses } from './classes/classes.ts'
 export { mentionsCache } from './classes/mentions-cache.ts'
 export { objectOf, queriesOf } from './classes/object.ts'

@@ -139,6 +139,7 @@ export {
 } from './backup/folder.ts'
 export { findNewerRuns } from './backup/newer-runs.ts'
 export type { Cut, CutOptions } from './backup/snapshot.ts'
+export { findUniqueClasses } from './backup/unique-classes.ts'
 export type { RepairReport } from './driver/operator-requests.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
 export type { LogEvent } from './health/event-monitor.ts'

@@ -132,6 +132,8 @@ export interface TriedUpgrade {
   readonly failed: number
   /** The instances that an index would no longer hold. `failures` says why. Absent if the node runs 0.3.0, which does not try that. */
   readonly unindexed?: number
+  /** For each unique index: the instances that would have the key of an earlier one, and two that would share a key. */
+  readonly duplicates?: readonly TriedDuplicates[]
   /** The ids of instances whose migrations were tried only in part, because they take more than 2,000 steps. */
   readonly unfinished?: readonly string[]
   /** Up to 100 kinds of each. */
@@ -145,6 +147,12 @@ export interface TriedUpgrade {
   readonly isPartial?: true
   /** Present if there is another page. */
   readonly next?: string
+}
+
+export interface TriedDuplicates {
+  readonly index: string
+  readonly instances: number
+  readonly ids: readonly [string, string]
 }
 
 /** What an upgrade does to some instances, with one of them as an example. */

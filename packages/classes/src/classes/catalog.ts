@@ -18,8 +18,9 @@ import {
 import type { WriteResult } from '@halley/requests'
 import { HalleyError } from '@halley/requests'
 import { CatalogLease } from './catalog-lease.ts'
+import { uniqueIdsOf } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, imported, isClassRecord, takesCalls, targetOf } from './record.ts'
+import { type ClassRecord, imported, isClassRecord, latestOf, takesCalls, targetOf } from './record.ts'
 
 export type Records = ReadonlyMap<string, ClassRecord>
 
@@ -80,6 +81,12 @@ export class Catalog {
     return takesCalls(record) && record.ordered === isOrdered(key)
       ? targetOf(record, bareKey(key))
       : undefined
+  }
+
+  /** Whether this node's copy is older than the deploy of this version of the key's class. */
+  isBehind(key: Key, { version }: ClassVersion): boolean {
+    const record = this.#records.get(this.nameOf(key))
+    return record === undefined || latestOf(record).version < version
   }
 
   /** The name of the class that would have an instance under this key. */
@@ -209,6 +216,14 @@ export class Catalog {
         await cache.write(CACHE_KEY, JSON.stringify({ revision, records: toJson(records as Value) }))
     })
   }
+}
+
+/** The names of the classes with a unique index. @param cached a node's copy of the catalog, as it is on the disk */
+export function classesWithUniqueIndexes(cached: string): string[] {
+  const records = [...recordsOf((JSON.parse(cached) as { records: object }).records)]
+  return records.flatMap(([name, record]) =>
+    takesCalls(record) && uniqueIdsOf(name, record).size > 0 ? name : []
+  )
 }
 
 /** @param own the record before the import */

@@ -9,8 +9,11 @@ import {
   DEPLOYED_CLASS_BYTES,
   decodeValue,
   encodeValue,
+  FORMS,
   hasMigrations,
   isWorkflow,
+  LruMap,
+  OWN_FORMS,
   parseClassName,
   parseIndexDefinitions,
   sha256
@@ -20,6 +23,7 @@ import { checked, errorOf, HalleyError } from '@halley/requests'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'
 import { NOTHING_TRIED, tryUpgrade } from '../dry-run/dry-run.ts'
+import { TriedKeys } from '../dry-run/unique.ts'
 import { Queries } from '../queries/queries.ts'
 import { answerStep } from '../queries/steps.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
@@ -40,6 +44,7 @@ import type {
 import { Arrivals } from './arrivals.ts'
 import { Catalog, type Records } from './catalog.ts'
 import { changesOf, type Version } from './changes.ts'
+import { withDuplicates } from './duplicates.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
@@ -83,11 +88,13 @@ export class NodeClasses {
   readonly #queries: Queries
   readonly #shapes: ShapeChecks
   readonly #sweeps: Sweeps
+  /** Of the dry runs that have further pages, by class and code. */
+  readonly #triedKeys = new LruMap<string, TriedKeys>(2)
 
   constructor(parts: ClassParts) {
     this.#parts = parts
-    this.sources = new Sources(parts)
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
+    this.sources = new Sources(parts, this.catalog)
     this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
     this.arrivals = new Arrivals(parts, this.catalog, new Seeds(parts, this.catalog, this.sources))
     this.stragglers = new Stragglers(parts, this.catalog)
@@ -191,7 +198,12 @@ export class NodeClasses {
   async #tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade> {
     const { before, after } = await this.#plan(name, { ...options, dryRun: true })
     if (!takesCalls(before) || before.isWorkflow) return NOTHING_TRIED
-    const tried = await tryUpgrade(this.#parts, this.sources, name, { before, after }, options)
+    const { hash, indexes } = latestOf(after)
+    const run = `${name} ${hash}`
+    const keys = (options.next && this.#triedKeys.get(run)) || new TriedKeys(indexes)
+    const tried = await tryUpgrade(this.#parts, this.sources, name, { before, after, keys }, options)
+    if (tried.next === undefined) this.#triedKeys.delete(run)
+    else this.#triedKeys.set(run, keys)
     return { ...tried, ...partialMark(this.#parts, tried.silent) }
   }
 
@@ -205,6 +217,7 @@ export class NodeClasses {
         `the share is ${percent}; a whole number from 1 to 100 is allowed`
       )
     const description = await this.#describe(name, code)
+    this.#checkMembers(description)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
     const change = (before: ClassRecord | undefined): ClassRecord => {
       const existing = unlessRemoved(before)
@@ -263,6 +276,13 @@ export class NodeClasses {
       'CODE_INVALID',
       'this is not the code of a class. Write "export default class", and read the file with readObject or deploy it with "halley deploy"'
     )
+  }
+
+  #checkMembers({ indexes = {} }: Description): void {
+    const [name] = Object.entries(indexes).find(([, { unique }]) => unique) ?? []
+    if (name === undefined || (this.#parts.readByAll?.() ?? OWN_FORMS) >= FORMS.fields) return
+    const message = `the index ${name} is unique, and a member of the cluster runs Halley 0.3.0, which would accept duplicates. Update all nodes first; "halley status" shows their versions`
+    throw new HalleyError('INDEX_UNSUPPORTED', message)
   }
 
   #checkSize(used: number): void {
@@ -344,7 +364,7 @@ export class NodeClasses {
         failures.push(...record.failures.filter((failure) => failure.id === id))
       }
     }
-    const indexes = await this.indexes.statusOf(name, record)
+    const indexes = await withDuplicates(this.#parts, name, await this.indexes.statusOf(name, record))
     const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
     const { migrating: _, ...view } = viewOf(name, record, this.#sweeps.stallOf(name))
     return {

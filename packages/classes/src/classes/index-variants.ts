@@ -36,8 +36,10 @@ export function definitionsOf({ indexes = {} }: Pick<VersionView, 'indexes'>): I
 export function variantsOf(className: string, record: ClassRecord): Variants {
   const variants = new Map<string, Variant[]>()
   if (!takesCalls(record) || !record.ordered) return variants
-  const add = (name: string, definition: IndexDefinition, version: VersionView): void => {
-    const [id, known] = [indexId(className, definition), variants.get(name) ?? []]
+  const uniqueIds = uniqueIdsOf(className, record)
+  const add = (name: string, { unique: _, ...declared }: IndexDefinition, version: VersionView): void => {
+    const [id, known] = [indexId(className, declared), variants.get(name) ?? []]
+    const definition = uniqueIds.has(id) ? { ...declared, unique: true } : declared
     if (!known.some((one) => one.id === id)) variants.set(name, [...known, { id, definition, version }])
   }
   // Earlier definitions count as far back as the index has had its name, and until one is known to be built.
@@ -50,6 +52,15 @@ export function variantsOf(className: string, record: ClassRecord): Variants {
     if (version.isIndexed) names = []
   }
   return variants
+}
+
+/** An index is unique for all instances while the latest or the stable version says so. */
+export function uniqueIdsOf(className: string, record: ClassRecord): ReadonlySet<string> {
+  const versions = record.versions.filter((one) => one === latestOf(record) || one.version === record.stable)
+  const definitions = versions.flatMap((version) => Object.values(definitionsOf(version)))
+  return new Set(
+    definitions.filter(({ unique }) => unique).map((definition) => indexId(className, definition))
+  )
 }
 
 export function withIndexed(record: ClassRecord, version: number): ClassRecord {

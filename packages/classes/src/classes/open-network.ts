@@ -31,7 +31,11 @@ export function openWarnings(
     warnings.push(
       `on an open network a call may use only ${limits}; test the class with createTestNetwork({ open: true })`
     )
-  if (Object.keys(indexes).length > 0 && !open.exporters.includes('*'))
+  if (Object.values(indexes).some(({ unique }) => unique) && !open.exporters.includes('*'))
+    warnings.push(
+      "on an open network with more nodes than copies, queries of indexes and calls that take a unique key fail with NOT_A_HOME; give the cluster a secret, or start every node with --allow-export '*'"
+    )
+  else if (Object.keys(indexes).length > 0 && !open.exporters.includes('*'))
     warnings.push(
       "on an open network with more nodes than copies, queries of indexes fail with NOT_A_HOME; give the cluster a secret, or start every node with --allow-export and the ids of the nodes that take queries, or '*'"
     )

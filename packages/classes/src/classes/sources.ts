@@ -12,6 +12,7 @@ import {
   DEPLOYED_CLASS_BYTES,
   type Failure,
   LruMap,
+  mentionsUnique,
   NO_USAGE,
   parseStub,
   RESERVED_PREFIX,
@@ -20,6 +21,7 @@ import {
 } from '@halley/model'
 import type { Failed, Invocation } from '@halley/objects'
 import { HalleyError } from '@halley/requests'
+import type { Catalog } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
 import { unlessUnmet } from './unmet.ts'
 
@@ -28,27 +30,38 @@ const CACHED_SOURCES = 32
 
 export class Sources {
   readonly #parts: ClassParts
+  readonly #catalog: Catalog
   readonly #inMemory = new LruMap<string, string>(CACHED_SOURCES)
   /** The code that runs upgrades, by the hash of its source. */
   readonly #upgrading = new LruMap<string, string>(CACHED_SOURCES)
   readonly #fetching = new Map<string, Promise<string>>()
 
-  constructor(parts: ClassParts) {
+  constructor(parts: ClassParts, catalog: Catalog) {
     this.#parts = parts
+    this.#catalog = catalog
   }
 
   /** The invocation with the source of its class in place of an instance's stub. Any other invocation is returned as it is. */
   resolve(invocation: Invocation): Invocation | Promise<Invocation | Failed> {
-    const hash = parseStub(invocation.source)?.hash
-    if (hash === undefined) return invocation
+    const stub = parseStub(invocation.source)
+    if (stub === undefined) return invocation
+    const { hash } = stub
     const resolved = (source: string): Invocation => ({
       ...invocation,
       source: invocation.event === 'upgrade' ? this.#forUpgrade(hash, source) : source,
       hash
     })
-    const found = this.get(hash)
+    const found = this.#catalog.isBehind(invocation.key, stub) ? this.#getAhead(hash) : this.get(hash)
     if (typeof found === 'string') return resolved(found)
     return found.then(resolved, (error) => this.#standIn(invocation, hash, error)).catch(unavailable)
+  }
+
+  /** A leader enforces only the unique indexes that its node's catalog has. So code with one waits until the node has read the catalog. */
+  #getAhead(hash: string): string | Promise<string> {
+    const caughtUp = (source: string) =>
+      mentionsUnique(source) ? this.#catalog.read().then(() => source) : source
+    const found = this.get(hash)
+    return typeof found === 'string' ? caughtUp(found) : found.then(caughtUp)
   }
 
   /** Gives the bundle of an earlier release today's upgrade, if it has room for that. */

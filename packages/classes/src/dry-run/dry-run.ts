@@ -5,13 +5,20 @@
 // held up, and the other nodes never see the new code.
 import { type EncodedValue, type Failure, parseStub } from '@halley/model'
 import { HalleyError } from '@halley/requests'
-import type { Difference, TriedUpgrade, TryUpgradeOptions, UpgradeFailure } from '../classes/api.ts'
+import type {
+  Difference,
+  TriedDuplicates,
+  TriedUpgrade,
+  TryUpgradeOptions,
+  UpgradeFailure
+} from '../classes/api.ts'
 import type { ClassParts, StoredVersion } from '../classes/parts.ts'
 import { type ClassRecord, latestOf, targetOf } from '../classes/record.ts'
 import type { Sources } from '../classes/sources.ts'
 import { scannerOf } from '../classes/sweep.ts'
 import { type Change, differencesOf } from './differences.ts'
 import { TriedIndexes } from './indexes.ts'
+import { TriedKeys } from './unique.ts'
 import { Upgrade } from './upgrade.ts'
 
 /** A page ends after this time, so that no proxy gives up on its request. */
@@ -19,12 +26,19 @@ const PAGE_MS = 5_000
 /** Kinds of differences, and of failures, on a page. */
 const KINDS = 100
 
-/** @param after the record as the deploy would leave it */
+interface Deploy {
+  readonly before: ClassRecord
+  /** The record as the deploy would leave it. */
+  readonly after: ClassRecord
+  /** Of the instances on earlier pages. */
+  readonly keys: TriedKeys
+}
+
 export async function tryUpgrade(
   parts: ClassParts,
   sources: Sources,
   name: string,
-  { before, after }: { readonly before: ClassRecord; readonly after: ClassRecord },
+  { before, after, keys }: Deploy,
   { code, limit = Infinity, next: from = '0 ' }: TryUpgradeOptions
 ): Promise<TriedUpgrade> {
   const [, skip, start] = /^(\d{1,9}) (.*)$/s.exec(from) ?? []
@@ -32,7 +46,11 @@ export async function tryUpgrade(
     throw new HalleyError('REQUEST_INVALID', '"next" is that of the page before, and "limit" at least 1')
   const upgrade = new Upgrade(parts, sources, after.ordered, code)
   const stable = before.versions.find(({ version }) => version === before.stable)
-  const report = new Report(new TriedIndexes(stable?.indexes), new TriedIndexes(latestOf(after).indexes))
+  const report = new Report(
+    new TriedIndexes(stable?.indexes),
+    new TriedIndexes(latestOf(after).indexes),
+    keys
+  )
   const isUpgraded = (key: string, version: StoredVersion): boolean => {
     const [own, target] = [parseStub(version.code?.source), targetOf(after, key)]
     return (
@@ -92,10 +110,13 @@ class Report {
   #unindexed = 0
   readonly #differences = new Map<string, Difference>()
   readonly #failures = new Map<string, UpgradeFailure>()
+  readonly #duplicates = new Map<string, TriedDuplicates>()
+  readonly #keys: TriedKeys
   readonly #formerIndexes: TriedIndexes
   readonly #indexes: TriedIndexes
 
-  constructor(formerIndexes: TriedIndexes, indexes: TriedIndexes) {
+  constructor(formerIndexes: TriedIndexes, indexes: TriedIndexes, keys: TriedKeys) {
+    this.#keys = keys
     this.#formerIndexes = formerIndexes
     this.#indexes = indexes
   }
@@ -115,6 +136,8 @@ class Report {
 
   /** An instance that an index lacks already is no fault of the deploy. */
   index(id: string, before: EncodedValue, after: EncodedValue): void {
+    for (const [index, other] of this.#keys.add(id, after))
+      count(this.#duplicates, index, { index, instances: 1, ids: [other, id] })
     const obstacles = [...this.#indexes.obstacles(id, after)]
     if (obstacles.length === 0) return
     const former = this.#formerIndexes.obstacles(id, before)
@@ -135,6 +158,7 @@ class Report {
       ...{ skipped: this.skipped, unfinished: this.unfinished },
       differences: [...this.#differences.values()],
       failures: [...this.#failures.values()],
+      ...(this.#duplicates.size > 0 && { duplicates: [...this.#duplicates.values()] }),
       silent: [...this.silent],
       ...(next !== undefined && { next })
     }
@@ -147,4 +171,8 @@ function count<T extends { readonly instances: number }>(kinds: Map<string, T>, 
   else if (kinds.size < KINDS) kinds.set(kind, one)
 }
 
-export const NOTHING_TRIED: TriedUpgrade = new Report(new TriedIndexes(), new TriedIndexes()).page()
+export const NOTHING_TRIED: TriedUpgrade = new Report(
+  new TriedIndexes(),
+  new TriedIndexes(),
+  new TriedKeys()
+).page()

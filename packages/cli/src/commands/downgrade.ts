@@ -13,18 +13,25 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
     .argument('<folder>', 'data folder that no node uses')
     .option(
       '--force',
-      'continue although runs of workflows may fail on 0.3.0, or versions before it would remove large objects'
+      'continue although runs of workflows or unique indexes may fail on 0.3.0, or versions before it would remove large objects'
     )
     .action(async (folder: string, { force }: { force?: boolean }) => {
       if (!hasDatabase(folder))
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
       // Loaded only here, because other commands need no database.
-      const { downgradeFolder, findNewerRuns, findOversized } = await import('halley')
+      const { downgradeFolder, findNewerRuns, findOversized, findUniqueClasses } = await import('halley')
       const runs = await findNewerRuns(folder)
-      if (runs.length > 0)
-        terminal.err(
-          listed('These runs have begun with streams and errors that 0.3.0 lacks:', runs).join('\n')
-        )
+      const classes = await findUniqueClasses(folder)
+      const newer = [
+        ...listed('These runs have begun with streams and errors that 0.3.0 lacks:', runs),
+        ...listed('These classes have a unique index, which 0.3.0 lacks:', classes)
+      ]
+      if (newer.length > 0) terminal.err(newer.join('\n'))
+      if (classes.length > 0 && !force) {
+        const message =
+          'version 0.3.0 would accept duplicates in these classes and fail their queries, so nothing was changed; start the node and deploy them without "unique", or add --force'
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: classes })
+      }
       if (runs.length > 0 && !force) {
         const message = `version 0.3.0 may replay ${plural(runs.length, 'run')} differently, so nothing was changed; start the node and finish or cancel what is listed, or add --force`
         throw new CliError('DOWNGRADE_UNSAFE', message, { keys: runs })

@@ -67,6 +67,8 @@ const TRY_UPGRADE: RouteDescription = {
     changed: 'number of those that the upgrade changes',
     failed: 'number of those for which it fails',
     unindexed: 'number of the instances that an index would no longer hold; `failures` says why',
+    duplicates:
+      'present if instances would share a key of a unique index. Of each such `index`: the number of `instances` with the key of an earlier one, and the `ids` of two that share a key',
     differences:
       'of each kind: `what`, `change` and the number of `instances`; and of one example its `id`, the `path` that differs, `before` and `after`',
     failures: 'of each kind: `code`, `message`, the number of `instances`, and the `id` of one',
@@ -136,7 +138,8 @@ const STATUS: RouteDescription = {
       'of up to 20 of them: the `id` of the instance, `name`, `failures`, and when the retry is `due`',
     migrations:
       'with `migrating`, of up to 20 instances: the `id`, the `name` of the migration, and the key `after` which it continues',
-    indexes: 'if the class has indexes: as `GET /v1/indexes/{class}` lists them',
+    indexes:
+      'if the class has indexes: as `GET /v1/indexes/{class}` lists them. A unique one also has `duplicates`: the number of `keys` that several instances share, and the first of these as `named`, each with its number of `instances` and their first `ids`',
     ...SILENT
   },
   errors: ['a class', 'an index'],

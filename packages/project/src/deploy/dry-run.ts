@@ -11,7 +11,7 @@ import {
   reportMissing,
   showWarnings
 } from '@halley/shell'
-import type { Difference, TriedUpgrade, UpgradeFailure } from 'halley'
+import type { Difference, TriedUpgrade } from 'halley'
 import type { Cluster, Plan } from './deploy.ts'
 
 /** Instances of each class that are tried, unless --sample says otherwise. */
@@ -51,7 +51,7 @@ export async function dryRun(
     results.push({ name, file, change, newMethods, warnings, ...tried, isSample: next !== undefined })
     if (options.json) continue
     terminal.out(show(plan, tried, next !== undefined))
-    for (const line of showWarnings(warnings)) terminal.err(line)
+    for (const line of showWarnings([...warnings, ...duplicateWarnings(tried)])) terminal.err(line)
   }
   terminal.out(
     options.json
@@ -102,6 +102,7 @@ async function tryAll(
         ({ what, change }) => `${change} ${what}`
       ),
       failures: merged([...sum.failures, ...page.failures], ({ message }) => message),
+      duplicates: merged([...(sum.duplicates ?? []), ...(page.duplicates ?? [])], ({ index }) => index),
       skipped: [...sum.skipped, ...page.skipped],
       silent: [...sum.silent, ...page.silent]
     }
@@ -112,7 +113,10 @@ async function tryAll(
 }
 
 /** One of each kind, with the most frequent first. */
-function merged<T extends Difference | UpgradeFailure>(all: readonly T[], kindOf: (one: T) => string): T[] {
+function merged<T extends { readonly instances: number }>(
+  all: readonly T[],
+  kindOf: (one: T) => string
+): T[] {
   return [...Map.groupBy(all, kindOf).values()]
     .map((same) => ({ ...(same[0] as T), instances: same.reduce((sum, one) => sum + one.instances, 0) }))
     .sort((a, b) => b.instances - a.instances)
@@ -143,6 +147,13 @@ function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample
     ...(isSample ? ['  There are more instances; a larger --sample tries them.'] : []),
     ...gapsOf(result).map((gap) => printableLine(`  ${gap}`))
   ].join('\n')
+}
+
+function duplicateWarnings({ duplicates = [] }: TriedUpgrade): string[] {
+  return duplicates.map(
+    ({ index, instances, ids }) =>
+      `the index ${index} is unique, but ${plural(instances, 'instance')} would have the key of another, as in ${ids.join(' and ')}; they keep working, and "halley class status" will name them`
+  )
 }
 
 function gapsOf({ skipped, unfinished = [], unindexed }: TriedUpgrade): string[] {

@@ -174,7 +174,8 @@ export function showIndexes(indexes: readonly IndexStatus[]): string[] {
       const shown = silent
         ? `${seen === 0 ? 'unknown' : progress} (partial: ${seen} of ${plural(groups.all, 'group')})`
         : progress
-      return [name, definition.key.join(', '), grouped(entries), grouped(bytes), shown].map(printableLine)
+      const key = definition.key.join(', ') + (definition.unique ? ' (unique)' : '')
+      return [name, key, grouped(entries), grouped(bytes), shown].map(printableLine)
     }
   )
   const failed = indexes.flatMap(({ name, unindexed, failures }) =>
@@ -186,7 +187,24 @@ export function showIndexes(indexes: readonly IndexStatus[]): string[] {
           columns(failures.map(({ id, reason }) => [id, reason].map(printableLine)))
         ]
   )
-  return [columns([['index', 'key', 'entries', 'bytes', 'state'], ...rows]), ...failed]
+  return [
+    columns([['index', 'key', 'entries', 'bytes', 'state'], ...rows]),
+    ...failed,
+    ...indexes.flatMap(showDuplicates)
+  ]
+}
+
+function showDuplicates({
+  name,
+  duplicates: { keys, named } = { keys: 0, named: [] }
+}: IndexStatus): string[] {
+  if (keys === 0) return []
+  const lines = named.map(({ instances, ids }) => {
+    const others = instances > ids.length ? ` and ${grouped(instances - ids.length)} more` : ''
+    return `  ${ids.join(', ')}${others}`
+  })
+  const heading = `The index ${name} is unique, but has duplicates of ${plural(keys, 'key')}. These instances share one:`
+  return ['', heading, ...lines].map(printableLine)
 }
 
 export function showWarnings(warnings: readonly string[] = []): string[] {
