@@ -29,6 +29,7 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
   )
   /** The target is known only when the nodes have started. */
   let proxy: ProxyOptions = {}
+  let allowedHosts: readonly string[] = []
   /** What ends with each server that has used this plugin, the oldest first. */
   const closers: (() => Promise<void>)[] = []
   return {
@@ -40,7 +41,9 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
         ws: true,
         rewrite: (path) => path.slice(PREFIX.length),
         configure: (server, options) => {
-          server.on('proxyReq', asLocal).on('proxyReqWs', asLocal)
+          const adjust = (toNode: ClientRequest, request: IncomingMessage) =>
+            asLocal(toNode, request, allowedHosts)
+          server.on('proxyReq', adjust).on('proxyReqWs', adjust)
           proxy = options
         }
       }
@@ -49,6 +52,9 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
     async configureServer(server) {
       // Tests bring their own network.
       if (process.env.VITEST !== undefined) return
+      const { allowedHosts: allowed } = server.config.server
+      // `true` would let any site reach the nodes, which have no tokens.
+      allowedHosts = Array.isArray(allowed) ? allowed : []
       const dev = await DevProcess.use(project, [...words, ...flags])
       const unfollow = follow(server, dev)
       closers.push(() => {
@@ -92,11 +98,14 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
 /**
  * A phone reaches Vite under an address of this machine that the node does not know. The page's own requests are therefore passed on as
  * local ones. Any other request keeps its Host and Origin, so that the node refuses other sites, and names that DNS can rebind.
+ * @param allowedHosts names that the developer trusts, as Vite takes them: a leading dot includes subdomains
  */
-function asLocal(toNode: ClientRequest, { headers }: IncomingMessage): void {
+function asLocal(toNode: ClientRequest, { headers }: IncomingMessage, allowedHosts: readonly string[]): void {
   // With HTTPS, Vite speaks HTTP/2, which has no Host.
   const { host = String(headers[':authority'] ?? ''), origin } = headers
-  const canBeRebound = !/^(?:[\d.]+|[^.]+)(?::\d+)?$/.test(host)
+  const name = host.replace(/:\d+$/, '')
+  const isAllowed = allowedHosts.some((one) => one === name || (one[0] === '.' && `.${name}`.endsWith(one)))
+  const canBeRebound = !isAllowed && !/^(?:[\d.]+|[^.]+)$/.test(name)
   if (canBeRebound || (origin !== undefined && URL.parse(origin)?.host !== host)) return
   toNode.setHeader('host', 'localhost')
   if (origin !== undefined) toNode.setHeader('origin', 'http://localhost')
