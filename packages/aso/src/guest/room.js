@@ -257,7 +257,11 @@ export function withRoom(Class, methods, adapt) {
     const { connection: terms, payload } = caller
     if (terms === undefined)
       return payload?.length === 0 && Array.isArray(payload)
-        ? { .../** @type {Description} */ (onGet.call(this, caller)), isRoom: true }
+        ? {
+            .../** @type {Description} */ (onGet.call(this, caller)),
+            isRoom: true,
+            ...(graceMs > 0 && { hasGrace: true })
+          }
         : onGet.call(this, caller)
     delete caller.connection
     if (terms.event === 'join' && payload[0] === JOIN_METHOD)

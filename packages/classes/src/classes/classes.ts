@@ -269,6 +269,11 @@ export class NodeClasses {
         'CODE_INVALID',
         'only an ordered class can have indexes, and this one is always-writable'
       )
+    if (Object(reply).hasGrace && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
+      throw new HalleyError(
+        'CODE_INVALID',
+        'the room has a grace period, which a member of the cluster would ignore, because it runs Halley 0.3.0. Update all nodes first; "halley status" shows their versions'
+      )
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))
       return { ordered, methods, ...indexed, ...(isWorkflow(source) && { isWorkflow: true }) }
