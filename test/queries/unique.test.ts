@@ -69,8 +69,11 @@ test('of many rivals exactly one wins, right after the first deploy', async (t) 
 })
 
 test('a leader that has not heard of the deploy does not miss the index', async (t) => {
+  const { network, deploy, set } = await start(t, '')
+  // At first, the node that has deployed leads all groups.
+  await network.advance('30s')
   t.mock.method(Catalog.prototype, 'heard', () => {})
-  const { set } = await start(t)
+  await deploy(UNIQUE)
   const outcomes = await Promise.allSettled(ids(30).map((id) => set(id, { email: 'a' })))
   assert.equal(outcomes.filter(({ status }) => status === 'fulfilled').length, 1)
 })
