@@ -82,6 +82,11 @@ export function hasIntl(code: string): boolean {
   return /^\/\/ halley globals: .*\bintl\b/m.test(code)
 }
 
+/** Whether the code is that of a class which reads other instances. */
+export function hasReads(code: string): boolean {
+  return /^\/\/ halley globals: .*\breads\b/m.test(code)
+}
+
 /** Begins a line that Halley adds to an object's log. The text says what has happened, and gives advice after its last semicolon. */
 export const WARNING_PREFIX = 'halley warning: '
 

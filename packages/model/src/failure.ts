@@ -69,12 +69,22 @@ export const FAILURES = {
     advice: 'Delete that object, or use another id.'
   },
   METHOD_WRITES: {
-    means: 'the watched method changes its instance, or a query function sends, sets a timer or writes',
-    advice: 'Watch a method that only reads. Make changes in a method of an instance.'
+    means:
+      'a method that is watched or read changes its instance, or a query function sends, sets a timer or writes',
+    advice: 'Watch or read a method that only reads. Make changes in a call, or with a message.'
   },
   QUERY_MISPLACED: {
-    means: 'a method or a handler has called `query` or `count`',
+    means: 'a method or a handler has called `query`, `count` or `comet.queries`',
     advice: 'Query in a query function, and pass the result to the method.'
+  },
+  READ_UNSUPPORTED: {
+    means:
+      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open or has a node of 0.3.0',
+    advice: 'The message says which. Read in a method of an ordered class, in a private cluster.'
+  },
+  INSTANCE_UNREACHABLE: {
+    means: 'an instance that the method or the query function reads has not answered; nothing was changed',
+    advice: 'Try again. The message names the instance, and `halley health` the nodes that are down.'
   },
   TOO_MANY_INSTANCES: {
     means: 'a client with the right `call` creates instances too fast; details: retryAfterMs',
@@ -360,12 +370,13 @@ export const OUTCOME_UNKNOWN: Failure = {
   details: { outcome: 'unknown' }
 }
 
-/** Failures of the sandbox, not of the handler. */
+/** Failures of the node or the cluster, not of the handler. */
 export const NOT_THE_HANDLERS_FAULT: ReadonlySet<string> = new Set([
   'BUSY',
   'CLOSED',
   'CHAIN_LOST',
   'CLASS_UNAVAILABLE',
+  'INSTANCE_UNREACHABLE',
   'SANDBOX_FAULT'
 ])
 

@@ -27,6 +27,9 @@ export const PLAIN_VALUE_BYTES = 1024 * KiB + 5
 /** Largest encoded payload of a get, in bytes. Requests are usually smaller than responses. */
 export const PAYLOAD_BYTES = 64 * KiB
 
+/** The reads of other instances that one event can make. Each is one of the actions that the sandbox allows it. */
+export const READS = 64
+
 /** Deepest nesting of a value. JSON written by people stays below 20. */
 export const VALUE_DEPTH = 64
 

@@ -59,7 +59,14 @@ const IN_METHODS = new Map<string, Recovery>([
   ...[
     ...['METHOD_THREW', 'METHOD_UNKNOWN', 'ARGUMENTS_INVALID', 'ARGUMENT_INVALID', 'QUERY_MISPLACED'],
     ...['VALUE_INVALID', 'VALUE_TOO_LARGE', 'ROW_TOO_LARGE', 'ROWS_EXCEEDED', 'ROWS_UNAVAILABLE'],
-    ...['ACTIONS_EXCEEDED', 'TIMER_INVALID', 'SEND_INVALID', 'INDEX_UNKNOWN']
+    ...[
+      'ACTIONS_EXCEEDED',
+      'TIMER_INVALID',
+      'SEND_INVALID',
+      'INDEX_UNKNOWN',
+      'CALLS_NESTED',
+      'READ_UNSUPPORTED'
+    ]
   ].map((code) => [code, 'repair'] as const)
 ])
 

@@ -229,7 +229,27 @@ interface SuccessResponse {
   readonly usage: Usage
 }
 
-export interface GetResponse extends SuccessResponse {
+/** A method that a method or a query function awaits of another instance (reads.ts). */
+export interface InstanceRead {
+  /** `CLASS/ID` */
+  readonly key: Key
+  /** `[method, ...arguments]` */
+  readonly payload: EncodedValue
+}
+
+export interface SeenRead extends InstanceRead {
+  /** SHA-256 of the result, or of the error. */
+  readonly digest: string
+  /** Of the instance that gave the result. 0 for an error. */
+  readonly revision: number
+}
+
+interface WatchedResponse {
+  /** For the watcher of a method: the other instances that the method has read. Absent if there are none. */
+  readonly reads?: readonly SeenRead[]
+}
+
+export interface GetResponse extends SuccessResponse, WatchedResponse {
   readonly op: 'get'
   /** One for each concurrent version. Empty if there is no object. */
   readonly replies: readonly Reply[]
@@ -303,12 +323,16 @@ export interface InspectResponse extends SuccessResponse {
   readonly outbox?: OutboxSummary
 }
 
-export interface FailedResponse {
+export interface FailedResponse extends WatchedResponse {
   readonly ok: false
   readonly failure: Failure
 }
 
 export type ClientResponse = GetResponse | WriteResponse | InspectResponse | FailedResponse
+
+export function readsOf(response: ClientResponse): readonly SeenRead[] | undefined {
+  return (response as WatchedResponse).reads
+}
 
 // ── pins ──
 

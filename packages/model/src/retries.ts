@@ -56,6 +56,7 @@ export const RETRIES: Readonly<Record<string, readonly [Cause, Effect]>> = {
   WRITE_QUORUM_UNMET: ['replicas', 'unknown'],
 
   FOUNDER_UNREACHABLE: ['leader', 'none'],
+  INSTANCE_UNREACHABLE: ['leader', 'none'],
   NO_MAJORITY: ['leader', 'none'],
 
   BUDGET_EXCEEDED: ['budget', 'none'],

@@ -630,6 +630,11 @@ export class Node {
         for (const turn of [effect.turn, ...(effect.sharers ?? [])])
           this.#coordinator.repeats.acts(turn, 'write')
         return this.#replication.write(effect.turn, effect.commit, this.#now)
+      case 'readInstance':
+        return this.#emit({
+          type: 'invariant.broken',
+          message: 'an always-writable object was to read another'
+        })
       case 'ended':
         return this.#backgroundEvents.ended(effect.turn, effect.done, this.#now)
       case 'respond':

@@ -2,6 +2,7 @@
 // events like any others, but their reads, writes and answers go to the group's leader instead of to replication and the coordinator.
 import type { Membership, PeerVersions } from '@halley/membership'
 import {
+  bareKey,
   type Caller,
   type ClientRequest,
   type ClientResponse,
@@ -12,6 +13,8 @@ import {
   type Millis,
   mayExport,
   type NodeId,
+  orderedKey,
+  requestOfRead,
   TransitMap
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
@@ -223,6 +226,9 @@ export class Ordered {
         }
         return true
       }
+      case 'readInstance':
+        this.#readInstance(effect)
+        return true
       case 'reply':
         event.afterwards(() => reply(effect))
         return true
@@ -235,6 +241,17 @@ export class Ordered {
       default:
         return false
     }
+  }
+
+  /** Asks the leader of the other instance, as a client of this node would. */
+  #readInstance({ turn, key, read }: ObjectsEffect & { type: 'readInstance' }): void {
+    const { self, objects, now } = this.#init
+    const done = (response: ClientResponse): void => objects.instanceRead(turn, read.id, response, now())
+    this.order.transport.findClass(orderedKey(read.key), (found) => {
+      if ('hash' in found)
+        this.order.request(requestOfRead(read, found), { id: self, object: bareKey(key) }, done)
+      else done({ ok: false, failure: found as Failure })
+    })
   }
 }
 

@@ -22,10 +22,12 @@ import {
   Deadlines,
   type Failure,
   type GetRequest,
+  isRead,
   isTemporary,
   type Key,
   type Millis,
   Quota,
+  readsOf,
   type Source,
   sameDot,
   sourceOf,
@@ -58,6 +60,8 @@ interface Watcher {
   readonly client: number
   readonly request: GetRequest
   readonly caller: Caller
+  /** Who is charged for it. */
+  readonly source: Source
   /** Gets that began before this one do not count: the client may have written since. */
   readonly since: number
   seen: WatchCursor | undefined
@@ -174,7 +178,9 @@ export class Watchers {
     const watcher: Watcher = {
       client,
       request,
-      caller,
+      // A read is followed for a client, but the method sees only its reader.
+      caller: isRead(request, caller) ? withoutAddress(caller) : caller,
+      source,
       since: this.#sequence++,
       seen,
       isGone: false,
@@ -261,8 +267,8 @@ export class Watchers {
     return this.#byClient.size
   }
 
-  #remove({ client, caller }: Watcher): void {
-    if (this.#byClient.delete(client)) this.#watcherQuota.add(sourceOf(caller.address), -1)
+  #remove({ client, source }: Watcher): void {
+    if (this.#byClient.delete(client)) this.#watcherQuota.add(source, -1)
   }
 
   #follow(key: Key, source: Source): Watched {
@@ -399,9 +405,13 @@ const FULL: Failure = {
 /** All that a handler can know about the watcher. Undefined before its first state, whose get may have effects. */
 function viewOf({ request: { payload, pin, instance }, caller, seen }: Watcher): string | undefined {
   if (seen === undefined) return undefined
-  const { address, user, proof, login } = caller
+  const { address, user, proof, login, object } = caller
   const bytes = [payload, login?.claims].map((value) => value && Buffer.from(value).toString('base64'))
-  return JSON.stringify([bytes, pin, instance, address, user, proof])
+  return JSON.stringify([bytes, pin, instance, address, user, proof, object])
+}
+
+function withoutAddress({ address: _, ...caller }: Caller): Caller {
+  return caller
 }
 
 function storedVersions(response: ClientResponse): number {
@@ -413,14 +423,19 @@ function isIdle({ resting, behind, gets }: Watched): boolean {
   return resting.size === 0 && behind.size === 0 && gets === 0
 }
 
+function codeOf({ code, details }: Failure): string {
+  return `${code} ${details?.thrown}`
+}
+
 function isFailing(response: ClientResponse): boolean {
   return !response.ok && isTemporary(response.failure.code)
 }
 
-/** Whether both show the same versions, or the same failure. */
+/** Whether both show the same versions, or the same failure. Those of a method that reads other instances do not tell its result. */
 function isSame(a: ClientResponse, b: ClientResponse): boolean {
   if (a === b) return true
-  if (!a.ok || !b.ok) return !a.ok && !b.ok && a.failure.code === b.failure.code
+  if ((readsOf(a) ?? readsOf(b)) !== undefined) return false
+  if (!a.ok || !b.ok) return !a.ok && !b.ok && codeOf(a.failure) === codeOf(b.failure)
   if (a.op !== 'get' || b.op !== 'get' || a.replies.length !== b.replies.length) return false
   return a.replies.every(({ dot }, at) => sameDot(dot, (b.replies[at] as (typeof a.replies)[0]).dot))
 }

@@ -7,6 +7,7 @@ import {
   type Caller,
   type EncodedValue,
   type Failure,
+  type InstanceRead,
   type Key,
   type NodeId,
   REPLICAS,
@@ -26,6 +27,13 @@ export interface Call {
   readonly payload?: EncodedValue
   /** The value to put. Default: the object itself, as it is after the event. */
   readonly value?: EncodedValue
+}
+
+/** `comet.object` and `comet.queries` of a class (reads.ts). The key of a query function is the name of its class. */
+export interface ReadCall extends InstanceRead {
+  readonly id: number
+  readonly type: 'object' | 'queries'
+  readonly method: string
 }
 
 /** The answer of one node: the reply of its own copy or, if it was given a copy of the object, whether it keeps that. */
@@ -57,6 +65,10 @@ export interface Waiting {
   readonly chain: string
   /** New calls since the handler last waited. */
   readonly calls: readonly Call[]
+  /** New reads of other instances. Absent if there are none. */
+  readonly reads?: readonly ReadCall[]
+  /** Comes with the first wait of an ordered object's handler. The core only hands it back. */
+  readonly begun?: unknown
   /** An operator has signed the code, so it may address other keys. */
   readonly privileged: boolean
   /** The total over all parts of the handler so far. */
@@ -71,6 +83,8 @@ export interface Resumption {
   readonly results: readonly CallResult[]
   /** The invocation that the handler was started with. */
   readonly invocation: Invocation
+  /** `Waiting.begun`, unchanged. */
+  readonly begun?: unknown
 }
 
 /** The handler that makes a call, as far as the rules depend on it. */

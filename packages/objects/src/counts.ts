@@ -9,6 +9,9 @@ export const OBJECTS_COUNTS = {
   callsRefused: 'calls of handlers that the rules forbid: of other keys, of nodes not responsible, too deep',
   callsOverspent:
     'calls of handlers refused because their objects had no operations left. The objects ask more than they may',
+  instanceReads: 'reads of other instances that methods began here',
+  instanceReadsUnanswered:
+    'events that failed because an instance that they read did not answer: clients get 503. `halley health` names the nodes that are down',
   handlerMicros: 'microseconds of CPU that the handlers run here were charged',
   shareMicros:
     'microseconds of this node’s share that handlers took: as charged, or as measured where that is more; one for an answer from the cache',

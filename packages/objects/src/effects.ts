@@ -2,7 +2,7 @@
 // for the outside world, and the others for another part of the node. `turn` is the number of the event's execution (turn.ts), by which the
 // answer finds it again.
 import type { ClientResponse, Commit, Failure, Key, NodeId, ReadScope } from '@halley/model'
-import type { Call, Resumption } from './calls.ts'
+import type { Call, ReadCall, Resumption } from './calls.ts'
 import type { Invocation, LateReply, LaterInvocation, LaterOutcome } from './invocation.ts'
 
 /** A network operation that a handler requests. Answered by `called`. */
@@ -48,6 +48,8 @@ export type ObjectsEffect =
       readonly invocation?: Invocation
     }
   | CallEffect
+  /** The method of the instance under `key` reads another one. Answered by `instanceRead`. */
+  | { readonly type: 'readInstance'; readonly turn: number; readonly key: Key; readonly read: ReadCall }
   /** The event's replies to earlier callers, addressed by their capabilities. Emitted once the event's write is durable. */
   | {
       readonly type: 'reply'

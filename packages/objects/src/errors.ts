@@ -37,7 +37,7 @@ export const CALL_ERRORS = {
   },
   CALLS_NESTED: {
     means:
-      'too many handlers would wait for each other, or the handler answers for its own replica alone and may call nobody',
+      'a method or a query function that is being read reads further, too many handlers would wait for each other, or the handler answers for its own replica alone and may call nobody',
     advice: 'Let the client make the calls, or make them in a later event, such as a timer.',
     retry: false
   },

@@ -1,11 +1,15 @@
 // Mailboxes serialize the events of each object. Each key has a gate, a lock that admits one turn (the execution of an event) at a time.
 // The other turns wait in a bounded queue.
+//
+// A turn that waits for other instances steps aside (reads.ts). Until it has ended, the gate admits only turns that change nothing.
 import { type Actor, type Key, TransitMap } from '@halley/model'
 
 interface Gate {
   /** The turn that holds the gate. */
   inside?: number
   readonly queue: number[]
+  /** The turns that have stepped aside, and have not ended. Absent if there are none. */
+  aside?: Set<number> | undefined
   /** How often the object has changed since the gate was created. A turn that read the object before the last change has to read again. */
   changes: number
   /** Turns that are reading, waiting or inside. */
@@ -17,19 +21,27 @@ interface Gate {
 /** Holds the gate in place of a turn while a shared commit is written. The ids of turns are positive. */
 export const SHARED = 0
 
+/** Whether a turn may go ahead of those that have stepped aside. @param isNext whether it is the first in the queue */
+export type MayPass = (turn: number, isNext: boolean, aside: ReadonlySet<number>) => boolean
+
 export class Mailboxes {
   readonly #max: number
+  readonly #mayPass: MayPass
   readonly #gates = new TransitMap<Key, Gate>()
 
   /** @param max events that one object may have at a time, waiting and running */
-  constructor(max: number) {
+  constructor(max: number, mayPass: MayPass) {
     this.#max = max
+    this.#mayPass = mayPass
   }
 
-  /** A turn arrives. False if the mailbox is full. */
-  arrive(key: Key): boolean {
+  /**
+   * A turn arrives. False if the mailbox is full.
+   * @param isRead reads have as much room again, because the turns that fill the mailbox may be waiting for them
+   */
+  arrive(key: Key, isRead = false): boolean {
     const gate = this.#gates.get(key) ?? { queue: [], changes: 0, present: 0 }
-    if (gate.present >= this.#max) return false
+    if (gate.present >= (isRead ? 2 : 1) * this.#max) return false
     gate.present++
     this.#gates.set(key, gate)
     return true
@@ -47,12 +59,28 @@ export class Mailboxes {
   /** Admits a turn if the gate is free. Otherwise the turn is queued, and `end` of an earlier turn returns it. */
   enter(key: Key, turn: number): boolean {
     const gate = this.#gates.get(key) as Gate
-    if (gate.inside !== undefined) {
-      gate.queue.push(turn)
+    const { inside, aside, queue } = gate
+    if (inside !== undefined || (aside !== undefined && !this.#mayPass(turn, queue.length === 0, aside))) {
+      queue.push(turn)
       return false
     }
     gate.inside = turn
     return true
+  }
+
+  /** The turn that holds the gate begins to wait. `pass` has to follow. */
+  stepAside(key: Key, turn: number): void {
+    const gate = this.#gates.get(key) as Gate
+    gate.aside ??= new Set()
+    gate.aside.add(turn)
+  }
+
+  /** Admits a turn that has stepped aside if the gate is free. Otherwise it is the next to be admitted. */
+  reenter(key: Key, turn: number): boolean {
+    const gate = this.#gates.get(key) as Gate
+    gate.inside ??= turn
+    if (gate.inside !== turn) gate.queue.unshift(turn)
+    return gate.inside === turn
   }
 
   /** Ends a turn, whether it was reading, waiting or inside. Returns the turn that is admitted next, if any. */
@@ -60,6 +88,7 @@ export class Mailboxes {
     const gate = this.#gates.get(key) as Gate
     gate.present--
     if (changed) gate.changes++
+    if (gate.aside?.delete(turn) && gate.aside.size === 0) gate.aside = undefined
     if (gate.present === 0) {
       this.#gates.delete(key)
       return undefined
@@ -103,9 +132,14 @@ export class Mailboxes {
   pass(key: Key, turn: number): number | undefined {
     const gate = this.#gates.get(key)
     if (gate?.inside !== turn) return undefined
-    const next = gate.queue.shift()
+    const next = gate.aside === undefined ? gate.queue.shift() : this.#takePassing(gate.queue, gate.aside)
     if (next === undefined) delete gate.inside
     else gate.inside = next
     return next
+  }
+
+  #takePassing(queue: number[], aside: ReadonlySet<number>): number | undefined {
+    const index = queue.findIndex((turn, at) => aside.has(turn) || this.#mayPass(turn, at === 0, aside))
+    return index < 0 ? undefined : queue.splice(index, 1)[0]
   }
 }

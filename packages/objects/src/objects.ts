@@ -5,7 +5,8 @@
 //                 └──► waiting ──► [refreshing] ──► deciding ──► committing ──► answered
 //                                                      │  ▲
 //                                                      └──┘ one handler at a time. [calling]: the handler waits for the network
-//                                                           (chains.ts). [permitting]: the client is asked for permission to write.
+//                                                           (chains.ts), or for other instances (reads.ts). [permitting]: the client is
+//                                                           asked for permission to write.
 //
 // An event is a transaction. State, reply and actions are released together, when the write that they depend on is durable. An event
 // that fails releases nothing but its failure. The next event may read the object meanwhile, but decides only when this one is over, or
@@ -22,6 +23,7 @@ import {
   type Failure,
   isGetOrCall,
   isOrdered,
+  isRead,
   type Key,
   type Millis,
   type Mutable,
@@ -65,6 +67,7 @@ import { hasSideEffects, repliesOf } from './invocation.ts'
 import { Mailboxes, SHARED } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
+import { Reads, withReads } from './reads.ts'
 import { isShareable, type Member, mayShare, REFUSED_UNSTORED, SharedCommit } from './shared-commit.ts'
 import type { Answer, EventContext, Step } from './step.ts'
 import {
@@ -110,6 +113,7 @@ export class Objects {
   readonly #gathering = new TransitMap<Key, SharedCommit>()
   readonly #writing = new TransitMap<number, SharedCommit>()
   readonly #chains: Chains
+  readonly #reads: Reads
   readonly spending: Spending
   readonly #refusals = new Refusals()
   readonly #cacheStamps = new CacheStamps()
@@ -126,8 +130,9 @@ export class Objects {
     const { self, options, wall, emit, owe = () => {} } = init
     this.#init = init
     this.#emit = emit
-    this.#mailboxes = new Mailboxes(options.mailboxEvents)
+    this.#mailboxes = new Mailboxes(options.mailboxEvents, (...asked) => this.#mayPass(...asked))
     this.#chains = new Chains({ self, options, counts: this.counts, emit })
+    this.#reads = new Reads({ options, counts: this.counts, emit, ready: (turn) => this.#reenter(turn) })
     this.spending = new Spending(options, this.counts, wall, owe)
   }
 
@@ -305,7 +310,7 @@ export class Objects {
     }
     const outcome =
       'chain' in result
-        ? this.#chains.wait(turn, result, now)
+        ? this.#wait(turn, result)
         : withoutLocal(turn.request, enforceRestriction(turn.request, withoutVoidEffects(invocation, result)))
     if (outcome === undefined) return
     this.#chains.ended(id)
@@ -326,6 +331,42 @@ export class Objects {
     this.#advance(turn)
   }
 
+  /** Returns a failure if the handler may not wait. */
+  #wait(turn: Turn, waiting: Waiting): Outcome | undefined {
+    if (waiting.reads === undefined) return this.#chains.wait(turn, waiting, this.#now)
+    const failed = this.#reads.wait(turn, waiting, this.#now)
+    if (failed !== undefined) return failed
+    this.#mailboxes.stepAside(turn.request.key, turn.id)
+    this.#pass(turn.request.key, turn.id)
+    return undefined
+  }
+
+  /**
+   * A read passes every turn that waits for other instances. Watchers pass each other, so that they need not wait one after another, but
+   * only from the front of the queue, so that they keep no call out.
+   */
+  #mayPass(id: number, isNext: boolean, aside: ReadonlySet<number>): boolean {
+    const { request, caller } = this.#turns.get(id) as Turn
+    const isWatcher = (one: number): boolean => isForWatcher((this.#turns.get(one) as Turn).request)
+    return isRead(request, caller) || (isNext && isWatcher(id) && aside.values().every(isWatcher))
+  }
+
+  #reenter(turn: Turn): void {
+    turn.phase = 'returning'
+    if (this.#mailboxes.reenter(turn.request.key, turn.id)) this.#resume(turn)
+  }
+
+  #resume(turn: Turn): void {
+    const failed = this.#reads.resume(turn)
+    if (failed !== undefined) this.#decided(turn, failed)
+  }
+
+  /** The response of an instance that a method reads: answers `readInstance`, in a later step of the node. */
+  instanceRead(id: number, read: number, response: ClientResponse, now: Millis): void {
+    this.#now = now
+    this.#reads.answered(id, read, response, now)
+  }
+
   /**
    * The process has resumed after a pause. Clients may have given up on requests that were in flight or queued, and may have written
    * through other nodes since. So the writes of these requests need permission.
@@ -341,11 +382,13 @@ export class Objects {
   }
 
   deadline(): Deadline | undefined {
-    return earliest(this.#chains.deadline(), this.spending.debts.deadline())
+    return earliest(this.#chains.deadline(), this.#reads.deadline(), this.spending.debts.deadline())
   }
 
   tick(now: Millis): void {
+    this.#now = now
     this.#chains.tick(now)
+    this.#reads.tick(now)
     this.spending.debts.tick(now)
   }
 
@@ -464,7 +507,7 @@ export class Objects {
       const message = `this node has ${this.#turns.size} requests in flight; try again in a moment`
       return { code: 'BUSY', message, details: { allowed: turns } }
     }
-    if (!this.#mailboxes.arrive(request.key)) {
+    if (!this.#mailboxes.arrive(request.key, isRead(request, caller))) {
       this.counts.add('busyMailboxes')
       const message = `${mailboxEvents} events are waiting for this object; try again in a moment`
       return { code: 'BUSY', message, details: { allowed: mailboxEvents } }
@@ -486,6 +529,7 @@ export class Objects {
 
   #begin(turn: Turn): void {
     const { id, request, seenChanges } = turn
+    if (turn.phase === 'returning') return this.#resume(turn)
     if (turn.predecessor?.hasFailed) return this.#end(turn, { ok: false, failure: OUT_OF_TURN }, false)
     if (turn.ctx === undefined) {
       turn.phase = 'reading'
@@ -713,7 +757,10 @@ export class Objects {
     for (const released of releasedEffects(turn, response, affords)) this.#emit(released)
     if (turn.request.op === 'select')
       this.counts.add(response === undefined ? 'selections' : 'selectionsFailed')
-    this.#emit(resultEffect(turn.id, turn.request, response))
+    const { reading } = turn
+    this.#emit(
+      resultEffect(turn.id, turn.request, reading && response ? withReads(response, reading) : response)
+    )
     const nextTurn = next === undefined ? undefined : this.#turns.get(next)
     if (nextTurn !== undefined) this.#begin(nextTurn)
     this.#enterSuccessors(turn)

@@ -20,6 +20,7 @@ import {
   type PutRequest,
   type ReadObject,
   type ReadScope,
+  type SeenRead,
   type Sibling,
   sameDot,
   sha256,
@@ -49,6 +50,8 @@ export type TurnPhase =
   | 'deciding'
   /** For the network, which the handler has called. */
   | 'calling'
+  /** For the reads that have passed it while its handler waited (reads.ts). */
+  | 'returning'
   /** For the client's permission to write or to call. */
   | 'permitting'
   /** For the write to become durable. */
@@ -63,6 +66,17 @@ export interface TurnBatch {
   take(turn: Turn, invocation: Invocation): LaterOutcome | undefined
   wrote(turn: Turn, dot: Dot | undefined): void
   discard(isFinal?: boolean): void
+}
+
+/** What a turn keeps from its first read of another instance on (reads.ts). */
+export interface Reading {
+  /** How long it has waited for reads. The time in which its handler runs does not count. */
+  waitedMs: Millis
+  readonly begun: unknown
+  /** Only for a watcher. */
+  readonly seen: SeenRead[]
+  /** Of all reads so far. */
+  usage: Usage
 }
 
 export interface Turn {
@@ -115,6 +129,7 @@ export interface Turn {
   commit?: Commit
   answer?: Answer
   seed?: string
+  reading?: Reading
 }
 
 const NONE_MADE: EventContext['made'] = new Map()

@@ -6,7 +6,7 @@ import { Mailboxes } from '../src/mailbox.ts'
 
 describe('mailboxes', () => {
   it('one turn of a key is inside; the others are called in the order in which they came to the gate', () => {
-    const gates = new Mailboxes(9)
+    const gates = new Mailboxes(9, () => false)
     for (let turn = 1; turn <= 3; turn++) gates.arrive('k')
     assert.deepEqual([gates.enter('k', 2), gates.enter('k', 1), gates.enter('k', 3)], [true, false, false])
     assert.deepEqual(
@@ -16,14 +16,14 @@ describe('mailboxes', () => {
   })
 
   it('keys do not wait for each other', () => {
-    const gates = new Mailboxes(9)
+    const gates = new Mailboxes(9, () => false)
     gates.arrive('k')
     gates.arrive('l')
     assert.ok(gates.enter('k', 1) && gates.enter('l', 2))
   })
 
   it('only a limited number at a time, until one leaves', () => {
-    const gates = new Mailboxes(2)
+    const gates = new Mailboxes(2, () => false)
     assert.deepEqual(
       [gates.arrive('k'), gates.arrive('k'), gates.arrive('k'), gates.arrive('l')],
       [true, true, false, true]
@@ -33,7 +33,7 @@ describe('mailboxes', () => {
   })
 
   it('a turn that never came to the gate leaves without calling anybody', () => {
-    const gates = new Mailboxes(9)
+    const gates = new Mailboxes(9, () => false)
     for (let turn = 1; turn <= 3; turn++) gates.arrive('k')
     gates.enter('k', 1)
     gates.enter('k', 2)
@@ -42,7 +42,7 @@ describe('mailboxes', () => {
   })
 
   it('changes are counted as long as anybody is there, and forgotten with the last', () => {
-    const gates = new Mailboxes(9)
+    const gates = new Mailboxes(9, () => false)
     gates.arrive('k')
     gates.arrive('k')
     assert.equal(gates.changes('k'), 0)
@@ -58,7 +58,7 @@ it('mailboxes: whoever wants in gets in, one at a time, first come first served'
   const steps = fc.array(fc.constantFrom('arrive', 'arrive', 'enter', 'leave', 'give up'), { maxLength: 80 })
   fc.assert(
     fc.property(steps, (list) => {
-      const gates = new Mailboxes(5)
+      const gates = new Mailboxes(5, () => false)
       let reading: number[] = []
       let line: number[] = []
       let next = 1

@@ -267,6 +267,7 @@ function showEffect(effect: ObjectsEffect): string {
       const depth = effect.depth === 1 ? '' : ` at depth ${effect.depth}`
       return `${head} #${id} ${type} ${key}${nodes === undefined ? '' : `@${nodes}`}${depth}`
     }
+    case 'readInstance':
     case 'sandbox.taken':
       return head
     case 'sandbox.invoke':

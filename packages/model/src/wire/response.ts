@@ -5,26 +5,42 @@ import type { Failure } from '../failure.ts'
 import {
   HANDLER_CHARACTERS,
   HANDLERS,
+  PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
+  READS,
   RECORD_SIBLINGS,
   REPLICAS,
   VALUE_BYTES
 } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
-import type {
-  ClientResponse,
-  GetResponse,
-  ReplicaSummary,
-  Reply,
-  Usage,
-  VersionSummary,
-  WriteResponse
+import {
+  type ClientResponse,
+  type GetResponse,
+  type ReplicaSummary,
+  type Reply,
+  readsOf,
+  type Usage,
+  type VersionSummary,
+  type WriteResponse
 } from '../request.ts'
 import { HASH, readHash, writeHash } from './code.ts'
-import { type Codec, flagged, list, mapped, merged, oneOf, optional, struct, text, whole } from './codecs.ts'
+import {
+  bytes,
+  type Codec,
+  flagged,
+  list,
+  mapped,
+  merged,
+  oneOf,
+  optional,
+  struct,
+  text,
+  whole
+} from './codecs.ts'
 import {
   DOT,
   DOTS,
+  KEY,
   NODE,
   readDot,
   readNode,
@@ -42,8 +58,21 @@ import type { Writer } from './writer.ts'
 /** `alone`: a get that the coordinator has answered from its own copy. */
 const ANSWERS = ['failed', 'get', 'put', 'delete', 'inspect', 'alone'] as const
 
-/** answer (1 byte) · the failure, or: coordinator · context · usage · the parts of this operation */
+/** `reads`: the reads of a watched method follow, and then its answer. */
+const BEGINNINGS = [...ANSWERS, 'reads'] as const
+
+const SEEN_READS = list(
+  struct({ key: KEY, payload: bytes(PAYLOAD_BYTES), digest: HASH, revision: whole() }),
+  READS
+)
+
+/** [`reads` (1 byte) · the reads] · answer (1 byte) · the failure, or: coordinator · context · usage · the parts of this operation */
 export function writeResponse(to: Writer, response: ClientResponse): void {
+  const reads = readsOf(response)
+  if (reads !== undefined && !to.isLegacy) {
+    to.byte(BEGINNINGS.indexOf('reads'))
+    SEEN_READS.write(to, reads)
+  }
   const isAlone = response.ok && response.op === 'get' && response.alone === true
   to.byte(response.ok ? ANSWERS.indexOf(isAlone ? 'alone' : response.op) : 0)
   if (!response.ok) return writeFailure(to, response.failure)
@@ -62,7 +91,13 @@ export function writeResponse(to: Writer, response: ClientResponse): void {
 }
 
 export function readResponse(from: Reader): ClientResponse {
-  const op = from.oneOf('the answer', ANSWERS)
+  const first = from.oneOf('the answer', BEGINNINGS)
+  if (first !== 'reads') return readAnswer(from, first)
+  const reads = SEEN_READS.read(from, 'reads')
+  return Object.assign(readAnswer(from, from.oneOf('the answer', ANSWERS)), { reads })
+}
+
+function readAnswer(from: Reader, op: (typeof ANSWERS)[number]): ClientResponse {
   if (op === 'failed') return { ok: false, failure: readFailure(from) }
   const ok = true as const
   const coordinator = readNode(from)

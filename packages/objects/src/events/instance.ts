@@ -15,6 +15,7 @@ import {
   type Failure,
   type GetOrCall,
   type InstanceTerms,
+  isRead,
   parseStub,
   type Sibling,
   sha256,
@@ -165,8 +166,10 @@ function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
   const merged = mergeStep(ctx)
   if ('next' in merged) return merged.next
   const { outcomes, request } = merged.ctx
-  if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts)))
-    return { do: 'fail', failure: METHOD_WRITES, violation: METHOD_WRITES }
+  if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts))) {
+    const failure = isRead(request, ctx.caller) ? READ_WRITES : METHOD_WRITES
+    return { do: 'fail', failure, violation: failure }
+  }
   if (ctx.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one)))
     return { do: 'fail', failure: EMIT_WRITES, violation: EMIT_WRITES }
   return mode === 'upgrade' ? storeMergedStep(merged.ctx) : getStep(merged.ctx)
@@ -206,6 +209,12 @@ const MAY_NOT_CREATE: Failure = {
 const METHOD_WRITES: Failure = {
   code: 'METHOD_WRITES',
   message: 'the method changes its instance, so it cannot be watched; nothing was changed'
+}
+
+const READ_WRITES: Failure = {
+  code: 'METHOD_WRITES',
+  message:
+    'the method changes its instance, so another class cannot read it; nothing was changed. Send it a message with comet.send'
 }
 
 const EMIT_WRITES: Failure = {

@@ -40,7 +40,18 @@ export async function runToCompletion(
   return { outcome, calls }
 }
 
+export function isRead(call: Call): call is Extract<Call, { type: 'object' | 'queries' }> {
+  return call.type === 'object' || call.type === 'queries'
+}
+
+export const NO_READS = {
+  code: 'READ_UNSUPPORTED',
+  message:
+    'a trial runs one instance alone, so there is no other to read; use "halley dev" or createTestNetwork'
+}
+
 function answer(call: Call, others: Map<string, Value>, signed: boolean): CallResult {
+  if (isRead(call)) return { id: call.id, ok: false, error: NO_READS }
   const { id, type, key } = call
   const nodes = 'nodes' in call && call.nodes !== undefined ? { nodes: call.nodes } : {}
   const value = 'value' in call && call.value !== undefined ? { value: SOMETHING } : {}

@@ -15,7 +15,7 @@ import {
 } from '@halley/model'
 import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, ONLY_ORDERED, replicaRefusal, sendsOf } from '@halley/objects'
 import type { Failed, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
-import type { Ended } from './network.ts'
+import { type Ended, isRead, NO_READS } from './network.ts'
 
 const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
 
@@ -51,7 +51,7 @@ export async function runOrdered(
     return outcome.error.code === LOCAL_WITHHELD ? refused(NO_LOCAL, outcome.usage) : { outcome, calls: [] }
   if (outcome.chain !== undefined) {
     sandbox.drop(outcome.chain)
-    return refused(NO_CALLS, outcome.usage)
+    return refused(outcome.actions.some(isRead) ? NO_READS : NO_CALLS, outcome.usage)
   }
   const timers = outcome.actions.filter((action) => action.type === 'setTimer')
   const failure = replicaRefusal(outcome.handlers, timers) ?? transaction?.failure

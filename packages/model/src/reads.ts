@@ -1,0 +1,37 @@
+// Reads: a method or a query function awaits a method of another instance (docs/build/reads.md).
+//
+// A read is the get of a watcher, whose caller is an object. So it can change nothing, and the leader answers it only after it has
+// confirmed its leadership and committed all that the method has seen. No client can name an object as the caller.
+import type { Failure } from './failure.ts'
+import type { ClassVersion } from './instance.ts'
+import { type Key, orderedKey, sha256 } from './key.ts'
+import type { Caller, ClientResponse, GetRequest, InstanceRead, SeenRead } from './request.ts'
+
+export function requestOfRead({ key, payload }: InstanceRead, { version, hash }: ClassVersion): GetRequest {
+  return {
+    op: 'get',
+    key: orderedKey(key),
+    payload,
+    watching: true,
+    instance: { version, hash, mode: 'call' }
+  }
+}
+
+export function isRead(request: { readonly op: string; readonly watching?: true }, caller: Caller): boolean {
+  return caller.object !== undefined && request.watching === true
+}
+
+/** What the watcher of a reader has to know, to notice that the read would now give another result. */
+export function seenRead({ key, payload }: InstanceRead, response: ClientResponse): SeenRead {
+  if (!response.ok) {
+    const { code, message, details } = response.failure
+    return { key, payload, revision: 0, digest: sha256(`${code} ${details?.thrown} ${message}`) }
+  }
+  const reply = response.op === 'get' ? response.replies.at(-1) : undefined
+  return { key, payload, revision: reply?.dot.counter ?? 0, digest: sha256(reply?.value ?? '') }
+}
+
+/** Fails the reader itself, which cannot catch it. Otherwise a short outage could be taken for an answer, or fail a message for good. */
+export function unreachable(key: Key, why: string): Failure {
+  return { code: 'INSTANCE_UNREACHABLE', message: `${key} could not be read, so nothing was done: ${why}` }
+}
