@@ -92,7 +92,7 @@ export class BatchRun {
     if ((this.#state?.length ?? 0) > bounds.limits.stateBytes) return false
     const request = this.#first(bounds.limits.stateBytes)
     if ('error' in request) return false
-    const mayWait = this.#batch.resumesInline && this.#limits.isDeployed && !request.rows && !request.cache
+    const mayWait = this.#batch.resumesInline && this.#limits.isDeployed && !request.cache
     const reply = attempts.run(request, bounds, this.#object, mayWait === true)
     if (reply?.ok && reply.decision === 'wait')
       this.#waits(reply, { ...request, frame: request.frame.slice() }, undefined, true)

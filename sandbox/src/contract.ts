@@ -116,7 +116,7 @@ export type Action =
   /** Answers a caller of this or an earlier event, identified by its capability. */
   | { readonly type: 'reply'; readonly capability: string; readonly data: Value }
 
-/** A call from a handler to its host: comet.get, comet.put, comet.delete or comet.lookup. */
+/** A call from a handler to its host: comet.get, comet.put, comet.delete, comet.lookup, or a read. */
 export type Call =
   | {
       readonly id: number
@@ -135,6 +135,16 @@ export type Call =
     }
   | { readonly id: number; readonly type: 'delete'; readonly key: string; readonly payload?: Value }
   | { readonly id: number; readonly type: 'lookup'; readonly key: string }
+  /**
+   * A method of the instance with this key, or a query function of the class with this name. The payload is `{ method, args }`, and each
+   * argument is `{ value }`, or `{}` if it is undefined.
+   */
+  | {
+      readonly id: number
+      readonly type: 'object' | 'queries'
+      readonly key: string
+      readonly payload: Value
+    }
 
 /** The result of a call: the value that resolves its promise, or the `code` and `message` of the Error that rejects it. */
 export type CallResult =
@@ -225,8 +235,9 @@ export interface Batch extends Omit<Invocation, 'event' | 'state' | 'rows'> {
    */
   readonly cache?: { readonly name: string; readonly stamp: number | undefined } | undefined
   /**
-   * Lets deployed code without rows and cache wait and resume in the caller's thread while it is short. If it outgrows that, a worker repeats
-   * it with the same results. The caller must not resume it again before the last resumption has been answered.
+   * Lets deployed code without a cache wait and resume in the caller's thread while it is short. If it outgrows that, a worker repeats it
+   * with the same results, so its rows must not change meanwhile. The caller must not resume it again before the last resumption has been
+   * answered.
    */
   readonly resumesInline?: boolean | undefined
   /**

@@ -37,7 +37,10 @@ export type RemoteMethod<M> = M extends (...args: infer Args) => infer Result
 /** One result of a watched method. */
 export type Watched<T> =
   | { readonly value: T; readonly error?: undefined }
-  /** The method threw, or the instance cannot be reached. The watch continues. `value` is the last result, if there was one. */
+  /**
+   * The method threw, or the instance cannot be reached. The watch continues. `value` is the last result, unless the method has thrown after
+   * it read other instances.
+   */
   | { readonly value?: T; readonly error: Error & { readonly code: string } }
 
 /** A class whose type is not given. */

@@ -24,7 +24,8 @@ interface Comet {
   workflow(name: unknown, id: unknown): object
   sleep(): never
   receive(): never
-  object(): never
+  object: Reads['object']
+  readonly queries: Reads['queries'] | undefined
   progress(): never
   restart(): never
   webhook(to: unknown, options: unknown): void
@@ -45,6 +46,12 @@ interface Comet {
   '@halley.replaceCaller'(caller: Caller): void
   '@halley.request'(request: HttpRequest & { key: string; context: unknown }): void
   '@halley.abort'(context: unknown): void
+}
+
+/** The methods of `comet` by which a class reads other instances. */
+interface Reads {
+  object(name: unknown, id: unknown): object
+  queries(name: unknown): object
 }
 
 interface Rows {

@@ -40,6 +40,12 @@ export function share(
   }>
 ): void
 
+/** Gives `comet` these methods. */
+export function provideReads(methods: Reads): void
+
+/** Asks the node for the result of a method of the instance with this key, or of a query function of the class with this name. */
+export function read(type: keyof Reads, key: string, call: object): Promise<unknown>
+
 /** Compares two strings quickly, with the collator of this key. Returns undefined if the caller has to ask `host` instead. */
 export function collate(key: string, a: unknown, b: unknown): number | undefined
 

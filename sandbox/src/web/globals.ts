@@ -23,7 +23,7 @@ const GROUPS = [
  */
 const ON_REQUEST = [
   ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url'],
-  ...['streams', 'blob', 'http', 'fetch', 'run']
+  ...['streams', 'blob', 'http', 'fetch', 'reads', 'run']
 ]
 const REQUEST = /^\/\/ halley globals: (.*)$/m
 

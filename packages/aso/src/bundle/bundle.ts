@@ -31,7 +31,7 @@ import { isTypeScript, packageOf } from '../files.ts'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
-import { groupsIn } from './globals.ts'
+import { groupsIn, takesReads } from './globals.ts'
 import { parseOutput } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
 import { checkOutput } from './output.ts'
@@ -138,6 +138,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     sourcemap: 'external'
   })
   const groups = groupsIn(program)
+  if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
   const asking = code + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
   return { className, code: withRules(asking, LATEST_RULES), map }
 }

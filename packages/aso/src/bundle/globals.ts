@@ -29,6 +29,32 @@ function webGroups(names: ReadonlySet<string>): string[] {
   return isUsedByWorkflow || names.has('halley.http') ? WEB_GROUPS : []
 }
 
+/** Whether the code takes `object` or `queries` from `comet`, or from a variable that is set to it. Packages have methods of these names too. */
+export function takesReads(program: Node): boolean {
+  const taken: [from: Node, name: Node][] = []
+  const aliases = new Set<string>()
+  walk(program, (node) => {
+    if (node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression')
+      taken.push([node.object, node.property])
+    if (node.type !== 'VariableDeclarator' || !node.init || !COMET.test(lastNameIn(node.init))) return
+    if (node.id.type === 'Identifier') aliases.add(node.id.name)
+    for (const part of node.id.type === 'ObjectPattern' ? node.id.properties : [])
+      if (part.type === 'ObjectProperty') taken.push([node.init, part.key])
+  })
+  const isComet = (name: string): boolean => COMET.test(name) || aliases.has(name)
+  return taken.some(([from, name]) => READS.test(lastNameIn(name)) && isComet(lastNameIn(from)))
+}
+
+/** The bundler numbers names that it finds twice. */
+const COMET = /^comet\d*$/
+const READS = /^(?:object|queries)$/
+
+/** `c` for `c`, `'c'` and `a.b.c`. */
+function lastNameIn(node: Node): string {
+  if (node.type === 'MemberExpression') return lastNameIn(node.property)
+  return node.type === 'Identifier' ? node.name : node.type === 'StringLiteral' ? node.value : ''
+}
+
 /** The names of the groups that the code may use. */
 export function groupsIn(program: Node): string[] {
   const declared = declaredIn(program)

@@ -51,7 +51,7 @@ const ask = (kind, Class, index, range = {}) => {
     )
   if (Class !== running.Class && !Object.prototype.isPrototypeOf.call(Class ?? {}, running.Class))
     throw new TypeError(
-      `${kind}() takes the class itself as its first argument; a class can query only its own indexes`
+      `${kind}() takes the class itself as its first argument; a class can query only its own indexes, and calls the query functions of another with comet.queries()`
     )
   if (!Object.hasOwn(running.definitions, index))
     throw coded(

@@ -4,16 +4,19 @@ import type { Caller } from '../object.ts'
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '../remote.ts'
 import type { AnyWorkflow, RunCommands, Workflow } from './run.ts'
 
-/** All but `workflow` exist only in a workflow. */
+/** All but `workflow`, `object` and `queries` exist only in a workflow. */
 export interface WorkflowComet {
   /**
    * A run of a workflow. A method can `start`, `signal` and `cancel` it: these are messages, which commit with the call, and return nothing.
    * A workflow can await all of its commands.
    */
   workflow<W extends Workflow = AnyWorkflow>(name: string, id: string): RunCommands<W>
-  /** An instance of an ordered class. Each call of a method is a step, and takes effect exactly once. */
+  /**
+   * An instance of an ordered class. In a workflow, each call of a method is a step, and takes effect exactly once. A method or a query
+   * function can await the methods that only read: `await comet.object<Org>('org', id).isMember(user)`.
+   */
   object<T = AnyClass>(name: string, id: string): Called<Remote<T>>
-  /** The query functions of a class. Each call is a step, so a replay sees the same result. */
+  /** The query functions of a class, for a workflow or a query function. In a workflow each call is a step, so a replay sees the same result. */
   queries<Class = AnyQueries>(name: string): Called<RemoteQueries<Class>>
   /** Waits for a time such as `3d`, or until a date. */
   sleep(time: Duration | Date): Promise<void>
@@ -29,7 +32,7 @@ export interface WorkflowComet {
   readonly runId: string
 }
 
-/** A run cannot watch. */
+/** Only clients can watch. */
 type Called<T> = {
   readonly [Name in keyof T]: T[Name] extends (...args: infer Args) => infer Result
     ? (...args: Args) => Result

@@ -1,4 +1,4 @@
-// `comet.get`, `put`, `delete` and `lookup`: calls of other objects, for which a handler waits. The host takes the new calls with
+// `comet.get`, `put`, `delete`, `lookup` and reads: calls of other objects, for which a handler waits. The host takes the new calls with
 // `requested`, and later settles their promises with `answer`.
 import { snapshot, spend } from './actions.js'
 import { create, define, Failure, isArray, NativeError, NativePromise } from './built-ins.js'
@@ -70,6 +70,17 @@ export const callMethods = {
   lookup(other) {
     return ask('lookup', other === undefined ? key : other, undefined, undefined, undefined)
   }
+}
+
+/** Only a bundle that asks for them has these (../web/reads.js). @type {Reads | undefined} */
+export let reads
+
+/** @type {Pick<typeof import('../host.js'), 'provideReads' | 'read'>} */
+export const readServices = {
+  provideReads(methods) {
+    reads = methods
+  },
+  read: (type, key, call) => ask(type, key, undefined, undefined, call)
 }
 
 export const requested = () => {

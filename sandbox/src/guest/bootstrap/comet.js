@@ -15,7 +15,7 @@ import {
   world
 } from './built-ins.js'
 import { cacheMethods, uncounted } from './cache.js'
-import { callMethods } from './calls.js'
+import { callMethods, reads } from './calls.js'
 import { caller, coordinatesOf, impure, key, pure, replaceCaller } from './event.js'
 import { hash, remaining, time, verify } from './host.js'
 import { nodeID, nodeIP } from './object.js'
@@ -47,7 +47,13 @@ const callWithBytes = (native, what, operands) => {
 
 const onlyInWorkflow = () => {
   throw new Failure(
-    'comet.sleep, receive, object, progress and restart exist only in a workflow (docs/build/workflows.md); a method is a transaction, and cannot wait'
+    'comet.sleep, receive, progress and restart exist only in a workflow (docs/build/workflows.md); a method is a transaction, and cannot wait'
+  )
+}
+
+const noReads = () => {
+  throw new Failure(
+    'comet.object exists only in a workflow, and in a class that was deployed with 0.4.0 or later and takes it from "comet" by that name (docs/build/reads.md)'
   )
 }
 
@@ -92,7 +98,7 @@ const api = {
   ...messageMethods,
   sleep: onlyInWorkflow,
   receive: onlyInWorkflow,
-  object: onlyInWorkflow,
+  object: (name, id) => (reads === undefined ? noReads() : reads.object(name, id)),
   progress: onlyInWorkflow,
   restart: onlyInWorkflow,
   ...httpMethods,
@@ -103,7 +109,10 @@ const api = {
     return callWithBytes(verify, 'comet.verify()', [publicKey, data, signature])
   },
   ...callMethods,
-  ...replyMethods
+  ...replyMethods,
+  get queries() {
+    return reads?.queries
+  }
 }
 
 // It is not enumerable, because workflows replace each member that is.

@@ -1,6 +1,7 @@
 // Installs the globals that a script defines, such as `URL` (../../web/globals.ts), and gives that script its services (../host.d.ts).
 import { log, quietly } from './actions.js'
 import { define, Failure, NativeError, nativeRandom, ownKeys, world } from './built-ins.js'
+import { readServices } from './calls.js'
 import { impure, loading, pure } from './event.js'
 import { collate, web } from './host.js'
 import { needLocales } from './locales.js'
@@ -54,6 +55,7 @@ const services = /** @type {Services} */ ({
   needLocales,
   isPure,
   isLoading: () => loading,
+  ...readServices,
   share: (added) => void Object.assign(services, added)
 })
 

@@ -1,19 +1,40 @@
-// Translates the network calls that handlers make (comet.get, put, delete, lookup) and their results. The sandbox works with JavaScript
+// Translates the network calls that handlers make (comet.get, put, delete, lookup, reads) and their results. The sandbox works with JavaScript
 // values, and the node's state machines (the cores) with encoded bytes.
 import {
   decodeBoxed,
   encodeValue,
+  markUndefined,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
   parseKey,
   type Value
 } from '@halley/model'
 import type { PeerView } from '@halley/network'
-import type { Call, CallAnswer, CallResult, NodeAnswer } from '@halley/objects'
-import type { CallResult as SandboxResult, Waiting } from '@halley/sandbox'
+import type { Call, CallAnswer, CallResult, NodeAnswer, ReadCall, Waiting } from '@halley/objects'
+import type { Call as SandboxCall, CallResult as SandboxResult } from '@halley/sandbox'
 
-/** @throws ModelError KEY_INVALID, VALUE_INVALID, VALUE_TOO_LARGE if the call cannot be sent */
-export function callOf(action: Waiting['actions'][number]): Call {
+type SandboxRead = Extract<SandboxCall, { type: ReadCall['type'] }>
+
+/** @throws ModelError KEY_INVALID, VALUE_INVALID, VALUE_TOO_LARGE if one cannot be sent */
+export function callsOf(actions: readonly SandboxCall[]): Pick<Waiting, 'calls' | 'reads'> {
+  const [calls, reads]: [Call[], ReadCall[]] = [[], []]
+  for (const action of actions)
+    if (isRead(action)) reads.push(readOf(action))
+    else calls.push(callOf(action))
+  return reads.length === 0 ? { calls } : { calls, reads }
+}
+
+function isRead(action: SandboxCall): action is SandboxRead {
+  return action.type === 'object' || action.type === 'queries'
+}
+
+function readOf({ id, type, key, payload }: SandboxRead): ReadCall {
+  const { method, args } = payload as { method: string; args: { value?: Value }[] }
+  const call = [method, ...markUndefined(args.map(({ value }) => value))]
+  return { id, type, key: parseKey(key), method, payload: encodeValue(call, 'the read', PAYLOAD_BYTES) }
+}
+
+function callOf(action: Exclude<SandboxCall, SandboxRead>): Call {
   const { id, type } = action
   const key = parseKey(action.key)
   if (type === 'lookup') return { id, type, key }

@@ -15,6 +15,7 @@ import {
   type Failure,
   hasRunHandlers,
   isEarlierClass,
+  isOrdered,
   isPlainObject,
   isWorkflow,
   loweredSandboxLimits,
@@ -60,7 +61,7 @@ import type {
 import { UNDEFINED } from '@halley/sandbox/values'
 import type { GetCache } from '../caches/get-cache.ts'
 import { cacheOf } from './cached.ts'
-import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
+import { callsOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
 import { HeldLog } from './held-log.ts'
 import { outcomeOf, refused, usageOf, withRows } from './outcomes.ts'
 
@@ -80,7 +81,7 @@ export interface NodeFacts {
   readonly recollections?: GetCache | undefined
   /** Says whether to drop a cache of `comet.cached` now. Default: never. */
   readonly dropsCache?: (() => boolean) | undefined
-  /** See `Batch`, in the sandbox's contract. */
+  /** See `Batch`, in the sandbox's contract. Default: only for ordered objects. */
   readonly resumesInline?: boolean | undefined
   /** The latest form that all members read. Default: this node's own. */
   readonly readByAll?: (() => number) | undefined
@@ -190,6 +191,12 @@ export function evaluate(
   return outcomes instanceof Promise ? outcomes.then(([only]) => only) : outcomes[0]
 }
 
+/** What the outcome of a suspended handler is made from: the invocation with the source of its class, and its rows so far. */
+interface Begun {
+  readonly invocation: Invocation
+  rows(): RowTransaction | undefined
+}
+
 type JobOutcomes = readonly [Outcome | Waiting, ...LaterOutcome[]]
 
 /** The same, and then the first few of the invocations `behind` it (objects/src/batch.ts). */
@@ -253,7 +260,10 @@ export function evaluateBatch(
       found,
       transactions[index]
     )
-    outcomes.push(held?.attachTo(outcome) ?? outcome)
+    // A worker may repeat a suspended handler from its start, which opens its rows again.
+    if ('chain' in outcome && attachments)
+      outcomes.push({ ...outcome, begun: { invocation, rows: () => transactions[index] } satisfies Begun })
+    else outcomes.push(held?.attachTo(outcome) ?? outcome)
     if (!outcome.ok || 'chain' in outcome) return false
     state = outcome.state
     if (outcome.localChanged) local = outcome.local
@@ -283,7 +293,7 @@ function objectOf(invocation: Invocation, node: NodeFacts): Omit<Batch, 'events'
     code: source,
     isDeployed,
     cache: cacheOf(invocation, node),
-    resumesInline: node.resumesInline,
+    resumesInline: node.resumesInline ?? isOrdered(key),
     boxesKeys: true,
     ...(limits === undefined ? {} : { limits }),
     state,
@@ -298,18 +308,22 @@ function objectOf(invocation: Invocation, node: NodeFacts): Omit<Batch, 'events'
 
 async function resume(
   sandbox: Sandbox,
-  { chain, results, invocation }: Resumption,
+  { chain, results, begun: kept, invocation: given }: Resumption,
   node: NodeFacts
 ): Promise<Outcome | Waiting> {
+  const begun = kept as Begun | undefined
+  const invocation = begun?.invocation ?? given
+  const translated = (outcome: SandboxOutcome) =>
+    translateOutcome(sandbox, invocation, node, outcome, begun?.rows())
   const callResults = (): readonly CallResult[] => results.map((result) => resultOf(result, node.whereabouts))
   try {
-    return translateOutcome(sandbox, invocation, node, await sandbox.resume(chain, callResults()))
+    return translated(await sandbox.resume(chain, callResults()))
   } catch (error) {
     if (!(error instanceof RangeError)) return logRefusal(invocation, node, refused(error, NO_USAGE))
     // A result is larger than a handler may receive.
     const tooLarge = { code: 'VALUE_TOO_LARGE', message: error.message }
     const rejections = results.map(({ id }) => ({ id, ok: false, error: tooLarge }) as const)
-    return translateOutcome(sandbox, invocation, node, await sandbox.resume(chain, rejections))
+    return translated(await sandbox.resume(chain, rejections))
   }
 }
 
@@ -375,7 +389,7 @@ function toWaiting(
     return {
       ok: true,
       chain,
-      calls: actions.map(callOf),
+      ...callsOf(actions),
       privileged,
       usage,
       micros: used.microseconds

@@ -1,0 +1,44 @@
+// `comet.object` and `comet.queries` of a class, whose methods and query functions await other instances (docs/build/reads.md). A workflow
+// has its own (../workflows/calls.js).
+import { host, provideReads, read } from '../host.js'
+
+/** @param {string} what */
+const invalidKey = (what) => Object.assign(new TypeError(what), { code: 'KEY_INVALID' })
+
+/** @param {'object' | 'queries'} type @param {string} key @param {string} method @param {unknown[]} args */
+const begin = (type, key, method, args) => {
+  try {
+    // An array cannot hold undefined, but a property can be absent.
+    return read(type, key, { method, args: args.map((value) => ({ value })) })
+  } catch (thrown) {
+    const error = /** @type {Error} */ (thrown)
+    if (error.code === 'ACTIONS_EXCEEDED')
+      error.message += ', and each read is one. Let one instance answer for many, or query an index'
+    throw error
+  }
+}
+
+/** An object that has every method. Awaiting or printing it calls none. @param {'object' | 'queries'} type @param {string} key */
+const remote = (type, key) => {
+  /** @type {ProxyHandler<object>['get']} */
+  const get = (_, method) =>
+    typeof method !== 'string' || method === 'then' || method === 'toJSON' || method in Object.prototype
+      ? undefined
+      : (/** @type {unknown[]} */ ...args) => begin(type, key, method, args)
+  return new Proxy({}, { get })
+}
+
+provideReads({
+  object(name, id) {
+    if (typeof name !== 'string' || typeof id !== 'string' || !host('isInstance', name, id))
+      throw invalidKey('comet.object() needs the name of a class, and an id, which is text and not empty')
+    return remote('object', `${name}/${id}`)
+  },
+  queries(name) {
+    if (typeof name !== 'string' || !host('isInstance', name, 'query'))
+      throw invalidKey('comet.queries() needs the name of a class')
+    return remote('queries', name)
+  }
+})
+
+export default {}
