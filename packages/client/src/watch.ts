@@ -57,6 +57,8 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   #failures = 0
   /** The consumer has seen an error since the last state. */
   #isInterrupted = false
+  /** The method has refused after it read other instances, so errors come without the last state. */
+  #isWithdrawn = false
   #silence: ReturnType<typeof setTimeout> | undefined
 
   constructor(watched: Watched<State>, client: Watcher) {
@@ -201,7 +203,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
       return this.#round.abort()
     }
     this.#failures = 0
-    this.#isInterrupted = false
+    this.#isInterrupted = this.#isWithdrawn = false
     this.states.show(this.#last.state)
   }
 
@@ -213,7 +215,9 @@ export class Watch<State extends { readonly error?: HalleyError }> {
 
   #show(error: HalleyError): void {
     this.#isInterrupted = true
-    this.states.show({ ...(this.#last?.state ?? this.#watched.initial), error })
+    this.#isWithdrawn ||= error.details.reads !== undefined
+    const last = this.#isWithdrawn ? undefined : this.#last?.state
+    this.states.show({ ...(last ?? this.#watched.initial), error })
   }
 }
 

@@ -19,6 +19,7 @@ const ABORTING = `export default async function flow() {
   await comet.receive('go')
   return AbortSignal.abort().reason.constructor.name
 }`
+const READER = "export default class Reader { ask() { return comet.object('kinds', 'a').of(1, 2) } }"
 const PRICE = "new Intl.NumberFormat('de').format(1234.5)"
 
 /** Three nodes with a class and a workflow. */
@@ -128,9 +129,15 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
   const warningsOf = async (name: string) =>
     `${(await eventually(() => a.classes.deploy(name, { code }))).warnings}`
   assert.match(await warningsOf('mixed'), /a node of the cluster runs 0\.3\.0/)
+  const reader = { code: await classCode(READER) }
+  await assert.rejects(a.classes.deploy('reader', reader), {
+    code: 'READ_UNSUPPORTED',
+    message: /runs 0\.3\.0/
+  })
   endDowngrade()
   await nodes.start('c')
   await startAt(OWN_FORMS, 'upgraded')
+  await eventually(() => a.classes.deploy('reader', reader))
   assert.doesNotMatch(await warningsOf('upgraded'), /0\.3\.0/)
 
   const finish = async (id: string) => {
@@ -151,16 +158,21 @@ test('a folder names the classes and objects whose globals a release before 0.3.
   const code = await classCode(`export default class Shop { price() { return ${PRICE} } }`)
   const object = await classCode(`export default { onGet() { return ${PRICE} } }`)
   const sorts = "// halley globals: intl\nexport default { onGet: () => 'a'.localeCompare('b') }"
+  await nodes.at('a').classes.deploy('reader', { code: await classCode(READER) })
   await nodes.at('a').classes.deploy('till', { code })
   await nodes.at('a').put('tag', { code: object })
   await nodes.at('a').put('sorted', { code: sorts })
   // A node fetches the sources in the background, and stores the catalog after them.
   await until(
-    () => Buffer.concat([...nodes.at('a').copy()]).includes('class catalog'),
-    'a to store the class'
+    () =>
+      ['class catalog', 'class Shop', 'class Reader'].every((text) =>
+        Buffer.concat([...nodes.at('a').copy()]).includes(text)
+      ),
+    'a to store the classes'
   )
   await nodes.stop()
-  assert.deepEqual((await findOversized(nodes.folderOf('a'))).newerGlobals, ['Shop', 'tag'])
+  const { newerGlobals, readers } = await findOversized(nodes.folderOf('a'))
+  assert.deepEqual([newerGlobals, readers], [['Shop', 'tag'], ['Reader']])
 })
 
 test('a node of 0.2.0 is refused, and the log and the health name the release to install first', async (t) => {

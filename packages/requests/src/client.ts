@@ -41,7 +41,9 @@ import {
   type Quorum,
   REQUEST_ID_CHARACTERS,
   type ResultDecoder,
+  readsOf,
   restoreRequest,
+  type SeenRead,
   SIGNATURE_CHARACTERS,
   sha256,
   showDot,
@@ -124,7 +126,23 @@ export interface SignIn {
   follow(jwt: string, signal: AbortSignal): Promise<void>
 }
 
+/** A state of a watch. That of a method names the other instances that the method has read, if any. */
+export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
+
 type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
+
+/** A node's own reads of instances (model/src/reads.ts). They are no methods of `Client`, which programs also get. */
+interface InstanceReads {
+  read(request: GetRequest, object: string): Promise<ClientResponse>
+  /** The response to a read, and again after each change of the instance. @param reader its address only pays for the watch */
+  follow(
+    request: GetRequest,
+    reader: Pick<Caller, 'object' | 'address'>,
+    signal: AbortSignal
+  ): AsyncGenerator<ClientResponse, void, void>
+}
+
+export let readsThrough: (client: Client) => InstanceReads
 
 export class Client {
   readonly #node: Asked
@@ -294,18 +312,35 @@ export class Client {
     caller: Caller,
     decode: ResultDecoder,
     signal: AbortSignal
-  ): AsyncGenerator<Change, void, void> {
+  ): AsyncGenerator<MethodChange, void, void> {
     const { key } = request
-    if (this.#node.next === undefined) throw new TypeError('objects cannot be watched here')
     let state: Change = { ...ABSENT, context: encodeContext(key, {}), coordinator: this.#self }
+    for await (const { response, isRefused } of this.#cursors(request, caller, signal)) {
+      if (isRefused && !response.ok) throw errorOf(response.failure)
+      if (response.ok) state = toGetResult(key, response, decode)
+      const change = response.ok ? state : { ...state, error: errorOf(response.failure) }
+      const reads = readsOf(response)
+      yield reads === undefined ? change : { ...change, reads }
+    }
+  }
+
+  async *#cursors(request: GetRequest, caller: Caller, signal: AbortSignal): AsyncGenerator<WatchCursor> {
+    if (this.#node.next === undefined) throw new TypeError('objects cannot be watched here')
     for (let seen: WatchCursor | undefined; ; ) {
       seen = (await this.#node.next(request, caller, seen, signal)) as WatchCursor | undefined
       if (seen === undefined) return
-      const { response } = seen
-      if (seen.isRefused && !response.ok) throw errorOf(response.failure)
-      if (response.ok) state = toGetResult(key, response, decode)
-      yield response.ok ? state : { ...state, error: errorOf(response.failure) }
+      yield seen
     }
+  }
+
+  static {
+    readsThrough = (client) => ({
+      read: (request, object) => client.#node.request(request, { id: client.#self, object }),
+      async *follow(request, reader, signal) {
+        const caller = { ...reader, id: client.#self }
+        for await (const { response } of client.#cursors(request, caller, signal)) yield response
+      }
+    })
   }
 
   async delete(

@@ -5,7 +5,14 @@ export { callerOf, NO_PROVIDER } from './callers.ts'
 export { namedFailure } from './calls/method-names.ts'
 export type { CallOptions, CallResult } from './calls/options.ts'
 export { encodeCall, isOutOfTurn, methodError } from './calls/request.ts'
-export { type Asked, Client, type RequestName, type SignIn } from './client.ts'
+export {
+  type Asked,
+  Client,
+  type MethodChange,
+  type RequestName,
+  readsThrough,
+  type SignIn
+} from './client.ts'
 export { COUNTERS, type CounterName, Counters, countInvocation, TROUBLE } from './counters.ts'
 export { checked, errorOf, HalleyError, publicError, STOPPED_MIDWAY, STOPPING } from './errors.ts'
 export {

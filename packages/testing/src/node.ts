@@ -125,7 +125,10 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       },
       next: async (request, caller, seen, signal) => {
         const watch = simulation.watch(id, request, prove(request, caller, user), seen)
-        await time.wait(() => watch.seen !== undefined || watch.broken || signal?.aborted === true)
+        // A node follows the reads of a watch also while the test does not wait for its next result.
+        await time[caller.object === undefined ? 'wait' : wait](
+          () => watch.seen !== undefined || watch.broken || signal?.aborted === true
+        )
         watch.end()
         return watch.seen
       }

@@ -1,7 +1,9 @@
 // Where a call of a method begins, at the client's node; docs/internals/architecture.md tells its whole life. This file finds the class in
 // the catalog (classes/catalog.ts), and names the version that the instance should have. The object's coordinator creates or upgrades the
-// instance if needed (objects/src/events/instance.ts). A watch of a method is a watch of the instance's key.
+// instance if needed (objects/src/events/instance.ts). A watch of a method is a watch of the instance's key, and of what the method
+// reads (reads.ts).
 import {
+  type ClassVersion,
   CodedError,
   type ConnectionTerms,
   DECODER,
@@ -10,6 +12,7 @@ import {
   type EncodedValue,
   EXCHANGE_BYTES,
   encodeValue,
+  type Failure,
   HTTP_METHOD,
   type InstanceTerms,
   instanceKey,
@@ -21,13 +24,13 @@ import {
   TokenBucket,
   type Value
 } from '@halley/model'
-import type { ClassResult } from '@halley/node'
-import type { Change, Client } from '@halley/requests'
+import type { Client, MethodChange } from '@halley/requests'
 import { abortable, checked, encodeCall, HalleyError, isOutOfTurn, methodError } from '@halley/requests'
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import type { Catalog, Records } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
+import { afterReads, FollowedReads, InstanceReads, withdrawsValue } from './reads.ts'
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
@@ -42,9 +45,10 @@ const NO_RESULT = encodeValue(null)
 
 type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
 
-type Seen = Partial<Pick<Change, 'value' | 'revision' | 'error'>>
+type Seen = Partial<Pick<MethodChange, 'value' | 'revision' | 'error' | 'reads'>>
 
 export class Calls {
+  readonly reads: InstanceReads
   readonly #parts: ClassParts
   readonly #catalog: Catalog
   readonly #creations = new LruMap<Source | string, TokenBucket>(CREATORS)
@@ -52,6 +56,7 @@ export class Calls {
   constructor(parts: ClassParts, catalog: Catalog) {
     this.#parts = parts
     this.#catalog = catalog
+    this.reads = new InstanceReads(parts, catalog, (key) => receiverOf(catalog, key))
   }
 
   /** @param connection only ../rooms passes it */
@@ -117,54 +122,87 @@ export class Calls {
   ): ReturnType<Classes['watch']> {
     let lastResult: { readonly value: Value } | undefined
     let lastBytes: EncodedValue | undefined
-    let hasFailed = false
+    let lastError: HalleyError | undefined
     // A result is decoded only if its bytes have changed.
     const undecoded = { ...options, [DECODER]: (bytes: EncodedValue) => bytes }
     for await (const change of this.#changes(name, id, await payload, undecoded)) {
       const { revision } = change
       const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
       if (change.error !== undefined) {
-        const error = methodError(change.error, method)
+        const error = afterReads(methodError(change.error, method), change.reads?.length ?? 0)
         if (PERMANENT_ERRORS.test(error.code)) throw error
-        hasFailed = true
-        yield { ...lastResult, error }
-      } else if (hasFailed || lastBytes === undefined || Buffer.compare(lastBytes, bytes) !== 0) {
+        if (withdrawsValue(error)) lastResult = undefined
+        // A repetition would tell a watcher who is refused when the instance changes.
+        const isKnown =
+          lastError &&
+          withdrawsValue(lastError) &&
+          lastError.code === error.code &&
+          lastError.message === error.message
+        lastError = error
+        if (!isKnown) yield { ...lastResult, error }
+      } else if (
+        lastError !== undefined ||
+        lastBytes === undefined ||
+        Buffer.compare(lastBytes, bytes) !== 0
+      ) {
         const value = decoderOf(options)(bytes, 'the reply')
         lastResult = { value }
         lastBytes = bytes
-        hasFailed = false
+        lastError = undefined
         yield { value, ...(revision === undefined ? {} : { revision }) }
       }
     }
   }
 
-  /** Restarts the watch with each new version of the class, because an instance that does not exist yet would not notice the deploy. */
+  /** Restarts the watch whenever its result may have changed although the instance has not. */
   async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Seen> {
-    for (;;) {
-      const key = checked(() => instanceKey(name, id))
-      const found = yield* this.#recordToWatch(name, options.signal)
-      if (options.signal?.aborted) return
-      const { client, terms, isWorkflow } = this.#route(name, key, found)
-      const outdated = new AbortController()
-      const check = (): void => {
-        const record = this.#catalog.records.get(name)
-        if (!takesCalls(record) || targetOf(record, key).version !== terms.version) outdated.abort()
-      }
-      const unfollow = this.#catalog.follow(check)
-      const signal = AbortSignal.any([outdated.signal, ...(options?.signal ? [options.signal] : [])])
-      try {
-        check()
-        const mode = isWorkflow && options.isVisitor ? 'visit' : 'call'
-        const authorize = isWorkflow ? options.authorizeRun : undefined
-        authorize?.()
-        for await (const change of client.watch(key, { ...options, payload, signal }, { ...terms, mode })) {
-          authorize?.()
+    const key = checked(() => instanceKey(name, id))
+    const reader = { object: key, ...(options.address !== undefined && { address: options.address }) }
+    let outdated = new AbortController()
+    const followed = new FollowedReads(this.reads, () => outdated.abort())
+    // Nobody may ask for the next result, so the reads have to be left without that.
+    options.signal?.addEventListener('abort', () => followed.stop())
+    try {
+      do {
+        outdated = new AbortController()
+        for await (const change of this.#changesOfVersion(name, key, payload, options, outdated)) {
+          followed.update(change.reads ?? [], reader)
           yield change
         }
-      } finally {
-        unfollow()
+      } while (outdated.signal.aborted && !options.signal?.aborted)
+    } finally {
+      followed.stop()
+    }
+  }
+
+  /** Aborts `outdated` with a new version of the class, because an instance that does not exist yet would not notice the deploy. */
+  async *#changesOfVersion(
+    name: string,
+    key: string,
+    payload: Value,
+    options: WatchOptions,
+    outdated: AbortController
+  ): AsyncGenerator<Seen> {
+    const found = yield* this.#recordToWatch(name, options.signal)
+    if (options.signal?.aborted) return
+    const { client, terms, isWorkflow } = this.#route(name, key, found)
+    const check = (): void => {
+      const record = this.#catalog.records.get(name)
+      if (!takesCalls(record) || targetOf(record, key).version !== terms.version) outdated.abort()
+    }
+    const unfollow = this.#catalog.follow(check)
+    const signal = AbortSignal.any([outdated.signal, ...(options.signal ? [options.signal] : [])])
+    try {
+      check()
+      const mode = isWorkflow && options.isVisitor ? 'visit' : 'call'
+      const authorize = isWorkflow ? options.authorizeRun : undefined
+      authorize?.()
+      for await (const change of client.watch(key, { ...options, payload, signal }, { ...terms, mode })) {
+        authorize?.()
+        yield change
       }
-      if (!outdated.signal.aborted || options?.signal?.aborted) return
+    } finally {
+      unfollow()
     }
   }
 
@@ -211,7 +249,7 @@ export class Calls {
 }
 
 /** A failure to read the catalog becomes CLASS_UNAVAILABLE, after which the message is delivered again. */
-export async function receiverOf(catalog: Catalog, key: string): Promise<ClassResult> {
+export async function receiverOf(catalog: Catalog, key: string): Promise<ClassVersion | Failure> {
   const name = key.slice(0, key.indexOf('/'))
   try {
     const record = usable(name, await catalog.find(name), catalog.records)

@@ -11,6 +11,7 @@ import {
   encodeValue,
   hasIntl,
   hasMigrations,
+  hasReads,
   migrationProgressOf,
   NO_ATTACHMENTS,
   OWN_FORMS,
@@ -59,6 +60,10 @@ export async function changesOf(
   // A run keeps the rules that it began with, but an instance gets those of the node that runs it.
   const hasOlderMember = declaredRules(next.code) > rulesOfLevel(parts.readByAll?.() ?? OWN_FORMS)
   if (hasOlderMember && !next.isWorkflow && USES_STANDARDS.test(next.code)) warnings.push(MIXED_STREAMS)
+  if (!next.ordered && hasReads(next.code))
+    warnings.push(
+      'comet.object fails in an always-writable class; only ordered ones can read other instances'
+    )
   if (closed.length > 0)
     warnings.push(`clients can no longer call ${closed.join(', ')}; if some still do, roll back`)
   if (former === undefined || former.code === next.code) return { newMethods, warnings }

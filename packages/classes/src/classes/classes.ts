@@ -11,6 +11,7 @@ import {
   encodeValue,
   FORMS,
   hasMigrations,
+  hasReads,
   isWorkflow,
   LruMap,
   OWN_FORMS,
@@ -18,7 +19,7 @@ import {
   parseIndexDefinitions,
   sha256
 } from '@halley/model'
-import type { QueryLetter } from '@halley/node'
+import type { ClassResult, QueryLetter } from '@halley/node'
 import { checked, errorOf, HalleyError } from '@halley/requests'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'
@@ -100,9 +101,9 @@ export class NodeClasses {
     this.stragglers = new Stragglers(parts, this.catalog)
     this.#shapes = new ShapeChecks(parts, this.sources)
     this.indexes = new Indexes(parts, this.catalog, this.#shapes)
-    const { call, watch } = new Calls(parts, this.catalog)
+    const { call, watch, reads } = new Calls(parts, this.catalog)
     this.rooms = new NodeRooms(roomPartsOf(parts, call), this.catalog)
-    this.#queries = new Queries(parts, this.catalog, this.sources, this.indexes)
+    this.#queries = new Queries(parts, this.catalog, this.sources, this.indexes, reads)
     this.api = {
       ...this.indexes.api,
       join: this.rooms.join,
@@ -128,7 +129,7 @@ export class NodeClasses {
   }
 
   /** The version that the instance with this key should have when it gets a message, or why there is none. For a query, its answer. */
-  receiverOf(key: string, query?: QueryLetter): ReturnType<typeof receiverOf> {
+  receiverOf(key: string, query?: QueryLetter): Promise<ClassResult> {
     if (query !== undefined) return answerStep(this.#queries, this.catalog.nameOf(key), query)
     return receiverOf(this.catalog, key)
   }
@@ -255,6 +256,11 @@ export class NodeClasses {
     const { self, wall, evaluate, isPrivate } = this.#parts
     if (isWorkflow(source) && !isPrivate)
       throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
+    if (hasReads(source) && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
+      throw new HalleyError(
+        'READ_UNSUPPORTED',
+        'the class reads other instances, which a node of this cluster cannot do, because it runs 0.3.0; upgrade all nodes first. "halley peers" shows their versions'
+      )
     const outcome = await evaluate({
       ...(isPrivate && { isDeployed: true }),
       ...{ key: name, source, hash: sha256(source), event: 'get', caller: { id: self } },

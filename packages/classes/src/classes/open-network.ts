@@ -1,6 +1,6 @@
 // What differs for classes on an open network (docs/build/deploying.md). Code that works in `halley dev` may fail there, so a deploy says
 // how. It only warns, because the same code works on a small network, or with the right settings at the other nodes.
-import { classLimitsOf, HIGHEST_OBJECT_LIMITS } from '@halley/model'
+import { classLimitsOf, HIGHEST_OBJECT_LIMITS, hasReads } from '@halley/model'
 import { mentionsCache } from './mentions-cache.ts'
 import type { ClassParts } from './parts.ts'
 import type { Description } from './record.ts'
@@ -42,6 +42,10 @@ export function openWarnings(
   if (ordered && mentionsCache(code))
     warnings.push(
       'comet.cached keeps nothing on an open network, so each call loads the value again; a cache needs a cluster with a secret'
+    )
+  if (hasReads(code))
+    warnings.push(
+      'comet.object and comet.queries fail in a class on an open network; reading other instances needs a cluster with a secret'
     )
   if (owner === undefined)
     warnings.push(

@@ -21,6 +21,7 @@ import {
 import {
   checkSends,
   checkTimers,
+  EARLY_READ,
   type Invocation,
   NOT_UPGRADED,
   nextUpgradeRun,
@@ -143,7 +144,8 @@ export class Upgrade {
     }
     const resolved = await this.#sources.resolve(invocation)
     const outcome = 'ok' in resolved ? resolved : await evaluate(resolved)
-    if ('chain' in outcome) return { ok: false, failure: WAITS, usage: outcome.usage }
+    if ('chain' in outcome)
+      return { ok: false, failure: outcome.reads ? EARLY_READ : WAITS, usage: outcome.usage }
     return invocation.isTrial ? outcome : this.#checked(invocation, outcome)
   }
 

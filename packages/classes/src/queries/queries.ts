@@ -21,13 +21,24 @@ import {
   NO_PROVIDER
 } from '@halley/requests'
 import { usable } from '../calls/calls.ts'
+import { type InstanceReads, withdrawsValue } from '../calls/reads.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
 import type { Catalog } from '../classes/catalog.ts'
 import { type Indexes, isBlocked } from '../classes/indexes.ts'
 import type { ClassParts, QueryParts } from '../classes/parts.ts'
 import { type ClassRecord, latestOf } from '../classes/record.ts'
 import type { Sources } from '../classes/sources.ts'
-import { type Answer, ask, type FunctionCall, keyOf, type Question, type Result, runFunction } from './run.ts'
+import { readFor } from './reads.ts'
+import {
+  type Answer,
+  ask,
+  type FunctionCall,
+  keyOf,
+  type Question,
+  type Result,
+  runFunction,
+  type Surroundings
+} from './run.ts'
 import { type Watcher, Watches, type WatchesInit } from './watches.ts'
 
 /** Errors that waiting cannot cure, so they end a watch. */
@@ -40,15 +51,17 @@ export class Queries {
   readonly #catalog: Catalog
   readonly #sources: Sources
   readonly #indexes: Indexes
+  readonly #reads: InstanceReads
   /** By the name of the class. */
   readonly #watches = new Map<string, Watches>()
   #runs = 0
 
-  constructor(parts: ClassParts, catalog: Catalog, sources: Sources, indexes: Indexes) {
+  constructor(parts: ClassParts, catalog: Catalog, sources: Sources, indexes: Indexes, reads: InstanceReads) {
     this.#parts = parts
     this.#catalog = catalog
     this.#sources = sources
     this.#indexes = indexes
+    this.#reads = reads
     catalog.follow(() => {
       for (const watches of this.#watches.values()) watches.invalidate()
     })
@@ -73,7 +86,7 @@ export class Queries {
         time: this.#parts.wall(),
         charge,
         answer: async (question) => {
-          const answer = await ask(this.#indexes, className, question)
+          const answer = await ask(this.#indexes, question.className, question)
           charge(answer.ms)
           return answer
         }
@@ -160,6 +173,7 @@ export class Queries {
         error = 'error' in result ? result.error : undefined
         if (error !== undefined && PERMANENT_ERRORS.test(error.code)) throw error
         if ('value' in result) value = result.value
+        else if (withdrawsValue(result.error)) value = undefined
         yield error === undefined
           ? { value: decode(value as EncodedValue, 'the result') }
           : { ...(value && { value: decode(value, 'the result') }), error }
@@ -172,7 +186,7 @@ export class Queries {
   #watchesOf(className: string): Watches {
     const watches =
       this.#watches.get(className) ??
-      new Watches({ ...this.#parts, className, indexes: this.#indexes, run: this.#run })
+      new Watches({ ...this.#parts, indexes: this.#indexes, reads: this.#reads, run: this.#run })
     this.#watches.set(className, watches)
     return watches
   }
@@ -196,7 +210,14 @@ export class Queries {
         if (!isBlocked(found.error)) building = question.index
         return found
       }
-      return this.#runVersion(call, version, { ...surroundings, answer })
+      const { time, charge } = surroundings
+      const parts = { ...this.#parts, reads: this.#reads, run: this.#run }
+      return this.#runVersion(call, version, {
+        time,
+        charge,
+        answer,
+        read: (read) => readFor(parts, call, read, surroundings)
+      })
     }
     try {
       const record = await this.#recordFor(call)
@@ -223,7 +244,7 @@ export class Queries {
   async #runVersion(
     call: FunctionCall,
     version: VersionView,
-    surroundings: Parameters<WatchesInit['run']>[1]
+    surroundings: Pick<Surroundings, 'time' | 'answer' | 'read' | 'charge'>
   ): Promise<Result> {
     const { run, secret } = this.#queryParts
     const source = await this.#sources.get(version.hash)

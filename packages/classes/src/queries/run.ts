@@ -1,5 +1,5 @@
-// One run of a query function, in the sandbox of the client's node. The function is suspended while the groups answer its queries.
-// aso/src/guest/queries.js is the other side, in the bundle.
+// One run of a query function, in the sandbox of the client's node. The function is suspended while the groups answer its queries and
+// its reads. aso/src/guest/queries.js is the other side, in the bundle.
 import {
   type Caller,
   CodedError,
@@ -15,8 +15,16 @@ import {
   type Usage,
   type Value
 } from '@halley/model'
-import { type Call, type CallResult, hasSideEffects, type Invocation, priceOf } from '@halley/objects'
+import {
+  type Call,
+  type CallResult,
+  hasSideEffects,
+  type Invocation,
+  priceOf,
+  type ReadCall
+} from '@halley/objects'
 import { errorOf, HalleyError, methodError } from '@halley/requests'
+import { afterReads } from '../calls/reads.ts'
 import type { VersionView } from '../classes/api.ts'
 import type { Indexes } from '../classes/indexes.ts'
 import type { QueryParts } from '../classes/parts.ts'
@@ -35,11 +43,14 @@ export interface FunctionCall {
   readonly caller: Caller
   /** What `caller` withholds. The run ends as soon as the function asks for one of these. */
   readonly hidden: readonly Personal[]
+  /** Another query function reads this one. */
+  readonly isRead?: true
 }
 
 /** A call of `query` or `count` by the function. */
 export interface Question {
   readonly kind: 'query' | 'count'
+  readonly className: string
   readonly index: string
   /** The function's version of the class, and the index as that declares it. */
   readonly version: VersionView
@@ -60,10 +71,16 @@ export type Result =
   | { readonly error: HalleyError }
   | { readonly needs: readonly Personal[] }
 
+/** What a read has given. After an `outage` the function fails, whatever it catches. */
+export type ReadResult =
+  | { readonly result: CallResult; readonly isFleeting?: boolean }
+  | { readonly outage: HalleyError }
+
 /** What a run gets from the call or the watch that it belongs to. */
 export interface Surroundings extends Pick<Invocation, 'source' | 'isDeployed' | 'time' | 'seed'> {
   readonly version: VersionView
   answer(question: Question): Promise<Answer>
+  read(call: ReadCall): Promise<ReadResult>
   /** Is told the price of the function itself, in milliseconds of CPU. */
   charge(ms: number): void
 }
@@ -76,7 +93,7 @@ export function keyOf(className: string): string {
 export async function runFunction(
   run: QueryParts['run'],
   { className, name, payload, caller, hidden }: FunctionCall,
-  { version, answer, charge, ...code }: Surroundings
+  { version, answer, read, charge, ...code }: Surroundings
 ): Promise<Result> {
   const state = encodeValue({ hidden })
   const { hash } = version
@@ -92,27 +109,32 @@ export async function runFunction(
   const failures: HalleyError[] = []
   const resultOf = async (call: Call): Promise<CallResult> => {
     const { id } = call
-    const question = questionOf(call, version)
+    const question = questionOf(call, className, version)
     if (question === undefined) return { id, ok: false, failure: ONLY_QUERIES }
     const found = await answer(question)
     if ('value' in found) return { id, ok: true, answer: { value: found.value } }
     failures.push(found.error)
     return { id, ok: false, failure: found.error }
   }
+  const reads = new RunReads(read)
   let outcome = await run(invocation)
   const hasAsked = 'chain' in outcome
   // The sandbox limits the number of calls, so this ends.
   while ('chain' in outcome)
     outcome = await run({
       chain: outcome.chain,
-      results: await Promise.all(outcome.calls.map(resultOf)),
+      results: await Promise.all([
+        ...outcome.calls.map(resultOf),
+        ...(outcome.reads ?? []).map(reads.resultOf)
+      ]),
       invocation
     })
   charge(priceOf(invocation, outcome, 0).micros / 1_000)
 
+  if (reads.outage !== undefined) return { error: reads.outage }
   if (!outcome.ok) {
-    const error = methodError(errorOf(outcome.failure), name)
-    if (error.code === 'ACTIONS_EXCEEDED' && hasAsked) {
+    const error = afterReads(methodError(errorOf(outcome.failure), name), reads.count)
+    if (error.code === 'ACTIONS_EXCEEDED' && hasAsked && reads.count === 0) {
       const advice =
         'and each query is one. Ask for larger pages, or return "next" and let the client continue'
       return { error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details) }
@@ -132,8 +154,31 @@ export async function runFunction(
   const needed = hidden.filter((one) => Array.isArray(needs) && needs.includes(one))
   if (needed.length > 0) return { needs: needed }
   // The sandbox reports the clock only for a run that has waited.
-  const isFleeting = !hasAsked || outcome.hasReadClock === true || failures.length > 0
+  const isFleeting = !hasAsked || outcome.hasReadClock === true || failures.length > 0 || reads.isFleeting
   return { value, usage: outcome.usage, isFleeting }
+}
+
+/** The reads of one run. */
+class RunReads {
+  count = 0
+  isFleeting = false
+  outage: HalleyError | undefined
+  readonly #read: Surroundings['read']
+
+  constructor(read: Surroundings['read']) {
+    this.#read = read
+  }
+
+  readonly resultOf = async (call: ReadCall): Promise<CallResult> => {
+    const found = this.outage === undefined ? await this.#read(call) : { outage: this.outage }
+    this.count++
+    if ('outage' in found) {
+      this.outage = found.outage
+      return { id: call.id, ok: false, failure: found.outage }
+    }
+    this.isFleeting ||= found.isFleeting === true
+    return found.result
+  }
 }
 
 const REPLY = new FieldReader(['value', 'needs'])
@@ -141,18 +186,31 @@ const NULL = encodeValue(null)
 
 const ONLY_QUERIES: Failure = {
   code: 'FOREIGN_KEY',
-  message: 'a query function can only use query() and count(); it cannot reach objects'
+  message:
+    'a query function can only use query(), count(), comet.object() and comet.queries(); it cannot reach single objects'
 }
 
-function questionOf({ type, key: kind, payload }: Call, version: VersionView): Question | undefined {
+function questionOf(
+  { type, key: kind, payload }: Call,
+  className: string,
+  version: VersionView
+): Question | undefined {
   const { hash, indexes = {} } = version
   if (type !== 'get' || (kind !== 'query' && kind !== 'count') || payload === undefined) return undefined
   const { index, range } = {
     ...(decodeBoxed(payload, 'the query') as { index?: unknown; range?: IndexQuery })
   }
   if (typeof index !== 'string' || !Object.hasOwn(indexes, index)) return undefined
-  const id = `${hash} ${kind} ${Buffer.from(payload).toString('latin1')}`
-  return { kind, index, version, definition: indexes[index] as IndexDefinition, id, range: range ?? {} }
+  const id = `${className} ${hash} ${kind} ${Buffer.from(payload).toString('latin1')}`
+  return {
+    kind,
+    className,
+    index,
+    version,
+    definition: indexes[index] as IndexDefinition,
+    id,
+    range: range ?? {}
+  }
 }
 
 /** Prices in milliseconds of CPU, over all nodes: of asking the groups, of a byte of the answer, and of an entry that is counted. */

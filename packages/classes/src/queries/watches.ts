@@ -7,14 +7,17 @@
 //    which depend on it stay equal.
 //
 // A watch is due when an index that it has read may have changed. It first repeats its queries, and runs the function only if an answer
-// differs. A function that reads the clock, or has failed, also runs at intervals.
-import type { Caller, Millis } from '@halley/model'
+// differs. It also runs when an instance that it has read gives another result. A function that reads the clock, or has failed, runs at
+// intervals too.
+import type { Caller, Millis, SeenRead } from '@halley/model'
+import { FollowedReads, type InstanceReads } from '../calls/reads.ts'
 import type { Indexes } from '../classes/indexes.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import {
   type Answer,
   ask,
   type FunctionCall,
+  keyOf,
   PERSONAL,
   type Personal,
   type Question,
@@ -31,10 +34,16 @@ const REFUSED_MS = 10_000
 /** Of one round. A function that waits for its queries takes room in the sandbox. */
 const PARALLEL_RUNS = 32
 
+/** What a run gets from its call or its watch. The functions that it reads get the same. */
+export interface RunContext extends Pick<Surroundings, 'time' | 'answer' | 'charge'> {
+  /** Is told each read of an instance. */
+  onRead?(read: SeenRead): void
+}
+
 export interface WatchesInit extends Pick<ClassParts, 'steady' | 'wall' | 'sleep' | 'stopping'> {
-  readonly className: string
   readonly indexes: Indexes
-  run(call: FunctionCall, surroundings: Pick<Surroundings, 'time' | 'answer' | 'charge'>): Promise<Result>
+  readonly reads: InstanceReads
+  run(call: FunctionCall, context: RunContext): Promise<Result>
 }
 
 export interface Watcher {
@@ -55,6 +64,7 @@ interface Watch {
   /** The last result, and the queries that it depends on. */
   result: Result | undefined
   asked: readonly Asked[]
+  readonly followed: FollowedReads
   /** When the function has to run, whatever its queries answer. */
   runAt: Millis
   isRunning: boolean
@@ -107,9 +117,14 @@ export class Watches {
       (one) => one && Buffer.from(one).toString('base64')
     )
     const id = JSON.stringify([hidden, caller.user, caller.address, ...bytes])
-    const watch = this.#watches.get(id) ?? {
+    const followed = () =>
+      new FollowedReads(this.#init.reads, () => {
+        watch.runAt = 0
+        void this.#runRounds()
+      })
+    const watch: Watch = this.#watches.get(id) ?? {
       ...{ id, call: { ...watcher.call, caller, hidden }, watchers: new Set(), newcomers: new Set() },
-      ...{ result: undefined, asked: [], runAt: 0, isRunning: false }
+      ...{ result: undefined, asked: [], followed: followed(), runAt: 0, isRunning: false }
     }
     this.#watches.set(id, watch)
     this.#watchOf.set(watcher, watch)
@@ -122,8 +137,9 @@ export class Watches {
     this.#watchOf.delete(watcher)
     watch?.watchers.delete(watcher)
     watch?.newcomers.delete(watcher)
-    if (watch !== undefined && watch.watchers.size + watch.newcomers.size === 0)
-      this.#watches.delete(watch.id)
+    if (watch === undefined || watch.watchers.size + watch.newcomers.size > 0) return
+    this.#watches.delete(watch.id)
+    watch.followed.stop()
   }
 
   async #runRounds(): Promise<void> {
@@ -143,7 +159,7 @@ export class Watches {
   }
 
   #isStale({ asked }: Watch): boolean {
-    return asked.some(({ question, changes }) => this.#indexes.get(question.index)?.changes !== changes)
+    return asked.some(({ question, changes }) => this.#indexes.get(indexOf(question))?.changes !== changes)
   }
 
   /** A slow watch delays neither the next round nor, unless there are many, the others. */
@@ -175,7 +191,8 @@ export class Watches {
     watch.watchers.delete(payer)
     watch.watchers.add(payer)
     const askAgain = ({ question }: Asked) => this.#ask(question, round, payer)
-    if (watch.result !== undefined && watch.runAt === Infinity) {
+    // A newcomer must not get a result whose reads have changed a moment ago, so a function with reads always runs.
+    if (watch.result !== undefined && watch.runAt === Infinity && watch.followed.size === 0) {
       const [before, again] = [watch.asked, watch.asked.map(askAgain)]
       const areSame = await Promise.all(
         again.map(async ({ answer }, at) => isSame(await answer, await before[at]?.answer))
@@ -184,15 +201,22 @@ export class Watches {
       if (areSame.every(Boolean)) return watch.result
     }
     const asked: Asked[] = []
+    const reads: SeenRead[] = []
     watch.runAt = Infinity
     const result = await run(watch.call, {
       time: round.time,
       charge: payer.charge,
+      onRead: (read) => reads.push(read),
       answer: (question) => {
         const one = this.#ask(question, round, payer)
         asked.push(one)
         return one.answer
       }
+    })
+    const { address } = payer.call.caller
+    watch.followed.update(reads, {
+      object: keyOf(watch.call.className),
+      ...(address !== undefined && { address })
     })
     watch.asked = asked
     watch.result = result
@@ -201,11 +225,10 @@ export class Watches {
   }
 
   #ask(question: Question, round: Round, payer: Watcher): Asked {
-    const { indexes, className } = this.#init
     const asked = round.asked.get(question.id) ?? {
       question,
-      changes: this.#changesOf(question.index),
-      answer: ask(indexes, className, question).then((answer) => {
+      changes: this.#changesOf(question),
+      answer: ask(this.#init.indexes, question.className, question).then((answer) => {
         payer.charge(answer.ms)
         return answer
       })
@@ -215,18 +238,18 @@ export class Watches {
   }
 
   /** Begins to follow the index, before the first query of it is sent. */
-  #changesOf(index: string): number {
-    const { indexes, className } = this.#init
+  #changesOf(question: Question): number {
+    const { className, index } = question
     // A run may outlive the last watcher.
     if (this.#watches.size === 0) return -1
-    const followed = this.#indexes.get(index) ?? {
+    const followed = this.#indexes.get(indexOf(question)) ?? {
       changes: 0,
-      stop: indexes.api.watchIndex(className, index, () => {
+      stop: this.#init.indexes.api.watchIndex(className, index, () => {
         followed.changes++
         void this.#runRounds()
       })
     }
-    this.#indexes.set(index, followed)
+    this.#indexes.set(indexOf(question), followed)
     return followed.changes
   }
 
@@ -247,6 +270,11 @@ export class Watches {
       round
     )
   }
+}
+
+/** A function also depends on the indexes of the functions that it reads. */
+function indexOf({ className, index }: Question): string {
+  return `${className}/${index}`
 }
 
 function repeatMs(result: Result): Millis {

@@ -7,7 +7,7 @@ import type { Subscription } from './shared.ts'
 export type LiveError = Error & { readonly code?: string }
 
 export interface Live<T> {
-  /** The latest result. It stays while there is an error, but not after its user has signed out. */
+  /** The latest result. It stays while there is an error, but not after its user has signed out, or if the method has thrown after it read other instances. */
   readonly value?: T
   /** What the method has thrown, or why it cannot be reached. The hook keeps trying. */
   readonly error?: LiveError

@@ -6,6 +6,7 @@ import {
   classNameOf,
   hasIntl,
   hasLargeValue,
+  hasReads,
   hasValueTypes,
   isLargeObject,
   isWorkflow,
@@ -211,6 +212,8 @@ export interface Oversized {
   readonly workflows?: readonly string[]
   /** The names of classes, and the keys of objects, whose code needs `Intl`, `crypto.subtle` or `onRequest`. Earlier versions lack these. */
   readonly newerGlobals?: readonly string[]
+  /** The names of classes that read other instances, which versions before 0.4.0 cannot do. */
+  readonly readers?: readonly string[]
 }
 
 /**
@@ -231,12 +234,14 @@ export async function findOversized(folder: string): Promise<Oversized> {
     }
     const classes = classesIn(storage, (source) => Buffer.byteLength(source) > CLASS_BYTES)
     const workflows = classesIn(storage, isWorkflow)
+    const readers = classesIn(storage, hasReads)
     return {
       objects,
       values,
       ...(classes.length > 0 && { classes }),
       ...(workflows.length > 0 && { workflows }),
-      ...(newerGlobals.length > 0 && { newerGlobals })
+      ...(newerGlobals.length > 0 && { newerGlobals }),
+      ...(readers.length > 0 && { readers })
     }
   } catch (error) {
     throw publicError(error)
