@@ -28,6 +28,7 @@ const SLOW: readonly string[] = [
   'packages/testing/test/{answered-deploys,migrations,released/programs,requests,sdks}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
   'test/differential/many.test.ts',
+  'packages/testing/test/reads/*.test.ts',
   'packages/testing/test/workflow-faults.test.ts',
   'test/open/*.test.ts',
   'test/queries/{changed-fields,drawn-deploys,filters,simulated,unique}.test.ts',
