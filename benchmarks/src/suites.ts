@@ -153,6 +153,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Indexes',
     load: () => import('./suites/indexes.ts')
   },
+  reads: {
+    what: 'a call that reads another instance, beside two calls',
+    takes: '1 min',
+    heading: 'Reading another instance',
+    load: () => import('./suites/reads.ts')
+  },
   replacement: {
     what: 'the time and memory in which a new member copies a large object while it is written',
     takes: '9 min',
