@@ -31,6 +31,7 @@ import { isTypeScript, packageOf } from '../files.ts'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
+import { MARKS_BANNER, withMarks } from '../workflows/marks.ts'
 import { groupsIn, takesReads } from './globals.ts'
 import { parseOutput } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
@@ -127,11 +128,12 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   const sections = sectionsOf(portable, program)
   for (const message of sloppyWarnings(portable, program, sections, fileName))
     sources.warnings.push({ kind: 'warning', message })
-  const text = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
+  const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
+  const text = isWorkflow ? withMarks(plain, (source) => ownName(source) !== undefined) : plain
   const { code, map } = await transform(text, {
     ...OUTPUT,
     banner:
-      (isWorkflow ? WORKFLOW_BANNER : classLines) +
+      (isWorkflow ? WORKFLOW_BANNER + MARKS_BANNER : classLines) +
       PRELUDES.flatMap(([sign, prelude]) => (text.includes(sign) ? prelude : [])).join(''),
     minifyWhitespace: true,
     treeShaking: true,

@@ -58,7 +58,7 @@ function restores(node: Node | undefined, name: string | undefined): boolean {
 }
 
 /** The name that JavaScript gives to an anonymous function in this place. */
-function impliedName(parent: Node | undefined): string | undefined {
+export function impliedName(parent: Node | undefined): string | undefined {
   switch (parent?.type) {
     case 'VariableDeclarator':
       return parent.id.type === 'Identifier' ? parent.id.name : undefined

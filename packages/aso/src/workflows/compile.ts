@@ -9,7 +9,7 @@ import type { Sources } from '../bundle/sources.ts'
 import { ArgumentChecks } from '../classes/arguments.ts'
 import { TypeNames } from '../classes/types.ts'
 
-const RUN = 'globalThis[Symbol.for("halley.run")]'
+export const RUN = 'globalThis[Symbol.for("halley.run")]'
 
 /** A workflow has a `comet` of its own, whether it imports that or takes it as a global. */
 export const WORKFLOW_COMET = `${RUN}.comet`

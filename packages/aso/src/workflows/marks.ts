@@ -1,0 +1,214 @@
+// Adds the marks by which the engine follows a workflow's code: what waits for what, and what is cleanup. JavaScript shows neither while it
+// runs. Each mark is a call, and sandbox/src/guest/workflows/frames.js says what it does.
+//
+//   async function pay(id) {         function pay(_) { return call(1, true, arguments, async (frame, id) => {
+//     try { await charge(id) }         try { await frame.wait(charge(id)) }
+//     finally { await release() }      finally { frame.begin(); try { await frame.wait(release()) } finally { frame.end() } }
+//   }                                }) }
+//
+// Packages get only the marks of functions and awaits, so their own handlers, such as the retries of an SDK, are never cleanup.
+import type { CallExpression, Function as FunctionNode, Loop, Node, TryStatement } from '@babel/types'
+import { type Edit, edited } from '../bundle/edits.ts'
+import { childrenOf, keyOf, parseOutput } from '../bundle/module.ts'
+import { impliedName } from '../bundle/names.ts'
+import { declaredIn, sectionsOf } from '../bundle/sections.ts'
+import { RUN } from './compile.ts'
+import {
+  awaits,
+  continuesAfterCatch,
+  ignoresErrors,
+  isFunction,
+  isInert,
+  onlyWaits,
+  testsOutcome
+} from './effects.ts'
+
+const MARKS = '__halley'
+const FRAME = '__frame'
+
+/** Under the first rules, and on a node of 0.3.0, the marks do nothing, and add no promise job. */
+export const MARKS_BANNER =
+  `var ${MARKS}=${RUN}.marks??((same,frame={})=>{` +
+  'for(const name of"wait follow each begin end caught attempt passed loop round exit".split(" "))frame[name]=same;' +
+  'return{call:(site,hasCode,args,body)=>body(frame,...args),frame:()=>frame,promise:(executor)=>new Promise(executor),callback:same}' +
+  '})((value)=>value);'
+
+/** Where a node stands, within its nearest function. */
+interface Place {
+  readonly parent: Node
+  readonly isOwn: boolean
+  /** That function, if it has a frame. */
+  readonly marked?: FunctionNode | undefined
+  readonly isInTry?: boolean
+  /** In the block of a `try` whose `catch` handles errors. */
+  readonly isGuarded?: boolean
+  readonly isInLoop?: boolean
+}
+
+const LOOP = /^(?:For|ForIn|ForOf|While|DoWhile)Statement$/
+
+/** @param code ends with its source map */
+export function withMarks(code: string, isOwn: (source: string) => boolean): string {
+  const program = parseOutput(code)
+  const marker = new Marker(code, !declaredIn(program).has('Promise'))
+  for (const { source, statement } of sectionsOf(code, program))
+    marker.markAll(statement, { parent: program, isOwn: isOwn(source) })
+  return edited(code, marker.edits)
+}
+
+class Marker {
+  readonly edits: Edit[] = []
+  readonly #code: string
+  readonly #hasNativePromise: boolean
+  /** The texts around the nodes that are still to be visited, the outermost first. */
+  readonly #wrappers = new Map<Node, [before: string, after: string][]>()
+  #sites = 0
+
+  constructor(code: string, hasNativePromise: boolean) {
+    this.#code = code
+    this.#hasNativePromise = hasNativePromise
+  }
+
+  /** It does not recurse, because libraries have very deep expressions. */
+  markAll(root: Node, place: Place): void {
+    const waiting: ([Node, Place] | Edit)[] = [[root, place]]
+    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+      if (!Array.isArray(next)) {
+        this.edits.push(next)
+        continue
+      }
+      const [node, outer] = next
+      const within = this.#mark(node, outer)
+      for (const [before, after] of this.#wrappers.get(node) ?? []) {
+        this.#insert(node.start, before)
+        waiting.push({ at: node.end ?? 0, text: after })
+      }
+      this.#replace(node, outer)
+      for (const child of childrenOf(node).reverse())
+        waiting.push([child, { ...outer, parent: node, ...within?.(child) }])
+    }
+  }
+
+  #wrap(node: Node, before: string, after: string): void {
+    this.#wrappers.set(node, [...(this.#wrappers.get(node) ?? []), [before, after]])
+  }
+
+  #insert(at: number | null | undefined, text: string, removed = 0): void {
+    this.edits.push({ at: at ?? 0, text, removed, isHidden: text.includes(`${MARKS}.call(`) })
+  }
+
+  /** Wraps the node or its parts. Returns how the places of its children differ. */
+  #mark(node: Node, place: Place): ((child: Node) => Partial<Place>) | undefined {
+    if (isFunction(node)) return this.#markFunction(node, place)
+    const { parent, isOwn, marked, isInTry = false, isGuarded } = place
+    if (isOwn && node.type === 'CallExpression') this.#markCallbacks(node)
+    if (marked === undefined) return undefined
+    if (node.type === 'AwaitExpression') {
+      const use = parent.type === 'ExpressionStatement' ? (isGuarded ? 2 : 1) : 0
+      this.#wrap(node.argument, ` ${FRAME}.wait((`, `),${use},${isInTry})`)
+    }
+    if (node.type === 'ReturnStatement' && node.argument && !marked.generator)
+      this.#wrap(node.argument, ` ${FRAME}.follow((`, '))')
+    if (node.type === 'ForOfStatement' && node.await)
+      this.#wrap(node.right, ` ${FRAME}.each((`, `),${isInTry})`)
+    if (!isOwn) return undefined
+    if (node.type === 'TryStatement') return this.#markTry(node, place)
+    this.#markLoop(node, parent)
+    return LOOP.test(node.type) ? () => ({ isInLoop: true }) : undefined
+  }
+
+  /** The function becomes a plain one around an async arrow function, because only its caller gets the promise of an async function. */
+  #markFunction(node: FunctionNode, { parent, isOwn }: Place): (child: Node) => Partial<Place> {
+    const { body, params } = node
+    // Code finds the class of async functions by means of an empty one.
+    const isEmpty = body.type === 'BlockStatement' && body.body.length === 0
+    const marked = node.async && (isOwn ? !isEmpty : awaits(body)) ? node : undefined
+    const inner = { marked, isInTry: false, isGuarded: false, isInLoop: false }
+    const within = (child: Node) => ('key' in node && child === node.key ? {} : inner)
+    if (marked === undefined) return within
+    const site = isOwn ? ++this.#sites : 0
+    if (node.generator) {
+      this.#wrap(body, `{const ${FRAME}=${MARKS}.frame(${site});`, '}')
+      return within
+    }
+    // The outer function keeps the `length`.
+    const counted = params.findIndex(({ type }) => type === 'AssignmentPattern' || type === 'RestElement')
+    const names = params.slice(0, counted < 0 ? undefined : counted).map((_, at) => `${MARKS}${at}`)
+    const call = `${MARKS}.call(${site},${!onlyWaits(node)},`
+    const id = 'id' in node ? node.id : undefined
+    const open = this.#code.indexOf('(', ('key' in node ? node.key : id)?.end ?? node.start ?? 0)
+    // The inner function gets the name, for stacks.
+    const name = JSON.stringify(('key' in node ? keyOf(node) : (id?.name ?? impliedName(parent))) ?? '')
+    const [before, after] = [`{[${name}]:`, `}[${name}])`]
+    if (node.type === 'ArrowFunctionExpression') {
+      const all = [...names, `...${MARKS}_`]
+      this.#wrap(node, `(${all})=>${call}[${all}],${before}`, after)
+      if (body.type !== 'BlockStatement') this.#wrap(body, `${FRAME}.follow((`, '))')
+    } else {
+      this.#insert(open, `(${names}){return ${call}arguments,${before}async`)
+      this.#wrap(body, '=>', `${after}}`)
+    }
+    this.#insert(open + 1, `${FRAME},`)
+    return within
+  }
+
+  /** Replaces the first words of a node. That has to follow the texts that are inserted in front of it. */
+  #replace(node: Node, { isOwn }: Place): void {
+    const start = node.start ?? 0
+    if (isFunction(node) && this.#wrappers.get(node.body)?.[0]?.[0] === '=>')
+      this.#insert(this.#code.indexOf('async', start), '     ', 'async'.length)
+    const isPromise = node.type === 'NewExpression' && this.#code.startsWith('new Promise(', start)
+    if (isOwn && isPromise && this.#hasNativePromise && node.callee.type === 'Identifier')
+      this.#insert(start, `${MARKS}.promise`, 'new Promise'.length)
+  }
+
+  #markCallbacks({ callee, arguments: given }: CallExpression): void {
+    const isMethod = callee.type === 'MemberExpression' && !callee.computed
+    const name = isMethod && callee.property.type === 'Identifier' ? callee.property.name : ''
+    if (!['then', 'catch', 'finally'].includes(name)) return
+    for (const [at, callback] of given.entries()) {
+      if (callback.type === 'SpreadElement') return
+      const isHandler = name !== 'then' || at > 0
+      const hasNoEffects = isFunction(callback) && isInert(callback.body)
+      this.#wrap(callback, `${MARKS}.callback((`, `),${++this.#sites},${isHandler},${hasNoEffects})`)
+    }
+  }
+
+  #markTry(node: TryStatement, { parent, isGuarded, isInLoop }: Place): (child: Node) => Partial<Place> {
+    const { block, handler, finalizer } = node
+    const [mayBeCancelled, isIgnoring] = [awaits(block), ignoresErrors(node)]
+    if (handler && mayBeCancelled) {
+      const told = isIgnoring ? (isGuarded ? 0 : 1) : 2
+      this.#wrap(handler.body, `{${FRAME}.caught(${told});`, '}')
+    }
+    if (handler && mayBeCancelled && continuesAfterCatch(node)) {
+      if (!isGuarded && !isInLoop)
+        this.#wrap(block, `{const __began=${FRAME}.attempt();`, `${FRAME}.passed(__began)}`)
+      // Compensation outside of the `catch` block must continue too, if a cancellation comes while it runs.
+      const siblings = parent.type === 'BlockStatement' ? parent.body : []
+      const next = siblings[siblings.indexOf(node) + 1]
+      if (!isInLoop && testsOutcome(node, next)) {
+        const failed = `__failed${++this.#sites}`
+        this.#wrap(block, `{var ${failed}=0;`, '}')
+        this.#wrap(handler.body, `{${failed}=1;`, '}')
+        this.#markCleanup(next, failed)
+      }
+    }
+    for (const cleanup of [handler?.body, finalizer]) if (cleanup) this.#markCleanup(cleanup)
+    const isGuarding = Boolean(handler) && !isIgnoring
+    return (child) => ({ isInTry: true, ...(child === block && isGuarding && { isGuarded: true }) })
+  }
+
+  #markCleanup(node: Node, count = ''): void {
+    this.#wrap(node, `{${FRAME}.begin(${count});try{`, `}finally{${FRAME}.end(${count})}}`)
+  }
+
+  /** A label has to stay directly in front of its loop. */
+  #markLoop(node: Node, parent: Node): void {
+    let loop = node
+    while (loop.type === 'LabeledStatement') loop = loop.body
+    if (parent.type === 'LabeledStatement' || !LOOP.test(loop.type) || !awaits(loop)) return
+    this.#wrap(node, `{const __loop=${FRAME}.loop();try{`, `}finally{${FRAME}.exit(__loop)}}`)
+    this.#wrap((loop as Loop).body, '{try{', `}finally{${FRAME}.round(__loop)}}`)
+  }
+}
