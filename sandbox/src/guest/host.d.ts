@@ -89,6 +89,7 @@ export function host<Value>(name: 'subtle', operation: string, request: object):
 export function host<Value>(name: 'measure', boxed: { value: Value }, isCopied: boolean): Measured<Value>
 export function host(name: 'continue', seed: string, time: number): number | null
 export function host(name: 'begin', isReplay: boolean): boolean
+export function host(name: 'rejections'): string[]
 export function host(name: 'duration', text: string): number | { message: string }
 export function host(name: 'isInstance', className: string, id: string): boolean
 

@@ -59,6 +59,7 @@ function servicesOf(interpreter: Interpreter): Services {
     spend: charge,
     seed: () => turn?.seed ?? seedOf(interpreter),
     formatters: new Formatters(charge),
+    takeRejections: () => interpreter.instance.host.journal?.takeRejections() ?? [],
     nextDraw: () => turn && ++turn.draws,
     takeTurn: (seed, time) => {
       // Turns do not nest, and give no clock to an event that has none.

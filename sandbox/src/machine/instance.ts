@@ -61,6 +61,7 @@ export interface Host {
         log(line: number): void
         copy(operands: number): number
         rejected(promise: bigint, isHandled: boolean): void
+        takeRejections(): string[]
         exempt(work: 'check' | 'load' | undefined): void
         /** Of a workflow: its code, and the event's meter (meter.ts). */
         readonly run: { readonly code: string; readonly meter: JournalMeter } | undefined

@@ -419,8 +419,9 @@ export class Machine {
       exempt: (work) => meter.exempt(work),
       run: program.code === undefined ? undefined : { code: program.code, meter },
       rejected: (promise, isHandled) => {
-        if (program.isClass) journal.rejections.track(interpreter, promise, isHandled)
-      }
+        if (program.isClass || program.isRun) journal.rejections.track(interpreter, promise, isHandled)
+      },
+      takeRejections: () => journal.rejections.take(interpreter)
     }
     host.clock = PURE_EVENTS.has(type) ? undefined : time
     host.isShort = limits.isShort === true

@@ -2,10 +2,14 @@
 // when the handler ends, the event fails with its reason. Otherwise an error behind a forgotten `await` would commit half of the work.
 //
 // There are two exceptions, which are warnings: a host call that the handler has only started, and any rejection in a class that is not strict.
+// A workflow takes its rejections after each input, and only logs them.
 import { spend } from './host-functions.ts'
 import { type Interpreter, type Pointer, release } from './interpreter.ts'
 import { PROPERTY_STEPS } from './losses.ts'
 import { position } from './running.ts'
+
+/** How many a workflow logs for one input. */
+const TAKEN = 8
 
 export class Rejections {
   /** A reference to each promise, by its address, the oldest first. It keeps the reason alive, and the address from being used again. */
@@ -25,6 +29,22 @@ export class Rejections {
     instance.setWord(argumentsAt, address)
     instance.setWord(argumentsAt + 4, Number(BigInt.asUintN(32, promise >> 32n)))
     this.#unhandled.set(address, instance.native.duplicate(context, argumentsAt))
+  }
+
+  /** Forgets all, and returns the first messages. The errors of a cancellation are expected. */
+  take(interpreter: Interpreter): string[] {
+    const { instance, context } = interpreter
+    const messages: string[] = []
+    for (const promise of this.#unhandled.values()) {
+      const reason = instance.native.promiseResult(context, promise)
+      const { message = 'an error', code } = textsOf(interpreter, reason)
+      if (code !== 'RUN_CANCELLED' && messages.length < TAKEN)
+        messages.push(message.slice(0, 200).toWellFormed())
+      release(interpreter, reason)
+      release(interpreter, promise)
+    }
+    this.#unhandled.clear()
+    return messages
   }
 
   /** The reason of the first unhandled rejection that fails the event. If there is none, adds a warning of the first that does not. */

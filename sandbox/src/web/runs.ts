@@ -26,6 +26,8 @@ export function operateForRun(
       return Number.isSafeInteger(second) ? services.takeTurn(text, second as number) : null
     case 'begin':
       return services.beginEntry(first === true)
+    case 'rejections':
+      return services.takeRejections()
     case 'duration':
       return unlessInvalid(() => parseDuration(text))
     case 'isInstance':

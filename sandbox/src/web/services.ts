@@ -12,6 +12,8 @@ export interface Services {
   takeTurn(seed: string, time: number): number | null
   /** For a workflow: gives the next entry of its journal the whole of the limits. Returns false if it has to wait for another event. */
   beginEntry(isReplay: boolean): boolean
+  /** For a workflow: the messages of the promises that were rejected since the last call, and that nothing has handled. */
+  takeRejections(): string[]
   /** In a turn: counts its draws of random bytes. */
   nextDraw(): number | undefined
 }
