@@ -1,20 +1,32 @@
 // The execution of a workflow's function: what the heap knows of a run. None of it is stored, because a replay of the journal builds it again.
 // A heap holds one execution, because the variables of the author's modules are part of it.
 /** @import { Arguments, Effects, Entry, Start } from './formats.js' */
+import { rules } from '../host.js'
 import { coded } from './values.js'
 
-/** @typedef {{ result?: unknown, restart?: Arguments, thrown?: unknown }} End has one of these */
+/**
+ * Has one of the first three. `isComplete` says that a cancellation has come too late to change anything.
+ * @typedef {{ result?: unknown, restart?: Arguments, thrown?: unknown, isComplete?: true }} End
+ */
 
 export const execution = {
   /** The number of the latest step. */
   lastStep: 0,
   /** @type {unknown} */
   progress: undefined,
-  /** Set once the function is over. @type {End | undefined} */
+  /** How the function has ended, while other parts of the code still run. @type {End | undefined} */
+  ending: undefined,
+  /** Set once all of the code is over. @type {End | undefined} */
   end: undefined,
   /** The message of the cancellation. @type {string | undefined} */
   cancellation: undefined,
-  /** Whether the function has yet to be told of the cancellation, because it was awaiting no step. */
+  /** Whether the steps that were in flight have settled, and the cancellation has been thrown (cancellation.js). */
+  isCancellationThrown: false,
+  /** Whether the cancellation has kept the code from doing something. */
+  isCutShort: false,
+  /** The error of a branch whose cleanup has failed after another branch had thrown. @type {End | undefined} */
+  hiddenFailure: undefined,
+  /** Under the first rules: whether the function has yet to be told of the cancellation, because it was awaiting no step. */
   isCancellationDue: false,
   /** The native steps that were left of the event's slice after the function's latest turn. */
   stepsLeft: 0
@@ -54,6 +66,18 @@ export const needRunning = (what) => {
 /** @param {End} end */
 export const finish = (end) => {
   execution.end ??= end
+}
+
+/** The rest of the turn may still begin steps, as a `fetch` does that nothing awaits. @param {End} end */
+export const finishAfterTurn = (end) => {
+  if (rules === 1) finish(end)
+  else execution.ending ??= end
+}
+
+/** The error that tells the code of the cancellation. */
+export const cancelled = () => {
+  execution.isCutShort = true
+  return coded('RUN_CANCELLED', `${execution.cancellation}`)
 }
 
 /** Whether the function has failed. What it throws after a cancellation is no failure. */

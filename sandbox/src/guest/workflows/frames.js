@@ -1,0 +1,222 @@
+// Tells which part of the code is running, and whether that is cleanup. After a cancellation only cleanup may begin steps.
+//
+// A frame is one call of an async function, or of a callback. The bundler makes each async function report to its frame: its awaits, its
+// `catch` and `finally` blocks, and its loops (packages/aso/src/workflows/marks.ts). A frame is cleanup
+//
+//   - while it is in such a block, or if it was called by cleanup;
+//   - once it has been told of the cancellation, by catching an error or by awaiting something that has caught one;
+//   - but not while it repeats the loop in which it was told. That is the next item of a batch, or a retry.
+import { cancelled, execution } from './execution.js'
+import { Link, linked, linkOf } from './links.js'
+
+/** @typedef {{ wasCleanup: boolean, wasRepeating: boolean, rounds: number }} Loop */
+
+/** The values of `told`. An error is ignored by a handler that leaves no trace of it. */
+export const TOLD = { no: 0, ignored: 1, caught: 2 }
+
+/** What an ignored error tells an `await`: whose value is used; whose value is not; whose value is not, in a `try` with a `catch`. */
+const IGNORED_BY_USE = [TOLD.caught, TOLD.ignored, TOLD.no]
+
+/** A loop that swallows the cancellation this often is left by force, because it may never end. */
+const CANCELLED_ROUNDS = 1_000
+
+export const { then } = Promise.prototype
+export const resolved = Promise.resolve()
+
+/** The frames of the author's code that wait, and that a cancellation may have to interrupt. @type {Set<Frame>} */
+export const suspended = new Set()
+
+let lastFrame = 0
+
+export class Frame extends Link {
+  id = ++lastFrame
+  /** How many `catch` and `finally` blocks it is in. */
+  blocks = 0
+  /** Whether all that is left of it is cleanup. */
+  isAllCleanup = false
+  isRepeating = false
+  /** Whether it follows `comet.restart()`, and so has no effect. */
+  isOver = false
+  /** The site of the first `.catch` or `.finally` callback that has led here. @type {number | undefined} */
+  origin
+  /** Whether it waits in a `try` statement, and so may have to clean up even if it has lost a race. */
+  isInTry = false
+  /** Ends its current wait with an error. @type {((error: unknown) => void) | undefined} */
+  interrupt
+
+  /** @param {Frame | undefined} parent @param site numbers the author's functions from 1. Code of packages is never told */
+  constructor(parent, site = 0) {
+    super()
+    this.site = site
+    if (parent === undefined) return
+    // A function that calls itself after it has been told is a loop.
+    const isLoop = site > 0 && site === parent.site && parent.told > 0 && parent.blocks === 0
+    this.isRepeating = parent.isRepeating || (isLoop && !parent.isAllCleanup)
+    this.isAllCleanup = parent.isCleanup
+    this.origin = parent.origin
+    this.isOver = parent.isOver
+  }
+
+  /** @returns {boolean} */
+  get isCleanup() {
+    return !this.isRepeating && (this.isAllCleanup || this.blocks > 0 || (this.site > 0 && this.told > 0))
+  }
+
+  /** @override @type {Link['count']} */
+  count(waiters, listeners) {
+    super.count(waiters, listeners)
+    if (this.interrupt) this.suspend(this.interrupt)
+  }
+
+  /** @param {Frame['interrupt']} interrupt undefined when the wait is over */
+  suspend(interrupt) {
+    this.interrupt = interrupt
+    if (interrupt && (this.waiters !== 0 || this.isInTry)) suspended.add(this)
+    else suspended.delete(this)
+  }
+
+  /** @param {number} told */
+  tell(told) {
+    this.told = Math.max(this.told, told)
+  }
+
+  /** Jobs run in order, so this one makes the frame current for the job that is queued next. */
+  resumeNext() {
+    then.call(resolved, () => {
+      current = this
+    })
+  }
+
+  /** Marks the operand of an `await`. @param {unknown} value @param use an index of IGNORED_BY_USE */
+  wait(value, use = 0, isInTry = false) {
+    // The next job either continues after the `await`, or calls the `then` of a foreign promise, which may begin steps.
+    if (!(value instanceof Promise && value.constructor === Promise)) this.resumeNext()
+    if (!isThenable(value)) return value
+    const source = linkOf(value)
+    const { promise, resolve, reject } = Promise.withResolvers()
+    let isWaiting = true
+    /** @type {(isRejected: boolean) => (result: unknown) => void} */
+    const settle = (isRejected) => (result) => {
+      if (!isWaiting) return
+      isWaiting = false
+      this.suspend(undefined)
+      this.release(source)
+      // The `catch` blocks of packages have no marks.
+      if (isRejected && this.site === 0 && execution.cancellation) this.tell(TOLD.caught)
+      if (!isRejected && source) this.tell(source.told === TOLD.ignored ? IGNORED_BY_USE[use] : source.told)
+      this.resumeNext()
+      if (isRejected) reject(result)
+      else resolve(result)
+    }
+    then.call(Promise.resolve(value), settle(false), settle(true))
+    this.hold(source)
+    this.isInTry = isInTry
+    if (this.site > 0) this.suspend(settle(true))
+    return promise
+  }
+
+  /** Marks what the frame returns. The engine would adopt a promise by its `then`, and so count as a waiter for ever. @param {unknown} value */
+  follow(value) {
+    const source = linkOf(value)
+    if (source === undefined) return value
+    this.hold(source)
+    /** @type {(settle: (result: unknown) => void) => (result: unknown) => void} */
+    const after = (settle) => (result) => {
+      this.tell(source.told)
+      this.release(source)
+      settle(result)
+    }
+    /** @type {(resolve: (value: unknown) => void, reject: (error: unknown) => void) => unknown} */
+    const adopt = (resolve, reject) => then.call(value, after(resolve), after(reject))
+    // biome-ignore lint/suspicious/noThenProperty: it stands for a promise
+    return { then: adopt }
+  }
+
+  /** Marks the iterable of a `for await`. @param {AsyncIterable<unknown> & Iterable<unknown>} items */
+  each(items, isInTry = false) {
+    const isAsync = items[Symbol.asyncIterator] != null
+    const iterator = isAsync ? items[Symbol.asyncIterator]() : items[Symbol.iterator]()
+    const step = () => {
+      const result = /** @type {IteratorResult<unknown>} */ (iterator.next())
+      return isAsync || result.done ? result : Promise.resolve(result.value).then((value) => ({ value }))
+    }
+    const next = () => this.wait(step(), 0, isInTry)
+    const close = () => this.wait(iterator.return?.() ?? {}, 0, isInTry)
+    return { [Symbol.asyncIterator]: () => ({ next, return: close }) }
+  }
+
+  /** Marks the beginning of cleanup, if the count is 1. */
+  begin(count = 1) {
+    this.blocks += count
+    current = this
+  }
+
+  /** Marks its end. */
+  end(count = 1) {
+    this.blocks -= count
+  }
+
+  /** Marks a `catch` block whose `try` awaits something. @param {number} told */
+  caught(told) {
+    if (execution.cancellation) this.tell(told)
+  }
+
+  /** Marks the beginning of a `try` whose `catch` continues with the code after it. */
+  attempt() {
+    return execution.cancellation === undefined
+  }
+
+  /** Marks its end. That code follows whether the `try` fails or not, as a `finally` does. @param {boolean} hasBegunInTime */
+  passed(hasBegunInTime) {
+    if (hasBegunInTime && execution.cancellation) this.isAllCleanup = true
+  }
+
+  /** Marks the beginning of a loop. @returns {Loop} */
+  loop() {
+    return { wasCleanup: this.isCleanup, wasRepeating: this.isRepeating, rounds: 0 }
+  }
+
+  /** Marks the end of each round. @param {Loop} loop */
+  round(loop) {
+    if (!execution.isCancellationThrown || loop.wasCleanup) return
+    this.isRepeating ||= this.told > 0
+    if (++loop.rounds > CANCELLED_ROUNDS) throw cancelled()
+  }
+
+  /** Marks the end of the loop. @param {Loop} loop */
+  exit({ wasRepeating }) {
+    this.isRepeating = wasRepeating
+  }
+}
+
+/** The frame whose code is running. */
+export let current = new Frame(undefined)
+
+/** @param {unknown} value */
+export const isThenable = (value) => typeof (/** @type {{ then?: unknown }} */ (value)?.then) === 'function'
+
+/** @type {<Result>(frame: Frame, task: () => Result) => Result} */
+export const within = (frame, task) => {
+  const outer = current
+  current = frame
+  try {
+    return task()
+  } finally {
+    current = outer
+  }
+}
+
+/** Marks a call of an async function. @type {(site: number, hasCode: boolean, args: unknown[], body: (...args: unknown[]) => object) => object} */
+export const callInFrame = (site, hasCode, args, body) => {
+  const frame = new Frame(current, site)
+  frame.hasCode = hasCode
+  return linked(
+    within(frame, () => body(frame, ...args)),
+    frame
+  )
+}
+
+/** The code that runs on from here begins no steps. */
+export const endFrame = () => {
+  current = Object.assign(new Frame(current), { isOver: true })
+}

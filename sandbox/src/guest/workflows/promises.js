@@ -1,0 +1,156 @@
+// Gives promises their links (links.js), and their callbacks frames (frames.js). The first rules have none of this.
+import { rules } from '../host.js'
+import { execution } from './execution.js'
+import { callInFrame, current, Frame, isThenable, TOLD, then, within } from './frames.js'
+import { linked, linkOf } from './links.js'
+import { isCancellation } from './values.js'
+
+/** @typedef {((...args: unknown[]) => unknown) & { isInert?: boolean }} Callback an inert one has no effects */
+
+/** A promise that waits for several others: that of `Promise.race` or a relative, or one that the author has constructed. */
+class Group extends Frame {
+  isDecided = false
+
+  /** @param {'race' | 'any' | 'all' | 'allSettled' | 'constructed'} kind */
+  constructor(kind) {
+    super(current)
+    this.kind = kind
+  }
+
+  /** One of its promises has settled. @param {Frame} member @param {boolean} isRejected @param {unknown} result */
+  hear({ told }, isRejected, result) {
+    const { kind } = this
+    // The first error hides all later ones, and so it would hide a branch whose cleanup fails.
+    if (this.isDecided && isRejected && execution.isCancellationThrown && !isCancellation(result))
+      execution.hiddenFailure ??= { thrown: result }
+    if (this.isDecided) return
+    this.tell(told)
+    this.isDecided = kind === 'race' || kind === (isRejected ? 'all' : 'any')
+    if (this.isDecided) this.releaseAll()
+  }
+}
+
+/** @param {Callback | undefined} callback */
+const hasEffects = (callback) => typeof callback === 'function' && !callback.isInert
+
+/** Whether `finally` is calling `then`. Its callbacks do not get the value. */
+let isInFinally = false
+
+/** @this {Promise<unknown>} @param {Callback} [onValue] @param {Callback} [onError] */
+function tracedThen(onValue, onError) {
+  const source = linkOf(this)
+  const frame = new Frame(current)
+  const group = current instanceof Group ? current : undefined
+  /** @type {(callback: Callback | undefined, isRejected: boolean) => (result: unknown) => unknown} */
+  const reaction = (callback, isRejected) => (result) => {
+    const isHandled = typeof callback === 'function'
+    if (!isRejected) frame.tell(source?.told ?? TOLD.no)
+    else if (isHandled && execution.cancellation) frame.tell(callback.isInert ? TOLD.ignored : TOLD.caught)
+    frame.release(source)
+    group?.hear(frame, isRejected, result)
+    if (isHandled) return frame.follow(within(frame, () => callback(result)))
+    if (isRejected) throw result
+    return result
+  }
+  const derived = then.call(this, reaction(onValue, false), reaction(onError, true))
+  const isOfCombinator = group !== undefined && group.kind !== 'constructed'
+  const usesValue = hasEffects(onValue)
+  frame.hasCode = !isOfCombinator && (usesValue || hasEffects(onError))
+  frame.isPassive = isInFinally || !usesValue
+  // What a constructor only guards with `.catch` is work in the background, and no part of a race.
+  if (!frame.isPassive) group?.hold(frame)
+  frame.hold(source)
+  return linked(derived, frame)
+}
+
+const tracePromises = () => {
+  const nativeFinally = Promise.prototype.finally
+  Object.assign(Promise.prototype, {
+    // biome-ignore lint/suspicious/noThenProperty: it is that of promises
+    then: tracedThen,
+    /** @this {Promise<unknown>} @param {() => void} callback */
+    finally(callback) {
+      isInFinally = true
+      try {
+        return nativeFinally.call(this, callback)
+      } finally {
+        isInFinally = false
+      }
+    }
+  })
+  for (const kind of /** @type {const} */ (['race', 'any', 'all', 'allSettled'])) {
+    /** @type {(items: unknown[]) => Promise<unknown>} */
+    const native = Promise[kind]
+    /** @this {PromiseConstructor} @param {Iterable<unknown>} items */
+    function value(items) {
+      const group = new Group(kind)
+      let all
+      try {
+        // A generator must not run as a part of the group.
+        all = [...items]
+      } catch (error) {
+        return this.reject(error)
+      }
+      return linked(
+        within(group, () => native.call(this, all)),
+        group
+      )
+    }
+    Object.defineProperty(Promise, kind, { value })
+  }
+}
+
+/** Marks the author's `new Promise`, which is often a race or a wait. @param {(resolve: Callback, reject: Callback) => void} executor */
+const construct = (executor) => {
+  if (typeof executor !== 'function') return new Promise(executor)
+  const group = new Group('constructed')
+  const { promise, resolve, reject } = Promise.withResolvers()
+  /** @type {(settle: Callback) => Callback} */
+  const once = (settle) => (result) => {
+    if (group.interrupt === undefined) return
+    group.suspend(undefined)
+    group.releaseAll()
+    settle(result)
+  }
+  const [fulfil, fail] = [once((result) => resolve(group.follow(result))), once(reject)]
+  group.suspend(fail)
+  try {
+    within(group, () => executor(fulfil, fail))
+  } catch (error) {
+    fail(error)
+  }
+  return linked(promise, group)
+}
+
+/** Marks the author's argument of `.then`, `.catch` or `.finally`. @param {unknown} callback @param {number} site */
+const markCallback = (callback, site, isHandler = false, isInert = false) => {
+  if (typeof callback !== 'function') return callback
+  /** @this {unknown} @param {unknown[]} args */
+  function marked(...args) {
+    const frame = new Frame(current, site)
+    // A handler that has led to itself, as `.finally(next)` does in a queue, is a loop.
+    if (isHandler && frame.origin === site) frame.isAllCleanup = false
+    else frame.tell(current.told)
+    if (isHandler && frame.origin !== site && !frame.isAllCleanup)
+      Object.assign(frame, { isAllCleanup: true, origin: site })
+    const result = within(frame, () => Reflect.apply(/** @type {Callback} */ (callback), this, args))
+    // A cancelled run does not end while a suspended frame cleans up.
+    const isAwaited = isHandler && execution.cancellation && isThenable(result)
+    return isAwaited ? frame.wait(result, 0, true) : result
+  }
+  return Object.assign(marked, { isInert })
+}
+
+if (rules > 1) tracePromises()
+
+/** What the marks in a bundle call. Without this, they do nothing (packages/aso/src/workflows/marks.ts). */
+export const marks =
+  rules > 1
+    ? {
+        call: callInFrame,
+        /** For an async generator. @param {number} site */
+        frame: (site) => Object.assign(new Frame(current, site), { hasCode: true }),
+        promise: construct,
+        callback: markCallback
+      }
+    : undefined
