@@ -18,7 +18,14 @@ test('a downgrade names the unfinished runs that depend on the later rules, and 
   const node = nodes.at('a')
   const streaming = await workflow("new Response('a').text()")
   const parent = await workflow("comet.workflow('plain', 'child').run(false)")
-  const codes = { parent, streaming, earlier: withRules(streaming, RULES.first), plain: await workflow('1') }
+  const branching = await workflow("comet.receive('a').then(String)")
+  const codes = {
+    branching,
+    parent,
+    streaming,
+    earlier: withRules(streaming, RULES.first),
+    plain: await workflow('1')
+  }
   for (const [name, code] of Object.entries(codes)) {
     await node.classes.deploy(name, { code })
     await node.workflow(name, 'waiting').start(true)
@@ -29,6 +36,7 @@ test('a downgrade names the unfinished runs that depend on the later rules, and 
   const refused = await captured('downgrade', nodes.folderOf('a'))
   assert.match(refused.err, /DOWNGRADE_UNSAFE/)
   assert.deepEqual(refused.err.match(/\w+\/(?:waiting|completed)/g)?.sort(), [
+    'branching/waiting',
     'parent/waiting',
     'streaming/waiting'
   ])

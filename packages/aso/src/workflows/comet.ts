@@ -24,6 +24,15 @@ export interface WorkflowComet {
   receive<T = unknown>(name: string): Promise<T>
   /** The same, but undefined if no signal comes in time. */
   receive<T = unknown>(name: string, options: { readonly timeout?: Duration }): Promise<T | undefined>
+  /** The oldest signal that has one of these names. `Signals` gives the type of the value for each name. */
+  receive<Signals extends object = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
+    names: readonly Name[]
+  ): Promise<Received<Signals, Name>>
+  /** The same, but undefined if no signal comes in time. */
+  receive<Signals extends object = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
+    names: readonly Name[],
+    options: { readonly timeout?: Duration }
+  ): Promise<Received<Signals, Name> | undefined>
   /** Sets the `progress` in the run's status. */
   progress(value: unknown): void
   /** Begins the function again with these arguments, an empty journal and the latest code: `return comet.restart(n + 1)`. */
@@ -31,6 +40,14 @@ export interface WorkflowComet {
   /** The id under which the run was started. */
   readonly runId: string
 }
+
+type AnySignals = Record<string, unknown>
+type NameIn<Signals> = keyof Signals & string
+
+/** A union, so that testing `name` narrows `value`. */
+type Received<Signals, Name extends keyof Signals> = Name extends unknown
+  ? { readonly name: Name; readonly value: Signals[Name] }
+  : never
 
 /** Only clients can watch. */
 type Called<T> = {

@@ -23,7 +23,7 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       const runs = await findNewerRuns(folder)
       const classes = await findUniqueClasses(folder)
       const newer = [
-        ...listed('These runs have begun with streams and errors that 0.3.0 lacks:', runs),
+        ...listed('These runs have begun under rules that 0.3.0 lacks:', runs),
         ...listed('These classes have a unique index, which 0.3.0 lacks:', classes)
       ]
       if (newer.length > 0) terminal.err(newer.join('\n'))

@@ -6,9 +6,19 @@ import type { Storage } from '@halley/storage'
 import { orderDisk } from '../driver/disk/order-disk.ts'
 import { withStorages } from './folder.ts'
 
-/** Code that has streams, child runs or locales, or may catch a `DOMException` or a bad progress. Other code does the same under both rules. */
+/**
+ * Code that has streams, child runs or locales, or may catch a `DOMException` or a bad progress.
+ * Apart from BRANCHES and a cancellation, other code does the same under both rules.
+ */
 const DEPENDS_ON_RULES =
   /^\/\/ halley globals: .*\bstreams\b|\b(?:DOMException|AbortSignal|AbortController|atob|btoa|structuredClone|crypto|localeCompare|toLocale\w+)\b|\b(?:workflow|progress)\(/m
+
+/**
+ * Code with a promise, a callback or a second async function of the author's (aso/src/workflows/marks.ts), or that may wait for several
+ * signals. Random numbers count too, because their seeds depend on whether the timer of a lost race fires.
+ */
+const BRANCHES =
+  /\b__halley\.(?:promise\(|callback\(|(?:call|frame)\((?![01][,)]))|\.receive\([^"]|\bMath\.random\b/
 
 /**
  * The keys of such runs in the data folder of a stopped node. Runs that have failed count, because they may be resumed.
@@ -20,9 +30,10 @@ export async function findNewerRuns(folder: string): Promise<string[]> {
     for (const [key, record] of recordsOnDisks(storages.map(orderDisk))) {
       const instance = record?.siblings[0]
       const hash = parseStub(instance?.code?.source)?.hash
-      if (instance === undefined || hash === undefined || !isNewerRun(instance)) continue
+      const run = instance && newerRunIn(instance)
+      if (run === undefined || hash === undefined) continue
       if (!dependence.has(hash)) dependence.set(hash, dependsOnRules(storages[0] as Storage, hash))
-      if (dependence.get(hash)) yield key
+      if (dependence.get(hash) || run.cancellation !== undefined) yield key
     }
   })
   const keys: string[] = []
@@ -30,14 +41,23 @@ export async function findNewerRuns(folder: string): Promise<string[]> {
   return keys
 }
 
-function isNewerRun({ code, state }: Sibling): boolean {
-  if (state === undefined || !hasRunHandlers(code?.handlers)) return false
-  const run = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as { state?: string; rules?: number }
-  return (run.rules ?? RULES.first) > RULES.first && run.state !== 'completed' && run.state !== 'cancelled'
+interface StoredRun {
+  readonly state?: string
+  readonly rules?: number
+  readonly cancellation?: string
+}
+
+function newerRunIn({ code, state }: Sibling): StoredRun | undefined {
+  if (state === undefined || !hasRunHandlers(code?.handlers)) return undefined
+  const run = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as StoredRun
+  const isUnfinished = run.state !== 'completed' && run.state !== 'cancelled'
+  return isUnfinished && (run.rules ?? RULES.first) > RULES.first ? run : undefined
 }
 
 /** A node keeps a copy of each source that is in use (start/class-parts.ts). If one is missing, nothing is known about the code. */
 function dependsOnRules(storage: Storage, hash: string): boolean {
   const source = storage.read('meta', Buffer.from(`class ${hash}`))
-  return source === undefined || DEPENDS_ON_RULES.test(Buffer.from(source).toString())
+  if (source === undefined) return true
+  const code = Buffer.from(source).toString()
+  return DEPENDS_ON_RULES.test(code) || BRANCHES.test(code)
 }

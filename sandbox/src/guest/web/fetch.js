@@ -70,7 +70,8 @@ const streamOf = (stop) => {
 
 /** @param {unknown} input @param {RequestOptions} [init] */
 async function fetch(input, init) {
-  const perform = /** @type {{ '@halley.fetch'?: PerformRequest }} */ (globalThis)[Symbol.for('halley.fetch')]
+  const engine = /** @type {{ '@halley.fetch'?: () => PerformRequest }} */ (globalThis)
+  const perform = engine[Symbol.for('halley.fetch')]?.()
   if (perform === undefined) {
     const message =
       'a method is a transaction, and cannot wait for fetch(); start a workflow, or use comet.webhook'

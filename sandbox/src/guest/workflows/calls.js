@@ -2,6 +2,7 @@
 /** @import { Step } from './formats.js' */
 import { host, rules } from '../host.js'
 import { execution, needRunning, start } from './execution.js'
+import { current, Frame } from './frames.js'
 import { awaited, drop, idempotencyKey, perform } from './steps.js'
 import { coded, measure, packed, real, unpacked } from './values.js'
 
@@ -98,20 +99,25 @@ export const remoteRun = (name, id) => {
 
 /**
  * For `fetch`. The headers are no part of the digest, so that a run can continue with another version of an SDK.
- * @type {PerformRequest}
+ * @param {Frame} frame @returns {PerformRequest}
  */
-export const request = (options, take) => {
-  const { method, url, body } = options
+const requestIn = (frame) => (options, take) => {
+  const { method, url, headers, body } = options
   const step = perform(
     {
       kind: 'fetch',
       name: `${method} ${url}`,
       content: body,
+      ownKey: headers.find(([name]) => name === 'idempotency-key')?.[1],
       send: (context, key) => real[Symbol.for('halley.request')]({ ...options, key, context }),
       abort: (context) => real[Symbol.for('halley.abort')](context)
     },
     ({ value, body, error, more }) =>
-      take({ head: /** @type {HttpResponsePart['head']} */ (value), body, error, more })
+      take({ head: /** @type {HttpResponsePart['head']} */ (value), body, error, more }),
+    frame
   )
   return () => drop(step)
 }
+
+/** `fetch` calls this at once, and begins its step only when it has read the body. By then other code is running. */
+export const prepareRequest = () => requestIn(new Frame(current))

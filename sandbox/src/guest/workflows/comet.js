@@ -1,7 +1,8 @@
 // The `comet` that a workflow's function gets, and the changes to other globals that keep the function deterministic.
 import { log, rules } from '../host.js'
 import { remoteInstance, remoteQueries, remoteRun } from './calls.js'
-import { finish, needRunning, start } from './execution.js'
+import { finishAfterTurn, needRunning, start } from './execution.js'
+import { endFrame } from './frames.js'
 import { setProgress } from './reports.js'
 import { NativePromise } from './steps.js'
 import { coded, measure, packed, real } from './values.js'
@@ -43,7 +44,8 @@ export const workflowComet = Object.freeze({
     const { copy, bytes } = measure(packed(args), 'each argument of comet.restart()', true)
     if (rules > 1 && bytes > RESTART_BYTES)
       throw coded('VALUE_TOO_LARGE', `the arguments of comet.restart() may take ${RESTART_BYTES} bytes`)
-    finish({ restart: copy })
+    finishAfterTurn({ restart: copy })
+    endFrame()
     return new NativePromise(() => {})
   }
 })

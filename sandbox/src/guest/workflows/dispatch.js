@@ -2,6 +2,8 @@
 // waits for the next one.
 /** @import { Outcome, Run } from './formats.js' */
 /** @import { PendingStep } from './steps.js' */
+import { hasThrown } from './execution.js'
+import { readEntry } from './journal.js'
 import { aborted, idempotencyKey, pending, unsent } from './steps.js'
 import { measure, real } from './values.js'
 
@@ -11,6 +13,17 @@ import { measure, real } from './values.js'
 const IN_FLIGHT = { count: 256, bytes: 4 * 2 ** 20 }
 const PER_EVENT = { sends: 39, bytes: 512 * 1024, aborts: 6, subscribers: 16 }
 const MESSAGE_BYTES = 60_000
+
+/** The entries below this index have been searched for outcomes. */
+let searched = 0
+
+/** A function that has thrown sees no further outcomes, but they make room for the steps that it has left. @param {Run} run */
+const forgetAnswered = (run) => {
+  for (searched = Math.max(searched, run.done + 1); searched < run.entries; searched++) {
+    const entry = readEntry(searched)
+    if (entry.type === 'outcome' && !entry.more) pending.delete(entry.step)
+  }
+}
 
 /**
  * Hands new steps to the outbox, in order. Returns the number of steps in flight, and whether another event can send more at once.
@@ -22,6 +35,7 @@ export const dispatch = (run) => {
     if (step.id > run.sent) break
     unsent.delete(step)
   }
+  if (hasThrown() && unsent.size > 0) forgetAnswered(run)
   const retried = run.retry === undefined ? undefined : pending.get(run.retry)
   retried?.send?.(retried.id, idempotencyKey(retried))
   delete run.retry

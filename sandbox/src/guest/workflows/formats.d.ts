@@ -144,8 +144,10 @@ export interface Signal extends Content {
   caller: Starter
 }
 
-interface Cancel extends Content {
+export interface Cancel extends Content {
   type: 'cancel'
+  /** The run's `sent` at that time. Release 0.3.0 writes none. */
+  sent?: number
   /** The message. */
   value: string
   caller: Starter

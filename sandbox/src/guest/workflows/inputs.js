@@ -2,17 +2,18 @@
 // it begin the same steps. Stored journals depend on the order in which this file and those that it calls hand over outcomes, timers and
 // signals, and on the number of promise jobs between them.
 /** @import { Entry, OutcomeOfStep } from './formats.js' */
-import { host } from '../host.js'
+import { host, log, rules } from '../host.js'
+import { beginCancellation, continueCancellation } from './cancellation.js'
 import { workflow } from './definition.js'
-import { effects, enter, execution, finish, leave, now, start } from './execution.js'
-import { conclude, interrupted, pending, unsent } from './steps.js'
+import { effects, enter, execution, finish, finishAfterTurn, leave, now, start } from './execution.js'
+import { cancelAtOnce } from './first-rules.js'
+import { Frame, resolved, then, within } from './frames.js'
+import { pending, unsent } from './steps.js'
 import { fireTimers, timers } from './timers.js'
 import { coded, unpacked } from './values.js'
-import { deliverSignals, isAttended, signals, then } from './waits.js'
+import { deliverSignals, parkLosers, reviveLosers, signals } from './waits.js'
 
 /** @typedef {(task: () => unknown) => void} Turn runs the task, and then all promise jobs, with the entry's time and a seed of their own */
-
-const resolved = Promise.resolve()
 
 /** @param {Turn} turn */
 const callMain = (turn) => {
@@ -20,8 +21,8 @@ const callMain = (turn) => {
   turn(() =>
     then.call(
       main(...unpacked(start)),
-      (result) => finish({ result }),
-      (thrown) => finish({ thrown })
+      (result) => finishAfterTurn({ result }),
+      (thrown) => finishAfterTurn({ thrown })
     )
   )
 }
@@ -37,22 +38,21 @@ const deliverOutcome = (outcome, turn) => {
   turn(() => step.take(outcome))
 }
 
-/** @param {string} reason @param {Turn} turn */
-const deliverCancellation = (reason, turn) => {
-  execution.cancellation = reason
-  const steps = [...pending.values()]
-  execution.isCancellationDue = !steps.some(isAttended)
-  turn(() => {
-    for (const step of steps) {
-      if (step.abort) interrupted.add(step.digest)
-      conclude(step, { error: { code: 'RUN_CANCELLED', message: reason } })
-    }
-  })
-  if (!execution.isCancellationDue) return
-  // A timer cannot throw, so its wait ends early, and the next step throws.
-  fireTimers(Number.POSITIVE_INFINITY, turn)
-  if (execution.isCancellationDue) finish({ thrown: coded('RUN_CANCELLED', reason) })
+const afterTurn = () => {
+  parkLosers()
+  const { ending, cancellation, isCutShort } = execution
+  if (ending === undefined) return
+  if (cancellation === undefined) finish(ending)
+  else if ('result' in ending && !isCutShort) finish({ ...ending, isComplete: true })
 }
+
+/** A run does not fail for these, because its code may still await the promise. */
+const logRejections = () => {
+  for (const message of host('rejections'))
+    if (rules > 1) log(`nothing has awaited a promise, which was rejected with "${message}"`)
+}
+
+const isStuck = () => pending.size + timers.size === 0
 
 /**
  * Returns what the function has done.
@@ -66,22 +66,30 @@ export const applyEntry = (entry, isRepeated) => {
   const turn = (task) => {
     if (execution.end) return
     then.call(
-      then.call(resolved, () => void task()),
+      then.call(resolved, () => void within(new Frame(undefined), task)),
       undefined,
-      (thrown) => finish({ thrown })
+      (thrown) => finishAfterTurn({ thrown })
     )
     execution.stepsLeft = host('continue', `${start.seed} ${entry.index} ${turns++}`, now) ?? 0
+    afterTurn()
   }
   enter(entry, isRepeated)
   if (entry.type === 'outcome') deliverOutcome(entry, turn)
   else if (entry.type === 'timer') fireTimers(now, turn)
   else if (entry.type === 'signal') signals.add(entry)
-  else if (entry.type === 'cancel') deliverCancellation(entry.value, turn)
+  else if (entry.type === 'cancel' && rules === 1) cancelAtOnce(entry.value, turn)
+  else if (entry.type === 'cancel') beginCancellation(entry)
   else if (entry.type === 'start') callMain(turn)
   else throw coded('REPLAY_DIFFERS', 'the journal has an entry of an unknown type')
+  if (execution.cancellation && rules > 1) continueCancellation(turn)
   deliverSignals(turn)
+  if (isStuck() && !execution.end) {
+    reviveLosers()
+    deliverSignals(turn)
+  }
+  logRejections()
   leave()
-  if (pending.size + timers.size === 0)
+  if (isStuck())
     finish({ thrown: coded('PROMISE_PENDING', 'the workflow waits for a promise that nothing will settle') })
   if (execution.end && !hadEnded) effects.isEnd = true
   return effects

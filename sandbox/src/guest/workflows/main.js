@@ -3,13 +3,18 @@
 //
 //   the instance    main.js → methods.js → run.js → replay.js, dispatch.js, journal.js        what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
-/** @import { NoRun, Outcome, Run } from './formats.js' */
+//   its branches    cancellation.js, promises.js → frames.js → links.js                        for runs of 0.3.0: first-rules.js
+/** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
-import { CALL, request } from './calls.js'
+import { log } from '../host.js'
+import { CALL, prepareRequest } from './calls.js'
 import { workflowComet } from './comet.js'
 import { setWorkflow, workflow } from './definition.js'
 import { notify } from './dispatch.js'
+import { execution } from './execution.js'
+import { readEntry } from './journal.js'
 import { callMethod } from './methods.js'
+import { marks } from './promises.js'
 import { replayExported } from './replay.js'
 import { hasEnded, takeInput, wakeUp } from './run.js'
 import { clearTimeout, setInterval, setTimeout } from './timers.js'
@@ -41,6 +46,13 @@ const description = () => ({
   indexes: INDEXES
 })
 
+/** Whether the function that has begun the step is over. @param {Run} run @param {number} step */
+const isOrphan = (run, step) =>
+  run.state !== undefined &&
+  (hasEnded(run) ||
+    execution.end !== undefined ||
+    step <= /** @type {Entry<Start>} */ (readEntry(run.first)).lastStep)
+
 const handlers = {
   /** Marks the code as a workflow's, among the handlers that are stored with each run. */
   onWorkflow() {},
@@ -67,6 +79,8 @@ const handlers = {
     if (answer.kind === 'replay') return replayExported(this, answer.entry)
     const { kind, method, context: step, value, head, body, error, more, resent } = answer
     if (step === undefined || resent) return
+    if (error && isOrphan(this, step))
+      log(`step ${step} has failed after the function's end, with ${error.code}: ${error.message}`)
     if (kind !== 'message')
       return takeInput(this, { type: 'outcome', step, value: head ?? value, body, error, more })
     if (method !== `${CALL}subscribe` || error)
@@ -95,6 +109,6 @@ export default {
   setInterval,
   clearTimeout,
   clearInterval: clearTimeout,
-  [Symbol.for('halley.fetch')]: request,
-  [Symbol.for('halley.run')]: { comet: workflowComet, define }
+  [Symbol.for('halley.fetch')]: prepareRequest,
+  [Symbol.for('halley.run')]: { comet: workflowComet, define, marks }
 }

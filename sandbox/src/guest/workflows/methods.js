@@ -164,7 +164,7 @@ const PUBLIC = {
     if (isCleaningUp) return abandonSoon(run)
     run.cancelledAt = Date.now()
     const sender = { user: caller.user, object: caller.object }
-    takeInput(run, { type: 'cancel', value: run.cancellation, caller: sender })
+    takeInput(run, { type: 'cancel', value: run.cancellation, caller: sender, sent: run.sent })
   },
   journal(run, caller, /** @type {{ next?: unknown, offset?: unknown } | undefined} */ page) {
     needOperator(caller)

@@ -155,5 +155,6 @@ export const replayExported = (report, { began = [], isEnd, isNew, ...entry }) =
     began: done.began.slice(began.length)
   })
   if (hasThrown()) throw end?.thrown
-  if (end) Object.assign(report, { state: cancellation ? 'cancelled' : 'completed', result: end.result })
+  const state = cancellation && !end?.isComplete ? 'cancelled' : 'completed'
+  if (end) Object.assign(report, { state, result: end.result })
 }

@@ -11,10 +11,10 @@ import { execution, hasThrown } from './execution.js'
 import { amendEntry, append, readEffects, readEntry, removeEntry } from './journal.js'
 import { catchUp } from './replay.js'
 import { currentProgress } from './reports.js'
-import { pending, unsent } from './steps.js'
+import { isAttended, pending, unsent } from './steps.js'
 import { earliestDue } from './timers.js'
 import { coded, errorOf, isCancellation, real, shortened } from './values.js'
-import { isAttended, signals } from './waits.js'
+import { signals } from './waits.js'
 
 /** A run that waits keeps its heap only if a replay would be long, and only for a while. */
 const WARM = { entries: 32, ms: 60_000 }
@@ -164,9 +164,9 @@ const execute = (run, fresh) => {
   if (progress !== undefined) run.progress = progress
   run.signals = { count: signals.size, bytes: 0 }
   for (const { bytes } of signals) run.signals.bytes += bytes
-  if (hasThrown()) throw end?.thrown
   if (end && unsent.size === 0) {
-    if ('thrown' in end && !isCancellation(end.thrown)) throw end.thrown
+    if (hasThrown() || ('thrown' in end && !isCancellation(end.thrown))) throw end.thrown
+    if (end.isComplete) delete run.cancellation
     return end.restart && !run.cancellation
       ? restart(run, end.restart)
       : endRun(run, { state: 'completed', result: end.result })

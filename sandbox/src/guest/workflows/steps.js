@@ -3,7 +3,10 @@
 //
 // A new kind of step needs one call of `perform`, and an answer for the run's onAnswer with the context that `send` was given.
 /** @import { Outcome, Step } from './formats.js' */
-import { effects, execution, isSilent, needRunning, start } from './execution.js'
+/** @import { Frame } from './frames.js' */
+import { log, rules } from '../host.js'
+import { cancelled, effects, execution, isSilent, needRunning, start } from './execution.js'
+import { current } from './frames.js'
 import { timers } from './timers.js'
 import { coded, measure, real } from './values.js'
 
@@ -16,6 +19,8 @@ import { coded, measure, real } from './values.js'
  * @property {(context: number) => void} [abort] takes it back
  * @property {number} [until] when it ends without an outcome
  * @property {boolean} [isWait] whether it may take days
+ * @property {string[]} [names] of a `receive` that takes one of several signals
+ * @property {string} [ownKey] of a request: the Idempotency-Key that the code has set
  */
 
 /**
@@ -25,6 +30,8 @@ import { coded, measure, real } from './values.js'
  * @property {number} bytes
  * @property {(outcome: Outcome) => void} take gets each outcome, until one lacks `more`
  * @property {number} retries by an operator
+ * @property {boolean} isCleanup whether it continues after a cancellation
+ * @property {PendingStep} [repeated] the interrupted request that it repeats
  * @property {boolean} [hasOutcome] whether `take` has been called
  * @property {number} [timer] the id of the timer for `until`
  * @property {number} [waiters] how many wait for its promise, if they are counted (waits.js)
@@ -43,20 +50,58 @@ export const pending = new Map()
 export const unsent = new Set()
 /** The node has to be told that nobody waits for these any more. @type {PendingStep[]} */
 export const aborted = []
-/** The digests of the requests that the cancellation has ended. An SDK would otherwise repeat them, and continue. @type {Set<string>} */
+/** The steps that will throw once the cancellation is thrown. @type {PendingStep[]} */
+export const held = []
+/** The requests that the cancellation has ended, by their digests. @type {Map<string, PendingStep[]>} */
+export const interruptedRequests = new Map()
+/** The same under the first rules, which let nothing repeat them. @type {Set<string>} */
 export const interrupted = new Set()
+
+/** False once all who waited for the step have left. @param {PendingStep} step */
+export const isAttended = (step) => step.waiters !== 0
+
+/** @param {PendingStep} step */
+export const holdBack = (step) => {
+  held.push(step)
+  if (!step.isWait) execution.isCutShort = true
+}
+
+/** Whether a step may begin although the run is cancelled. @param {PendingStep} step */
+const admit = (step) => {
+  if (rules === 1) {
+    if (!execution.isCancellationDue && !step.isWait && !interrupted.has(step.digest)) return true
+    execution.isCancellationDue = false
+    if (step.abort) interrupted.add(step.digest)
+    return false
+  }
+  const earlier = interruptedRequests.get(step.digest)
+  if (earlier === undefined || !step.isCleanup) return step.isCleanup
+  // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform it a second time.
+  const at = earlier.findIndex(({ ownKey }) => ownKey === step.ownKey)
+  if (at < 0) return false
+  step.repeated = earlier[at]
+  earlier.push(...earlier.splice(at, 1))
+  return true
+}
 
 /**
  * Begins a step.
- * @param {Description} description @param {Progress['take']} take @returns {PendingStep}
+ * @param {Description} description @param {Progress['take']} take @param {Frame} frame of the code that asks for it
+ * @returns {PendingStep}
  */
-export const perform = ({ kind, name, content, send, abort, until, isWait = false }, take) => {
+export const perform = ({ content, ...described }, take, frame = current) => {
+  const { kind, name, send, until } = described
   needRunning(`a ${kind}`)
   const { digest, bytes } = measure([kind, name, content ?? null], `the content of ${name}`)
-  if (execution.cancellation && (execution.isCancellationDue || isWait || interrupted.has(digest))) {
-    execution.isCancellationDue = false
-    if (abort) interrupted.add(digest)
-    throw coded('RUN_CANCELLED', execution.cancellation)
+  const isCleanup = frame.isCleanup && send !== undefined
+  /** @type {PendingStep} */
+  const step = { ...described, id: 0, digest, bytes, take, isCleanup, retries: 0 }
+  if (execution.cancellation && !admit(step)) {
+    if (kind === 'sleep' && frame.isAllCleanup)
+      log('comet.sleep() throws in the cleanup of a cancelled run; pause with setTimeout there')
+    if (rules === 1 || execution.isCancellationThrown) throw cancelled()
+    holdBack(step)
+    return step
   }
   if (pending.size >= PENDING_STEPS)
     throw coded(
@@ -64,9 +109,9 @@ export const perform = ({ kind, name, content, send, abort, until, isWait = fals
       `a run may wait for ${PENDING_STEPS} steps at once; await some of them first`
     )
   const id = ++execution.lastStep
-  const step = { id, kind, name, digest, bytes, send, abort, until, isWait, take, retries: 0 }
+  step.id = id
   // What is left of the code after the function's end has no effect.
-  if (execution.end) return step
+  if (execution.end || frame.isOver) return step
   pending.set(id, step)
   if (send) unsent.add(step)
   effects.began.push({ step: id, kind, name: name.slice(0, NAME_CHARACTERS).toWellFormed(), until, digest })
@@ -106,7 +151,7 @@ export const conclude = (step, outcome) => {
 
 /**
  * The key by which a destination recognises the repetition of a step. A restore keeps it.
- * @param {{ id: number, retries?: number }} step
+ * @param {{ id: number, retries?: number, repeated?: PendingStep }} step @returns {string}
  */
-export const idempotencyKey = ({ id, retries }) =>
-  real.hash(`key ${start.seed} ${id} ${retries}`).slice(0, 32)
+export const idempotencyKey = ({ id, retries, repeated }) =>
+  repeated ? idempotencyKey(repeated) : real.hash(`key ${start.seed} ${id} ${retries}`).slice(0, 32)

@@ -2,14 +2,17 @@
 /** @import { Turn } from './inputs.js' */
 import { failure } from '../host.js'
 import { needRunning, now } from './execution.js'
+import { current, Frame, within } from './frames.js'
 
-/** By their ids. @type {Map<number, { due: number, fire(): void, every: number | undefined }>} */
+/** @typedef {{ due: number, fire(): void, every: number | undefined, isCleanup: boolean }} Timeout a cancelled run waits for those of cleanup */
+
+/** By their ids. @type {Map<number, Timeout>} */
 export const timers = new Map()
 let lastTimer = 0
 
 /** @param {number} ms @param {() => void} fire @param {number} [every] */
-export const addTimer = (ms, fire, every) => {
-  timers.set(++lastTimer, { due: now + ms, fire, every })
+export const addTimer = (ms, fire, every, isCleanup = false) => {
+  timers.set(++lastTimer, { due: now + ms, fire, every, isCleanup })
   return lastTimer
 }
 
@@ -20,7 +23,11 @@ const timerOf =
     needRunning(`${what}()`)
     if (typeof task !== 'function') throw new TypeError(`${what}() needs a function`)
     const delay = Math.max(isRepeated ? 1 : 0, Number.isFinite(+ms) ? Math.ceil(+ms) : 0)
-    return addTimer(delay, () => task(...args), isRepeated ? delay : undefined)
+    const frame = new Frame(current)
+    const fire = () => within(frame, () => task(...args))
+    if (isRepeated) return addTimer(delay, fire, delay)
+    // The retries of a cancelled run are refused, so they need no pauses.
+    return addTimer(frame.isRepeating ? 0 : delay, fire, undefined, frame.isCleanup || frame.isRepeating)
   }
 
 export const setTimeout = timerOf('setTimeout', false)
@@ -30,16 +37,20 @@ export const clearTimeout = (id) => void timers.delete(+id)
 
 AbortSignal.timeout = (ms) => {
   const controller = new AbortController()
-  setTimeout(() => controller.abort(failure('TimeoutError', 'The operation was aborted due to timeout')), ms)
+  const abort = () => controller.abort(failure('TimeoutError', 'The operation was aborted due to timeout'))
+  // Nothing clears this timer, so cleanup would seem to wait for it.
+  within(new Frame(undefined), () => setTimeout(abort, ms))
   return controller.signal
 }
 
 /**
  * Fires the timers that are due until then. Timers that these set wait for a later entry, even without a delay.
- * @param {number} until @param {Turn} turn
+ * @param {number} until @param {Turn} turn @param {(timer: Timeout) => boolean} isChosen
  */
-export const fireTimers = (until, turn) => {
-  const due = [...timers].filter(([, timer]) => timer.due <= until).sort(([, a], [, b]) => a.due - b.due)
+export const fireTimers = (until, turn, isChosen = () => true) => {
+  const due = [...timers]
+    .filter(([, timer]) => timer.due <= until && isChosen(timer))
+    .sort(([, a], [, b]) => a.due - b.due)
   for (const [id, timer] of due)
     turn(() => {
       if (!timers.has(id)) return

@@ -64,6 +64,9 @@ const causesOf = (thrown, told, depth = 3) => {
 /** Whether it is the error of a cancellation, perhaps wrapped by an SDK. @type {(thrown: unknown, depth?: number) => boolean} */
 export const isCancellation = (thrown, depth = 3) => {
   const { code, cause, detail } = Object(thrown)
+  // `Promise.any` gathers the errors of all its promises.
+  if (thrown instanceof AggregateError && depth > 0)
+    return thrown.errors.some((error) => isCancellation(error, depth - 1))
   return code === 'RUN_CANCELLED' || (depth > 0 && isCancellation(cause ?? detail, depth - 1))
 }
 

@@ -1,0 +1,92 @@
+// Cancels the function. It happens in three phases, so that the code which cleans up knows all that has been done:
+//
+//   1. Settle.   New steps are held back, unless cleanup begins them. Calls and requests in flight deliver their outcomes.
+//   2. Throw.    The waits, and the steps that were held back, throw RUN_CANCELLED.
+//   3. Unwind.   Whenever no cleanup is under way, the newest of the remaining awaits is interrupted, until none is left.
+/** @import { Cancel } from './formats.js' */
+/** @import { Frame } from './frames.js' */
+/** @import { Turn } from './inputs.js' */
+/** @import { PendingStep } from './steps.js' */
+import { cancelled, execution, finish } from './execution.js'
+import { suspended } from './frames.js'
+import { drop, held, holdBack, interruptedRequests, pending } from './steps.js'
+import { addTimer, fireTimers, timers } from './timers.js'
+import { isCancellation } from './values.js'
+
+/** How long a request in flight may take to answer. It leaves cleanup half of the time that a second cancellation allows. */
+const ANSWER_MS = 5_000
+
+/** Code that answers each interruption with another wait is given up after this many. */
+const INTERRUPTIONS = 20_000
+
+/** @type {number | undefined} */
+let answerTimer
+
+/** @param {PendingStep} step */
+const interruptRequest = (step) => {
+  interruptedRequests.set(step.digest, [...(interruptedRequests.get(step.digest) ?? []), step])
+  drop(step)
+  holdBack(step)
+}
+
+/** Phase 1. @param {Cancel} entry */
+export const beginCancellation = ({ value, sent = Number.POSITIVE_INFINITY }) => {
+  execution.cancellation = value
+  for (const step of [...pending.values()]) {
+    if (step.isCleanup) continue
+    if (step.isWait || step.id > sent) {
+      drop(step)
+      holdBack(step)
+    } else if (step.abort && step.hasOutcome) interruptRequest(step)
+  }
+  answerTimer = addTimer(ANSWER_MS, () => {
+    for (const step of [...pending.values()]) if (step.abort && !step.isCleanup) interruptRequest(step)
+  })
+}
+
+/** Phase 2. @param {Turn} turn */
+const throwCancellation = (turn) => {
+  if (answerTimer !== undefined) timers.delete(answerTimer)
+  // A pause in a `catch` block may last for days.
+  if (pending.size === 0) fireTimers(Number.POSITIVE_INFINITY, turn, ({ isCleanup }) => isCleanup)
+  execution.isCancellationThrown = true
+  turn(() => {
+    if (held.length === 0) return
+    const { code, message } = cancelled()
+    for (const step of held.splice(0)) step.take({ error: { code, message } })
+  })
+}
+
+const isCleaningUp = () => pending.size > 0 || timers.values().some(({ isCleanup }) => isCleanup)
+
+/** Phase 3. A function is newer than its caller, so its `finally` runs first. Returns whether nothing is left. @param {Turn} turn */
+const unwind = (turn) => {
+  /** @type {Frame[]} */
+  let frames = []
+  let haveTimersFired = false
+  for (let count = 0; count < INTERRUPTIONS && !execution.end; count++) {
+    if (suspended.size === 0) return execution.ending !== undefined || !isCleaningUp()
+    if (isCleaningUp()) return false
+    if (frames.length === 0) frames = [...suspended].sort((a, b) => a.id - b.id)
+    const frame = /** @type {Frame} */ (frames.pop())
+    if (frame.interrupt && frame.isCleanup && !haveTimersFired) {
+      // Cleanup may wait for a timer that other code has set, such as that of a rate limit.
+      haveTimersFired = true
+      frames.push(frame)
+      fireTimers(Number.POSITIVE_INFINITY, turn)
+    } else if (frame.interrupt) turn(() => frame.interrupt?.(cancelled()))
+  }
+  return true
+}
+
+/** Goes as far as the outcomes allow. @param {Turn} turn */
+export const continueCancellation = (turn) => {
+  if (!execution.isCancellationThrown) {
+    if (pending.values().some((step) => !step.isCleanup)) return
+    throwCancellation(turn)
+  }
+  if (!unwind(turn) || execution.end) return
+  const { ending = { thrown: cancelled() }, hiddenFailure } = execution
+  const hasFailed = 'thrown' in ending && !isCancellation(ending.thrown)
+  finish(hasFailed ? ending : (hiddenFailure ?? ending))
+}
