@@ -1,0 +1,159 @@
+// Draws workflows, and what happens to their runs. A program is a tree, which `sourceOf` prints for Halley and reference.ts interprets.
+import type { Prng } from '@halley/model'
+
+/** Inputs come at ticks, and timers are due between them, so that no result depends on the latency of a step. */
+export const TICK_MS = 20_000
+export const TICKS = 12
+
+/** How long after a tick the destination answers the requests that were in flight at it. */
+export const ANSWER_MS = { prompt: 2_000, slow: 8_000 }
+
+const SIGNALS = ['a', 'b', 'c']
+
+/** Ways to dress up an arm of a race, none of which changes its value. */
+const DRESSES = [
+  (arm: string) => `${arm}.then((value) => value)`,
+  (arm: string) => `${arm}.then((value) => Promise.resolve(value))`,
+  (arm: string) => `${arm}.catch((error) => Promise.reject(error))`,
+  (arm: string) => `${arm}.finally(() => count++)`,
+  (arm: string) => `Promise.resolve().then(() => ${arm})`,
+  (arm: string) => `(async () => ${arm})()`,
+  (arm: string) => `(async () => { const value = await ${arm}; count++; return value })()`,
+  (arm: string) => `Promise.race([${arm}, new Promise(() => {})])`,
+  (arm: string) => `Promise.all([${arm}]).then(([value]) => value)`,
+  (arm: string) => `new Promise((resolve, reject) => { ${arm}.then(resolve, reject) })`
+]
+
+export type Statement =
+  | { readonly kind: 'call'; readonly label: string }
+  | { readonly kind: 'request'; readonly label: string; readonly speed: keyof typeof ANSWER_MS }
+  | { readonly kind: 'sleep' | 'timer'; readonly ms: number }
+  | Race
+  | { readonly kind: 'batch'; readonly items: Block }
+  | { readonly kind: 'all'; readonly branches: readonly Block[] }
+  | { readonly kind: keyof typeof CLEANUPS; readonly body: Block; readonly cleanup: Block }
+
+/** Calls the log with the value of the winner. */
+interface Race {
+  readonly kind: 'race'
+  readonly label: string
+  readonly names: readonly string[]
+  readonly ms: number | undefined
+  readonly source: string
+}
+
+export type Block = readonly Statement[]
+
+export interface Program {
+  readonly body: Block
+  /** It restarts until it has run this often. */
+  readonly rounds: number
+  /** At each tick: the names of signals, or `cancel`. */
+  readonly inputs: readonly (readonly string[])[]
+}
+
+/** The first two always clean up, and the others only after an error, which they throw again. */
+const CLEANUPS = {
+  finally: (body: string, cleanup: string) => `try { ${body} } finally { ${cleanup} }`,
+  using: (body: string, cleanup: string) =>
+    `{ await using held = { async [Symbol.asyncDispose]() { ${cleanup} } }; ${body} }`,
+  catch: (body: string, cleanup: string) => `try { ${body} } catch (error) { ${cleanup} throw error }`,
+  callback: (body: string, cleanup: string) =>
+    `await (async () => { ${body} })().catch(async (error) => { ${cleanup} throw error });`,
+  afterCatch: (body: string, cleanup: string) =>
+    `await (async () => { let error; try { ${body} return } catch (found) { error = found } ${cleanup} throw error })();`
+}
+
+export function drawProgram(prng: Prng): Program {
+  let labels = 0
+  const label = () => `s${++labels}`
+  const duration = () => prng.below(3) * TICK_MS + 500
+  const some = <Item>(most: number, draw: () => Item) => Array.from({ length: 1 + prng.below(most) }, draw)
+  const step = (): Statement =>
+    prng.chance(0.5)
+      ? { kind: 'call', label: label() }
+      : { kind: 'request', label: label(), speed: prng.chance(0.7) ? 'prompt' : 'slow' }
+  const race = (): Race => {
+    const names = SIGNALS.filter((_, at) => at === 0 || prng.chance(0.6))
+    const ms = prng.chance(0.6) ? duration() : undefined
+    const arms = prng.chance(0.2)
+      ? [`comet.receive(${JSON.stringify(names)}).then(({ value }) => value)`]
+      : names.map((name) => `comet.receive('${name}')`)
+    if (ms !== undefined) arms.push(`comet.sleep(${ms})`)
+    const dressed = arms.map((arm) =>
+      some(3, () => prng.pick(DRESSES)).reduce((text, dress) => dress(text), arm)
+    )
+    return {
+      kind: 'race',
+      label: label(),
+      names,
+      ms,
+      source: `Promise.${prng.pick(['race', 'any'])}([${dressed}])`
+    }
+  }
+  /** Only one branch receives, and none has timers, because the order of events at the same time is not specified. */
+  const block = (depth: number, place: 'alone' | 'first' | 'other'): Block =>
+    some(3, (): Statement => {
+      const choice = prng.below(depth > 0 ? 10 : 6)
+      if (choice < 2) return step()
+      if (choice < 5 && place !== 'other') return race()
+      if (choice < 6)
+        return { kind: place === 'alone' && prng.chance(0.5) ? 'timer' : 'sleep', ms: duration() }
+      if (choice === 6) return { kind: 'batch', items: some(4, step) }
+      if (choice === 7)
+        return {
+          kind: 'all',
+          branches: [place === 'other' ? place : ('first' as const), 'other' as const].map((one) =>
+            block(depth - 1, one)
+          )
+        }
+      const kind = prng.pick(Object.keys(CLEANUPS) as (keyof typeof CLEANUPS)[])
+      return { kind, body: block(depth - 1, place), cleanup: some(2, step) }
+    })
+  const cancelsAt = prng.chance(0.75) ? prng.below(5) : undefined
+  const inputs = Array.from({ length: TICKS }, (_, tick) =>
+    tick === cancelsAt ? ['cancel'] : Array.from({ length: prng.below(3) }, () => prng.pick(SIGNALS))
+  )
+  return { body: [...block(2, 'alone'), ...block(2, 'alone')], rounds: 1 + prng.below(3), inputs }
+}
+
+function printed(block: Block): string {
+  return block.map((statement) => `${printedOne(statement)}\n`).join('')
+}
+
+function printedOne(statement: Statement): string {
+  switch (statement.kind) {
+    case 'call':
+      return `await add('${statement.label}');`
+    case 'request':
+      return `await post('${statement.speed}', '${statement.label}');`
+    case 'sleep':
+      return `await comet.sleep(${statement.ms});`
+    case 'timer':
+      return `await new Promise((resolve) => setTimeout(resolve, ${statement.ms}));`
+    case 'race':
+      return `await add('${statement.label} ' + await ${statement.source});`
+    case 'batch': {
+      const items = statement.items.map((item) => `async () => { ${printedOne(item)} }`)
+      return `await (async () => { let error; for (const item of [${items}]) try { await item() } catch (found) { error = found } if (error) throw error })();`
+    }
+    case 'all':
+      return `await Promise.all([${statement.branches.map((branch) => `(async () => { ${printed(branch)} })()`)}]);`
+    default:
+      return CLEANUPS[statement.kind](printed(statement.body), printed(statement.cleanup))
+  }
+}
+
+/** One workflow, whose first argument chooses the program. */
+export function sourceOf(programs: readonly Program[]): string {
+  return `let count = 0
+let round
+const add = (line) => comet.object('log', comet.runId).add(round + ' ' + line)
+const post = (speed, label) => fetch('https://out.test/' + speed + '/' + comet.runId, { method: 'POST', body: round + ' ' + label })
+const programs = [${programs.map(({ body }) => `async () => {\n${printed(body)}}`).join(', ')}]
+export default async function flow(at, rounds, next = 1) {
+  round = next
+  await programs[at]()
+  if (round < rounds) return comet.restart(at, rounds, round + 1)
+}`
+}
