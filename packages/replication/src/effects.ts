@@ -16,7 +16,7 @@ import type {
   Timer,
   TimerEntry
 } from '@halley/model'
-import type { CopyCount } from './repair/count-copies.ts'
+import type { CopyCount } from './repair/copy-count.ts'
 import type { Copy, Store } from './replica/copy.ts'
 
 export type ReplicationEffect =

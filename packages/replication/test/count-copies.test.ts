@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { positionOf } from '@halley/model'
 import { record } from '../../model/test/words.ts'
-import type { CopyCount } from '../src/repair/count-copies.ts'
+import type { CopyCount } from '../src/repair/copy-count.ts'
 import { Homes, type HomesOptions } from './homes.ts'
 
 const OPTIONS: HomesOptions = { quorum: { n: 3, r: 2, w: 2 }, exchangeEveryMs: 1_000_000 }

@@ -28,7 +28,7 @@ import {
 import { PerfectDisk } from '../../../test/support/world.ts'
 import type { Collected, ReplicationEffect } from '../src/effects.ts'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '../src/options.ts'
-import type { CopyCount } from '../src/repair/count-copies.ts'
+import type { CopyCount } from '../src/repair/copy-count.ts'
 import { Replication } from '../src/replication.ts'
 
 /** Bytes and messages by type. */

@@ -17,6 +17,7 @@ import {
 import type { Page } from '../effects.ts'
 import { type Listings, pageIn } from '../replica/listings.ts'
 import type { Rpcs } from '../rpc.ts'
+import type { Cell, Differing } from './copy-count.ts'
 
 export interface BusyCellsInit {
   readonly self: NodeId
@@ -26,26 +27,14 @@ export interface BusyCellsInit {
   readonly rpcDeadline: () => Millis
 }
 
-/** A cell, for the objects with N = `n`. All cells have the same size. */
-export interface BusyCell {
-  readonly region: Region
-  readonly n: number
-  readonly homes: readonly NodeId[]
-  /** The number of copies at its fullest home. */
-  readonly objects: number
-}
-
-/** The keys of a cell whose copies differ, with the digest at each home that has a copy. */
-export type Differing = ReadonlyMap<Key, ReadonlyMap<NodeId, string>>
-
 /** A count lists cells with at most this many objects in all, so that it stays cheap during a large repair. */
 const MAX_OBJECTS = 50_000
 
 /** @param done gets the cells that all their homes have listed */
 export function listBusyCells(
   init: BusyCellsInit,
-  cells: readonly BusyCell[],
-  done: (listed: ReadonlyMap<BusyCell, Differing>) => void
+  cells: readonly Cell[],
+  done: (listed: ReadonlyMap<Cell, Differing>) => void
 ): void {
   if (cells.length === 0 || objectsIn(cells) > MAX_OBJECTS) return done(new Map())
   const copies = new Map(cells.map((cell) => [cell, new Map<Key, Map<NodeId, string>>()]))
@@ -76,13 +65,13 @@ export function countStuck(homes: readonly NodeId[], earlier: Differing, later: 
   }).length
 }
 
-function differing({ homes }: BusyCell, keys: Differing): Differing {
+function differing({ homes }: Cell, keys: Differing): Differing {
   return new Map(
     [...keys].filter(([, digests]) => digests.size < homes.length || new Set(digests.values()).size > 1)
   )
 }
 
-function objectsIn(cells: readonly BusyCell[]): number {
+function objectsIn(cells: readonly Cell[]): number {
   return cells.reduce((sum, { objects }) => sum + objects, 0)
 }
 
@@ -90,10 +79,10 @@ function objectsIn(cells: readonly BusyCell[]): number {
 function listAt(
   { self, listings, rpcs, rpcDeadline }: BusyCellsInit,
   home: NodeId,
-  cells: readonly BusyCell[],
+  cells: readonly Cell[],
   done: (found: ReadonlyMap<Region, ReadonlyMap<Key, string>>) => void
 ): void {
-  const { n, region } = cells[0] as BusyCell
+  const { n, region } = cells[0] as Cell
   const bits = regionBits(region)
   const found = new Map<Region, Map<Key, string>>()
   // A faulty home could offer further pages for ever.

@@ -12,38 +12,14 @@
 import { COMPARED_REGIONS, type NodeId, type Range, type Ranges, type Region, regionOf } from '@halley/model'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from '../replica/hash-tree.ts'
 import type { Trees } from '../replica/trees.ts'
-import { type BusyCell, type BusyCellsInit, countStuck, type Differing, listBusyCells } from './busy-cells.ts'
-
-export interface CopyCount {
-  /** The number of objects, including those deleted in the last few days. */
-  readonly objects: number
-  /** How many objects are short of one copy, how many of two, and so on. */
-  readonly short: readonly number[]
-  /** The share of the keys whose homes could not be compared, from 0 to 1. */
-  readonly unknown: number
-  /** The cells in which copies are missing, for the next count. */
-  readonly cells: ReadonlyMap<string, ShortCell>
-  /** The homes that are up and lack copies. */
-  readonly lacking: ReadonlySet<NodeId>
-  /** Whether some missing copies have no home that is up. No repair can restore these. */
-  readonly lacksHomes: boolean
-}
+import { type BusyCellsInit, countStuck, listBusyCells } from './busy-cells.ts'
+import type { Cell, CopyCount, ShortCell } from './copy-count.ts'
 
 export interface CountCopiesInit extends BusyCellsInit {
   readonly trees: Trees
   /** The default N, for objects that do not set their own. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
-}
-
-/** A cell in which copies are missing. */
-interface ShortCell extends BusyCell {
-  /** The sum of each home, unless it is down or silent. */
-  readonly sums: readonly (Sum | undefined)[]
-  /** How many copies each of the N homes lacks, also those that there are too few nodes for. */
-  readonly gaps: readonly number[]
-  /** Absent unless the cell has been listed. */
-  readonly differing?: Differing | undefined
 }
 
 /** The prefix of a cell, in bits. The ring has as many partitions, unless an operator chose another number. */
@@ -255,6 +231,6 @@ function nameOf(node: NodeId, n: number): string {
   return `${n} ${node}`
 }
 
-function cellName({ region, n }: BusyCell): string {
+function cellName({ region, n }: Cell): string {
   return `${n} ${region}`
 }
