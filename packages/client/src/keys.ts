@@ -1,12 +1,15 @@
 // Ed25519 keys. Browsers offer Web Crypto only to pages from HTTPS or localhost, and had no Ed25519 before 2025. Without it, as on a phone
 // that opens a development server, a library in JavaScript computes the same. That is slower, and cannot promise constant time.
-import { ed25519 } from '@noble/curves/ed25519.js'
-import { sha256 } from '@noble/hashes/sha2.js'
+import * as ed25519 from '@noble/ed25519'
+import { sha256, sha512 } from '@noble/hashes/sha2.js'
 import { HalleyError } from './errors.ts'
 import { type Signer, signers, type User } from './user.ts'
 import { fromBase64Url, toBase64Url } from './values.ts'
 
 type Bytes = Uint8Array<ArrayBuffer>
+
+// The library brings no hash of its own.
+ed25519.hashes.sha512 = sha512
 
 /**
  * Creates a user, or restores one from its secret.
