@@ -123,3 +123,15 @@ test('a resumed run has the real time, and sleeps as long as it says', async (t)
   assert.equal((await run.resume()).state, 'waiting')
   assert.ok(((await run.result()) as number) >= resumedAt)
 })
+
+test('a run that a cancellation reaches too late can still return errors', async (t) => {
+  const { network, run, release } = await startFlow(
+    t,
+    "await fetch('https://out.test/held')\nreturn [new Error('a')]"
+  )
+  await run.start(null)
+  await network.advance(100)
+  await run.cancel()
+  release()
+  assert.deepEqual(await run.result(), [{ name: 'Error', message: 'a' }])
+})

@@ -105,11 +105,12 @@ export const currentProgress = () => {
 
 /** Makes the function's result fit for the state. One that cannot be stored counts as thrown, so that fixed code may do more. */
 export const settleResult = () => {
-  const result = execution.end?.result
-  if (typeof result !== 'object' || execution.cancellation || isValue(result)) return
+  const { end, cancellation } = execution
+  const result = end?.result
+  if (typeof result !== 'object' || (cancellation && !end?.isComplete) || isValue(result)) return
   try {
     const { copy, hasErrors } = storable(result, 'the result')
-    if (hasErrors) execution.end = { result: copy }
+    if (hasErrors) execution.end = { ...end, result: copy }
   } catch (thrown) {
     execution.end = { thrown }
   }
