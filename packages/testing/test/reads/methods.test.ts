@@ -1,8 +1,10 @@
 // Methods that read other instances, in a simulated network.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { readObject } from '@halley/aso'
 import { hasReads } from '@halley/model'
 import { classCode, counterCode, MERGING } from '../../../../test/support/class-code.ts'
+import type Account from './account.ts'
 import type Org from './org.ts'
 import type Project from './project.ts'
 import { CODE, start, startWithLoneOrg } from './world.ts'
@@ -197,4 +199,23 @@ test('an instance that is out of reach fails its readers, and messages and timer
   home.restart()
   await network.until(async () => (await project().state()).notes.length === 2, '1m')
   assert.equal(await a.object<Org>('org', id).isMember('ann'), true)
+})
+
+test('of rivals for a unique key that read each other, one gets it, and none sees a refused claim', async () => {
+  await using world = await start()
+  await world.a.classes.deploy('account', { code: await readObject(`${import.meta.dirname}/account.ts`) })
+  const ids = ['x', 'y', 'z']
+  const account = (id: string) => world.b.object<Account>('account', id)
+  const rivalOf = (at: number) => (at + 1) % ids.length
+  const claims = await Promise.allSettled(
+    ids.map((id, at) => account(id).claim('ann', `${ids[rivalOf(at)]}`))
+  )
+  assert.deepEqual(
+    claims.map((claim) => (claim.status === 'fulfilled' ? claim.value : claim.reason.code)).sort(),
+    ['UNIQUE_TAKEN', 'UNIQUE_TAKEN', null]
+  )
+  assert.deepEqual(
+    await Promise.all(ids.map((id) => account(id).shown())),
+    claims.map(({ status }) => (status === 'fulfilled' ? 'ann' : null))
+  )
 })
