@@ -159,6 +159,11 @@ export class Service {
   readonly #inbox: Inbox
   readonly #askers = new Set<Requester>()
   readonly #byName = new Map<string, Run>()
+  /** Attempts whose answer is recorded, and waits for the majority, by the names of their request. */
+  readonly #repeats = new Map<
+    string,
+    { readonly requester: Requester; readonly response: ClientResponse }[]
+  >()
   readonly #polls = new Map<Key, { readonly until: Millis; readonly askers: Requester[] }>()
   readonly #source = (version: Sibling | undefined): Attachments | undefined =>
     this.#isOver ? undefined : this.#store.attachmentsOf(version)
@@ -366,7 +371,7 @@ export class Service {
     if (identified === undefined) return this.#begin(run, request, caller)
     const earlier = identified.names.map((name) => this.#byName.get(name)).find((one) => one !== undefined)
     if (earlier !== undefined) {
-      if (earlier.waiting.length >= WAITING_ATTEMPTS) this.#answer(requester, failed(BUSY))
+      if (earlier.waiting.length >= WAITING_ATTEMPTS) this.#answer(requester, failed(REPEATED))
       else
         earlier.waiting.push(() => {
           // If this attempt waited for the claim as well, its client would time out without learning that nothing was done.
@@ -379,16 +384,33 @@ export class Service {
     if ('code' in found) return this.#fail(requester, found)
     const { response } = found
     if (response !== undefined && isNotKept(response)) run.isRerun = true
-    else if (response !== undefined) {
-      this.#init.counts.add('orderedRepeats')
-      return this.#confirm(requester, { kind: 'response', response, isRecorded: true })
-    }
+    else if (response !== undefined) return this.#repeat(requester, identified, response)
     const predecessor = identified.after === undefined ? undefined : this.#byName.get(identified.after)
     if (predecessor !== undefined && predecessor.waiting.length >= WAITING_ATTEMPTS)
-      return this.#answer(requester, failed(BUSY))
+      return this.#answer(requester, failed(REPEATED))
     for (const name of identified.names) this.#byName.set(name, run)
     if (predecessor === undefined || isAheadOf(predecessor, request)) this.#beginIdentified(run, identified)
     else predecessor.waiting.push(() => this.#beginIdentified(run, identified))
+  }
+
+  /**
+   * While the majority is slow, each gateway that the client has tried sends the request again and again. These attempts share one place
+   * among the held answers, or a few hundred requests would fill them all.
+   */
+  #repeat(requester: Requester, { names }: IdentifiedRequest, response: ClientResponse): void {
+    // An attempt that was too old to run may be followed by one that has run, and whose entry comes later.
+    const name = JSON.stringify([names, response.ok || response.failure.code])
+    const repeats = this.#repeats.get(name) ?? []
+    if (repeats.length >= WAITING_ATTEMPTS) return this.#answer(requester, failed(REPEATED))
+    this.#init.counts.add('orderedRepeats')
+    if (repeats.push({ requester, response }) > 1) return
+    this.#repeats.set(name, repeats)
+    this.#store.seal()
+    this.#init.leader.afterConfirmation(() => {
+      this.#repeats.delete(name)
+      for (const { requester, response } of repeats)
+        this.#answer(requester, { kind: 'response', response, isRecorded: true })
+    })
   }
 
   #beginIdentified(run: Run, { request, caller, attempt }: IdentifiedRequest): void {
@@ -775,6 +797,12 @@ const BUSY: Failure = {
   code: 'BUSY',
   message: 'too many requests wait for the majority of this object’s group; try again in a moment',
   details: { allowed: HELD_ANSWERS }
+}
+
+const REPEATED: Failure = {
+  code: 'BUSY',
+  message: 'too many attempts at this request wait for its object already; try again in a moment',
+  details: { allowed: WAITING_ATTEMPTS }
 }
 
 const DAMAGED: Failure = {
