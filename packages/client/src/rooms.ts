@@ -37,6 +37,9 @@ const QUIET_MS = 3_000
 /** Pauses between joins stop growing after this many rounds, at about 1.6 s. */
 const BACKOFF_ROUNDS = 5
 
+/** The most that a client waits beyond what a node has asked for. */
+const JITTER_MS = 2_000
+
 /** The instances whose last departure a client remembers. */
 const DEPARTURES = 100
 
@@ -137,6 +140,8 @@ class Joins implements RoomTransport {
   /** The nodes of a version without rooms, since the last join. */
   readonly #outdated = new Set<number>()
   #at: number
+  /** For each node that has asked for a pause: when that ends. */
+  readonly #busyUntil = new Map<number, number>()
   /** The credentials of the last join that was sent, and of the last that has succeeded. */
   #sent: Login | undefined
   #admitted: Login | undefined
@@ -193,7 +198,10 @@ class Joins implements RoomTransport {
     if (ending.aborted) return false
     // The class would answer the same at any node.
     const isOfClass = error instanceof HalleyError && error.details.method !== undefined
-    if (reason !== 'expired' && !isOfClass) this.#at = (this.#at + 1) % length
+    const askedMs = error instanceof HalleyError ? retryAfterMs(error) : 0
+    // Jitter keeps the clients that a node has turned away from returning together.
+    this.#busyUntil.set(this.#at, steadyMs() + askedMs + Math.random() * Math.min(askedMs, JITTER_MS))
+    if (reason !== 'expired' && !isOfClass) this.#at = this.#nextNode()
     if (error !== undefined && (reason === 'refused' || (failures > 0 && recoveryOf(error) !== 'now'))) {
       const login = error.code === 'JWT_UNAVAILABLE' ? { identity: undefined } : this.#sent
       await pauseAfter({ error, failures, jwts: this.#jwts, login }, ending)
@@ -202,10 +210,20 @@ class Joins implements RoomTransport {
       const rounds = Math.floor(failures / length)
       const pauseMs =
         failures > 0 && failures % length === 0 ? backoffMs(Math.min(rounds, BACKOFF_ROUNDS)) : 0
-      const askedMs = error instanceof HalleyError ? retryAfterMs(error) * (1 + Math.random()) : 0
-      await sleep(Math.max(pauseMs, askedMs), ending)
+      await sleep(Math.max(pauseMs, this.#busyMs(this.#at)), ending)
     }
     return !closed.aborted
+  }
+
+  /** A node may ask for half a minute, for example if the client has used up its share there. That must not keep it from the others. */
+  #nextNode(): number {
+    const { length } = this.#gateways
+    const inTurn = this.#gateways.map((_, step) => (this.#at + 1 + step) % length)
+    return inTurn.reduce((best, at) => (this.#busyMs(at) < this.#busyMs(best) ? at : best))
+  }
+
+  #busyMs(at: number): number {
+    return Math.max(0, (this.#busyUntil.get(at) ?? 0) - steadyMs())
   }
 }
 
