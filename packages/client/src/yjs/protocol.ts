@@ -6,6 +6,18 @@
 /** A larger update is cut into parts. A call could carry twice as much, but would then count as a heavy request of a visitor. */
 export const PART_BYTES = 32_000
 
+/** The largest update has 25 MB. */
+export const UPLOAD_PARTS = 800
+
+/** Parts that are in flight at once. */
+const WINDOW = 4
+
+/** It sorts after all keys, so a read from here gets no entries. */
+export const END = '~'
+
+/** An empty update. */
+export const NOTHING = Uint8Array.of(0, 0)
+
 /** An update in parts, which are read one by one. */
 export interface Parts {
   readonly id: string
@@ -20,6 +32,8 @@ export interface Entry {
 export interface Page {
   readonly entries: readonly Entry[]
   readonly isLast: boolean
+  /** On the last page, if the class has a `canWrite` of its own. Absent with the class of 0.3.0. */
+  readonly canWrite?: boolean
 }
 
 /** The broadcast of a new entry. A client whose position is not `previous` has a gap. */
@@ -41,6 +55,19 @@ export function cut(update: Uint8Array): Uint8Array[] {
 
 export function joined(parts: readonly Uint8Array[]): Uint8Array {
   const update = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
-  for (const [at, part] of parts.entries()) update.set(part, at * PART_BYTES)
+  let at = 0
+  for (const part of parts) {
+    update.set(part, at)
+    at += part.length
+  }
   return update
+}
+
+export async function inWindows<T>(count: number, call: (index: number) => Promise<T>): Promise<T[]> {
+  const results: T[] = []
+  for (let from = 0; from < count; from += WINDOW) {
+    const length = Math.min(WINDOW, count - from)
+    results.push(...(await Promise.all(Array.from({ length }, (_, at) => call(from + at)))))
+  }
+  return results
 }

@@ -1,0 +1,213 @@
+// Drops the history of map keys that are overwritten again and again, as the position of a shape is.
+//
+// Yjs keeps a tombstone for each value that a key has had, because a late edit may name any of them as its origin. They form a tree, whose
+// rightmost item is the current value. Of two siblings, the one with the higher client id stands on the right.
+//
+// A snapshot therefore *copies* the current value into a new root, under a client id above all others. In every replica the copy wins
+// against the old tree, and against whatever is added to that later. So the old tree no longer matters, and becomes a range of garbage:
+//
+//   before    a ← b ← c ← d
+//   after     d (a tombstone, now a root)    copy of d
+//
+// That holds for any client, so all replicas agree. But an edit that was on its way loses against the copy. The tombstone tells a provider
+// which item was copied, and the provider makes such an edit again (`displacedBy` and `reinstate`).
+//
+// A value that is itself a shared type is never copied, because edits inside it name it as their parent.
+import * as Y from 'yjs'
+
+/** The ids of Yjs's own clients have 32 bits. */
+const FIRST_COPIER = 2 ** 32
+
+/** Values are copied once the keys with at least `items` items have `total` of them together. Most documents never get there. */
+const LONG = { items: 8, total: 5_000 }
+
+type Struct = Y.Item | Y.GC
+
+interface History {
+  /** Names the map and the key. */
+  readonly name: string
+  readonly current: Y.Item
+  /** From right to left, so the current one comes first. */
+  readonly items: readonly Y.Item[]
+}
+
+/**
+ * Copies the values of keys with a long history. The document can only be encoded afterwards.
+ * @param shortened keys that have to be copied, because `shortenHistories` has changed them
+ * @param now makes the client id differ from those of a future that a restore has taken back
+ * @returns whether it has copied any
+ */
+export function copyValues(doc: Y.Doc, shortened: ReadonlySet<string>, now: number): boolean {
+  const histories = historiesOf(doc)
+  const copied = new Set([...longOnes(histories), ...histories.filter(({ name }) => shortened.has(name))])
+  if (copied.size === 0) return false
+  const copier = [...doc.store.clients.keys()].reduce(
+    (most, id) => Math.max(most, id + 1),
+    FIRST_COPIER + now
+  )
+  const replacements = new Map<Struct, Struct[]>()
+  const copies = [...copied].map(({ current, items }, clock) => {
+    for (const item of items) replacements.set(item, [new Y.GC(item.id, item.length)])
+    // Yjs joins consecutive tombstones of one client into one item.
+    const earlier = current.length > 1 ? [new Y.GC(current.id, current.length - 1)] : []
+    replacements.set(current, [...earlier, rootLike(current, current.lastId, true)])
+    return rootLike(current, Y.createID(copier, clock), current.deleted)
+  })
+  replace(doc, replacements)
+  doc.store.clients.set(copier, copies)
+  return true
+}
+
+/** Those of the keys whose value cannot be copied. */
+export function uncopyable(doc: Y.Doc, names: ReadonlySet<string>): string[] {
+  return historiesOf(doc).flatMap((history) =>
+    names.has(history.name) && !isPlain(history) ? history.name : []
+  )
+}
+
+/**
+ * Drops what a given rest of the log does not need to arrive at the same values. No client may see the result before `copyValues`.
+ *
+ * A branch that has lost never wins again, so only the path from a root to the current item matters. On it, an item stays if a later one
+ * names it, and so does its child, with which that later one competes. The document can only be encoded afterwards.
+ *
+ * @param named the items that the rest of the log names as origins
+ * @param spared keys that must keep their history
+ * @returns the keys that it has changed
+ */
+export function shortenHistories(
+  doc: Y.Doc,
+  named: ReadonlySet<Struct>,
+  spared: readonly string[]
+): string[] {
+  const histories = longOnes(historiesOf(doc).filter(({ name }) => !spared.includes(name)))
+  const replacements = new Map<Struct, Struct[]>()
+  for (const { items } of histories) {
+    for (const item of items) replacements.set(item, [new Y.GC(item.id, item.length)])
+    const path = pathOf(items)
+    let origin: Y.ID | null = null
+    let competes = true
+    for (const [at, item] of path.entries()) {
+      const child = path[at + 1]
+      if (!competes && !named.has(item) && child !== undefined) continue
+      replacements.delete(item)
+      item.origin = origin
+      origin = child?.origin ?? null
+      // A child of the middle of an item competes with the rest of that item.
+      competes = named.has(item) || !Y.compareIDs(origin, item.lastId)
+    }
+  }
+  replace(doc, replacements)
+  return histories.map(({ name }) => name)
+}
+
+/** A value of a page that a copy is about to replace. */
+export interface Displaced {
+  readonly item: Y.Item
+  readonly copy: Y.ID
+  /** What the page has made of the key since the item that was copied. Undefined if it has left it alone. */
+  readonly edit: { readonly value: unknown } | 'deleted' | undefined
+}
+
+/** To be called before the update is applied. */
+export function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
+  if (doc.store.clients.size === 0) return []
+  const has = ({ client, clock }: Y.ID) => clock < Y.getState(doc.store, client)
+  // In an update, only roots name their key. The highest client comes first.
+  const roots = Y.decodeUpdate(update).structs.filter(
+    (struct): struct is Y.Item => struct instanceof Y.Item && struct.parentSub !== null
+  )
+  const placeOf = ({ parent, parentSub }: Y.Item) => JSON.stringify([parent, parentSub])
+  const fresh = roots.filter(({ id }) => id.client >= FIRST_COPIER && !has(id))
+  const copies = new Map(fresh.reverse().map((copy) => [placeOf(copy), copy.id]))
+  return roots.flatMap((root) => {
+    const copy = copies.get(placeOf(root))
+    // A page that lacks the copied item is behind. Its own edits are concurrent with that item, so they may lose.
+    const copied = copy !== undefined && has(root.id) ? Y.getItem(doc.store, root.id) : undefined
+    if (copy === undefined || !(copied instanceof Y.Item)) return []
+    const item = currentOf(copied)
+    if (item.deleted) return { item, copy, edit: 'deleted' as const }
+    if (Y.compareIDs(item.id, root.id)) return { item, copy, edit: undefined }
+    const value = item.content.getContent().at(-1)
+    return { item, copy, edit: { value: value instanceof Y.AbstractType ? value.clone() : value } }
+  })
+}
+
+/** To be called in a local transaction, after the update. It leaves a key alone that somebody has written since the copy. */
+export function reinstate(doc: Y.Doc, { item, copy, edit }: Displaced): void {
+  if (!Y.compareIDs(currentOf(item).id, copy)) return
+  // The parent may be a root type that the page has not asked for yet, and so lacks the methods of a map.
+  const [map, key] = [item.parent as Y.Map<unknown>, item.parentSub as string]
+  if (edit === 'deleted') return Y.Map.prototype.delete.call(map, key)
+  if (edit !== undefined) Y.Map.prototype.set.call(map, key, edit.value)
+  // An UndoManager follows this link. Without it, it would take the copy for another user's edit, which it never undoes.
+  if (item.id.client === doc.clientID || Y.compareIDs(item.left?.redone ?? null, item.id))
+    item.redone = currentOf(item).id
+}
+
+function currentOf(item: Y.Item): Y.Item {
+  return (item.parent as Y.Map<unknown>)._map.get(item.parentSub as string) ?? item
+}
+
+function historiesOf(doc: Y.Doc): History[] {
+  const histories: History[] = []
+  for (const structs of doc.store.clients.values())
+    for (const current of structs) {
+      if (!(current instanceof Y.Item) || current.parentSub === null || current.right !== null) continue
+      const items: Y.Item[] = []
+      for (let item: Y.Item | null = current; item !== null; item = item.left) items.push(item)
+      const map = current.parent as Y.Map<unknown>
+      const name = JSON.stringify([map._item?.id ?? Y.findRootTypeKey(map), current.parentSub])
+      histories.push({ name, current, items })
+    }
+  return histories
+}
+
+function longOnes(histories: readonly History[]): History[] {
+  const long = histories.filter((history) => history.items.length >= LONG.items && isPlain(history))
+  return long.reduce((sum, { items }) => sum + items.length, 0) >= LONG.total ? long : []
+}
+
+function isPlain({ current: { content } }: History): boolean {
+  return !(content instanceof Y.ContentType || content instanceof Y.ContentDoc)
+}
+
+/** From a root to the current item. Each origin stands somewhere to the left of its child. */
+function pathOf(items: readonly Y.Item[]): Y.Item[] {
+  const path: Y.Item[] = []
+  for (const item of items) {
+    const origin = path.length === 0 ? item.id : path.at(-1)?.origin
+    const { client, clock } = item.id
+    if (origin?.client === client && origin.clock >= clock && origin.clock < clock + item.length)
+      path.push(item)
+  }
+  return path.reverse()
+}
+
+function rootLike({ parent, parentSub, content }: Y.Item, id: Y.ID, isDeleted: boolean): Y.Item {
+  const root = new Y.Item(
+    id,
+    null,
+    null,
+    null,
+    null,
+    parent,
+    parentSub,
+    isDeleted ? new Y.ContentDeleted(1) : content
+  )
+  root.deleted = isDeleted
+  return root
+}
+
+/** Adjacent garbage becomes one struct, which is what makes the document small. */
+function replace({ store }: Y.Doc, replacements: ReadonlyMap<Struct, Struct[]>): void {
+  for (const [client, structs] of store.clients) {
+    const kept: Struct[] = []
+    for (const struct of structs.flatMap((old) => replacements.get(old) ?? old)) {
+      const last = kept.at(-1)
+      if (last instanceof Y.GC && struct instanceof Y.GC) last.mergeWith(struct)
+      else kept.push(struct)
+    }
+    store.clients.set(client, kept)
+  }
+}

@@ -1,0 +1,120 @@
+// Dropping the history of map keys, against replicas of Yjs that keep all of it.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createPrng } from '@halley/model'
+import * as Y from 'yjs'
+import { copyValues, displacedBy, reinstate, shortenHistories } from '../../src/yjs/overwritten.ts'
+
+function docOf(...updates: Uint8Array[]): Y.Doc {
+  const doc = new Y.Doc()
+  doc.transact(() => {
+    for (const update of updates) Y.applyUpdate(doc, update)
+  })
+  return doc
+}
+
+const cloneOf = (doc: Y.Doc) => docOf(Y.encodeStateAsUpdate(doc))
+const contentOf = (doc: Y.Doc) => doc.getMap().toJSON()
+
+/** Enough history for values to be copied. */
+function drag(doc: Y.Doc, ...keys: string[]): void {
+  doc.transact(() => {
+    for (let move = 0; move < 5_000; move++) doc.getMap().set(keys[move % keys.length] as string, move)
+  })
+}
+
+function snapshotOf(doc: Y.Doc, shortened = new Set<string>()): Uint8Array {
+  const stored = cloneOf(doc)
+  assert.ok(copyValues(stored, shortened, 1))
+  return Y.encodeStateAsUpdate(stored)
+}
+
+/** As the provider does it. */
+function receive(doc: Y.Doc, update: Uint8Array): void {
+  const displaced = displacedBy(doc, update)
+  Y.applyUpdate(doc, update, 'remote')
+  doc.transact(() => {
+    for (const one of displaced) reinstate(doc, one)
+  }, 'again')
+}
+
+test('a page keeps what it has set or deleted meanwhile, and one that is behind catches up', () => {
+  const page = new Y.Doc()
+  page.getMap().set('x', 'early')
+  const behind = cloneOf(page)
+  drag(page, 'x', 'y', 'z', 'gone')
+  page.getMap().delete('gone')
+  const snapshot = snapshotOf(page)
+  assert.ok(snapshot.length < 200, `${snapshot.length} bytes`)
+  page.getMap().set('x', 'late')
+  page.getMap().delete('y')
+  // It stands for a provider that knows nothing of copies.
+  const unaware = cloneOf(page)
+  Y.applyUpdate(unaware, snapshot)
+  assert.deepEqual(contentOf(docOf(snapshot, Y.encodeStateAsUpdate(unaware))), contentOf(unaware))
+
+  receive(page, snapshot)
+  receive(behind, snapshot)
+  assert.deepEqual(contentOf(behind), { x: 4_996, y: 4_997, z: 4_998 })
+  for (const doc of [page, docOf(snapshot), behind, unaware]) {
+    receive(doc, Y.encodeStateAsUpdate(page))
+    assert.deepEqual(contentOf(doc), { x: 'late', z: 4_998 })
+  }
+})
+
+test('a user can undo moves from before two copies', () => {
+  const page = new Y.Doc()
+  drag(page, 'x', 'y')
+  const undoing = new Y.UndoManager(page.getMap(), { captureTimeout: 0 })
+  for (const x of ['first', 'second']) page.getMap().set('x', x)
+  receive(page, snapshotOf(page))
+  const other = cloneOf(page)
+  drag(other, 'a', 'b')
+  receive(page, snapshotOf(other, new Set([JSON.stringify(['', 'x'])])))
+  for (const x of ['first', 4_998]) {
+    undoing.undo()
+    assert.equal(page.getMap().get('x'), x)
+  }
+})
+
+test('a shared type keeps its identity', () => {
+  const page = new Y.Doc()
+  for (let round = 0; round < 10; round++) for (const key of 'ab') page.getMap().set(key, new Y.Text(key))
+  drag(page, 'x', 'y')
+  const snapshot = snapshotOf(page)
+  ;(page.getMap().get('a') as Y.Text).insert(1, '!')
+  assert.equal(contentOf(docOf(snapshot, Y.encodeStateAsUpdate(page))).a, 'a!')
+})
+
+test('shortened histories end with the same values, whichever edits are concurrent', () => {
+  for (let seed = 0; seed < 2; seed++) {
+    const prng = createPrng(`histories ${seed}`)
+    const log: Uint8Array[] = []
+    const pages = [1, 2, 3].map((rank) => ({ doc: Object.assign(new Y.Doc(), { clientID: rank }), read: 0 }))
+    for (const { doc } of pages) doc.on('update', (update, origin) => origin === null && log.push(update))
+    // Few conflicts remain unresolved for each key, so there are many keys.
+    for (let round = 0; round < 400; round++) {
+      const page = prng.pick(pages)
+      const upTo = page.read + prng.below(log.length - page.read + 1)
+      if (prng.chance(0.3))
+        for (; page.read < upTo; page.read++) Y.applyUpdate(page.doc, log[page.read]!, 'log')
+      page.doc.transact(() => {
+        for (let moves = round < 300 ? 24 : 2; moves > 0; moves--) {
+          const key = `key ${prng.below(150)}`
+          if (prng.chance(0.05)) page.doc.getMap().delete(key)
+          else for (let again = prng.below(2); again >= 0; again--) page.doc.getMap().set(key, round)
+        }
+      })
+    }
+    const [draft, rest] = [docOf(...log.slice(0, 300)), log.slice(300)]
+    const origins = rest.flatMap((update) =>
+      Y.decodeUpdate(update).structs.flatMap((one) => (one as Y.Item).origin ?? [])
+    )
+    const known = origins.filter(({ client, clock }) => clock < Y.getState(draft.store, client))
+    const { length } = Y.encodeStateAsUpdate(draft)
+    shortenHistories(draft, new Set(known.map((id) => Y.getItem(draft.store, id))), [])
+    const shortened = Y.encodeStateAsUpdate(draft)
+    assert.ok(shortened.length < length / 3)
+    assert.deepEqual(contentOf(docOf(shortened, ...rest)), contentOf(docOf(...log)), `seed ${seed}`)
+  }
+})
