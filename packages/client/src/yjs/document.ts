@@ -1,8 +1,16 @@
 // `halley-dht/yjs/object`: the base class of a Yjs document (docs/build/yjs.md). It is a room whose methods serve provider.ts, and log.ts
 // stores it. The methods need a connection, so a subclass's `onJoin` alone decides who may read.
 import { type Connection, Refusal, Room, type Tick } from '@halley/aso'
-import type * as Y from 'yjs'
-import { COMPACT_TIMER, emptyLog, FALLBACK_TIMER, Log, type LogState, UPLOADS_TIMER } from './log.ts'
+import * as Y from 'yjs'
+import {
+  COMPACT_TIMER,
+  DELETIONS_TIMER,
+  emptyLog,
+  FALLBACK_TIMER,
+  Log,
+  type LogState,
+  UPLOADS_TIMER
+} from './log.ts'
 import type { Appended, AwarenessPresence, Entry, Page } from './protocol.ts'
 
 /** @typeParam Events further events that the subclass broadcasts */
@@ -12,7 +20,7 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
 > {
   #yjs: LogState = emptyLog()
 
-  /** Whether this connection may change the document. It is asked for each update. Default: all who have joined may. */
+  /** Whether this connection may change the document. It is asked for each update, and every few seconds. Default: all who have joined may. */
   protected canWrite(_connection: Connection): boolean {
     return true
   }
@@ -27,7 +35,15 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
 
   /** Builds a copy of the document, which takes time in proportion to its size. @throws Refusal DOCUMENT_TOO_LARGE */
   protected loadDocument(): Y.Doc {
-    return new Log(this.#yjs).document()
+    const doc = new Log(this.#yjs).document()
+    // A subclass may cache the document, and apply to it what `onEdit` gets. Those updates build on the copies that snapshots make.
+    let { copied } = this.#yjs
+    doc.on('beforeAllTransactions', () => {
+      if (copied === this.#yjs.copied) return
+      copied = this.#yjs.copied
+      Y.applyUpdate(doc, new Log(this.#yjs).snapshot())
+    })
+    return doc
   }
 
   /** Stores and broadcasts what `change` does to the document. @throws Refusal DOCUMENT_TOO_LARGE */
@@ -41,16 +57,24 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
 
   /** A subclass that has timers of its own passes the others on with `super.onTimer(tick)`. */
   onTimer({ name }: Tick): void {
-    if (name === COMPACT_TIMER) new Log(this.#yjs).compact()
-    else if (name === FALLBACK_TIMER) new Log(this.#yjs).skipSnapshot()
-    else if (name === UPLOADS_TIMER) new Log(this.#yjs).sweepUploads()
+    const [log, { head }] = [new Log(this.#yjs), this.#yjs]
+    if (name === COMPACT_TIMER) {
+      const entry = log.compact()
+      if (entry !== undefined) this.#broadcast(head, entry)
+    } else if (name === FALLBACK_TIMER) log.skipSnapshot()
+    else if (name === DELETIONS_TIMER) log.requestSnapshot()
+    else if (name === UPLOADS_TIMER) log.sweepUploads()
   }
 
   /** The entries after a key. @param isChecked returns null unless that key is in the log */
   yjsRead(after: string, isChecked: boolean): Page | null {
-    this.#reader()
+    const connection = this.#reader()
     const log = new Log(this.#yjs)
-    return isChecked && !log.has(after) ? null : log.page(after)
+    log.upgrade()
+    if (isChecked && !log.has(after)) return null
+    const page = log.page(after)
+    const hasRights = this.canWrite !== YDocument.prototype.canWrite
+    return page.isLast && hasRights ? { ...page, canWrite: this.#mayWrite(connection) } : page
   }
 
   /** Null if its entry has been compacted. */
@@ -87,6 +111,15 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     if (connection === undefined)
       throw new Refusal('JOIN_FIRST', 'only those who have joined can use the document')
     return connection
+  }
+
+  /** A `canWrite` that throws must not keep anybody from reading. Its error reaches the client with an update. */
+  #mayWrite(connection: Connection): boolean {
+    try {
+      return this.canWrite(connection) === true
+    } catch {
+      return false
+    }
   }
 
   #writer(): Connection {

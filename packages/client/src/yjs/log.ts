@@ -1,19 +1,38 @@
-// Stores the updates of a Yjs document in rows, and compacts them. It runs in the sandbox.
-//
-//   yjs/log/KEY          a small update, or the description of its parts
-//   yjs/part/ID/INDEX    a part
-//   yjs/upload/ID        the parts that a client has sent so far
+// Keeps the updates of a Yjs document as a log in rows (stored.ts), and compacts it. It runs in the sandbox.
 //
 // Appending reads nothing but the update, so it costs the same in a document of any size. A timer compacts in one of two ways:
 //
 //   snapshot   builds the Y.Doc, which drops deleted content, and replaces all entries with its state. That costs in proportion to the
-//              document, so it waits until the log has grown by a fixed share, and one event has to be able to read the whole log.
+//              document, so it waits until a fixed share has been added or deleted. A log that one event cannot read takes several
+//              ticks (rebuild.ts). Further ticks remove the replaced entries.
 //   merge      replaces the newest entries with one. That costs in proportion to these entries.
 //
-// The result has the key of the last entry that it replaces. So the entries after any position still have all that came after it.
+// The result has the key of the last entry that it replaces. So the entries after any position still have all that came after it. Only a
+// snapshot that has copied values (overwritten.ts) is news to the clients, and gets a new key.
 import { comet, Refusal } from '@halley/aso'
 import * as Y from 'yjs'
-import { cut, type Entry, joined, PART_BYTES, type Page, type Parts } from './protocol.ts'
+import { copyValues } from './overwritten.ts'
+import { type Entry, PART_BYTES, type Page, UPLOAD_PARTS } from './protocol.ts'
+import { type Built, dropRebuild, emptyRebuild, Rebuild, type RebuildState } from './rebuild.ts'
+import {
+  bytesOf,
+  documentOf,
+  dropParts,
+  EVENT_BYTES,
+  EVENT_ROWS,
+  EVENT_STRUCTS,
+  entries,
+  entriesAfter,
+  INLINE_BYTES,
+  load,
+  merged,
+  partsOf,
+  rowsOf,
+  type Stored,
+  store,
+  structsIn,
+  uploads
+} from './stored.ts'
 
 /** The part of the log that is a field of the instance. */
 export interface LogState {
@@ -24,51 +43,52 @@ export interface LogState {
   structs: number
   rows: number
   snapshotBytes: number
+  /** The characters and values that were deleted since the last snapshot. Absent in a log of 0.3.0. */
+  deleted?: number
   /** The entries after this key have not been compacted, and `fresh` counts them. */
   compacted: string
   fresh: number
   isDue: boolean
+  /** The key of a snapshot, while the entries that it has replaced are yet to be removed. They count for nothing above. */
+  start?: string
+  /** The key that the last snapshot with copies got. */
+  copied?: string
+  /** A snapshot that takes several ticks, and the value of `compacted` for which its positions hold. */
+  rebuild?: RebuildState & { readonly compacted: string }
 }
-
-interface StoredParts extends Parts {
-  readonly bytes: number
-}
-
-type Stored = Uint8Array | StoredParts
 
 export const COMPACT_TIMER = 'yjs-compact'
 export const FALLBACK_TIMER = 'yjs-fallback'
+export const DELETIONS_TIMER = 'yjs-deletions'
 export const UPLOADS_TIMER = 'yjs-uploads'
 
-/** A larger update is stored as parts, so that a page of the log stays within what one event may read. */
-const INLINE_BYTES = 2_000
 const PAGE_ROWS = 100
 
 /** The log is compacted after this many updates. */
 const FRESH = 200
 
-/** One event may read 1 MiB, and change 1,000 rows. */
-const EVENT_BYTES = 950_000
-const EVENT_ROWS = 900
+/** With more rows, their keys take too much of what an event may read. */
+const SNAPSHOT_ROWS = 2_000
 
-/** With twice as many structs, building and encoding the document can exceed the steps of an event. */
-const SNAPSHOT_STRUCTS = 25_000
-
-/** A snapshot is due when the log has this many times the bytes of the last one. */
+/** A snapshot is due when the log has this many times the bytes of the last one. A deleted character counts as an added one. */
 const GROWTH = 1.25
 
-/** The largest update has 25 MB. */
-const UPLOAD_PARTS = 800
+/** A deleted value may have been a picture, so any deletion leads to a snapshot in the end. The more that costs, the later it comes. */
+const DELETIONS_MS = { least: 10_000, perStruct: 20, perByte: 0.1 }
 
 /** An upload without a new part for this long has been abandoned. */
 const UPLOAD_MS = 600_000
 
-const entries = () => comet.rows.within<Stored>('yjs/log/')
-const uploads = () => comet.rows.within<StoredParts & { readonly isIdle?: true }>('yjs/upload/')
-const partsOf = (id: string) => comet.rows.within<Uint8Array>(`yjs/part/${id}/`)
+interface Measure {
+  readonly structs: number
+  readonly deleted: number
+}
+
+const UNCHECKED: Measure = { structs: 0, deleted: 0 }
 
 export function emptyLog(): LogState {
-  return { head: '', bytes: 0, structs: 0, rows: 0, snapshotBytes: 0, compacted: '', fresh: 0, isDue: false }
+  const sizes = { bytes: 0, structs: 0, rows: 0, snapshotBytes: 0, deleted: 0 }
+  return { head: '', ...sizes, compacted: '', fresh: 0, isDue: false }
 }
 
 export class Log {
@@ -80,13 +100,9 @@ export class Log {
 
   /** @throws Refusal UPDATE_INVALID */
   append(update: Uint8Array): Entry {
-    const structs = structsOf(update)
+    const measured = measure(update)
     const stored = store(update)
-    const isSmall = stored instanceof Uint8Array || update.length <= PART_BYTES
-    return {
-      key: this.#add(stored, structs),
-      update: isSmall ? update : { id: stored.id, count: stored.count }
-    }
+    return entryOf(this.#add(stored, measured), stored, update)
   }
 
   /** Keeps a part until `finish`. The parts arrive in order. @throws Refusal UPDATE_INVALID, UPDATE_TOO_LARGE, UPLOAD_UNKNOWN */
@@ -116,7 +132,7 @@ export class Log {
     const whole = bytes > EVENT_BYTES ? undefined : load(upload)
     if (whole !== undefined) check?.(whole)
     else if (check !== undefined) throw tooLarge(EVENT_BYTES)
-    const key = this.#add({ id, count, bytes }, whole === undefined ? 0 : structsOf(whole))
+    const key = this.#add({ id, count, bytes }, whole === undefined ? UNCHECKED : measure(whole))
     return { key, update: { id, count } }
   }
 
@@ -127,7 +143,7 @@ export class Log {
   page(after: string): Page {
     const page: Entry[] = []
     let bytes = 0
-    for (const { key, value } of entries().list({ ...(after !== '' && { after }), limit: PAGE_ROWS })) {
+    for (const { key, value } of this.#list(after, PAGE_ROWS)) {
       const isInParts = !(value instanceof Uint8Array) && value.count > 1
       bytes += isInParts ? 0 : bytesOf(value)
       if (bytes > PART_BYTES) break
@@ -145,23 +161,44 @@ export class Log {
   document(): Y.Doc {
     if (this.#state.bytes > EVENT_BYTES)
       throw new Refusal('DOCUMENT_TOO_LARGE', `a method can load a document of ${EVENT_BYTES} bytes at most`)
-    return documentOf(this.#all())
+    const all: Row[] = []
+    while ((all.at(-1)?.key ?? '') !== this.#state.head) all.push(...this.#list(all.at(-1)?.key ?? '', 1_000))
+    return documentOf(all.map(({ value }) => load(value)))
   }
 
-  compact(): void {
+  /** The last snapshot. There has to be one. */
+  snapshot(): Uint8Array {
+    return load((this.#list('', 1)[0] as Row).value)
+  }
+
+  /** Returns an entry that the clients have to be sent. */
+  compact(): Entry | undefined {
     const state = this.#state
+    let entry: Entry | undefined
     state.isDue = false
     comet.clearTimer(FALLBACK_TIMER)
-    if (this.#wantsSnapshot() && state.rows <= EVENT_ROWS) this.#snapshot()
+    if (state.start !== undefined) this.#removeReplaced(state.start)
+    else if (state.rebuild !== undefined || this.#wantsSnapshot()) entry = this.#takeSnapshot()
     else this.#merge()
+    this.#schedule()
+    return entry
+  }
+
+  /** A tick that exceeds a limit cannot catch that, and would be repeated forever. So the snapshot is put off until the log has changed again. */
+  skipSnapshot(): void {
+    comet.clearTimer(COMPACT_TIMER)
+    this.#endSnapshot()
+    this.compact()
+  }
+
+  requestSnapshot(): void {
+    Object.assign(this.#state, { snapshotBytes: 0, deleted: 0 })
     this.#schedule()
   }
 
-  /** A tick that exceeds a limit cannot catch that, and would be repeated forever. So the snapshot is put off until the log has grown again. */
-  skipSnapshot(): void {
-    comet.clearTimer(COMPACT_TIMER)
-    this.#state.snapshotBytes = this.#state.bytes
-    this.compact()
+  /** Release 0.3.0 stopped making snapshots of a long log, so its documents get one when they are first used. */
+  upgrade(): void {
+    if (this.#state.deleted === undefined) this.requestSnapshot()
   }
 
   /** Marks the uploads, and later removes those that still have the mark. One may have most of the rows that an event can delete. */
@@ -177,42 +214,100 @@ export class Log {
     if (pending.length > 0) comet.setTimer(UPLOADS_TIMER, { after: abandoned ? '1s' : UPLOAD_MS })
   }
 
-  #add(stored: Stored, structs: number): string {
+  #list(after: string, limit: number): Row[] {
+    const { start = '' } = this.#state
+    return after < start ? entries().list({ start, limit }) : entriesAfter(after, limit)
+  }
+
+  #add(stored: Stored, { structs, deleted }: Measure): string {
     const state = this.#state
-    const number = Number.parseInt(state.head || '0', 10) + 1
-    state.head = `${String(number).padStart(12, '0')}-${Math.random().toString(36).slice(2, 10)}`
+    this.upgrade()
+    state.head = keyAfter(state.head)
     this.#put(state.head, stored)
     state.structs += structs
     state.fresh++
+    if (deleted > 0 && state.deleted === 0 && state.bytes > PART_BYTES) {
+      const { least, perStruct, perByte } = DELETIONS_MS
+      const after = Math.ceil(least + perStruct * state.structs + perByte * state.bytes)
+      comet.setTimer(DELETIONS_TIMER, { after })
+    }
+    state.deleted = (state.deleted ?? 0) + deleted
     this.#schedule()
     return state.head
   }
 
   #schedule(): void {
     const state = this.#state
-    const hasGrown =
-      state.bytes - state.snapshotBytes > PART_BYTES && state.fresh > 0 && this.#wantsSnapshot()
-    if (state.isDue || (state.fresh < FRESH && !hasGrown)) return
+    const { bytes, snapshotBytes, deleted = 0, fresh, start, rebuild } = state
+    const hasBegun = (start ?? rebuild) !== undefined
+    const hasChanged = bytes + deleted - snapshotBytes > PART_BYTES && this.#wantsSnapshot()
+    if (state.isDue || !(hasBegun || hasChanged || fresh >= FRESH)) return
     state.isDue = true
-    comet.setTimer(COMPACT_TIMER, { after: '1s' })
+    comet.setTimer(COMPACT_TIMER, { after: hasBegun ? 100 : '1s' })
     comet.setTimer(FALLBACK_TIMER, { after: '1m' })
   }
 
   #wantsSnapshot(): boolean {
-    const { bytes, structs, snapshotBytes } = this.#state
-    return bytes >= GROWTH * snapshotBytes && bytes <= EVENT_BYTES && structs <= SNAPSHOT_STRUCTS
+    const { bytes, snapshotBytes, deleted = 0 } = this.#state
+    return bytes + deleted >= GROWTH * snapshotBytes
   }
 
-  #snapshot(): void {
+  #takeSnapshot(): Entry | undefined {
     const state = this.#state
-    const all = this.#all()
-    const doc = documentOf(all)
+    // After a rollback, the class of 0.3.0 may have compacted the entries that were being read.
+    if (state.rebuild?.compacted !== state.compacted) this.#dropRebuild()
+    if (state.bytes <= EVENT_BYTES && state.structs <= EVENT_STRUCTS && state.rows <= SNAPSHOT_ROWS)
+      return this.#replaceAll({ doc: this.document(), shortened: new Set() })
+    state.rebuild ??= { ...emptyRebuild(), compacted: state.compacted }
+    const outcome = new Rebuild(state.rebuild, state.head).run()
+    if (outcome === 'too large') this.#endSnapshot()
+    return typeof outcome === 'string' ? undefined : this.#replaceAll(outcome)
+  }
+
+  #replaceAll({ doc, shortened }: Built): Entry | undefined {
+    const state = this.#state
+    const hasCopies = copyValues(doc, shortened, comet.getSystemTime())
     const snapshot = Y.encodeStateAsUpdate(doc)
-    this.#replace(all, snapshot)
-    state.structs = [...doc.store.clients.values()].reduce((sum, { length }) => sum + length, 0)
-    state.snapshotBytes = snapshot.length
-    state.compacted = state.head
-    state.fresh = 0
+    const stored = store(snapshot)
+    if (hasCopies) state.head = state.copied = keyAfter(state.head)
+    else dropParts(entries().get(state.head) as Stored)
+    const { head } = state
+    Object.assign(state, {
+      bytes: 0,
+      rows: 0,
+      structs: structsIn(doc),
+      start: head,
+      compacted: head,
+      fresh: 0
+    })
+    this.#put(head, stored)
+    this.#endSnapshot()
+    return hasCopies ? entryOf(head, stored, snapshot) : undefined
+  }
+
+  /** The next one waits for further changes, whether this one has succeeded or not. */
+  #endSnapshot(): void {
+    const state = this.#state
+    this.#dropRebuild()
+    state.snapshotBytes = state.bytes
+    state.deleted = 0
+    comet.clearTimer(DELETIONS_TIMER)
+  }
+
+  #dropRebuild(): void {
+    if (this.#state.rebuild !== undefined) dropRebuild(this.#state.rebuild)
+    delete this.#state.rebuild
+  }
+
+  #removeReplaced(start: string): void {
+    let rows = 0
+    for (const { key, value } of entriesAfter('', Math.floor(EVENT_BYTES / INLINE_BYTES))) {
+      if (key >= start) return void delete this.#state.start
+      rows += rowsOf(value)
+      if (rows > EVENT_ROWS) return
+      entries().delete(key)
+      dropParts(value)
+    }
   }
 
   /** Merges runs of entries that fit into one part. Larger entries stay as they are. */
@@ -220,8 +315,7 @@ export class Log {
     const state = this.#state
     let [rows, bytes] = [0, 0]
     while (state.fresh > 0 && rows <= EVENT_ROWS / 2 && bytes <= EVENT_BYTES / 3) {
-      const after = state.compacted === '' ? {} : { after: state.compacted }
-      const listed = entries().list({ ...after, limit: FRESH })
+      const listed = entriesAfter(state.compacted, FRESH)
       let runBytes = 0
       const end = listed.findIndex(({ value }) => {
         runBytes += bytesOf(value)
@@ -236,17 +330,10 @@ export class Log {
     }
   }
 
-  #all(): Row[] {
-    const all: Row[] = []
-    while (all.at(-1)?.key !== (this.#state.head || undefined))
-      all.push(...entries().list({ start: `${all.at(-1)?.key ?? ''}!`, limit: 1_000 }))
-    return all
-  }
-
   #replace(rows: readonly Row[], update: Uint8Array): void {
     for (const { key, value } of rows) {
       entries().delete(key)
-      if (!(value instanceof Uint8Array)) dropParts(value)
+      dropParts(value)
       this.#state.bytes -= bytesOf(value)
       this.#state.rows -= rowsOf(value)
     }
@@ -265,50 +352,22 @@ interface Row {
   readonly value: Stored
 }
 
-function store(update: Uint8Array): Stored {
-  if (update.length <= INLINE_BYTES) return update
-  const [id, parts] = [crypto.randomUUID(), cut(update)]
-  for (const [index, part] of parts.entries()) partsOf(id).put(`${index}`, part)
-  return { id, count: parts.length, bytes: update.length }
+function keyAfter(key: string): string {
+  const number = Number.parseInt(key || '0', 10) + 1
+  return `${String(number).padStart(12, '0')}-${Math.random().toString(36).slice(2, 10)}`
 }
 
-function load(stored: Stored): Uint8Array {
-  if (stored instanceof Uint8Array) return stored
-  const parts = partsOf(stored.id)
-  return joined(Array.from({ length: stored.count }, (_, index) => parts.get(`${index}`) as Uint8Array))
-}
-
-function dropParts({ id, count }: Parts): void {
-  for (let index = 0; index < count; index++) partsOf(id).delete(`${index}`)
-}
-
-function bytesOf(stored: Stored): number {
-  return stored instanceof Uint8Array ? stored.length : stored.bytes
-}
-
-function rowsOf(stored: Stored): number {
-  return stored instanceof Uint8Array ? 1 : 1 + stored.count
-}
-
-function documentOf(rows: readonly Row[]): Y.Doc {
-  const doc = new Y.Doc()
-  doc.transact(() => {
-    for (const { value } of rows) Y.applyUpdate(doc, load(value))
-  })
-  return doc
-}
-
-/** `Y.mergeUpdates` sorts all its inputs again for each struct, so it gets a few at a time. */
-function merged(updates: Uint8Array[]): Uint8Array {
-  if (updates.length <= 16) return Y.mergeUpdates(updates)
-  const length = Math.ceil(updates.length / 16)
-  return merged(Array.from({ length }, (_, at) => merged(updates.slice(16 * at, 16 * at + 16))))
+function entryOf(key: string, stored: Stored, update: Uint8Array): Entry {
+  const isSmall = stored instanceof Uint8Array || update.length <= PART_BYTES
+  return { key, update: isSmall ? update : { id: stored.id, count: stored.count } }
 }
 
 /** Stored garbage would fail in every client, and in each compaction. @throws Refusal UPDATE_INVALID */
-function structsOf(update: Uint8Array): number {
+function measure(update: Uint8Array): Measure {
   try {
-    return Y.decodeUpdate(update).structs.length
+    const { structs, ds } = Y.decodeUpdate(update)
+    const deleted = [...ds.clients.values()].flat().reduce((sum, { len }) => sum + len, 0)
+    return { structs: structs.length, deleted }
   } catch (error) {
     throw new Refusal('UPDATE_INVALID', `this is not an update of Yjs: ${(error as Error).message}`)
   }

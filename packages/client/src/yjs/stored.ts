@@ -1,0 +1,78 @@
+// The rows of a Yjs document. It runs in the sandbox.
+//
+//   yjs/log/KEY          an entry of the log: a small update, or the description of its parts
+//   yjs/part/ID/INDEX    a part
+//   yjs/upload/ID        the parts that a client has sent so far
+import { comet } from '@halley/aso'
+import * as Y from 'yjs'
+import { cut, joined, type Parts } from './protocol.ts'
+
+export interface StoredParts extends Parts {
+  readonly bytes: number
+}
+
+export type Stored = Uint8Array | StoredParts
+
+/** One event may read 1 MiB, and change 1,000 rows. */
+export const EVENT_BYTES = 950_000
+export const EVENT_ROWS = 900
+
+/** With twice as many structs, building and encoding the document can exceed the steps of an event. */
+export const EVENT_STRUCTS = 25_000
+
+/** A larger update is stored as parts, so that a page of the log stays within what one event may read. */
+export const INLINE_BYTES = 2_000
+
+export const entries = () => comet.rows.within<Stored>('yjs/log/')
+export const uploads = () => comet.rows.within<StoredParts & { readonly isIdle?: true }>('yjs/upload/')
+export const partsOf = (id: string) => comet.rows.within<Uint8Array>(`yjs/part/${id}/`)
+
+export function entriesAfter(after: string, limit: number) {
+  return entries().list({ ...(after !== '' && { after }), limit })
+}
+
+export function store(bytes: Uint8Array): Stored {
+  if (bytes.length <= INLINE_BYTES) return bytes
+  const [id, parts] = [crypto.randomUUID(), cut(bytes)]
+  for (const [index, part] of parts.entries()) partsOf(id).put(`${index}`, part)
+  return { id, count: parts.length, bytes: bytes.length }
+}
+
+export function load(stored: Stored): Uint8Array {
+  if (stored instanceof Uint8Array) return stored
+  const parts = partsOf(stored.id)
+  return joined(Array.from({ length: stored.count }, (_, index) => parts.get(`${index}`) as Uint8Array))
+}
+
+export function dropParts(stored: Stored): void {
+  if (stored instanceof Uint8Array) return
+  for (let index = 0; index < stored.count; index++) partsOf(stored.id).delete(`${index}`)
+}
+
+export function bytesOf(stored: Stored): number {
+  return stored instanceof Uint8Array ? stored.length : stored.bytes
+}
+
+export function rowsOf(stored: Stored): number {
+  return stored instanceof Uint8Array ? 1 : 1 + stored.count
+}
+
+/** One transaction, because Yjs would otherwise tidy the formats of rich text, which is an edit. */
+export function documentOf(updates: readonly Uint8Array[]): Y.Doc {
+  const doc = new Y.Doc()
+  doc.transact(() => {
+    for (const update of updates) Y.applyUpdate(doc, update)
+  })
+  return doc
+}
+
+export function structsIn(doc: Y.Doc): number {
+  return [...doc.store.clients.values()].reduce((sum, { length }) => sum + length, 0)
+}
+
+/** `Y.mergeUpdates` sorts all its inputs again for each struct, so it gets a few at a time. */
+export function merged(updates: Uint8Array[]): Uint8Array {
+  if (updates.length <= 16) return Y.mergeUpdates(updates)
+  const length = Math.ceil(updates.length / 16)
+  return merged(Array.from({ length }, (_, at) => merged(updates.slice(16 * at, 16 * at + 16))))
+}
