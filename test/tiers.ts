@@ -16,7 +16,7 @@ const SLOW: readonly string[] = [
   'examples/{auction/simulated,shopping-cart/cart,test/readmes,test/strangers,tracker/simulated,trackerless/trackerless}.test.ts',
   'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
   'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
-  'packages/client/test/rooms/yjs-storage.test.ts',
+  'packages/client/test/rooms/yjs-{overwritten,refusals,size,storage}.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/order/test/indexes.test.ts',

@@ -2,18 +2,21 @@
 // methods have the names that y-websocket gave them.
 //
 // Two loops run while the room is joined. One reads the log of the document (protocol.ts): it applies each broadcast that follows the
-// provider's position, and reads the log after any gap. The other sends local updates, one call at a time, and keeps each until it is stored.
+// provider's position, and reads the log after any gap. The other sends local updates, one call at a time, and keeps each until it is stored
+// (unsent.ts). No failure ends a loop: it pauses, and tries again.
 
 import type { RoomHandle } from '@halley/aso/room'
-import { retryOf } from '@halley/model/retries'
+import { type Failed, recoveryOf, recoveryPauseMs } from '@halley/model/recovery'
 import { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
 import type { Client } from '../client.ts'
-import { pause } from '../connection.ts'
-import { hexOf } from '../user.ts'
+import { pause, sleep } from '../connection.ts'
+import { retryAfterMs } from '../errors.ts'
 import { presenceOf, RemoteStates } from './awareness.ts'
 import type { YDocument } from './document.ts'
-import { type Appended, cut, type Entry, joined, PART_BYTES, type Page } from './protocol.ts'
+import { type Displaced, displacedBy, reinstate } from './overwritten.ts'
+import { type Appended, END, type Entry, inWindows, joined, NOTHING, type Page } from './protocol.ts'
+import { Unsent } from './unsent.ts'
 
 export interface ProviderOptions {
   /** Default: a new one, which `destroy` destroys. */
@@ -32,6 +35,7 @@ export interface ProviderEvents {
   /** The same as `synced`. */
   sync: boolean
   saved: boolean
+  canWrite: boolean
   /** A join or an update was refused, or the cluster has failed in a way that a reconnect does not explain. */
   error: Error & { readonly code?: string }
 }
@@ -40,11 +44,16 @@ type Listener<Name extends keyof ProviderEvents> = (value: ProviderEvents[Name])
 
 type Room = RoomHandle<YDocument>
 
-/** More unsent updates are merged, because merging many at once takes quadratic time. */
-const UNSENT = 100
+type Loop = 'pull' | 'push'
 
-/** Parts that are in flight at once. */
-const WINDOW = 4
+/** How often a provider asks whether it may still write, if its class decides that. */
+const RIGHTS_MS = 3_000
+
+/** The longest pause before a refused update is offered again. */
+const REFUSED_MS = 5_000
+
+/** The origin of an edit that is made again. It is sent like any other, but is no step of an UndoManager. */
+const REINSTATED = Symbol('reinstated')
 
 export class HalleyProvider {
   readonly doc: Y.Doc
@@ -53,6 +62,8 @@ export class HalleyProvider {
   readonly #ownsAwareness: boolean
   readonly #remote: RemoteStates
   readonly #listeners = new Map<string, Set<Listener<never>>>()
+  readonly #unsent: Unsent
+  /** From `connect` to `disconnect`. It keeps trying while it is refused. */
   #room: Room | undefined
   #status: ProviderStatus = 'disconnected'
   #isSynced = false
@@ -61,10 +72,11 @@ export class HalleyProvider {
   #position = ''
   #isBehind = true
   #inbox: Appended[] = []
-  #unsent: Uint8Array[] = []
-  /** The id of the last upload, which need not be read back. */
-  #upload = ''
-  readonly #running = new Set<'pull' | 'push'>()
+  #canWrite: boolean | undefined
+  #rightsTimer: ReturnType<typeof setTimeout> | undefined
+  readonly #running = new Set<Loop>()
+  /** Ends the pause after a refused update. */
+  #refusal: AbortController | undefined
 
   /** @param client or a node of the library, or of the test network @param name of the class @param id of the instance */
   constructor(
@@ -77,9 +89,10 @@ export class HalleyProvider {
     this.doc = doc
     this.awareness = options.awareness ?? new Awareness(doc)
     this.#ownsAwareness = options.awareness === undefined
+    this.#unsent = new Unsent(doc)
     this.#remote = new RemoteStates(this.awareness, this)
     const args = [...(options.args ?? [])]
-    this.#join = () => client.room<YDocument>(name, id, { args })
+    this.#join = () => client.room<YDocument>(name, id, { args, keepTrying: true })
     this.#isSaved = doc.store.clients.size === 0
     doc.on('update', this.#onUpdate)
     doc.on('destroy', this.destroy)
@@ -101,9 +114,14 @@ export class HalleyProvider {
     return this.#isSaved
   }
 
+  /** Whether the class takes this client's edits, as far as the provider knows. Undefined until the document is read or the join is refused. */
+  get canWrite(): boolean | undefined {
+    return this.#canWrite
+  }
+
   /** For the other methods and events of the class. Undefined while the status is `disconnected`. */
   get room(): RoomHandle | undefined {
-    return this.#room as RoomHandle | undefined
+    return this.#room?.status === 'left' ? undefined : (this.#room as RoomHandle | undefined)
   }
 
   on<Name extends keyof ProviderEvents>(name: Name, listener: Listener<Name>): void {
@@ -122,8 +140,9 @@ export class HalleyProvider {
     this.on(name, first)
   }
 
+  /** After a refusal, it tries again at once. */
   connect(): void {
-    if (this.#room !== undefined) return
+    if (this.#room !== undefined) return this.#room.rejoin()
     const room = this.#join()
     this.#room = room
     const whileCurrent =
@@ -150,12 +169,13 @@ export class HalleyProvider {
     const room = this.#room
     if (room === undefined) return
     // A page that closes its editor has often just typed. The room sends a call before it leaves.
-    const last = this.#isSynced && this.#unsent.length > 0 ? Y.mergeUpdates(this.#unsent) : undefined
-    if (last !== undefined && last.length <= PART_BYTES)
-      room.call.yjsWrite(last).catch((error) => this.#failed(error))
+    const last = this.#isSynced ? this.#unsent.inOneCall : undefined
+    if (last !== undefined)
+      room.call.yjsWrite(last).catch((error) => isPassing(error) || this.#emit('error', error))
     this.#room = undefined
     void room.leave()
     this.#offline()
+    this.#setStatus('disconnected')
   }
 
   /** Also happens when the document is destroyed. */
@@ -168,10 +188,16 @@ export class HalleyProvider {
     this.#listeners.clear()
   }
 
-  readonly #onUpdate = (update: Uint8Array, origin: unknown): void => {
+  readonly #onUpdate = (
+    update: Uint8Array,
+    origin: unknown,
+    _: Y.Doc,
+    { deleteSet }: Y.Transaction
+  ): void => {
     if (origin === this) return
-    if (this.#unsent.push(update) > UNSENT) this.#unsent = [Y.mergeUpdates(this.#unsent)]
+    this.#unsent.add(update, deleteSet.clients.size > 0)
     this.#setSaved(false)
+    if (this.#refusal !== undefined && (this.#unsent.shrink() || this.#unsent.isSmall)) this.#retry()
     this.#run('push')
   }
 
@@ -194,16 +220,28 @@ export class HalleyProvider {
       this.#setStatus('connected')
       return
     }
-    if (room.status === 'left') this.#room = undefined
+    const { status, error } = room
     this.#offline()
-    if (this.#room === room) this.#setStatus('connecting')
-    else if (room.error !== undefined && room.error.code !== 'NOT_JOINED') this.#emit('error', room.error)
+    if (status === 'joining' && this.#status === 'connected') this.#setStatus('disconnected')
+    // A listener may have disconnected.
+    if (this.#room === room) this.#setStatus(status === 'left' ? 'disconnected' : 'connecting')
+    if (error === undefined || error.code === 'NOT_JOINED') return
+    if (status === 'left') this.#setCanWrite(false)
+    this.#emit('error', error)
   }
 
   #offline(): void {
+    clearTimeout(this.#rightsTimer)
+    this.#rightsTimer = undefined
     this.#remote.show([])
     this.#setSynced(false)
-    this.#setStatus('disconnected')
+    this.#retry()
+  }
+
+  /** The cause of a refusal may have gone. */
+  #retry(): void {
+    this.#refusal?.abort()
+    this.#refusal = undefined
   }
 
   #catchUpSoon(): void {
@@ -213,56 +251,77 @@ export class HalleyProvider {
 
   // ── the two loops ──
 
-  #hasWork(loop: 'pull' | 'push'): boolean {
+  #hasWork(loop: Loop): boolean {
     if (this.#room?.status !== 'joined') return false
     return loop === 'pull'
       ? this.#isBehind || this.#inbox.length > 0
-      : this.#isSynced && this.#unsent.length > 0
+      : this.#isSynced && !this.#unsent.isEmpty
   }
 
-  async #run(loop: 'pull' | 'push'): Promise<void> {
+  async #run(loop: Loop): Promise<void> {
     if (this.#running.has(loop)) return
     this.#running.add(loop)
     // What happens in one task goes together.
     await undefined
+    let reported: string | undefined
     for (let failures = 0; this.#hasWork(loop); ) {
       try {
         await (loop === 'pull' ? this.#pull(this.#room as Room) : this.#push(this.#room as Room))
         failures = 0
-      } catch (error) {
+        reported = undefined
+      } catch (thrown) {
+        const error = thrown as ProviderEvents['error']
+        const isRefusedEdit = loop === 'push' && !isPassing(error)
         this.#isBehind ||= loop === 'pull'
-        // The class would refuse the update again, so it waits for the next edit, or the next join.
-        if (this.#failed(error) && loop === 'push') break
-        await pause(Math.min(failures++, 5))
+        // The user may have deleted the cause while it was being sent.
+        if (isRefusedEdit && this.#unsent.shrink()) continue
+        // The pause begins first, because a listener may end it by undoing the edit.
+        const paused = isRefusedEdit ? this.#hold(error, failures++) : pause(Math.min(failures++, 5))
+        if (!isPassing(error) && error.code !== reported) {
+          reported = error.code
+          this.#emit('error', error)
+        }
+        await paused
       }
     }
     this.#running.delete(loop)
-    if (loop === 'push' && this.#isSynced && this.#unsent.length === 0) this.#setSaved(true)
-  }
-
-  /** Returns whether the class has refused. */
-  #failed(error: unknown): boolean {
-    const { code = '', details } = error as { code?: string; details?: { method?: string } }
-    // The next round joins the room again, or begins the upload again.
-    if (retryOf({ code, details }) === 'now' || code === 'NOT_JOINED' || code === 'UPLOAD_UNKNOWN')
-      return false
-    this.#emit('error', error as Error)
-    return details?.method !== undefined
+    if (loop === 'push' && this.#isSynced && this.#unsent.isEmpty) this.#setSaved(true)
   }
 
   async #push(room: Room): Promise<void> {
-    const update = Y.mergeUpdates(this.#unsent.splice(0))
-    try {
-      if (update.length <= PART_BYTES) return await room.call.yjsWrite(update)
-      const id = hexOf(crypto.getRandomValues(new Uint8Array(16)))
-      const parts = cut(update)
-      this.#upload = id
-      await inWindows(parts.length, (index) => room.call.yjsUpload(id, index, parts[index] as Uint8Array))
-      await room.call.yjsFinish(id)
-    } catch (error) {
-      this.#unsent.unshift(update)
-      throw error
+    await this.#unsent.send(room.call)
+    this.#setCanWrite(true)
+  }
+
+  /** Waits after a refused update, until its cause may have gone. */
+  async #hold(error: Failed, failures: number): Promise<void> {
+    const isReadOnly = error.code === 'READ_ONLY'
+    const refusal = new AbortController()
+    // A provider that follows its rights learns of a change without sending the update.
+    const isFollowed = isReadOnly && this.#rightsTimer !== undefined
+    const backoffMs = Math.min(recoveryPauseMs(error, failures), REFUSED_MS)
+    const ms = isFollowed ? 2 ** 30 : Math.max(backoffMs, retryAfterMs(error), this.#unsent.pauseMs)
+    const slept = sleep(ms, refusal.signal)
+    this.#refusal = refusal
+    if (isReadOnly) this.#setCanWrite(false)
+    if (!this.#isSynced) this.#retry()
+    await slept
+    this.#refusal = undefined
+  }
+
+  /** The class tells nobody when its answer changes, so the provider asks. */
+  #followRights(room: Room, { canWrite }: Page): void {
+    const ask = async (): Promise<void> => {
+      // The next answer comes soon, and a failure that lasts shows in the status or in the next edit.
+      const page = await room.call.yjsRead(END, false).catch(() => null)
+      if (this.#rightsTimer !== timer) return
+      if (page === null) timer = this.#rightsTimer = setTimeout(ask, RIGHTS_MS)
+      else this.#followRights(room, page)
     }
+    let timer = canWrite === undefined ? undefined : setTimeout(ask, RIGHTS_MS)
+    clearTimeout(this.#rightsTimer)
+    this.#rightsTimer = timer
+    this.#setCanWrite(canWrite ?? true)
   }
 
   async #pull(room: Room): Promise<void> {
@@ -271,7 +330,7 @@ export class HalleyProvider {
     let position = this.#position
     for (const appended of this.#inbox.splice(0)) {
       if (appended.key <= position) continue
-      const isOwn = 'id' in appended.update && appended.update.id === this.#upload
+      const isOwn = 'id' in appended.update && appended.update.id === this.#unsent.lastUpload
       const update =
         appended.previous !== position ? undefined : isOwn ? NOTHING : await updateOf(room, appended)
       this.#isBehind ||= update === undefined
@@ -291,23 +350,27 @@ export class HalleyProvider {
     const isWhole = page === null
     let position = isWhole ? '' : this.#position
     const updates: Uint8Array[] = []
-    for (let isDone = false; !isDone; page = null) {
-      const { entries, isLast } = page ?? ((await room.call.yjsRead(position, false)) as Page)
-      isDone = isLast
-      for (const entry of entries) {
+    for (; ; page = null) {
+      page ??= (await persistently(room, () => room.call.yjsRead(position, false))) as Page
+      let isDone = page.isLast
+      for (const entry of page.entries) {
         const update = await updateOf(room, entry)
         isDone &&= update !== undefined
         if (update === undefined) break
         updates.push(update)
         position = entry.key
       }
+      if (isDone) break
     }
     if (this.#room !== room) return
-    if (isWhole) this.#unsent = this.#lackedBy(updates)
+    if (isWhole) this.#unsent.replace(this.#lackedBy(updates))
     this.#apply(this.doc, updates)
     this.#position = position
-    if (room.id !== id) return
-    if (this.#unsent.length > 0) this.#setSaved(false)
+    if (room.id !== id || this.#room !== room) return
+    if (!this.#unsent.isEmpty) this.#setSaved(false)
+    this.#followRights(room, page)
+    // A listener may have disconnected.
+    if (this.#room !== room) return
     this.#setSynced(true)
     this.#run('push')
   }
@@ -332,10 +395,19 @@ export class HalleyProvider {
         this.#emit('error', error as Error)
       }
     }
+    const displaced: Displaced[] = []
     const applyAll = (): void => {
-      for (const update of updates) guarded(() => Y.applyUpdate(doc, update))
+      for (const update of updates)
+        guarded(() => {
+          displaced.push(...displacedBy(doc, update))
+          Y.applyUpdate(doc, update)
+        })
+    }
+    const reinstateAll = (): void => {
+      for (const one of displaced) guarded(() => reinstate(doc, one))
     }
     if (updates.length > 0) guarded(() => Y.transact(doc, applyAll, this, false))
+    if (displaced.length > 0) guarded(() => doc.transact(reinstateAll, REINSTATED))
   }
 
   // ── events ──
@@ -359,6 +431,13 @@ export class HalleyProvider {
     this.#emit('saved', isSaved)
   }
 
+  #setCanWrite(canWrite: boolean): void {
+    if (canWrite === this.#canWrite) return
+    this.#canWrite = canWrite
+    if (canWrite) this.#retry()
+    this.#emit('canWrite', canWrite)
+  }
+
   #emit<Name extends keyof ProviderEvents>(name: Name, value: ProviderEvents[Name]): void {
     const listeners = [...(this.#listeners.get(name) ?? [])] as Listener<Name>[]
     if (name === 'error' && listeners.length === 0) console.warn('halley-dht/yjs:', value)
@@ -375,21 +454,28 @@ export class HalleyProvider {
   }
 }
 
-/** An empty update. */
-const NOTHING = new Uint8Array([0, 0])
+/** Whether the failure is a matter of seconds, and not worth a report. The next attempt joins again, or begins the upload again. */
+function isPassing(error: Failed): boolean {
+  return recoveryOf(error) === 'now' || error.code === 'NOT_JOINED' || error.code === 'UPLOAD_UNKNOWN'
+}
+
+/** Repeats one read of many. If all began again after each timeout, a long document would never arrive from a busy cluster. */
+async function persistently<T>(room: Room, read: () => Promise<T>): Promise<T> {
+  for (let failures = 0; ; failures++) {
+    try {
+      return await read()
+    } catch (error) {
+      if (room.status === 'left' || !isPassing(error as Failed)) throw error
+      await pause(Math.min(failures, 5))
+    }
+  }
+}
 
 /** Undefined if the entry has been compacted meanwhile. */
 async function updateOf(room: Room, { update }: Entry): Promise<Uint8Array | undefined> {
   if (update instanceof Uint8Array) return update
-  const parts = await inWindows(update.count, (index) => room.call.yjsPart(update.id, index))
+  const parts = await inWindows(update.count, (index) =>
+    persistently(room, () => room.call.yjsPart(update.id, index))
+  )
   return parts.includes(null) ? undefined : joined(parts as Uint8Array[])
-}
-
-async function inWindows<T>(count: number, call: (index: number) => Promise<T>): Promise<T[]> {
-  const results: T[] = []
-  for (let from = 0; from < count; from += WINDOW) {
-    const length = Math.min(WINDOW, count - from)
-    results.push(...(await Promise.all(Array.from({ length }, (_, at) => call(from + at)))))
-  }
-  return results
 }

@@ -1,0 +1,150 @@
+// The edits of a page that the cluster has yet to store. They go in one update, which is uploaded in parts if it is large.
+//
+// Yjs applies no edit of a client before its earlier ones, so a refused update holds back all later edits. Two things limit the harm:
+//
+// - What the user deletes or undoes afterwards is taken out of the update, which the class may then accept.
+// - The class keeps the parts of a refused upload for some minutes, so another attempt does not send them again.
+import type { RoomHandle } from '@halley/aso/room'
+import { steadyMs } from '@halley/clock'
+import * as Y from 'yjs'
+import { HalleyError } from '../errors.ts'
+import { hexOf } from '../user.ts'
+import type { YDocument } from './document.ts'
+import { cut, inWindows, joined, PART_BYTES, UPLOAD_PARTS } from './protocol.ts'
+
+type Calls = RoomHandle<YDocument>['call']
+
+interface Upload {
+  readonly id: string
+  readonly update: Uint8Array
+  readonly startMs: number
+  /** The parts that the class has. */
+  sent: number
+}
+
+/** More updates are merged, because merging many at once takes quadratic time. */
+const UPDATES = 100
+
+/** A refused update is sent again at once if it has shrunk to this share, or if it has no more than these bytes. */
+const SOON = { share: 0.9, bytes: 1_000 }
+
+/** Otherwise its attempts use at most this many bytes a millisecond. */
+const RETRY_RATE = 4
+
+export class Unsent {
+  /** The id of the last upload, which need not be read back. */
+  lastUpload = ''
+  readonly #doc: Y.Doc
+  /** It comes before the updates. */
+  #upload: Upload | undefined
+  #updates: Uint8Array[] = []
+  /** Of the last attempt. */
+  #bytes = 0
+  #mayShrink = false
+
+  constructor(doc: Y.Doc) {
+    this.#doc = doc
+  }
+
+  get isEmpty(): boolean {
+    return this.#upload === undefined && this.#updates.length === 0
+  }
+
+  /** Another attempt costs about as much as a keystroke. */
+  get isSmall(): boolean {
+    return this.#all.reduce((sum, { length }) => sum + length, 0) <= SOON.bytes
+  }
+
+  /** The least pause after a refusal, in milliseconds. */
+  get pauseMs(): number {
+    return this.#bytes <= PART_BYTES ? this.#bytes / RETRY_RATE : 0
+  }
+
+  /** All edits, if there are any and one call can carry them. */
+  get inOneCall(): Uint8Array | undefined {
+    const update = this.isEmpty ? undefined : Y.mergeUpdates(this.#all)
+    return update !== undefined && update.length <= PART_BYTES ? update : undefined
+  }
+
+  get #all(): Uint8Array[] {
+    return this.#upload === undefined ? this.#updates : [this.#upload.update, ...this.#updates]
+  }
+
+  add(update: Uint8Array, hasDeletions: boolean): void {
+    if (this.#updates.push(update) > UPDATES) this.#updates = [Y.mergeUpdates(this.#updates)]
+    this.#mayShrink ||= hasDeletions
+  }
+
+  replace(updates: Uint8Array[]): void {
+    this.#upload = undefined
+    this.#updates = updates
+  }
+
+  /** Sends the edits so far, or continues an upload. If it fails, they stay. */
+  async send(call: Calls): Promise<void> {
+    if (this.#upload !== undefined) return this.#continue(call, this.#upload)
+    const update = Y.mergeUpdates(this.#updates.splice(0))
+    this.#bytes = update.length
+    if (update.length > PART_BYTES) {
+      this.lastUpload = hexOf(crypto.getRandomValues(new Uint8Array(16)))
+      this.#upload = { id: this.lastUpload, update, startMs: steadyMs(), sent: 0 }
+      return this.#continue(call, this.#upload)
+    }
+    try {
+      await call.yjsWrite(update)
+    } catch (error) {
+      this.#updates.unshift(update)
+      throw error
+    }
+  }
+
+  /** After a refusal: takes out what has been deleted. Returns whether that is worth an attempt at once. */
+  shrink(): boolean {
+    const upload = this.#upload
+    // Later edits may make an upload acceptable without making it smaller, so it takes them in now and then.
+    const isDue = upload === undefined || (steadyMs() - upload.startMs) * RETRY_RATE > upload.update.length
+    const hasLaterEdits = upload !== undefined && this.#updates.length > 0
+    if (this.isEmpty || !(this.#mayShrink || (hasLaterEdits && isDue))) return false
+    this.#mayShrink = false
+    const update = withoutDeleted(Y.mergeUpdates(this.#all), this.#doc)
+    const isSmaller = update.length <= SOON.share * this.#bytes
+    if (isSmaller || isDue) this.replace([update])
+    return isSmaller
+  }
+
+  async #continue(call: Calls, upload: Upload): Promise<void> {
+    const { id, update, sent } = upload
+    const allowed = UPLOAD_PARTS * PART_BYTES
+    if (update.length > allowed)
+      throw new HalleyError('UPDATE_TOO_LARGE', `an update may have ${allowed} bytes`, { allowed })
+    const parts = cut(update.subarray(sent * PART_BYTES))
+    try {
+      await inWindows(parts.length, async (at) => {
+        await call.yjsUpload(id, sent + at, parts[at] as Uint8Array)
+        upload.sent = Math.max(upload.sent, sent + at + 1)
+      })
+      await call.yjsFinish(id)
+      if (this.#upload === upload) this.#upload = undefined
+    } catch (error) {
+      if ((error as HalleyError).code === 'UPLOAD_UNKNOWN') this.replace(this.#all)
+      throw error
+    }
+  }
+}
+
+/** The update without the contents that `doc` has deleted since. An UndoManager keeps those in `doc`, so they are dropped from a copy. */
+function withoutDeleted(update: Uint8Array, doc: Y.Doc): Uint8Array {
+  const copy = new Y.Doc()
+  Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc))
+  // What waits for a missing update would be part of each difference.
+  copy.store.pendingStructs = copy.store.pendingDs = null
+  const all = Y.encodeStateVector(copy)
+  const known = new Map([...Y.decodeStateVector(all), ...Y.parseUpdateMeta(update).from])
+  // Yjs ends each difference with all deletions of the document. The update's own take their place, because `onEdit` sees them.
+  const [difference, allDeletions] = [Y.encodeStateVector(known), all].map((vector) =>
+    Y.encodeStateAsUpdate(copy, vector)
+  ) as [Uint8Array, Uint8Array]
+  copy.destroy()
+  const structs = difference.subarray(0, difference.length - allDeletions.length + 1)
+  return joined([structs, Y.diffUpdate(update, all).subarray(1)])
+}
