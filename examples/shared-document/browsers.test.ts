@@ -34,7 +34,7 @@ function textOf(page: Page): Promise<string> {
 async function shows(pages: readonly Page[], text: string): Promise<void> {
   for (const page of pages) {
     await eventually(async () => assert.equal(await textOf(page), text))
-    await page.getByRole('status').getByText('saved').waitFor()
+    await page.getByRole('status').getByText('saved', { exact: true }).waitFor()
   }
 }
 
@@ -116,4 +116,16 @@ test('shared document: two browsers keep all edits through the loss of the leade
   await bob.close()
   await listed(ann, 'li', 'Ann')
   await listed(ann, '.cm-ySelectionInfo')
+
+  await ann.keyboard.press('Control+End')
+  await ann.keyboard.insertText(`${'x'.repeat(999)}\n`.repeat(600))
+  await ann.getByRole('status').getByText('unsaved edits').waitFor()
+  await ann.keyboard.press('Control+z')
+  await ann.keyboard.type('!')
+  await ann.getByRole('status').getByText('saved', { exact: true }).waitFor()
+
+  await ann.goto(`${origin}?view`)
+  await ann.getByRole('status').getByText('read-only').waitFor()
+  assert.equal(await ann.getAttribute('.cm-content', 'contenteditable'), 'false')
+  assert.match(await textOf(ann), /^milk[^x]*!$/)
 })
