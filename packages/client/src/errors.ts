@@ -50,6 +50,11 @@ export const CLIENT_ERRORS = {
     means:
       'the nodes show an earlier state of an owned key than this client has seen: they lie, or have lost copies, or are cut off',
     advice: 'Try again later, or ask another node. To accept the earlier state, call `owned.forget(key)`.'
+  },
+  UPDATE_TOO_LARGE: {
+    means:
+      'the unsaved edits of a [Yjs document](../build/yjs.md) exceed the [limit](limits.md#yjs-documents)',
+    advice: 'Let the user undo or delete the large edit. The others are then saved.'
   }
 } as const
 
