@@ -18,6 +18,7 @@ import { runExample as replicaMonitor } from '../replica-monitor/run.ts'
 import { runExample as replication } from '../replication/run.ts'
 import { runExample as seats } from '../seats/run.ts'
 import { runExample as smartReplication } from '../smart-replication/run.ts'
+import { runExample as tenants } from '../tenants/run.ts'
 import { runExample as timeRelease } from '../time-release/run.ts'
 import { runExample as tracker } from '../tracker/run.ts'
 import { checkReadme } from './check-readme.ts'
@@ -41,6 +42,7 @@ const EXAMPLES = {
   replication,
   seats,
   'smart-replication': smartReplication,
+  tenants,
   tracker
 }
 
