@@ -4,6 +4,7 @@
 //   index.js, object.js,      what programs import: `halley-dht`, `halley-dht/object` …
 //   sandbox.js, testing.js,
 //   react.js, vite.js,
+//   steps.js, steps-server.js,
 //   yjs.js, yjs-object.js
 //   lab.js                    the same, but a part of `program`, whose threads and processes it starts
 //   client.js                 the same, and all in one file, so that a web page can load it
@@ -42,6 +43,8 @@ const ENTRIES = {
   object: 'packages/aso/src/index',
   react: 'packages/client/src/react/index',
   sandbox: 'sandbox/src/index',
+  steps: 'packages/client/src/steps/caller',
+  'steps-server': 'packages/client/src/steps/server',
   testing: 'packages/testing/src/index',
   vite: 'packages/project/src/vite/plugin',
   yjs: 'packages/client/src/yjs/provider',
@@ -169,7 +172,7 @@ function importByPath(file) {
       (name, folder, part) => {
         if (!name.startsWith('@') && folder !== 'halley') return name
         // A class's bundle gets its own version of this module, which the bundler knows by name.
-        if (name === '@halley/aso' && file.includes('/yjs/')) return 'halley-dht/object'
+        if (name === '@halley/aso' && /\/(?:yjs|steps)\//.test(file)) return 'halley-dht/object'
         const home = folder === 'sandbox' ? folder : `packages/${folder}`
         const { exports } = JSON.parse(readFileSync(join(ROOT, home, 'package.json'), 'utf8'))
         const source = posix.join(home, exports[part === undefined ? '.' : `./${part}`] ?? exports)

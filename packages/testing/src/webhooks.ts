@@ -1,4 +1,5 @@
 // Lets a test play the destinations of webhooks and of `fetch`. No request leaves the process.
+import { wallMs } from '@halley/clock'
 import { encodeValue, SEND_BYTES, STREAM_BYTES, urlOf, type Value } from '@halley/model'
 import type { Outside } from '@halley/simulator'
 
@@ -25,6 +26,8 @@ export interface TestServer {
   readonly classes?: readonly string[]
   /** How long an attempt may take: milliseconds, or text such as `90s`. Default: ten minutes. */
   readonly timeout?: number | string
+  /** Signs the requests, as the `secret` of a real destination does. A server of steps needs that. */
+  readonly secret?: string
   /**
    * Called for each attempt at a workflow's `fetch`. Throwing plays a connection that fails, and a promise that never settles a destination
    * that hangs. The body of the response may be a stream. The signal of the request tells when the node has closed the connection.
@@ -91,7 +94,7 @@ export async function respond(
   const checked = urlOf(new URL(base), path, 'a request')
   if (typeof checked === 'string') return report({ problem: checked, isFinal: true })
   try {
-    const headers = { 'idempotency-key': id, ...Object.fromEntries(given) }
+    const headers = { 'idempotency-key': id, ...Object.fromEntries(given), ...signed(destination, id, body) }
     const request = new Request(url, { method, headers, body: body?.slice() ?? null, signal })
     const response = await destination.fetch(request)
     report({
@@ -108,6 +111,20 @@ export async function respond(
   } catch (error) {
     report({ problem: `the connection to the destination failed (${error})` })
   }
+}
+
+/** The headers of Standard Webhooks. The time is the real one, because the server compares it with its own clock. */
+function signed({ secret }: TestServer, id: string, body: Uint8Array | undefined): Record<string, string> {
+  if (secret === undefined) return {}
+  // The console loads this file in a browser, so it can import no HMAC from Node.
+  const { createHmac } = process.getBuiltinModule('node:crypto')
+  const timestamp = String(Math.floor(wallMs() / 1_000))
+  const hmac = createHmac('sha256', Buffer.from(secret.replace(/^whsec_/, ''), 'base64'))
+  const signature = hmac
+    .update(`${id}.${timestamp}.`)
+    .update(body ?? '')
+    .digest('base64')
+  return { 'webhook-id': id, 'webhook-timestamp': timestamp, 'webhook-signature': `v1,${signature}` }
 }
 
 function parsed(body: Uint8Array, contentType: string): unknown {

@@ -3,6 +3,7 @@
 import { SOURCE_ERRORS } from '../../../packages/aso/src/errors.ts'
 import { BITTORRENT_ERRORS } from '../../../packages/bittorrent/src/errors.ts'
 import { CLIENT_ERRORS } from '../../../packages/client/src/errors.ts'
+import { STEP_ERRORS } from '../../../packages/client/src/steps/errors.ts'
 import { GATEWAY_ERRORS } from '../../../packages/gateway/src/errors/errors.ts'
 import { STATUSES } from '../../../packages/gateway/src/errors/statuses.ts'
 import { LAB_ERRORS } from '../../../packages/lab/src/errors.ts'
@@ -35,7 +36,7 @@ const COMMANDS: readonly Table[] = [CLI_ERRORS, LAB_ERRORS, SOURCE_ERRORS]
 const CLIENT: readonly Table[] = [CLIENT_ERRORS]
 const BITTORRENT: readonly Table[] = [BITTORRENT_ERRORS]
 /** Errors that handlers get, in addition to those that clients get. */
-const HANDLERS: readonly Table[] = [CALL_ERRORS]
+const HANDLERS: readonly Table[] = [CALL_ERRORS, STEP_ERRORS]
 /** Errors that never reach a client: the rest of the tables above, and those of the lower layers. */
 const NODE: readonly Table[] = [
   ...REQUESTS.map((one) => Object.fromEntries(Object.entries(one).filter(([code]) => !isAnswered(code)))),

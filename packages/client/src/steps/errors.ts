@@ -1,0 +1,33 @@
+// The errors of steps in the author's own process, apart from the refusals of their functions.
+
+/** docs/reference/errors.md is generated from this table. */
+export const STEP_ERRORS = {
+  STEP_FAILED: {
+    means:
+      'the function of a [step](../build/steps.md) has thrown an error without a code in its last attempt, or the response came from something other than `serveSteps`',
+    advice: 'The message says which. The step may have taken effect.',
+    retry: true
+  },
+  STEP_UNKNOWN: {
+    means: 'the server of steps has no function of this name',
+    advice: 'Deploy the server before the workflow that needs it.',
+    retry: false
+  },
+  STEP_UNVERIFIED: {
+    means: 'the server of steps has refused a request whose signature is missing, wrong or too old',
+    advice: 'Give the destination and `serveSteps` the same `secret`, and set the clocks of both machines.',
+    retry: false
+  }
+} as const
+
+/** A step has failed without a `Refusal`. One of its attempts may have taken effect all the same. */
+export class StepError extends Error {
+  override name = 'StepError'
+  /** That of the error that the function has thrown, or one of Halley's. */
+  readonly code: string
+
+  constructor(code: string, message: string) {
+    super(message)
+    this.code = code
+  }
+}
