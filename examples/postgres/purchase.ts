@@ -1,0 +1,18 @@
+// A workflow that takes the price from an account, and gives it back unless the goods are shipped.
+import { comet } from 'halley-dht/object'
+import { steps } from 'halley-dht/steps'
+import type { Ledger } from './ledger.ts'
+
+const ledger = steps<Ledger>('https://ledger.internal')
+
+export default async function purchase(account: string, cents: number) {
+  const entry = await ledger.book(account, -cents)
+  let isShipped = false
+  try {
+    comet.progress('paid')
+    isShipped = (await comet.receive('shipped', { timeout: '14d' })) !== undefined
+  } finally {
+    if (!isShipped) await ledger.book(account, cents)
+  }
+  return { entry: entry.id, paidAt: entry.bookedAt, isShipped }
+}
