@@ -8,8 +8,8 @@
 /** @import { Turn } from './inputs.js' */
 /** @import { PendingStep } from './steps.js' */
 import { cancelled, execution, finish } from './execution.js'
-import { suspended } from './frames.js'
-import { drop, held, holdBack, interruptedRequests, pending } from './steps.js'
+import { suspended, then } from './frames.js'
+import { drop, held, holdBack, interruptedRequests, pending, series } from './steps.js'
 import { addTimer, fireTimers, timers } from './timers.js'
 import { isCancellation } from './values.js'
 
@@ -29,18 +29,40 @@ const interruptRequest = (step) => {
   holdBack(step)
 }
 
+/**
+ * For steps in the author's process (packages/client/src/steps/caller.ts). The task makes a series of requests with this Idempotency-Key.
+ * Once the first has been sent, the series counts as one call in flight: phase 1 lets it repeat its request, and waits for its end.
+ * @param {string} key @param {() => Promise<unknown>} task
+ */
+export const uninterrupted = (key, task) => {
+  if (execution.cancellation === undefined) series.set(key, undefined)
+  // This promise has no link, so the errors that the task catches do not turn the code after it into cleanup.
+  const { promise, resolve, reject } = Promise.withResolvers()
+  /** @type {(settle: (result: unknown) => void) => (result: unknown) => void} */
+  const end = (settle) => (result) => {
+    series.delete(key)
+    settle(result)
+  }
+  then.call(task(), end(resolve), end(reject))
+  return promise
+}
+
+/** @param {PendingStep} step */
+const continues = ({ isCleanup, ownKey }) => isCleanup || series.has(ownKey)
+
 /** Phase 1. @param {Cancel} entry */
 export const beginCancellation = ({ value, sent = Number.POSITIVE_INFINITY }) => {
   execution.cancellation = value
+  for (const [key, first] of series) if (first === undefined || first > sent) series.delete(key)
   for (const step of [...pending.values()]) {
-    if (step.isCleanup) continue
+    if (continues(step)) continue
     if (step.isWait || step.id > sent) {
       drop(step)
       holdBack(step)
     } else if (step.abort && step.hasOutcome) interruptRequest(step)
   }
   answerTimer = addTimer(ANSWER_MS, () => {
-    for (const step of [...pending.values()]) if (step.abort && !step.isCleanup) interruptRequest(step)
+    for (const step of [...pending.values()]) if (step.abort && !continues(step)) interruptRequest(step)
   })
 }
 
@@ -82,7 +104,7 @@ const unwind = (turn) => {
 /** Goes as far as the outcomes allow. @param {Turn} turn */
 export const continueCancellation = (turn) => {
   if (!execution.isCancellationThrown) {
-    if (pending.values().some((step) => !step.isCleanup)) return
+    if (series.size > 0 || pending.values().some((step) => !step.isCleanup)) return
     throwCancellation(turn)
   }
   if (!unwind(turn) || execution.end) return

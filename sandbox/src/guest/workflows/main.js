@@ -6,8 +6,9 @@
 //   its branches    cancellation.js, promises.js → frames.js → links.js                        for runs of 0.3.0: first-rules.js
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
-import { log } from '../host.js'
+import { log, rules } from '../host.js'
 import { CALL, prepareRequest } from './calls.js'
+import { uninterrupted } from './cancellation.js'
 import { workflowComet } from './comet.js'
 import { setWorkflow, workflow } from './definition.js'
 import { notify } from './dispatch.js'
@@ -110,5 +111,5 @@ export default {
   clearTimeout,
   clearInterval: clearTimeout,
   [Symbol.for('halley.fetch')]: prepareRequest,
-  [Symbol.for('halley.run')]: { comet: workflowComet, define, marks }
+  [Symbol.for('halley.run')]: { comet: workflowComet, define, marks, ...(rules > 1 && { uninterrupted }) }
 }

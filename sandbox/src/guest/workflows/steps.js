@@ -57,6 +57,13 @@ export const interruptedRequests = new Map()
 /** The same under the first rules, which let nothing repeat them. @type {Set<string>} */
 export const interrupted = new Set()
 
+/**
+ * The series of requests that are under way, by their Idempotency-Key, each with the number of its first step (`uninterrupted` in
+ * cancellation.js).
+ * @type {Map<string | undefined, number | undefined>}
+ */
+export const series = new Map()
+
 /** False once all who waited for the step have left. @param {PendingStep} step */
 export const isAttended = (step) => step.waiters !== 0
 
@@ -74,6 +81,7 @@ const admit = (step) => {
     if (step.abort) interrupted.add(step.digest)
     return false
   }
+  if (series.has(step.ownKey)) return true
   const earlier = interruptedRequests.get(step.digest)
   if (earlier === undefined || !step.isCleanup) return step.isCleanup
   // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform it a second time.
@@ -113,6 +121,7 @@ export const perform = ({ content, ...described }, take, frame = current) => {
   // What is left of the code after the function's end has no effect.
   if (execution.end || frame.isOver) return step
   pending.set(id, step)
+  if (series.has(step.ownKey)) series.set(step.ownKey, series.get(step.ownKey) ?? id)
   if (send) unsent.add(step)
   effects.began.push({ step: id, kind, name: name.slice(0, NAME_CHARACTERS).toWellFormed(), until, digest })
   return step
