@@ -25,7 +25,7 @@ const SLOW: readonly string[] = [
   'packages/storage/test/{log,logged}.test.ts',
   'packages/testing/test/{large-events,largest-inputs}.test.ts',
   'packages/testing/test/{asking-all,busy-object,caches,call-order,classes,deployed-limits,failed-sends,failing-timers,indexes,outbox,outbox-exports,rooms,rooms-faults,rows,upgrades,value-types,workflows}.test.ts',
-  'packages/testing/test/{answered-deploys,migrations,released/programs,requests,sdks}.test.ts',
+  'packages/testing/test/{answered-deploys,migrations,released/programs,requests,sdks,steps}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
   'packages/testing/test/reads/*.test.ts',
   'test/differential/{many,workflows/runs}.test.ts',

@@ -6,6 +6,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
+import { StepError, steps } from '../src/steps/caller.ts'
 import { serveSteps, stepKey } from '../src/steps/server.ts'
 
 const [KEY, OTHER_KEY] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)]
@@ -113,6 +114,15 @@ for (const entrance of ['node:http', 'fetch']) {
 test('a server without a proper secret does not start', () => {
   for (const secret of [undefined, '', [], 'whsec_c2hvcnQ=', 'a password', [secretOf(KEY), '']])
     assert.throws(() => serveSteps({}, { secret }), /needs the secret of the destination/)
+})
+
+test('steps() refuses a bad URL or option, and its steps need a workflow', async () => {
+  const url = 'https://db.example'
+  assert.throws(() => steps('db'), /needs the URL/)
+  for (const attempts of [0, 1.5, Number.POSITIVE_INFINITY])
+    assert.throws(() => steps(url, { attempts }), /attempts/)
+  assert.throws(() => steps(url, { timeoutMs: '30s' as never }), /timeoutMs/)
+  await assert.rejects(steps<{ one(): 1 }>(url).one(), StepError)
 })
 
 test('a body that middleware has read is named as the cause', async (t) => {
