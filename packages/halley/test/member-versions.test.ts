@@ -159,20 +159,27 @@ test('a folder names the classes and objects whose globals a release before 0.3.
   const object = await classCode(`export default { onGet() { return ${PRICE} } }`)
   const sorts = "// halley globals: intl\nexport default { onGet: () => 'a'.localeCompare('b') }"
   await nodes.at('a').classes.deploy('reader', { code: await classCode(READER) })
+  const finder = await classCode(`import { count, indexes } from 'halley-dht/object'
+    export default class Finder {
+      n = 0
+      static indexes = indexes({ n: { key: ['n'] } })
+      static async ones() { return count(Finder, 'n', { filter: { n: 1 } }) }
+    }`)
+  await nodes.at('a').classes.deploy('finder', { code: finder })
   await nodes.at('a').classes.deploy('till', { code })
   await nodes.at('a').put('tag', { code: object })
   await nodes.at('a').put('sorted', { code: sorts })
   // A node fetches the sources in the background, and stores the catalog after them.
   await until(
     () =>
-      ['class catalog', 'class Shop', 'class Reader'].every((text) =>
+      ['class catalog', 'class Shop', 'class Reader', 'class Finder'].every((text) =>
         Buffer.concat([...nodes.at('a').copy()]).includes(text)
       ),
     'a to store the classes'
   )
   await nodes.stop()
-  const { newerGlobals, readers } = await findOversized(nodes.folderOf('a'))
-  assert.deepEqual([newerGlobals, readers], [['Shop', 'tag'], ['Reader']])
+  const { newerGlobals, readers, filtering } = await findOversized(nodes.folderOf('a'))
+  assert.deepEqual([newerGlobals, readers, filtering], [['Shop', 'tag'], ['Reader'], ['Finder']])
 })
 
 test('a node of 0.2.0 is refused, and the log and the health name the release to install first', async (t) => {

@@ -62,6 +62,13 @@ export function upgradeNotesOf(code: string): UpgradeNotes | undefined {
   return digest === undefined ? undefined : { digest, writes }
 }
 
+/** A comment for the bundle of a class whose queries have a filter or a list of values, which release 0.3.0 cannot run. */
+export const FILTERS_LINE = '// halley filters\n'
+
+export function hasFilters(code: string): boolean {
+  return code.includes(`\n${FILTERS_LINE}`)
+}
+
 /** Whether the code was bundled from several files, or compiled from a class. */
 export function isBundle(code: string): boolean {
   return code.startsWith(BUNDLE)

@@ -170,7 +170,7 @@ export const FAILURES = {
   },
   INDEX_UNSUPPORTED: {
     means:
-      'a member of the cluster runs a [version](../operate/versions.md) without indexes (before 0.3.0), or without unique ones (0.3.0)',
+      'a member of the cluster runs a [version](../operate/versions.md) without indexes (before 0.3.0), or without unique ones and filters (0.3.0)',
     advice: 'Update all nodes.'
   },
   // messages and webhooks

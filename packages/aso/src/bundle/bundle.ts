@@ -16,6 +16,7 @@ import { basename, dirname, resolve } from 'node:path'
 import {
   type BundleWarning,
   bundleHeader,
+  FILTERS_LINE,
   globalsLine,
   LATEST_RULES,
   limitsLine,
@@ -101,6 +102,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
       const compiled = await compileClass(sources, bundler)
       className = compiled?.name
       classLines = limitsLine(compiled?.limits ?? {}) + upgradeLine(compiled?.upgrade)
+      if (compiled?.hasFilters) classLines += FILTERS_LINE
       return compiled?.entry ?? "export { default } from 'halley:main'"
     })
     recordImporters(bundler, sources)

@@ -11,7 +11,7 @@ import { ArgumentChecks } from './arguments.ts'
 import { unstorableFields } from './field-types.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
 import { answersHttp } from './http.ts'
-import { declaredIndexes } from './indexes.ts'
+import { declaredIndexes, usesFilters } from './indexes.ts'
 import { checkInitialValues } from './initial-values.ts'
 import { declaredLimits } from './limits.ts'
 import { changesPrevious } from './previous.ts'
@@ -27,6 +27,7 @@ export interface CompiledClass {
   readonly entry: string
   readonly limits: ClassLimits
   readonly upgrade: UpgradeNotes | undefined
+  readonly hasFilters: boolean
 }
 
 /**
@@ -81,7 +82,13 @@ export async function compileClass(
     import { withRoom } from 'halley:guest/room.js'
     ${checks.source}
     export default ${object}`
-  return { name, entry, limits: declaredLimits(chain), upgrade: upgradeNotes(chain) }
+  return {
+    name,
+    entry,
+    limits: declaredLimits(chain),
+    upgrade: upgradeNotes(chain),
+    hasFilters: usesFilters(chain)
+  }
 }
 
 /** Only the imported class has this meaning. */

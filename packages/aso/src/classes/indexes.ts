@@ -256,9 +256,7 @@ function isMeantAsPublic(member: Node & { key: Node; accessibility?: string | nu
 }
 
 function checkWhere(range: Node | undefined, module: Module, name: string, { key }: IndexDefinition): void {
-  const propertiesOf = (node: Node | undefined) =>
-    node?.type === 'ObjectExpression' ? node.properties.filter((one) => one.type === 'ObjectProperty') : []
-  for (const property of propertiesOf(propertiesOf(range).find((one) => keyOf(one) === 'where')?.value)) {
+  for (const property of propertiesOf(valueIn(range, 'where'))) {
     const field = keyOf(property)
     if (field !== undefined && !key.includes(field))
       throw module.mistake(
@@ -266,4 +264,28 @@ function checkWhere(range: Node | undefined, module: Module, name: string, { key
         `${field} is not in the key of the index ${name}, which is ${listed(key)}`
       )
   }
+}
+
+/** Whether a query in the files of the class has a filter or a list of values, as far as its literals show. */
+export function usesFilters(chain: readonly Declared[]): boolean {
+  let isFound = false
+  for (const { module } of chain)
+    for (const statement of mayImportOurs(module) ? module.statements : [])
+      walk(statement, (call) => {
+        if (!['query', 'count'].some((name) => isCallOf(name, module, call))) return
+        const range = (call as CallExpression).arguments[2]
+        const hasList = propertiesOf(valueIn(range, 'where')).some(({ value }) => valueIn(value, 'in'))
+        isFound ||= hasList || valueIn(range, 'filter') !== undefined
+      })
+  return isFound
+}
+
+function propertiesOf(node: Node | undefined) {
+  return node?.type === 'ObjectExpression'
+    ? node.properties.filter((one) => one.type === 'ObjectProperty')
+    : []
+}
+
+function valueIn(object: Node | undefined, name: string): Node | undefined {
+  return propertiesOf(object).find((one) => keyOf(one) === name)?.value
 }

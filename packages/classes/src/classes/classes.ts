@@ -10,6 +10,7 @@ import {
   decodeValue,
   encodeValue,
   FORMS,
+  hasFilters,
   hasMigrations,
   hasReads,
   isWorkflow,
@@ -279,6 +280,11 @@ export class NodeClasses {
       throw new HalleyError(
         'CODE_INVALID',
         'the room has a grace period, which a member of the cluster would ignore, because it runs Halley 0.3.0. Update all nodes first; "halley status" shows their versions'
+      )
+    if (hasFilters(source) && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
+      throw new HalleyError(
+        'INDEX_UNSUPPORTED',
+        'a query of the class has a filter or a list of values, and a member of the cluster runs Halley 0.3.0, which would refuse it. Update all nodes first; "halley status" shows their versions'
       )
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))

@@ -37,11 +37,12 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
         throw new CliError('DOWNGRADE_UNSAFE', message, { keys: runs })
       }
       const oversized = await findOversized(folder)
-      const { readers = [] } = oversized
-      if (readers.length > 0)
-        terminal.err(
-          listed('Versions of these classes read other instances, which fails on 0.3.0:', readers).join('\n')
-        )
+      const { readers = [], filtering = [] } = oversized
+      const failing = [
+        ...listed('Versions of these classes read other instances, which fails on 0.3.0:', readers),
+        ...listed('Versions of these classes query with filters or lists, which fails on 0.3.0:', filtering)
+      ]
+      if (failing.length > 0) terminal.err(failing.join('\n'))
       const losses = await lossesBefore030(folder, oversized)
       if (losses.length > 0) terminal.err(['Do not go back further than 0.3.0.', ...losses].join('\n'))
       const keys = oversized.objects

@@ -287,5 +287,5 @@ function isThrown(error: LiveError): boolean {
 }
 
 function isRefusedCursor(error: LiveError): boolean {
-  return error.code === 'REQUEST_INVALID' && !isThrown(error)
+  return error.code === 'REQUEST_INVALID'
 }

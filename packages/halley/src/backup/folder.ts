@@ -4,6 +4,7 @@ import { wallMs } from '@halley/clock'
 import {
   CLASS_BYTES,
   classNameOf,
+  hasFilters,
   hasIntl,
   hasLargeValue,
   hasReads,
@@ -214,6 +215,8 @@ export interface Oversized {
   readonly newerGlobals?: readonly string[]
   /** The names of classes that read other instances, which versions before 0.4.0 cannot do. */
   readonly readers?: readonly string[]
+  /** The names of classes whose queries have filters or lists of values, which those versions refuse. */
+  readonly filtering?: readonly string[]
 }
 
 /**
@@ -235,13 +238,15 @@ export async function findOversized(folder: string): Promise<Oversized> {
     const classes = classesIn(storage, (source) => Buffer.byteLength(source) > CLASS_BYTES)
     const workflows = classesIn(storage, isWorkflow)
     const readers = classesIn(storage, hasReads)
+    const filtering = classesIn(storage, hasFilters)
     return {
       objects,
       values,
       ...(classes.length > 0 && { classes }),
       ...(workflows.length > 0 && { workflows }),
       ...(newerGlobals.length > 0 && { newerGlobals }),
-      ...(readers.length > 0 && { readers })
+      ...(readers.length > 0 && { readers }),
+      ...(filtering.length > 0 && { filtering })
     }
   } catch (error) {
     throw publicError(error)
