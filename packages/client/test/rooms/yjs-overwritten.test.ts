@@ -118,3 +118,25 @@ test('shortened histories end with the same values, whichever edits are concurre
     assert.deepEqual(contentOf(docOf(shortened, ...rest)), contentOf(docOf(...log)), `seed ${seed}`)
   }
 })
+
+test('a late edit competes with the edit that it was concurrent with, not with the last one', () => {
+  for (const [rival, last, winner] of [
+    [1, 3, 'late'],
+    [3, 1, 'last']
+  ] as const) {
+    const doc = new Y.Doc()
+    drag(doc, 'x', 'y')
+    const late = Object.assign(cloneOf(doc), { clientID: 2 })
+    const known = Y.encodeStateVector(late)
+    late.getMap().set('x', 'late')
+    for (const [clientID, value] of [
+      [rival, 'rival'],
+      [last, 'last']
+    ] as const)
+      Object.assign(doc, { clientID }).getMap().set('x', value)
+    const update = Y.encodeStateAsUpdate(late, known)
+    const { origin } = Y.decodeUpdate(update).structs[0] as Y.Item
+    assert.notDeepEqual(shortenHistories(doc, new Set([Y.getItem(doc.store, origin as Y.ID)]), []), [])
+    assert.equal(contentOf(docOf(Y.encodeStateAsUpdate(doc), update)).x, winner)
+  }
+})
