@@ -134,9 +134,14 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
     code: 'READ_UNSUPPORTED',
     message: /runs 0\.3\.0/
   })
+  const cart = {
+    code: await classCode("export default async function cart() { await comet.receive(['a', 'b']) }")
+  }
+  await assert.rejects(a.classes.deploy('cart', cart), { message: /several names/ })
   endDowngrade()
   await nodes.start('c')
   await startAt(OWN_FORMS, 'upgraded')
+  await eventually(() => a.classes.deploy('cart', cart))
   await eventually(() => a.classes.deploy('reader', reader))
   assert.doesNotMatch(await warningsOf('upgraded'), /0\.3\.0/)
 

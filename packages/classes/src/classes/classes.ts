@@ -286,6 +286,12 @@ export class NodeClasses {
         'INDEX_UNSUPPORTED',
         'a query of the class has a filter or a list of values, and a member of the cluster runs Halley 0.3.0, which would refuse it. Update all nodes first; "halley status" shows their versions'
       )
+    const namesSignals = isWorkflow(source) && /\bcomet\d*\.receive\(\[/.test(source)
+    if (namesSignals && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
+      throw new HalleyError(
+        'CODE_INVALID',
+        'the workflow gives comet.receive() several names, and a member of the cluster runs Halley 0.3.0, which takes one. Update all nodes first; "halley status" shows their versions'
+      )
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))
       return { ordered, methods, ...indexed, ...(isWorkflow(source) && { isWorkflow: true }) }
