@@ -102,6 +102,10 @@ test('compensation after a catch block runs, and so does cleanup that was under 
     retried: `for (const at of [1, 2]) try { await comet.receive('a') } catch {} ${undo}`,
     inCatch: `try { await log.refuse() } catch { await held(); ${undo} }`,
     afterCatch: `let error; try { await log.refuse() } catch (found) { error = found } if (error) { await held(); ${undo} }`,
+    leftBehind: `await Promise.all([comet.sleep('1d'), (async () => { try { await comet.sleep('1d') } catch {} await held(); ${undo} })()])`,
+    leftTimer: `await Promise.all([comet.sleep('1d'), delay(1e9).finally(async () => { ${undo} })])`,
+    leftHandler: `await Promise.all([comet.sleep('1d'), log.refuse().catch(() => held().then(held).then(() => log.add('undone')))])`,
+    timedOut: `try { await comet.sleep('1d') } finally { await Promise.race([log.add('undone'), delay(1e9)]) }`,
     paused: `try { await log.refuse() } catch { await delay(1e9); ${undo} }`
   }
   assert.deepEqual(await linesAfterCancel(t, pieces), each(pieces, 'undone'))

@@ -32,8 +32,10 @@ export class Frame extends Link {
   id = ++lastFrame
   /** How many `catch` and `finally` blocks it is in. */
   blocks = 0
-  /** Whether all that is left of it is cleanup. */
+  /** Whether it is a handler, or was called by cleanup. */
   isAllCleanup = false
+  /** Whether it has left a `try` in which the cancellation came. */
+  hasPassed = false
   isRepeating = false
   /** Whether it follows `comet.restart()`, and so has no effect. */
   isOver = false
@@ -59,7 +61,10 @@ export class Frame extends Link {
 
   /** @returns {boolean} */
   get isCleanup() {
-    return !this.isRepeating && (this.isAllCleanup || this.blocks > 0 || (this.site > 0 && this.told > 0))
+    return (
+      !this.isRepeating &&
+      (this.isAllCleanup || this.hasPassed || this.blocks > 0 || (this.site > 0 && this.told > 0))
+    )
   }
 
   /** @override @type {Link['count']} */
@@ -71,7 +76,9 @@ export class Frame extends Link {
   /** @param {Frame['interrupt']} interrupt undefined when the wait is over */
   suspend(interrupt) {
     this.interrupt = interrupt
-    if (interrupt && (this.waiters !== 0 || this.isInTry)) suspended.add(this)
+    // A cancellation makes `Promise.all` leave its other branches, which still have to clean up. The losers of cleanup's own races do not.
+    const isLeftBehind = execution.cancellation !== undefined && !this.isAllCleanup
+    if (interrupt && (this.waiters !== 0 || this.isInTry || isLeftBehind)) suspended.add(this)
     else suspended.delete(this)
   }
 
@@ -168,7 +175,7 @@ export class Frame extends Link {
 
   /** Marks its end. That code follows whether the `try` fails or not, as a `finally` does. @param {boolean} hasBegunInTime */
   passed(hasBegunInTime) {
-    if (hasBegunInTime && execution.cancellation) this.isAllCleanup = true
+    if (hasBegunInTime && execution.cancellation) this.hasPassed = true
   }
 
   /** Marks the beginning of a loop. @returns {Loop} */
@@ -193,7 +200,7 @@ export class Frame extends Link {
 export let current = new Frame(undefined)
 
 /** @param {unknown} value */
-export const isThenable = (value) => typeof (/** @type {{ then?: unknown }} */ (value)?.then) === 'function'
+const isThenable = (value) => typeof (/** @type {{ then?: unknown }} */ (value)?.then) === 'function'
 
 /** @type {<Result>(frame: Frame, task: () => Result) => Result} */
 export const within = (frame, task) => {

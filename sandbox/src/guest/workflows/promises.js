@@ -1,7 +1,7 @@
 // Gives promises their links (links.js), and their callbacks frames (frames.js). The first rules have none of this.
 import { rules } from '../host.js'
 import { execution } from './execution.js'
-import { callInFrame, current, Frame, isThenable, TOLD, then, within } from './frames.js'
+import { callInFrame, current, Frame, TOLD, then, within } from './frames.js'
 import { linked, linkOf } from './links.js'
 import { isCancellation } from './values.js'
 
@@ -135,8 +135,8 @@ const markCallback = (callback, site, isHandler = false, isInert = false) => {
       Object.assign(frame, { isAllCleanup: true, origin: site })
     const result = within(frame, () => Reflect.apply(/** @type {Callback} */ (callback), this, args))
     // A cancelled run does not end while a suspended frame cleans up.
-    const isAwaited = isHandler && execution.cancellation && isThenable(result)
-    return isAwaited ? frame.wait(result, 0, true) : result
+    if (!isHandler || !(result instanceof Promise)) return result
+    return linked(/** @type {Promise<unknown>} */ (frame.wait(result, 0, true)), frame)
   }
   return Object.assign(marked, { isInert })
 }
