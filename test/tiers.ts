@@ -29,7 +29,7 @@ const SLOW: readonly string[] = [
   'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
   'packages/testing/test/reads/*.test.ts',
   'test/differential/{many,workflows/runs}.test.ts',
-  'packages/testing/test/workflow-{cancel,faults,marks,races}.test.ts',
+  'packages/testing/test/workflow-{cancel,endings,faults,marks,races,replay}.test.ts',
   'test/open/*.test.ts',
   'test/queries/{changed-fields,drawn-deploys,filters,simulated,unique}.test.ts',
   'test/released/journals/{continue,streams}.test.ts',
