@@ -79,6 +79,7 @@ const APP = `
       {show('best', useQuery(client.queries('game').best))}
       {show('run', { ...run, value: run.value && [run.value.state, run.value.result] })}
       {show('user', { ...user, value: user.value && [user.value.user, user.value.claims?.role] })}
+      <p>{'last user: ' + user.value?.claims?.role}</p>
       <Tasks client={client} />
       <Child room={later} />
       <p>{'later: ' + later.status + ' ' + refusal}</p>
@@ -118,7 +119,7 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
     await node.classes.deploy(name, { code: await classCode(text) })
   const game = node.object('game', 'a')
   for (const [rank, id] of [...'abcde'].entries()) await node.object('task', id).set!(rank + 1)
-  const client = `createClient({ nodes: '${gateway.url}', jwt: () => globalThis.jwt })`
+  const client = `createClient({ nodes: '${gateway.url}', jwt: () => { if (globalThis.failure) throw globalThis.failure; return globalThis.jwt } })`
 
   const server = await bundle(
     'node',
@@ -200,6 +201,14 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
       await provider.sign('ann', { role: 'admin' })
     )
     await shows('run: ["completed",7]', `user: ["${ISSUER}#ann","admin"]`)
+  })
+
+  // A page that took the failure for a sign-out would unmount its editor, with the unsaved edits.
+  await t.test('the user stays while the function `jwt` throws', async () => {
+    await page.evaluate('globalThis.failure = { code: "OFFLINE" }')
+    await shows('user: OFFLINE', 'last user: admin')
+    await page.evaluate('delete globalThis.failure')
+    await shows(`user: ["${ISSUER}#ann","admin"]`)
   })
 
   await t.test('they survive a reconnect, follow their arguments, and end with their component', async () => {

@@ -70,9 +70,7 @@ export function keepLive<T>(client: object, source: Source<T>): Subscription<Liv
         if (hasSignedOut(known?.jwt, jwt)) show(LOADING)
         known = jwts.latest
       }
-      if (source.followsUser) return
-      last = {}
-      void run()
+      if (!source.followsUser) void run()
     })
     void run()
     return {
