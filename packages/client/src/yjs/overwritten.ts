@@ -7,10 +7,11 @@
 // against the old tree, and against whatever is added to that later. So the old tree no longer matters, and becomes a range of garbage:
 //
 //   before    a ← b ← c ← d
-//   after     d (a tombstone, now a root)    copy of d
+//   after     d (a tombstone, now a root)    bridge    copy of d
 //
 // That holds for any client, so all replicas agree. But an edit that was on its way loses against the copy. The tombstone tells a provider
-// which item was copied, and the provider makes such an edit again (`displacedBy` and `reinstate`).
+// which item was copied, and the provider makes such an edit again (`applyStored`, `displacedIn` and `reinstate`).
+// The bridge is an empty root that leads an UndoManager to the copy (`linkForUndo`).
 //
 // A value that is itself a shared type is never copied, because edits inside it name it as their parent.
 import * as Y from 'yjs'
@@ -41,10 +42,12 @@ export function copyValues(doc: Y.Doc, shortened: ReadonlySet<string>, now: numb
   const histories = historiesOf(doc)
   const copied = new Set([...longOnes(histories), ...histories.filter(({ name }) => shortened.has(name))])
   if (copied.size === 0) return false
-  const copier = [...doc.store.clients.keys()].reduce(
+  const bridger = [...doc.store.clients.keys()].reduce(
     (most, id) => Math.max(most, id + 1),
     FIRST_COPIER + now
   )
+  const copier = bridger + 1
+  const bridges = [...copied].map(({ current }, clock) => rootLike(current, Y.createID(bridger, clock), true))
   const replacements = new Map<Struct, Struct[]>()
   const copies = [...copied].map(({ current, items }, clock) => {
     for (const item of items) replacements.set(item, [new Y.GC(item.id, item.length)])
@@ -54,14 +57,14 @@ export function copyValues(doc: Y.Doc, shortened: ReadonlySet<string>, now: numb
     return rootLike(current, Y.createID(copier, clock), current.deleted)
   })
   replace(doc, replacements)
-  doc.store.clients.set(copier, copies)
+  doc.store.clients.set(bridger, bridges).set(copier, copies)
   return true
 }
 
 /** Those of the keys whose value cannot be copied. */
 export function uncopyable(doc: Y.Doc, names: ReadonlySet<string>): string[] {
   return historiesOf(doc).flatMap((history) =>
-    names.has(history.name) && !isPlain(history) ? history.name : []
+    names.has(history.name) && !isPlain(history.current) ? history.name : []
   )
 }
 
@@ -109,21 +112,27 @@ export interface Displaced {
   readonly edit: { readonly value: unknown } | 'deleted' | undefined
 }
 
-/** To be called before the update is applied. */
-export function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
+/** Applies an update of the log. To be called in a transaction, at whose end Yjs may join the displaced items with their neighbours. */
+export function applyStored(doc: Y.Doc, update: Uint8Array): Displaced[] {
+  const displaced = displacedBy(doc, update)
+  Y.applyUpdate(doc, update)
+  for (const one of displaced) linkForUndo(doc, one)
+  return displaced
+}
+
+function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
   if (doc.store.clients.size === 0) return []
-  const has = ({ client, clock }: Y.ID) => clock < Y.getState(doc.store, client)
   // In an update, only roots name their key. The highest client comes first.
   const roots = Y.decodeUpdate(update).structs.filter(
     (struct): struct is Y.Item => struct instanceof Y.Item && struct.parentSub !== null
   )
   const placeOf = ({ parent, parentSub }: Y.Item) => JSON.stringify([parent, parentSub])
-  const fresh = roots.filter(({ id }) => id.client >= FIRST_COPIER && !has(id))
+  const fresh = roots.filter(({ id }) => id.client >= FIRST_COPIER && !has(doc, id))
   const copies = new Map(fresh.reverse().map((copy) => [placeOf(copy), copy.id]))
   return roots.flatMap((root) => {
     const copy = copies.get(placeOf(root))
     // A page that lacks the copied item is behind. Its own edits are concurrent with that item, so they may lose.
-    const copied = copy !== undefined && has(root.id) ? Y.getItem(doc.store, root.id) : undefined
+    const copied = copy !== undefined && has(doc, root.id) ? Y.getItem(doc.store, root.id) : undefined
     if (copy === undefined || !(copied instanceof Y.Item)) return []
     const item = currentOf(copied)
     if (item.deleted) return { item, copy, edit: 'deleted' as const }
@@ -133,16 +142,53 @@ export function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
   })
 }
 
+/** An UndoManager follows these links. Without them, it would take the copy for another user's edit, and undo nothing before it. */
+function linkForUndo(doc: Y.Doc, { item, copy, edit }: Displaced): void {
+  const copied = has(doc, copy) ? Y.getItem(doc.store, copy) : undefined
+  const bridge = copied instanceof Y.Item ? copied.left : null
+  const isOwn = item.id.client === doc.clientID || Y.compareIDs(item.left?.redone ?? null, item.id)
+  if (bridge === null || !(isOwn || edit === 'deleted')) return
+  bridge.redone = copy
+  // An item with a link counts as restored already.
+  if (edit !== 'deleted') item.redone = copy
+}
+
+/**
+ * The values that came from elsewhere, such as y-indexeddb, and have lost against a copy at once. To be called before Yjs collects the
+ * garbage of the transaction. They may be mere history, so only those count that `isUnsent` confirms.
+ *
+ * A deletion leaves no such trace, because the item that it names is a tombstone already. Neither does the content of a shared type.
+ */
+export function displacedIn({ doc, beforeState }: Y.Transaction): Displaced[] {
+  const copies = [...doc.store.clients].flatMap(([client, structs]) =>
+    client >= FIRST_COPIER ? structs : []
+  )
+  return copies.flatMap((copy) => {
+    const item = copy instanceof Y.Item && !copy.deleted ? copy.left?.left : undefined
+    if (!item || item.lastId.clock < (beforeState.get(item.id.client) ?? 0)) return []
+    if (item.content instanceof Y.ContentDeleted || !isPlain(item)) return []
+    return { item, copy: copy.id, edit: { value: item.content.getContent().at(-1) } }
+  })
+}
+
+/** Whether the cluster lacks the value, and the user has not deleted its key since. @param stored the document that the cluster has */
+export function isUnsent(stored: Y.Doc, { item, copy }: Displaced): boolean {
+  return has(stored, copy) && !has(stored, item.lastId) && !currentOf(item).deleted
+}
+
 /** To be called in a local transaction, after the update. It leaves a key alone that somebody has written since the copy. */
-export function reinstate(doc: Y.Doc, { item, copy, edit }: Displaced): void {
-  if (!Y.compareIDs(currentOf(item).id, copy)) return
+export function reinstate({ item, copy, edit }: Displaced): void {
+  const current = currentOf(item)
+  if (edit === undefined || !Y.compareIDs(current.id, copy)) return
   // The parent may be a root type that the page has not asked for yet, and so lacks the methods of a map.
   const [map, key] = [item.parent as Y.Map<unknown>, item.parentSub as string]
   if (edit === 'deleted') return Y.Map.prototype.delete.call(map, key)
-  if (edit !== undefined) Y.Map.prototype.set.call(map, key, edit.value)
-  // An UndoManager follows this link. Without it, it would take the copy for another user's edit, which it never undoes.
-  if (item.id.client === doc.clientID || Y.compareIDs(item.left?.redone ?? null, item.id))
-    item.redone = currentOf(item).id
+  Y.Map.prototype.set.call(map, key, edit.value)
+  current.redone = currentOf(item).id
+}
+
+function has({ store }: Y.Doc, { client, clock }: Y.ID): boolean {
+  return clock < Y.getState(store, client)
 }
 
 function currentOf(item: Y.Item): Y.Item {
@@ -164,11 +210,11 @@ function historiesOf(doc: Y.Doc): History[] {
 }
 
 function longOnes(histories: readonly History[]): History[] {
-  const long = histories.filter((history) => history.items.length >= LONG.items && isPlain(history))
+  const long = histories.filter(({ items, current }) => items.length >= LONG.items && isPlain(current))
   return long.reduce((sum, { items }) => sum + items.length, 0) >= LONG.total ? long : []
 }
 
-function isPlain({ current: { content } }: History): boolean {
+function isPlain({ content }: Y.Item): boolean {
   return !(content instanceof Y.ContentType || content instanceof Y.ContentDoc)
 }
 

@@ -14,7 +14,7 @@ import { pause, sleep } from '../connection.ts'
 import { retryAfterMs } from '../errors.ts'
 import { presenceOf, RemoteStates } from './awareness.ts'
 import type { YDocument } from './document.ts'
-import { type Displaced, displacedBy, reinstate } from './overwritten.ts'
+import { applyStored, type Displaced, displacedIn, isUnsent, reinstate } from './overwritten.ts'
 import { type Appended, END, type Entry, inWindows, joined, NOTHING, type Page } from './protocol.ts'
 import { Unsent } from './unsent.ts'
 
@@ -72,6 +72,8 @@ export class HalleyProvider {
   #position = ''
   #isBehind = true
   #inbox: Appended[] = []
+  /** Loaded values that have lost against a copy, the latest first. Nothing is sent until the whole log has shown which of them the cluster lacks. */
+  readonly #loaded: Displaced[] = []
   #canWrite: boolean | undefined
   #rightsTimer: ReturnType<typeof setTimeout> | undefined
   readonly #running = new Set<Loop>()
@@ -95,6 +97,7 @@ export class HalleyProvider {
     this.#join = () => client.room<YDocument>(name, id, { args, keepTrying: true })
     this.#isSaved = doc.store.clients.size === 0
     doc.on('update', this.#onUpdate)
+    doc.on('afterTransaction', this.#onTransaction)
     doc.on('destroy', this.destroy)
     this.awareness.on('update', this.#onAwareness)
     if (options.connect !== false) this.connect()
@@ -169,7 +172,7 @@ export class HalleyProvider {
     const room = this.#room
     if (room === undefined) return
     // A page that closes its editor has often just typed. The room sends a call before it leaves.
-    const last = this.#isSynced ? this.#unsent.inOneCall : undefined
+    const last = this.#maySend ? this.#unsent.inOneCall : undefined
     if (last !== undefined)
       room.call.yjsWrite(last).catch((error) => isPassing(error) || this.#emit('error', error))
     this.#room = undefined
@@ -182,6 +185,7 @@ export class HalleyProvider {
   readonly destroy = (): void => {
     this.disconnect()
     this.doc.off('update', this.#onUpdate)
+    this.doc.off('afterTransaction', this.#onTransaction)
     this.doc.off('destroy', this.destroy)
     this.awareness.off('update', this.#onAwareness)
     if (this.#ownsAwareness) this.awareness.destroy()
@@ -199,6 +203,11 @@ export class HalleyProvider {
     this.#setSaved(false)
     if (this.#refusal !== undefined && (this.#unsent.shrink() || this.#unsent.isSmall)) this.#retry()
     this.#run('push')
+  }
+
+  readonly #onTransaction = (transaction: Y.Transaction): void => {
+    if (transaction.local || transaction.origin === this) return
+    if (this.#loaded.unshift(...displacedIn(transaction)) > 0) this.#catchUpSoon()
   }
 
   readonly #onAwareness = (changes: Record<'added' | 'updated' | 'removed', number[]>): void => {
@@ -251,11 +260,13 @@ export class HalleyProvider {
 
   // ── the two loops ──
 
+  get #maySend(): boolean {
+    return this.#isSynced && this.#loaded.length === 0
+  }
+
   #hasWork(loop: Loop): boolean {
     if (this.#room?.status !== 'joined') return false
-    return loop === 'pull'
-      ? this.#isBehind || this.#inbox.length > 0
-      : this.#isSynced && !this.#unsent.isEmpty
+    return loop === 'pull' ? this.#isBehind || this.#inbox.length > 0 : this.#maySend && !this.#unsent.isEmpty
   }
 
   async #run(loop: Loop): Promise<void> {
@@ -285,7 +296,8 @@ export class HalleyProvider {
       }
     }
     this.#running.delete(loop)
-    if (loop === 'push' && this.#isSynced && this.#unsent.isEmpty) this.#setSaved(true)
+    // An entry that is still being read may be a copy that displaces the edits, which are then made again.
+    if (this.#running.size === 0 && this.#isSynced && this.#unsent.isEmpty) this.#setSaved(true)
   }
 
   async #push(room: Room): Promise<void> {
@@ -346,7 +358,8 @@ export class HalleyProvider {
   async #catchUp(room: Room): Promise<void> {
     this.#isBehind = false
     const id = room.id
-    let page = this.#position === '' ? null : await room.call.yjsRead(this.#position, true)
+    const mayContinue = this.#position !== '' && this.#loaded.length === 0
+    let page = mayContinue ? await room.call.yjsRead(this.#position, true) : null
     const isWhole = page === null
     let position = isWhole ? '' : this.#position
     const updates: Uint8Array[] = []
@@ -363,8 +376,7 @@ export class HalleyProvider {
       if (isDone) break
     }
     if (this.#room !== room) return
-    if (isWhole) this.#unsent.replace(this.#lackedBy(updates))
-    this.#apply(this.doc, updates)
+    this.#apply(this.doc, updates, isWhole ? this.#compare(updates) : [])
     this.#position = position
     if (room.id !== id || this.#room !== room) return
     if (!this.#unsent.isEmpty) this.#setSaved(false)
@@ -375,19 +387,22 @@ export class HalleyProvider {
     this.#run('push')
   }
 
-  /** What the document has beyond these updates. A difference by state vector would always have all deletions, so it is applied to a copy. */
-  #lackedBy(updates: readonly Uint8Array[]): Uint8Array[] {
+  /** Makes what the document has beyond the whole log unsent. Returns the loaded values among that, which have to be set again. */
+  #compare(updates: readonly Uint8Array[]): Displaced[] {
     if (this.doc.store.clients.size === 0) return []
     const [stored, lacked] = [new Y.Doc(), [] as Uint8Array[]]
     this.#apply(stored, updates)
+    const displaced = this.#loaded.splice(0).filter((one) => isUnsent(stored, one))
+    // A difference by state vector would always have all deletions, so it is applied to a copy.
     stored.on('update', (update: Uint8Array) => lacked.push(update))
     Y.applyUpdate(stored, Y.encodeStateAsUpdate(this.doc, Y.encodeStateVector(stored)))
     stored.destroy()
-    return lacked
+    this.#unsent.replace(lacked)
+    return displaced
   }
 
   /** An update or an observer that throws must not hold back the updates after it. */
-  #apply(doc: Y.Doc, updates: readonly Uint8Array[]): void {
+  #apply(doc: Y.Doc, updates: readonly Uint8Array[], displaced: Displaced[] = []): void {
     const guarded = (act: () => void): void => {
       try {
         act()
@@ -395,16 +410,11 @@ export class HalleyProvider {
         this.#emit('error', error as Error)
       }
     }
-    const displaced: Displaced[] = []
     const applyAll = (): void => {
-      for (const update of updates)
-        guarded(() => {
-          displaced.push(...displacedBy(doc, update))
-          Y.applyUpdate(doc, update)
-        })
+      for (const update of updates) guarded(() => displaced.push(...applyStored(doc, update)))
     }
     const reinstateAll = (): void => {
-      for (const one of displaced) guarded(() => reinstate(doc, one))
+      for (const one of displaced) guarded(() => reinstate(one))
     }
     if (updates.length > 0) guarded(() => Y.transact(doc, applyAll, this, false))
     if (displaced.length > 0) guarded(() => doc.transact(reinstateAll, REINSTATED))

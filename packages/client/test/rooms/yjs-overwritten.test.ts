@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/model'
 import * as Y from 'yjs'
-import { copyValues, displacedBy, reinstate, shortenHistories } from '../../src/yjs/overwritten.ts'
+import { applyStored, copyValues, reinstate, shortenHistories } from '../../src/yjs/overwritten.ts'
 
 function docOf(...updates: Uint8Array[]): Y.Doc {
   const doc = new Y.Doc()
@@ -31,10 +31,9 @@ function snapshotOf(doc: Y.Doc, shortened = new Set<string>()): Uint8Array {
 
 /** As the provider does it. */
 function receive(doc: Y.Doc, update: Uint8Array): void {
-  const displaced = displacedBy(doc, update)
-  Y.applyUpdate(doc, update, 'remote')
+  const displaced = doc.transact(() => applyStored(doc, update), 'remote')
   doc.transact(() => {
-    for (const one of displaced) reinstate(doc, one)
+    for (const one of displaced) reinstate(one)
   }, 'again')
 }
 
@@ -74,6 +73,46 @@ test('a user can undo moves from before two copies', () => {
   for (const x of ['first', 4_998]) {
     undoing.undo()
     assert.equal(page.getMap().get('x'), x)
+  }
+})
+
+test('undo and redo give the same values as without a copy, whenever that is made and arrives', () => {
+  const steps = ['set', 'delete', 'undo', 'redo', 'undo', 'undo', 'redo', 'set', 'undo', 'redo', 'redo']
+  const start = new Y.Doc()
+  start.getMap().set('x', 'start')
+  const valuesWith = (made: number, arrives: number) => {
+    const page = cloneOf(start)
+    const [map, undoing] = [page.getMap(), new Y.UndoManager(page.getMap(), { captureTimeout: 0 })]
+    let snapshot: Uint8Array
+    return steps.map((step, at) => {
+      if (at === made) snapshot = snapshotOf(page, new Set([JSON.stringify(['', 'x'])]))
+      if (at === arrives) receive(page, snapshot)
+      if (step === 'set') map.set('x', at)
+      else if (step === 'delete') map.delete('x')
+      else undoing[step as 'undo' | 'redo']()
+      if (at >= arrives && made >= 0)
+        assert.deepEqual(contentOf(docOf(snapshot, Y.encodeStateAsUpdate(page))), contentOf(page))
+      return map.get('x')
+    })
+  }
+  const expected = valuesWith(-1, -1)
+  for (let made = 0; made < steps.length; made++)
+    for (let arrives = made; arrives < steps.length; arrives++)
+      assert.deepEqual(valuesWith(made, arrives), expected, `made at ${made}, arrives at ${arrives}`)
+})
+
+test("an undo after a copy leaves another user's value alone", () => {
+  for (const hasSeen of [true, false]) {
+    const page = new Y.Doc()
+    page.getMap().set('x', 'start')
+    const undoing = new Y.UndoManager(page.getMap())
+    page.getMap().delete('x')
+    const other = cloneOf(page)
+    other.getMap().set('x', 'theirs')
+    if (hasSeen) receive(page, Y.encodeStateAsUpdate(other))
+    receive(page, snapshotOf(other, new Set([JSON.stringify(['', 'x'])])))
+    undoing.undo()
+    assert.deepEqual(contentOf(page), { x: 'theirs' })
   }
 })
 

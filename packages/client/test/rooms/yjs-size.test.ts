@@ -6,6 +6,7 @@ import { createPrng } from '@halley/model'
 import { createTestNetwork } from '@halley/testing'
 import * as Y from 'yjs'
 import { codeWithPackages } from '../../../../test/support/class-code.ts'
+import type { Client } from '../../src/client.ts'
 import { HalleyProvider } from '../../src/yjs/provider.ts'
 
 const codeOf = (members = '') =>
@@ -38,7 +39,8 @@ async function start(t: TestContext, first = code) {
     await network[Symbol.asyncDispose]()
   })
   await node.classes.deploy('board', { code: first })
-  const open = () => new HalleyProvider(node, 'board', '1', docs[docs.push(new Y.Doc()) - 1]!)
+  const open = (client: Pick<Client, 'room'> = node) =>
+    new HalleyProvider(client, 'board', '1', docs[docs.push(new Y.Doc()) - 1]!)
   const saved = (...all: HalleyProvider[]) => network.until(() => all.every((one) => one.synced && one.saved))
   const board = node.object<Board>('board', '1')
   /** The class and a new reader have the writer's content, and no more than these bytes are stored. */
@@ -95,6 +97,82 @@ test('a whiteboard stays small, and keeps a move that was made offline', async (
   await network.until(() => shapeOf(ann, 0).get('angle') === 45 && !shapeOf(ann, 0).has('scale'))
   await holds(bob, 50_000)
   assert.deepEqual(await board.cachedShapes(), contentOf(ann.doc).shapes)
+})
+
+/** Returns once the values of all keys with a long history have been copied. */
+async function dropHistory({ network, saved }: Awaited<ReturnType<typeof start>>, writer: HalleyProvider) {
+  const { clients } = writer.doc.store
+  writer.doc.transact(() => {
+    for (let x = 0; x < 5_000; x++) writer.doc.getMap('other').set(`${x % 2}`, x)
+  })
+  await saved(writer)
+  await network.until(() => [...clients.keys()].some((id) => id >= 2 ** 32))
+}
+
+test('a move that a closed tab has left in the browser is kept, whenever it is loaded', async (t) => {
+  const started = await start(t)
+  const { network, board, open, saved } = started
+  const [ann, closed] = [open(), open()]
+  const shapes = ann.doc.getMap('shapes')
+  for (let x = 0; x < 10; x++) for (const key of ['late', 'shared', 'newer', 'gone']) shapes.set(key, x)
+  await network.until(() => closed.doc.getMap('shapes').size === 4)
+  closed.disconnect()
+  const before = Y.encodeStateAsUpdate(closed.doc)
+  const moved = (key: string) => {
+    const tab = new Y.Doc()
+    Y.applyUpdate(tab, before)
+    tab.getMap('shapes').set(key, 'moved')
+    return Y.encodeStateAsUpdate(tab)
+  }
+  await dropHistory(started, ann)
+  // As y-indexeddb does it.
+  const load = ({ doc }: HalleyProvider, ...updates: Uint8Array[]) =>
+    doc.transact(() => {
+      for (const update of updates) Y.applyUpdate(doc, update)
+    }, 'storage')
+
+  // Another tab has put the copies into the same database.
+  const early = open()
+  load(early, moved('shared'), moved('gone'), Y.encodeStateAsUpdate(ann.doc))
+  early.doc.getMap('shapes').delete('gone')
+  shapes.set('newer', 'stays')
+  const late = open()
+  await saved(ann, early, late)
+  load(late, moved('late'), moved('newer'))
+  await saved(late)
+  assert.deepEqual(await board.content(), {
+    text: '',
+    shapes: { late: 'moved', shared: 'moved', newer: 'stays' }
+  })
+})
+
+test('a move does not count as saved while the copy that displaces it is being read', async (t) => {
+  const started = await start(t)
+  const { network, node, board, open, saved } = started
+  let parts: PromiseWithResolvers<void> | undefined
+  const room = (...args: Parameters<Client['room']>) => {
+    const real = node.room(...args)
+    const methods = real.call as Record<string, (...args: unknown[]) => unknown>
+    const callOf =
+      (_: unknown, method: string) =>
+      async (...args: unknown[]) => {
+        if (method === 'yjsPart') await parts?.promise
+        return methods[method]?.(...args)
+      }
+    return Object.assign(real, { call: new Proxy({}, { get: callOf }) })
+  }
+  const [ann, slow] = [open(), open({ room } as Pick<Client, 'room'>)]
+  ann.doc.getMap('other').set('picture', new Uint8Array(40_000))
+  for (let x = 0; x < 10; x++) for (const key of 'xy') ann.doc.getMap('shapes').set(key, x)
+  await network.until(() => slow.doc.getMap('shapes').size === 2)
+  parts = Promise.withResolvers()
+  await dropHistory(started, ann)
+  slow.doc.getMap('shapes').set('x', 'moved')
+  await network.advance('5s')
+  assert.equal(slow.saved, false)
+  parts.resolve()
+  await saved(slow)
+  assert.deepEqual(await board.content(), { text: '', shapes: { x: 'moved', y: 9 } })
 })
 
 test('a whiteboard on which 0.3.0 has given up becomes small when it is opened', async (t) => {
