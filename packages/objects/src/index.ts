@@ -37,6 +37,6 @@ export {
 } from './invocation.ts'
 export { Objects } from './objects.ts'
 export { OBJECTS_DEFAULTS, type ObjectsOptions } from './options.ts'
-export { EARLY_READ, nestedRead, OPEN_NETWORK, resultOfRead, usageOfRead } from './reads.ts'
+export { EARLY_READ, nestedRead, OPEN_NETWORK, READ_STEPS, resultOfRead, usageOfRead } from './reads.ts'
 export { sendsOf } from './sends.ts'
 export { tooLargeForHandlers } from './size-limits.ts'

@@ -197,14 +197,16 @@ export function resultOfRead({ id, key, method }: ReadCall, response: ClientResp
   if (code === 'OUTBOX_UNSUPPORTED') return { id, ok: false, failure: unorderedTarget(key) }
   const { thrown = 'METHOD_THREW', thrownMessage = message } = details
   const failure =
-    code === 'HANDLER_THREW'
-      ? { code: String(thrown), message: String(thrownMessage) }
-      : { code, message: `reading ${method.slice(0, 64)} of ${key} has failed: ${message}` }
+    code === 'HANDLER_THREW' ? { code: String(thrown), message: String(thrownMessage) } : { code, message }
+  // The reader's caller would take these for errors in its own call.
+  const isUnrun = /^(?:METHOD_UNKNOWN|ARGUMENTS_INVALID)$/.test(failure.code)
+  if (code !== 'HANDLER_THREW' || isUnrun)
+    failure.message = `reading ${method.slice(0, 64)} of ${key} has failed: ${failure.message}`
   return { id, ok: false, failure }
 }
 
 /** The work of the nodes for one read, besides its method. It takes about a quarter of a millisecond. */
-const READ_STEPS = 2 ** 17
+export const READ_STEPS = 2 ** 17
 
 /** From this many steps on a failure names them, as that of a long run does. */
 const NAMED_STEPS = 2 ** 20

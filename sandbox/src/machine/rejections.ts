@@ -1,8 +1,8 @@
 // Tracks the rejected promises of one run of a class's handler that nothing has handled so far, through QuickJS's rejection tracker. If one is left
 // when the handler ends, the event fails with its reason. Otherwise an error behind a forgotten `await` would commit half of the work.
 //
-// There are two exceptions, which are warnings: a host call that the handler has only started, and any rejection in a class that is not strict.
-// A workflow takes its rejections after each input, and only logs them.
+// There are two exceptions, which are warnings: a host call that the handler has only started, unless it is a read, and any rejection in a
+// class that is not strict. A workflow takes its rejections after each input, and only logs them.
 import { spend } from './host-functions.ts'
 import { type Interpreter, type Pointer, release } from './interpreter.ts'
 import { PROPERTY_STEPS } from './losses.ts'

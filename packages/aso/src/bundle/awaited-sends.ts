@@ -1,7 +1,7 @@
 // Finds the places where a class uses the value of `await comet.webhook(…)` or `await comet.send(…).method(…)`. A send returns nothing, so
 // such code continues with `undefined` in place of the answer that its author expects. An `await` whose value is dropped does no harm.
 import type { Node } from '@babel/types'
-import { walk } from './module.ts'
+import { contains, walk } from './module.ts'
 
 export const AWAITED_SEND =
   'a send returns nothing, so awaiting it gives undefined: a method is a transaction, and the answer goes to onAnswer. Read it there, or wait for the answer in a workflow (docs/build/workflows.md)'
@@ -63,8 +63,4 @@ function isCallOf(node: Node | null | undefined, method: string): boolean {
     property.type === 'Identifier' &&
     property.name === method
   )
-}
-
-function contains(outer: Node, inner: Node): boolean {
-  return (outer.start ?? 0) <= (inner.start ?? 0) && (inner.end ?? 0) <= (outer.end ?? 0)
 }

@@ -45,12 +45,19 @@ export function takesReads(program: Node): boolean {
   return taken.some(([from, name]) => READS.test(lastNameIn(name)) && isComet(lastNameIn(from)))
 }
 
+/** Whether this is `comet.object` or `comet.queries`. */
+export function isRemoteMaker(node: Node): boolean {
+  return (
+    node.type === 'MemberExpression' && COMET.test(lastNameIn(node.object)) && READS.test(lastNameIn(node))
+  )
+}
+
 /** The bundler numbers names that it finds twice. */
 const COMET = /^comet\d*$/
 const READS = /^(?:object|queries)$/
 
 /** `c` for `c`, `'c'` and `a.b.c`. */
-function lastNameIn(node: Node): string {
+export function lastNameIn(node: Node): string {
   if (node.type === 'MemberExpression') return lastNameIn(node.property)
   return node.type === 'Identifier' ? node.name : node.type === 'StringLiteral' ? node.value : ''
 }

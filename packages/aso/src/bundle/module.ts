@@ -169,3 +169,7 @@ export function walk(root: Node, visit: (node: Node, parent: Node | undefined) =
     for (const child of childrenOf(next[0]).reverse()) waiting.push([child, next[0]])
   }
 }
+
+export function contains(outer: Node, inner: Node): boolean {
+  return (outer.start ?? 0) <= (inner.start ?? 0) && (inner.end ?? 0) <= (outer.end ?? 0)
+}

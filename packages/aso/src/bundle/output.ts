@@ -6,6 +6,7 @@ import { mistakeAt } from '../errors.ts'
 import { AWAITED_SEND, awaitedSends } from './awaited-sends.ts'
 import { walk } from './module.ts'
 import type { Sources } from './sources.ts'
+import { UNAWAITED_READ, unawaitedReads } from './unawaited-reads.ts'
 
 /** The properties of `import.meta` that tell where a file is. */
 const PLACES = ['url', 'dirname', 'filename', 'resolve']
@@ -27,7 +28,9 @@ export function checkOutput(
   )
     sources.warn(sources.lacksMetadata)
   const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
-  if (sends.length === 0 && !/import\.meta|(?:constructor|new\.target)\.name/.test(code)) return
+  const reads = isClass && /\bcomet\d*\.(?:object|queries)\(/.test(code) ? unawaitedReads(program) : []
+  if (sends.length + reads.length === 0 && !/import\.meta|(?:constructor|new\.target)\.name/.test(code))
+    return
   const map = new SourceMap(
     JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString())
   )
@@ -38,6 +41,7 @@ export function checkOutput(
   }
   const sendPlace = sends.map(ownPlace).find(Boolean)
   if (sendPlace) sources.warn(mistakeAt(sendPlace, AWAITED_SEND))
+  for (const place of reads.map(ownPlace)) if (place) sources.warn(mistakeAt(place, UNAWAITED_READ))
   let [readsName, hasRenamed] = [false, false]
   walk(program, (node, parent) => {
     const property = propertyOf(node, parent)

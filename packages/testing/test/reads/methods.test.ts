@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from '@halley/aso'
-import { hasReads } from '@halley/model'
+import { hasReads, warningsIn } from '@halley/model'
 import { classCode, counterCode, MERGING } from '../../../../test/support/class-code.ts'
 import type Account from './account.ts'
 import type Org from './org.ts'
@@ -116,8 +116,12 @@ test('a bad read fails its call with a clear error, and nothing changes', async 
     [() => p.read('org', 'acme', 'visit'), 'METHOD_WRITES', /visit of org\/acme.*comet\.send/],
     [() => p.read('org', 'acme', 'readProject', 'p'), 'CALLS_NESTED', /org\/acme is being read/],
     [() => p.read('org', 'acme', 'check', 'eve'), 'NOT_A_MEMBER', /^eve is not a member$/],
-    [() => p.read('org', 'acme', 'check', 1), 'ARGUMENTS_INVALID', /check\(user/],
-    [() => p.read('org', 'acme', 'absent'), 'METHOD_UNKNOWN', /no public method absent/],
+    [
+      () => p.read('org', 'acme', 'check', 1),
+      'ARGUMENTS_INVALID',
+      /^reading check of org\/acme.*check\(user/
+    ],
+    [() => p.read('org', 'acme', 'absent'), 'METHOD_UNKNOWN', /^reading absent.*no public method absent/],
     [() => p.read('Org', 'acme', 'isMember'), 'CLASS_UNKNOWN', /but there is org/],
     [() => p.read('org', '', 'isMember'), 'KEY_INVALID', /not empty/],
     [() => p.read('merging', 'a', 'read'), 'READ_UNSUPPORTED', /always-writable/],
@@ -130,6 +134,48 @@ test('a bad read fails its call with a clear error, and nothing changes', async 
   assert.equal(await p.many(64, false), 64)
   const thrown = { code: 'NOT_A_MEMBER', message: 'eve is not a member' }
   assert.deepEqual(await p.caught('org', 'acme', 'check', 'eve'), thrown)
+})
+
+test('a check that nothing awaits still refuses the call', async () => {
+  await using world = await start()
+  const { project, queries } = world
+  await assert.rejects(project('eve').careless(false), { code: 'NOT_A_MEMBER' })
+  await assert.rejects(queries('eve').careless('acme'), { code: 'NOT_A_MEMBER' })
+  assert.equal(await project().careless(false), 1)
+  assert.equal(await project('eve').careless(true), 2, 'void discards the error')
+  assert.equal(await project().first('eve'), false, 'a race handles the errors of its losers')
+})
+
+test('the deploy warns of each condition that is the promise of a read', async () => {
+  const careless = [
+    "if (!comet.object('org', 'a').isMember(user)) return",
+    "if (user && !orgOf('a').isMember(user)) return",
+    "const org = orgOf('a'); while (user && org.isMember(user)) break",
+    'const value = isMember(user); return value ? 1 : 0',
+    'return this.#mayEnter(user) || 0',
+    "if (!comet.queries('org').has(user)) return",
+    "return ['a'].filter((id) => orgOf(id).isMember(user))",
+    "return ['a'].some(async (id) => await isMember(id))"
+  ]
+  const careful = [
+    "if (!(await orgOf('a').isMember(user))) return",
+    'return user && isMember(user)',
+    'let asked; if (user) asked = isMember(user); if (!asked) return',
+    'let last = isMember(user); last = await last; if (!last) return',
+    "return ['a'].map((id) => orgOf(id).isMember(user))",
+    'const shared = isMember(user); return [await shared].filter((shared) => !shared)'
+  ]
+  const code = await classCode(`import { comet } from 'halley-dht/object'
+    const orgOf = (id) => comet.object('org', id)
+    function isMember(user) { return orgOf('a').isMember(user) }
+    export default class Gate { async #mayEnter(user) { return isMember(user) }
+    ${[...careless, ...careful].map((body, at) => `async m${at}(user) { ${body} }`).join('\n')}
+  }`)
+  const lines = warningsIn(code).map(({ message }) => /:(\d+):\d+.*is a promise/.exec(message)?.[1])
+  assert.deepEqual(
+    lines.map(Number).sort((a, b) => a - b),
+    careless.map((_, at) => at + 5)
+  )
 })
 
 const reader = (members: string) =>

@@ -37,6 +37,11 @@ export default class Project extends Room<{ added: string }> {
     return Promise.all(Array.from({ length: times }, () => org[method]?.()))
   }
 
+  static async careless(org: string) {
+    comet.object<Org>('org', org).check(comet.caller.user ?? '')
+    return (await query(Project, 'byOrg', { where: { org } })).items.length
+  }
+
   static async orNothing(org: string) {
     return requireMember(org).catch(() => 'nothing')
   }
@@ -112,6 +117,18 @@ export default class Project extends Room<{ added: string }> {
 
   async caught(name: string, id: string, method: string, ...args: unknown[]) {
     return this.read(name, id, method, ...args).catch(({ code, message }) => ({ code, message }))
+  }
+
+  careless(isMeant: boolean) {
+    const org = comet.object<Org>('org', this.org)
+    if (isMeant) void org.check(comet.caller.user ?? '')
+    else org.check(comet.caller.user ?? '')
+    return ++this.count
+  }
+
+  async first(user: string) {
+    const org = comet.object<Org>('org', this.org)
+    return Promise.race([org.isMember(user), org.check(user)])
   }
 
   async many(times: number, isSequential: boolean) {

@@ -5,11 +5,21 @@ import { host, provideReads, read } from '../host.js'
 /** @param {string} what */
 const invalidKey = (what) => Object.assign(new TypeError(what), { code: 'KEY_INVALID' })
 
+/**
+ * A read is often a check, so its rejection must fail the call if nothing awaits it. That of another call to the host gives only a warning,
+ * and is recognized by its stack (../../machine/rejections.ts).
+ * @param {Error} error
+ */
+const rethrow = (error) => {
+  error.stack = undefined
+  throw error
+}
+
 /** @param {'object' | 'queries'} type @param {string} key @param {string} method @param {unknown[]} args */
 const begin = (type, key, method, args) => {
   try {
     // An array cannot hold undefined, but a property can be absent.
-    return read(type, key, { method, args: args.map((value) => ({ value })) })
+    return read(type, key, { method, args: args.map((value) => ({ value })) }).catch(rethrow)
   } catch (thrown) {
     const error = /** @type {Error} */ (thrown)
     if (error.code === 'ACTIONS_EXCEEDED')
