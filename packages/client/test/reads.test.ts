@@ -1,7 +1,9 @@
 // Reads of other instances on real nodes: in each thread of the sandbox, and as the client and its hooks see a refusal.
 import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'
+import { METHOD_RUNS, type MethodRun } from '@halley/model'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { Nodes } from '../../halley/test/ordered-nodes.ts'
@@ -66,6 +68,24 @@ test('reads on real nodes', async (t) => {
   await t.test('a call keeps its rows, also if it outgrows its thread between two reads', async () => {
     for (const work of [0, 0, 500_000, 0]) await project.add(work)
     assert.deepEqual(await project.list('ann'), rows)
+  })
+
+  await t.test('a watcher pays for the reads of each run, also of one that throws', async (t) => {
+    const paid: number[] = []
+    const onRun = (run: unknown) => {
+      const { path, isWatch, ms } = run as MethodRun
+      // The method itself costs far less than a read.
+      if (path === 'project/p/list' && isWatch && ms > 0.25) paid.push(ms)
+    }
+    subscribe(METHOD_RUNS, onRun)
+    t.after(() => unsubscribe(METHOD_RUNS, onRun))
+    for (const user of ['ann', 'eve']) {
+      const states = project.list.watch(user)
+      paid.length = 0
+      await states.next()
+      await states.return()
+      assert.notDeepEqual(paid, [], user)
+    }
   })
 
   await t.test('a hook shows no value after a refusal, and shows it again when that is lifted', async (t) => {

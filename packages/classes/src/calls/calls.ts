@@ -45,7 +45,7 @@ const NO_RESULT = encodeValue(null)
 
 type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
 
-type Seen = Partial<Pick<MethodChange, 'value' | 'revision' | 'error' | 'reads'>>
+type Seen = Partial<Pick<MethodChange, 'value' | 'revision' | 'error' | 'reads' | 'usage'>>
 
 export class Calls {
   readonly reads: InstanceReads
@@ -126,12 +126,14 @@ export class Calls {
     // A result is decoded only if its bytes have changed.
     const undecoded = { ...options, [DECODER]: (bytes: EncodedValue) => bytes }
     for await (const change of this.#changes(name, id, await payload, undecoded)) {
+      this.reads.charge(change, `${name}/${id}/${method}`, options.address)
       const { revision } = change
       const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
       if (change.error !== undefined) {
         const error = afterReads(methodError(change.error, method), change.reads?.length ?? 0)
-        if (PERMANENT_ERRORS.test(error.code)) throw error
+        // The error of a read may have any code, and passes when the other instance or its class changes.
         if (withdrawsValue(error)) lastResult = undefined
+        else if (PERMANENT_ERRORS.test(error.code)) throw error
         // A repetition would tell a watcher who is refused when the instance changes.
         const isKnown =
           lastError &&

@@ -8,9 +8,11 @@ import {
   type InstanceRead,
   requestOfRead,
   type SeenRead,
-  seenRead
+  seenRead,
+  type Usage
 } from '@halley/model'
-import { HalleyError, readsThrough } from '@halley/requests'
+import { READ_STEPS } from '@halley/objects'
+import { HalleyError, type MethodChange, readsThrough } from '@halley/requests'
 import type { Catalog } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 
@@ -22,6 +24,14 @@ type VersionOf = (key: string) => Promise<ClassVersion | Failure>
 
 /** A read that differs at once may do so each time, for example if the node has no room for its watch. So the reader waits this long. */
 const REPEAT_MS = 250
+
+/** Prices in milliseconds of CPU, as the gateway has them for the usage of a call. */
+const INSTRUCTION_MS = 0.000_008
+const STEP_MS = 0.000_002
+
+export function priceOfReads({ instructions, steps }: Omit<Usage, 'memory'>): number {
+  return instructions * INSTRUCTION_MS + steps * STEP_MS
+}
 
 export class InstanceReads {
   readonly #parts: ClassParts
@@ -39,6 +49,22 @@ export class InstanceReads {
     const found = await this.#versionOf(read.key)
     if ('code' in found) return { ok: false, failure: found }
     return readsThrough(this.#parts.clients.ordered).read(requestOfRead(read, found), object)
+  }
+
+  /**
+   * Charges a visitor for a run of a watched method that has read, also if its result is the same as before.
+   * @param path `CLASS/ID/METHOD`
+   */
+  charge(
+    { reads, usage, error }: Partial<Pick<MethodChange, 'reads' | 'usage' | 'error'>>,
+    path: string,
+    address: string | undefined
+  ): void {
+    if (reads === undefined || address === undefined) return
+    // A failure has no usage, and names its steps only if they are many.
+    const steps = Math.max(Number(error?.details.steps ?? 0), reads.length * READ_STEPS)
+    const ms = priceOfReads(error === undefined && usage ? usage : { instructions: 0, steps })
+    this.#parts.queries?.onPrice?.({ node: this.#parts.self, address, path, isWatch: true, ms })
   }
 
   /** Resolves when the read gives another result, when it cannot be followed any further, or when `stop` aborts. */

@@ -41,7 +41,7 @@ import {
 } from './run.ts'
 import { type Watcher, Watches, type WatchesInit } from './watches.ts'
 
-/** Errors that waiting cannot cure, so they end a watch. */
+/** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|CLASS_UNKNOWN)$/
 
 type Asked = Omit<FunctionCall, 'caller' | 'hidden'>
@@ -171,9 +171,9 @@ export class Queries {
         // A signature expires.
         this.#proven(asked, claimed)
         error = 'error' in result ? result.error : undefined
-        if (error !== undefined && PERMANENT_ERRORS.test(error.code)) throw error
         if ('value' in result) value = result.value
         else if (withdrawsValue(result.error)) value = undefined
+        else if (PERMANENT_ERRORS.test(result.error.code)) throw error
         yield error === undefined
           ? { value: decode(value as EncodedValue, 'the result') }
           : { ...(value && { value: decode(value, 'the result') }), error }

@@ -4,7 +4,7 @@ import { type Failure, seenRead } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import { nestedRead, OPEN_NETWORK, type ReadCall, resultOfRead, usageOfRead } from '@halley/objects'
 import { errorOf } from '@halley/requests'
-import type { InstanceReads } from '../calls/reads.ts'
+import { type InstanceReads, priceOfReads } from '../calls/reads.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type FunctionCall, keyOf, type ReadResult } from './run.ts'
 import type { RunContext, WatchesInit } from './watches.ts'
@@ -13,10 +13,6 @@ export interface ReadParts extends Pick<ClassParts, 'self' | 'isPrivate'> {
   readonly reads: InstanceReads
   readonly run: WatchesInit['run']
 }
-
-/** Prices in milliseconds of CPU, as the gateway has them for the usage of a call. */
-const INSTRUCTION_MS = 0.000_008
-const STEP_MS = 0.000_002
 
 export async function readFor(
   { self, isPrivate, reads, run }: ReadParts,
@@ -31,8 +27,7 @@ export async function readFor(
   const object = keyOf(reader.className)
   if (call.type === 'object') {
     const response = await reads.read(call, object)
-    const { instructions, steps } = usageOfRead(response)
-    context.charge(instructions * INSTRUCTION_MS + steps * STEP_MS)
+    context.charge(priceOfReads(usageOfRead(response)))
     const result = resultOfRead(call, response)
     if ('code' in result) return { outage: errorOf(result) }
     context.onRead?.(seenRead(call, response))

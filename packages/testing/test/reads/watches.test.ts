@@ -1,8 +1,8 @@
 // Query functions that read, and watches that follow what was read, in a simulated network.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { counterCode } from '../../../../test/support/class-code.ts'
-import { start } from './world.ts'
+import { classCode, counterCode } from '../../../../test/support/class-code.ts'
+import { CODE, start } from './world.ts'
 
 test('a query function reads instances, and the query functions of other classes', async () => {
   await using world = await start()
@@ -95,4 +95,23 @@ test('the watchers of one instance wait for their reads together, and calls keep
   await Promise.all(watches.map((watch) => watch.next()))
   await project().add('a')
   for (const list of await Promise.all(watches.map(next))) assert.deepEqual(list, ['1 before a', '1 past a'])
+})
+
+test('a watch outlasts a bad deploy of the class that it reads', async () => {
+  await using world = await start()
+  const { project, queries, next, a } = world
+  const watches = [project().list.watch(), queries().inOrg.watch('acme')]
+  const all = () => Promise.all(watches.map(next))
+  assert.deepEqual(await all(), [[], []])
+  for (const [method, code] of [
+    ['renamed() {}', 'METHOD_UNKNOWN'],
+    ['isMember(_user: number) {}', 'ARGUMENTS_INVALID'],
+    ['isMember(_user?: string) { this.visits++ }', 'METHOD_WRITES']
+  ]) {
+    const source = `export default class Org { members: string[] = []; visits = 0; ${method} }`
+    await a.classes.deploy('org', { code: await classCode(source) })
+    assert.deepEqual(await all(), Array(2).fill([code, undefined]))
+    await a.classes.deploy('org', { code: CODE.org })
+    assert.deepEqual(await all(), [[], []])
+  }
 })
