@@ -142,6 +142,28 @@ test('filters and lists', async (t) => {
     assert.deepEqual(await run.result(), [...before, 'new'])
   })
 
+  await t.test('ISO text selects the dates of a field of "with", and still selects text', async () => {
+    const owners = [new Date('2026-01-30'), new Date('2026-01-31'), '2026-01-31', undefined]
+    for (const [rank, owner] of owners.entries())
+      await set(`d${rank}`, { team: 'dated', rank, ...(owner && { owner }) })
+    for (const [owner, ids] of [
+      ['2026-01-31', 'd1,d2'],
+      [{ in: ['2026-01-30T01:00:00+01:00', null] }, 'd0,d3'],
+      [{ gte: '2026-01-30', lt: '2026-01-31' }, 'd0'],
+      [{ not: { gt: '2026-01-30' } }, 'd0,d3'],
+      [{ prefix: '2026-01-31' }, 'd2'],
+      [{ gte: '2026-01-30', lt: 'z' }, 'd2'],
+      [owners[1], 'd1']
+    ] as [IndexFilter[string], string][]) {
+      const { items } = await b.classes.query('issue', 'ranked', {
+        where: { team: 'dated' },
+        filter: { owner }
+      })
+      assert.equal(items.map(({ id }) => id).join(), ids, JSON.stringify(owner))
+    }
+    for (const rank of owners.keys()) await a.ordered.delete(`issue/d${rank}`)
+  })
+
   await t.test('a wrong condition is refused, and never widens the query', async () => {
     const numbers = (length: number) => Array.from({ length }, (_, at) => at)
     for (const [range, message] of [

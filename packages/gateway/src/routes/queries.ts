@@ -2,6 +2,7 @@
 // operators read any index directly.
 import {
   boxedFromJson,
+  dateOfText,
   type IndexDefinition,
   type IndexFilter,
   type IndexQuery,
@@ -93,7 +94,7 @@ const COUNT: RouteDescription = {
     where:
       'JSON with values for the first fields of the key, and bounds for the next one: `{"seller":"ann","price":{"gte":10}}`. `{"in":[…]}` is a list of values. A date may be ISO text. Default: all entries',
     filter:
-      'JSON with [conditions](../build/indexes.md#filters) for fields of `key` and `with`: `{"status":{"not":"sold"}}`. A date may be ISO text in a field of the key. Default: none'
+      'JSON with [conditions](../build/indexes.md#filters) for fields of `key` and `with`: `{"status":{"not":"sold"}}`. A date may be ISO text. Default: none'
   },
   statuses: { 200: 'all groups have answered' },
   answer: { count: 'the number of entries', unindexed: UNINDEXED },
@@ -208,7 +209,7 @@ async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery>
   }
 }
 
-/** Only the fields of the key have declared types. For the others, a date needs its tag. */
+/** Only the fields of the key have declared types. For the others, the filter itself takes ISO text for a date. */
 function filterWithDates(filter: unknown, types: NonNullable<IndexDefinition['types']>): unknown {
   if (!isPlainObject(filter)) return filter
   const entries = Object.entries(filter).map(([field, wanted]) => {
@@ -225,9 +226,8 @@ function withDates(value: unknown): unknown {
   if (isPlainObject(value))
     return Object.fromEntries(Object.entries(value).map(([name, bound]) => [name, withDates(bound)]))
   if (typeof value !== 'string') return value
-  const [, day = ''] = /^(\d{4}-\d\d-\d\d)(?:T[\d:.]{5,18}(?:Z|[+-]\d\d:\d\d))?$/.exec(value) ?? []
-  // JavaScript would read February 30 as a day in March.
-  if (new Date(day).toJSON()?.startsWith(day) && !Number.isNaN(Date.parse(value))) return new Date(value)
+  const date = dateOfText(value)
+  if (date !== undefined) return date
   throw invalid(
     `${JSON.stringify(value.slice(0, 64))} is not a date such as 2026-01-31 or 2026-01-31T12:00:00Z`
   )

@@ -97,13 +97,21 @@ export function compileFilter(definition: IndexDefinition, filter: unknown): (it
       checkedKey(field, value, Object.hasOwn(types, field) ? types[field] : undefined, 0)
     const condition = isPlainObject(wanted) ? wanted : { in: [wanted] }
     const { in: list, not, ...bounds } = condition
-    const listed = isValueList(condition) ? new Set(listedValues(field, list).map(keyOf)) : undefined
+    const values = isValueList(condition) ? listedValues(field, list) : undefined
     const isExcluded = Object.hasOwn(condition, 'not') ? testOfCondition(field, not) : undefined
-    const span = spanOfBounds(field, bounds, '', keyOf)
-    const asksForValue = listed !== undefined || Object.values(bounds).some((bound) => bound !== undefined)
-    // In a position, an id follows the key.
-    const isWanted = (key: string): boolean => (listed?.has(key) ?? true) && isInSpan(`${key}\0`, span)
-    return (keys) => (!asksForValue || keys.some(isWanted)) && !isExcluded?.(keys)
+    const given = Object.values(bounds).filter((bound) => bound !== undefined)
+    const testWith = (encode: typeof keyOf) => {
+      const listed = values && new Set(values.map(encode))
+      const span = spanOfBounds(field, bounds, '', encode)
+      // In a position, an id follows the key.
+      return (key: string): boolean => (listed?.has(key) ?? true) && isInSpan(`${key}\0`, span)
+    }
+    const readings = [testWith(keyOf)]
+    // JSON has no dates, and a field of `with` has no declared type. So ISO text also stands for its date.
+    if (!Object.hasOwn(types, field) && bounds.prefix === undefined && given.every(dateOfText))
+      readings.push(testWith((value) => keyOf(dateOfText(value) ?? value)))
+    const asksForValue = values !== undefined || given.length > 0
+    return (keys) => (!asksForValue || readings.some((test) => keys.some(test))) && !isExcluded?.(keys)
   }
 
   const test = testOfFields(filter)
@@ -115,6 +123,15 @@ export function compileFilter(definition: IndexDefinition, filter: unknown): (it
       return keys
     })
   }
+}
+
+/** The date that a text such as 2026-01-31 or 2026-01-31T12:00:00Z names. Undefined for any other value. */
+export function dateOfText(value: unknown): Date | undefined {
+  if (typeof value !== 'string') return undefined
+  const [, day = ''] = /^(\d{4}-\d\d-\d\d)(?:T[\d:.]{5,18}(?:Z|[+-]\d\d:\d\d))?$/.exec(value) ?? []
+  const date = new Date(value)
+  // JavaScript would read February 30 as a day in March.
+  return new Date(day).toJSON()?.startsWith(day) && !Number.isNaN(date.getTime()) ? date : undefined
 }
 
 /** What cannot be a key, such as an object, equals no value and lies in no range. */
