@@ -35,9 +35,10 @@ export type {
   VersionView
 } from './classes/api.ts'
 export { Arrivals } from './classes/arrivals.ts'
-export { CATALOG_KEY, classesWithUniqueIndexes } from './classes/catalog.ts'
+export { CATALOG_KEY } from './classes/catalog.ts'
 export { NodeClasses } from './classes/classes.ts'
 export { mentionsCache } from './classes/mentions-cache.ts'
+export { type NewerClass, newerClasses } from './classes/newer-features.ts'
 export { objectOf, queriesOf } from './classes/object.ts'
 export { proveOwner } from './classes/owners.ts'
 export type { ClassParts, Scan, StoredVersion } from './classes/parts.ts'

@@ -45,6 +45,6 @@ test('the dry run and the status name duplicates, and a downgrade names the clas
   await nodes.stop()
 
   const refused = await captured('downgrade', nodes.folderOf('a'))
-  assert.match(refused.err, /have a unique index.*\n {2}user\n.*DOWNGRADE_UNSAFE/s)
+  assert.match(refused.err, /what 0\.3\.0 lacks:\n {2}user: a unique index\n.*DOWNGRADE_UNSAFE/s)
   assert.equal((await captured('downgrade', nodes.folderOf('a'), '--force')).code, 0)
 })

@@ -137,9 +137,9 @@ export {
   saveCopy,
   surveyCopies
 } from './backup/folder.ts'
+export { findNewerClasses } from './backup/newer-classes.ts'
 export { findNewerRuns } from './backup/newer-runs.ts'
 export type { Cut, CutOptions } from './backup/snapshot.ts'
-export { findUniqueClasses } from './backup/unique-classes.ts'
 export type { RepairReport } from './driver/operator-requests.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
 export type { LogEvent } from './health/event-monitor.ts'

@@ -10,7 +10,7 @@ import { eventually, until } from '../../../test/support/wait.ts'
 import { announces } from '../../membership/test/older-peers.ts'
 import { Recorder } from '../../network/test/recorder.ts'
 import { startNode } from '../../network/test/world.ts'
-import { downgradeFolder, findOversized } from '../src/index.ts'
+import { downgradeFolder, findNewerClasses, findOversized } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
 const KINDS = 'export default class Kinds { of(one, other) { return [typeof one, other] } }'
@@ -156,7 +156,7 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
   assert.deepEqual(await finish('upgraded'), ['DOMException', LATEST_RULES])
 })
 
-test('a folder names the classes and objects whose globals a release before 0.3.0 lacks', async () => {
+test('a folder names the classes and objects that use what an earlier release lacks', async () => {
   await using nodes = new Nodes({})
   await nodes.start('abc')
   await nodes.found()
@@ -171,20 +171,38 @@ test('a folder names the classes and objects whose globals a release before 0.3.
       static async ones() { return count(Finder, 'n', { filter: { n: 1 } }) }
     }`)
   await nodes.at('a').classes.deploy('finder', { code: finder })
+  const hall = await classCode(`import { Room } from 'halley-dht/object'
+    const options = { graceMs: 1_000 }
+    export default class Hall extends Room { static roomOptions = options }`)
+  await nodes.at('a').classes.deploy('hall', { code: hall })
+  // Only a version that still has instances counts.
+  for (const [name, percent] of [
+    ['mended', 100],
+    ['partly', 50]
+  ] as const) {
+    await nodes.at('a').classes.deploy(name, { code: finder })
+    await nodes.at('a').classes.deploy(name, { code, percent })
+  }
   await nodes.at('a').classes.deploy('till', { code })
   await nodes.at('a').put('tag', { code: object })
   await nodes.at('a').put('sorted', { code: sorts })
   // A node fetches the sources in the background, and stores the catalog after them.
   await until(
     () =>
-      ['class catalog', 'class Shop', 'class Reader', 'class Finder'].every((text) =>
+      ['class catalog', '"till"', 'class Shop', 'class Reader', 'class Finder'].every((text) =>
         Buffer.concat([...nodes.at('a').copy()]).includes(text)
       ),
     'a to store the classes'
   )
   await nodes.stop()
-  const { newerGlobals, readers, filtering } = await findOversized(nodes.folderOf('a'))
-  assert.deepEqual([newerGlobals, readers, filtering], [['Shop', 'tag'], ['Reader'], ['Finder']])
+  assert.deepEqual((await findOversized(nodes.folderOf('a'))).newerGlobals, ['Shop', 'tag'])
+  const newer = await findNewerClasses(nodes.folderOf('a'))
+  assert.deepEqual(newer.map(({ name, features }) => `${name}: ${features}`).sort(), [
+    'finder: filters or lists of values',
+    'hall: a grace period',
+    'partly: filters or lists of values',
+    'reader: reads of other instances'
+  ])
 })
 
 test('a node of 0.2.0 is refused, and the log and the health name the release to install first', async (t) => {

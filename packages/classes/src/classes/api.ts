@@ -199,6 +199,8 @@ export interface VersionView {
   readonly isRolledBack?: true
   /** It has changed an index, and all groups have built the new one. */
   readonly isIndexed?: true
+  /** It is a room with a grace period. */
+  readonly hasGrace?: true
   /** The indexes that it declares, if any. */
   readonly indexes?: IndexDefinitions
 }

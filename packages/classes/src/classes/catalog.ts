@@ -18,7 +18,6 @@ import {
 import type { WriteResult } from '@halley/requests'
 import { HalleyError } from '@halley/requests'
 import { CatalogLease } from './catalog-lease.ts'
-import { uniqueIdsOf } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, imported, isClassRecord, latestOf, takesCalls, targetOf } from './record.ts'
 
@@ -218,12 +217,10 @@ export class Catalog {
   }
 }
 
-/** The names of the classes with a unique index. @param cached a node's copy of the catalog, as it is on the disk */
-export function classesWithUniqueIndexes(cached: string): string[] {
-  const records = [...recordsOf((JSON.parse(cached) as { records: object }).records)]
-  return records.flatMap(([name, record]) =>
-    takesCalls(record) && uniqueIdsOf(name, record).size > 0 ? name : []
-  )
+/** The records in a node's own copy of the catalog, if it has one. */
+export function cachedRecords(cached: (name: string) => string | undefined): Records {
+  const text = cached(CACHE_KEY)
+  return text === undefined ? new Map() : recordsOf((JSON.parse(text) as { records: object }).records)
 }
 
 /** @param own the record before the import */

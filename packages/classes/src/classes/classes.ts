@@ -50,6 +50,7 @@ import { withDuplicates } from './duplicates.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
+import { namesSignals } from './newer-features.ts'
 import { openWarnings, partialMark } from './open-network.ts'
 import { checkOwner, newOwner } from './owners.ts'
 import type { ClassParts } from './parts.ts'
@@ -270,13 +271,13 @@ export class NodeClasses {
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
     const reply =
       'reply' in outcome && outcome.reply !== undefined ? decodeValue(outcome.reply, 'the reply') : null
-    const { ordered, methods, queries = [], indexes } = { ...(reply as Partial<Description>) }
+    const { ordered, methods, queries = [], indexes, hasGrace } = { ...(reply as Partial<Description>) }
     if (indexes !== undefined && ordered === false)
       throw new HalleyError(
         'CODE_INVALID',
         'only an ordered class can have indexes, and this one is always-writable'
       )
-    if (Object(reply).hasGrace && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
+    if (hasGrace && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
       throw new HalleyError(
         'CODE_INVALID',
         'the room has a grace period, which a member of the cluster would ignore, because it runs Halley 0.3.0. Update all nodes first; "halley status" shows their versions'
@@ -286,15 +287,20 @@ export class NodeClasses {
         'INDEX_UNSUPPORTED',
         'a query of the class has a filter or a list of values, and a member of the cluster runs Halley 0.3.0, which would refuse it. Update all nodes first; "halley status" shows their versions'
       )
-    const namesSignals = isWorkflow(source) && /\bcomet\d*\.receive\(\[/.test(source)
-    if (namesSignals && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
+    if (namesSignals(source) && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
       throw new HalleyError(
         'CODE_INVALID',
         'the workflow gives comet.receive() several names, and a member of the cluster runs Halley 0.3.0, which takes one. Update all nodes first; "halley status" shows their versions'
       )
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))
-      return { ordered, methods, ...indexed, ...(isWorkflow(source) && { isWorkflow: true }) }
+      return {
+        ordered,
+        methods,
+        ...indexed,
+        ...(hasGrace && { hasGrace: true }),
+        ...(isWorkflow(source) && { isWorkflow: true })
+      }
     throw new HalleyError(
       'CODE_INVALID',
       'this is not the code of a class. Write "export default class", and read the file with readObject or deploy it with "halley deploy"'

@@ -10,7 +10,7 @@ import {
   parseIndexDefinitions
 } from '@halley/model'
 import type { VersionView } from './api.ts'
-import { type ClassRecord, latestOf, takesCalls } from './record.ts'
+import { type ClassRecord, latestOf, servingVersionsOf, takesCalls } from './record.ts'
 
 /** One definition of an index. */
 export interface Variant {
@@ -56,8 +56,7 @@ export function variantsOf(className: string, record: ClassRecord): Variants {
 
 /** An index is unique for all instances while the latest or the stable version says so. */
 export function uniqueIdsOf(className: string, record: ClassRecord): ReadonlySet<string> {
-  const versions = record.versions.filter((one) => one === latestOf(record) || one.version === record.stable)
-  const definitions = versions.flatMap((version) => Object.values(definitionsOf(version)))
+  const definitions = servingVersionsOf(record).flatMap((version) => Object.values(definitionsOf(version)))
   return new Set(
     definitions.filter(({ unique }) => unique).map((definition) => indexId(className, definition))
   )

@@ -49,7 +49,7 @@ export const MAX_REPORTED_FAILURES = 20
 
 /** What the code of a class says about itself. */
 export type Description = Pick<ClassView, 'ordered' | 'isWorkflow' | 'methods' | 'queries'> &
-  Pick<VersionView, 'indexes'>
+  Pick<VersionView, 'indexes' | 'hasGrace'>
 
 /** Versions that stay available for a rollback, although no instance has them. */
 const KEPT_VERSIONS = 10
@@ -103,6 +103,11 @@ export function latestOf({ versions }: Pick<ClassView, 'versions'>): VersionView
   return versions.at(-1) as VersionView
 }
 
+/** The latest version and, during a rollout to a share, the stable one. */
+export function servingVersionsOf(record: ClassRecord): VersionView[] {
+  return record.versions.filter((one) => one === latestOf(record) || one.version === record.stable)
+}
+
 export function takesCalls(
   record: ClassRecord | undefined
 ): record is ClassRecord & { state: 'current' | 'upgrading' } {
@@ -137,12 +142,12 @@ export function versionReader({
 /** The record after a deploy. @throws HalleyError CODE_INVALID, REQUEST_INVALID */
 export function deployed(
   before: ClassRecord | undefined,
-  { ordered, isWorkflow, methods, queries, indexes }: Description,
+  { ordered, isWorkflow, methods, queries, indexes, hasGrace }: Description,
   { hash, deployedAt }: Omit<VersionView, 'version'>,
   percent: number
 ): ClassRecord {
   const version = before === undefined ? 1 : latestOf(before).version + 1
-  const added = { version, hash, deployedAt, ...(indexes && { indexes }) }
+  const added = { version, hash, deployedAt, ...(indexes && { indexes }), ...(hasGrace && { hasGrace }) }
   const described = { ordered, methods, ...(isWorkflow && { isWorkflow }), ...(queries && { queries }) }
   if (before === undefined || before.state === 'removed')
     return {

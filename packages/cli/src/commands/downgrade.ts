@@ -13,36 +13,33 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
     .argument('<folder>', 'data folder that no node uses')
     .option(
       '--force',
-      'continue although runs of workflows or unique indexes may fail on 0.3.0, or versions before it would remove large objects'
+      'continue although runs of workflows or classes may fail on 0.3.0, or versions before it would remove large objects'
     )
     .action(async (folder: string, { force }: { force?: boolean }) => {
       if (!hasDatabase(folder))
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
       // Loaded only here, because other commands need no database.
-      const { downgradeFolder, findNewerRuns, findOversized, findUniqueClasses } = await import('halley')
+      const { downgradeFolder, findNewerRuns, findOversized, findNewerClasses } = await import('halley')
       const runs = await findNewerRuns(folder)
-      const classes = await findUniqueClasses(folder)
+      const classes = await findNewerClasses(folder)
       const newer = [
         ...listed('These runs have begun under rules that 0.3.0 lacks:', runs),
-        ...listed('These classes have a unique index, which 0.3.0 lacks:', classes)
+        ...listed(
+          'These classes use what 0.3.0 lacks:',
+          classes.map(({ name, features }) => `${name}: ${features.join(', ')}`)
+        )
       ]
       if (newer.length > 0) terminal.err(newer.join('\n'))
       if (classes.length > 0 && !force) {
         const message =
-          'version 0.3.0 would accept duplicates in these classes and fail their queries, so nothing was changed; start the node and deploy them without "unique", or add --force'
-        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: classes })
+          'these classes would fail or break their rules on version 0.3.0, so nothing was changed; start the node and deploy them without what is listed, or add --force'
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: classes.map(({ name }) => name) })
       }
       if (runs.length > 0 && !force) {
         const message = `version 0.3.0 may replay ${plural(runs.length, 'run')} differently, so nothing was changed; start the node and finish or cancel what is listed, or add --force`
         throw new CliError('DOWNGRADE_UNSAFE', message, { keys: runs })
       }
       const oversized = await findOversized(folder)
-      const { readers = [], filtering = [] } = oversized
-      const failing = [
-        ...listed('Versions of these classes read other instances, which fails on 0.3.0:', readers),
-        ...listed('Versions of these classes query with filters or lists, which fails on 0.3.0:', filtering)
-      ]
-      if (failing.length > 0) terminal.err(failing.join('\n'))
       const losses = await lossesBefore030(folder, oversized)
       if (losses.length > 0) terminal.err(['Do not go back further than 0.3.0.', ...losses].join('\n'))
       const keys = oversized.objects

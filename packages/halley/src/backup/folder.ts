@@ -4,10 +4,8 @@ import { wallMs } from '@halley/clock'
 import {
   CLASS_BYTES,
   classNameOf,
-  hasFilters,
   hasIntl,
   hasLargeValue,
-  hasReads,
   hasValueTypes,
   isLargeObject,
   isWorkflow,
@@ -213,10 +211,6 @@ export interface Oversized {
   readonly workflows?: readonly string[]
   /** The names of classes, and the keys of objects, whose code needs `Intl`, `crypto.subtle` or `onRequest`. Earlier versions lack these. */
   readonly newerGlobals?: readonly string[]
-  /** The names of classes that read other instances, which versions before 0.4.0 cannot do. */
-  readonly readers?: readonly string[]
-  /** The names of classes whose queries have filters or lists of values, which those versions refuse. */
-  readonly filtering?: readonly string[]
 }
 
 /**
@@ -237,16 +231,12 @@ export async function findOversized(folder: string): Promise<Oversized> {
     }
     const classes = classesIn(storage, (source) => Buffer.byteLength(source) > CLASS_BYTES)
     const workflows = classesIn(storage, isWorkflow)
-    const readers = classesIn(storage, hasReads)
-    const filtering = classesIn(storage, hasFilters)
     return {
       objects,
       values,
       ...(classes.length > 0 && { classes }),
       ...(workflows.length > 0 && { workflows }),
-      ...(newerGlobals.length > 0 && { newerGlobals }),
-      ...(readers.length > 0 && { readers }),
-      ...(filtering.length > 0 && { filtering })
+      ...(newerGlobals.length > 0 && { newerGlobals })
     }
   } catch (error) {
     throw publicError(error)
