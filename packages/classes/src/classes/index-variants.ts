@@ -55,7 +55,7 @@ export function variantsOf(className: string, record: ClassRecord): Variants {
 }
 
 /** An index is unique for all instances while the latest or the stable version says so. */
-export function uniqueIdsOf(className: string, record: ClassRecord): ReadonlySet<string> {
+function uniqueIdsOf(className: string, record: ClassRecord): ReadonlySet<string> {
   const definitions = servingVersionsOf(record).flatMap((version) => Object.values(definitionsOf(version)))
   return new Set(
     definitions.filter(({ unique }) => unique).map((definition) => indexId(className, definition))
