@@ -95,7 +95,7 @@ export const LIBRARY_ERRORS = {
   },
   CLEANUP_ABANDONED: {
     means:
-      'a forced or a second cancellation has ended the run before its cleanup had finished. This is its `cleanupError`',
+      'a forced or a second cancellation has ended the run before its cleanup had finished, or the cleanup was refused a wait or a request. This is its `cleanupError`',
     advice: '`halley run show` lists the steps that it has made. Undo the rest by hand.'
   },
   RUN_NOT_FAILED: {

@@ -72,6 +72,17 @@ export const STYLES = {
       await Promise.allSettled(undo.map((step) => step()))
       throw error
     }`,
+  machine: `let state = 'stock'
+    while (state !== 'done')
+      try {
+        switch (state) {
+          case 'stock': await post('stock'); state = 'charge'; break
+          case 'charge': await charge(); state = 'ledger'; break
+          case 'ledger': await approval(); await post('ledger'); state = 'done'; break
+          case 'refund': await refund(); state = 'release'; break
+          case 'release': await post('stock', -1); state = 'done'
+        }
+      } catch { state = state === 'ledger' ? 'refund' : 'release' }`,
   branches: `const end = Promise.withResolvers()
     const hold = async (take, undo) => { await take(); try { await end.promise } catch (error) { await post('note', 0); await undo(); throw error } }
     const decide = async () => { await approval(); await post('ledger'); end.resolve() }

@@ -31,7 +31,7 @@ test('the books of a payment balance, in each style and at whichever step it is 
 test('they also balance with an SDK, which retries the refund', (t) =>
   cancelAtEveryStep(t, { saga: STYLES.saga }, true))
 
-/** Starts a run for each piece of code, cancels them after a second, and returns what each has logged. */
+/** Starts a run for each piece of code, cancels them after a second, and returns what each has logged, and its `cleanupError`. */
 async function linesAfterCancel(t: TestContext, pieces: Record<string, string>) {
   const functions = Object.entries(pieces).map(([name, body]) => `async ${name}() { ${body} }`)
   const more = 'const delay = (ms) => new Promise((resolve) => setTimeout(resolve, ms))'
@@ -49,8 +49,9 @@ async function linesAfterCancel(t: TestContext, pieces: Record<string, string>) 
   await network.advance('7s')
   const found: Record<string, string> = {}
   for (const id of ids) {
-    assert.ok((await node.workflow('flow', id).status()).endedAt, id)
-    found[id] = (await lines(id)).join()
+    const { endedAt, cleanupError } = await node.workflow('flow', id).status()
+    assert.ok(endedAt, id)
+    found[id] = [...(await lines(id)), ...(cleanupError ? [cleanupError.code] : [])].join()
   }
   return found
 }
@@ -88,6 +89,15 @@ test('a cancelled run begins no new work, although its code swallows errors', as
       await next(3)`,
     retries: `${send}; for (const ms of [1, 1e9, 1e9]) try { return await send() } catch { await delay(ms) }`,
     optional: `${send}; try { await send().catch(() => {}); await log.add('next') } catch (error) { throw error }`,
+    again: `${send}; const retry = async (left) => { try { await send() } catch { await delay(1); return retry(left - 1) } }
+      await retry(3)`,
+    againAsleep: `${send}; const retry = async () => { try { await log.refuse() } catch { await comet.sleep('1m'); return await retry() } }
+      await retry()`,
+    chained: `${send}; const retry = () => send().catch(() => retry()); await retry()`,
+    flagged: `${send}; let isRetry = false; for (let at = 0; at < 9; at++) try { if (isRetry) await delay(4000); await send() } catch { isRetry = true }`,
+    sameState: `${send}; let state = 'send'
+      for (let at = 0; at < 9; at++) try { if (state === 'send') await send(); else await delay(1); state = 'send' } catch { state = 'pause' }`,
+    table: `${send}; const jobs = [send, send, send]; let at = 0; while (at < 3) { try { await jobs[at]() } catch { failed++ } at = at + 1 }`,
     beside: `await Promise.allSettled([comet.sleep('1d').finally(() => delay(3000)), delay(2000).then(() => log.add('item'))])`
   }
   assert.deepEqual(await linesAfterCancel(t, pieces), each(pieces, ''))
@@ -106,9 +116,101 @@ test('compensation after a catch block runs, and so does cleanup that was under 
     leftTimer: `await Promise.all([comet.sleep('1d'), delay(1e9).finally(async () => { ${undo} })])`,
     leftHandler: `await Promise.all([comet.sleep('1d'), log.refuse().catch(() => held().then(held).then(() => log.add('undone')))])`,
     timedOut: `try { await comet.sleep('1d') } finally { await Promise.race([log.add('undone'), delay(1e9)]) }`,
+    thenable: `const result = comet.receive('a').catch(() => 'failed'); await { then: (...both) => result.then(...both) }; ${undo}`,
+    lastAttempt: `for (let at = 1; ; at++) try { await comet.receive('a') } catch (error) { if (at === 3) { ${undo}; throw error } }`,
+    namesake: `const undo = () => log.add('undone'); await { async undo() { try { await comet.receive('a') } catch { await undo() } } }.undo()`,
+    otherCall: `const call = async (isUndo) => { try { if (isUndo) ${undo}; else await comet.receive('a') } catch { await call(true) } }
+      await call(false)`,
     paused: `try { await log.refuse() } catch { await delay(1e9); ${undo} }`
   }
   assert.deepEqual(await linesAfterCancel(t, pieces), each(pieces, 'undone'))
+})
+
+test('a state machine compensates in its next rounds', async (t) => {
+  const undo = "await log.add('undone')"
+  const table = `const table = { wait: () => comet.receive('a'), fail: () => log.refuse(), hold: () => held().then(() => 'undo'), undo: async () => { ${undo} } }`
+  const pieces = {
+    tested: `let isFailed = false; for (;;) { if (isFailed) { ${undo}; return } try { await comet.receive('a') } catch { isFailed = true } }`,
+    table: `${table}; let state = 'wait'; while (state) try { state = await table[state]() } catch { state = 'hold' }`,
+    underWay: `${table}; let state = 'fail'; while (state) try { state = await table[state]() } catch { state = 'hold' }`,
+    reducer: `${table}; const step = (state) => table[state](); let state = 'wait'
+      while (state) try { state = await step(state) } catch { state = 'undo' }`,
+    callback: `${table}; let state = 'wait'; while (state) state = await table[state]().catch(() => 'undo')`,
+    union: `${table}; this.state = { kind: 'wait' }
+      while (this.state.kind) {
+        const next = table[this.state.kind]
+        await comet.workflow('flow', 'tested').status()
+        try { this.state = { kind: await next() } } catch { this.state = { kind: 'undo' } }
+      }`,
+    field: `const job = { kind: 1 }; let isFailed = false
+      while (job.kind) try { if (job.kind && isFailed) return log.add('undone'); if (job.kind) await comet.receive('a') }
+        catch { isFailed = true; void ((kind) => { kind = 'local' })() }`,
+    endless: `${table}; let state = 'wait'; for (let at = 0; at < 9; at++) try { await table[state](); state = 'wait' } catch { state = 'undo' }`
+  }
+  assert.deepEqual(await linesAfterCancel(t, pieces), each(pieces, 'undone'))
+})
+
+test('cleanup sleeps between its steps, and a backoff of new work ends at once', async (t) => {
+  const helpers = `let tries = 0; const refund = () => (++tries < 3 ? log.refuse() : log.add('undone'))
+    const retry = async () => { for (;;) try { return await refund() } catch { await comet.sleep(900) } }
+    const again = async () => { try { await refund() } catch { await comet.sleep(900); return again() } }
+    const backOff = async (round) => { const ms = round * 60_000; await comet.sleep(ms) }`
+  const cancelled = (cleanup: string) => `${helpers}; try { await comet.receive('a') } finally { ${cleanup} }`
+  const sleeping = {
+    loop: cancelled('await retry()'),
+    recursion: cancelled('await again()'),
+    timeout: cancelled("await Promise.race([comet.sleep('1m'), held()]); await log.add('undone')"),
+    between: cancelled("await held(); await comet.sleep('1s'); await log.add('undone')"),
+    underWay: `${helpers}; try { await log.refuse() } catch (error) { await retry(); throw error }`,
+    afterCatch: `${helpers}; await comet.receive('a').catch(() => {}); await retry()`,
+    inBatch: `${helpers}; for (const at of [1, 2]) try { await comet.receive('a') } catch { await retry() }`
+  }
+  const ending = {
+    noted: "for (;;) try { await log.refuse() } catch { await held(); await comet.sleep('1m') }",
+    helper: `${helpers}; for (;;) try { await comet.receive('a') } catch { await backOff(1) }`,
+    continued:
+      "for (;;) try { await log.refuse() } catch { if (log) { await comet.sleep('1m'); continue } await held() }",
+    callback: "for (;;) await log.refuse().catch(() => comet.sleep('1m'))",
+    polling: "for (;;) { try { await held() } catch {} await comet.sleep('1m') }",
+    laterPolling:
+      "try { await comet.receive('a') } catch {} for (;;) { await held(); await comet.sleep('1m') }",
+    newCard: "for (;;) try { await log.refuse() } catch { await comet.receive('card') }"
+  }
+  assert.deepEqual(await linesAfterCancel(t, { ...sleeping, ...ending }), {
+    ...each(sleeping, 'undone'),
+    ...each(ending, '')
+  })
+})
+
+test('cleanup that is cut short or throws is shown, and an error that it passes on is not', async (t) => {
+  const cancelled = (cleanup: string) =>
+    `try { await comet.receive('a') } catch { ${cleanup}; await log.add('next') }`
+  const cut = {
+    first: cancelled("await comet.sleep('1s')"),
+    long: cancelled("await held(); await comet.sleep('3d')"),
+    signal: cancelled("await comet.receive('refunded')"),
+    stuck: cancelled('await new Promise(() => {})'),
+    underWay: "try { await log.refuse() } catch { await comet.sleep('1m'); await log.add('next') }"
+  }
+  const decline = "await held(); throw Object.assign(new Error('declined'), { code: 'NO' })"
+  const passed = {
+    plain: decline,
+    rethrown: `try { ${decline} } catch (error) { await held(); throw error }`,
+    wrapped: `try { ${decline} } catch (cause) { await held(); throw new Error('failed', { cause }) }`,
+    earlier: 'try { await log.refuse() } finally { await held() }',
+    chained: `await (async () => { ${decline} })().catch((error) => held().then(() => { throw error }))`
+  }
+  const failed = {
+    inner: `try { await (async () => { try { await comet.receive('a') } finally { ${decline} } })() } finally { await held() }`,
+    afterCatch: `await (async () => { try { await comet.receive('a') } catch {} ${decline} })()`,
+    main: `try { await comet.receive('a') } catch {} ${decline}`,
+    callback: `await comet.receive('a').catch(() => held().then(() => { throw Object.assign(new Error(), { code: 'NO' }) }))`
+  }
+  assert.deepEqual(await linesAfterCancel(t, { ...cut, ...passed, ...failed }), {
+    ...each(cut, 'CLEANUP_ABANDONED'),
+    ...each(passed, ''),
+    ...each(failed, 'NO')
+  })
 })
 
 test('cleanup may repeat an interrupted request, but only under its key', async (t) => {
@@ -121,6 +223,7 @@ test('cleanup may repeat an interrupted request, but only under its key', async 
     try { await book() } catch {
       await log.add(await book({ 'Idempotency-Key': 'another' }).catch(({ code }) => code))
       await log.add(await book())
+      await log.add(await book({ 'Idempotency-Key': 'another' }))
     }`,
     { servers: { 'https://out.test': answer }, cacheLoss: 1 }
   )
@@ -128,8 +231,10 @@ test('cleanup may repeat an interrupted request, but only under its key', async 
   await network.advance('1s')
   await run.cancel()
   await network.advance('6s')
-  assert.deepEqual(await lines(), ['RUN_CANCELLED', 'booked'])
-  assert.deepEqual(keys, [keys[0], keys[0]])
+  assert.deepEqual(await lines(), ['RUN_CANCELLED', 'booked', 'booked'])
+  assert.deepEqual(keys, [keys[0], keys[0], 'another'])
+  assert.match((await run.status()).cleanupError?.message ?? '', /only with the same Idempotency-Key/)
+  assert.match(JSON.stringify(network.ordered.logs('flow/one')), /interrupted POST .* may have taken effect/)
 })
 
 test('steps that were waiting for their turn are never sent', async (t) => {

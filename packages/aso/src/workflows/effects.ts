@@ -7,13 +7,21 @@ export function isFunction(node: Node): node is FunctionNode {
 }
 
 /** Whether the node or a part of it passes the test. Functions within it are not entered. */
-function contains(root: Node, test: (node: Node) => boolean): boolean {
+export function contains(root: Node, test: (node: Node) => boolean): boolean {
   const waiting = [root]
   for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
     if (test(node)) return true
     if (!isFunction(node)) for (const child of childrenOf(node)) waiting.push(child)
   }
   return false
+}
+
+/** The node and all of its parts. */
+export function partsOf(root: Node, entersFunctions = false): Node[] {
+  const parts = [root]
+  for (const node of parts)
+    if (entersFunctions || !isFunction(node)) for (const child of childrenOf(node)) parts.push(child)
+  return parts
 }
 
 export function awaits(root: Node): boolean {

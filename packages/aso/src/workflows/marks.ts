@@ -20,17 +20,20 @@ import {
   isFunction,
   isInert,
   onlyWaits,
+  partsOf,
   testsOutcome
 } from './effects.ts'
+import { isWait, leaves, machineOf, type Named, pausesIn, retriesIn } from './repeats.ts'
 
 const MARKS = '__halley'
 const FRAME = '__frame'
+const THREW = `catch(__error){throw ${FRAME}.threw(__error)}`
 
 /** Under the first rules, and on a node of 0.3.0, the marks do nothing, and add no promise job. */
 export const MARKS_BANNER =
   `var ${MARKS}=${RUN}.marks??((same,frame={})=>{` +
-  'for(const name of"wait follow each begin end caught attempt passed loop round exit".split(" "))frame[name]=same;' +
-  'return{call:(site,hasCode,args,body)=>body(frame,...args),frame:()=>frame,promise:(executor)=>new Promise(executor),callback:same}' +
+  'for(const name of"wait follow each begin end pause threw caught attempt passed loop round turn branch giveUp exit".split(" "))frame[name]=same;' +
+  'return{call:(site,hasCode,args,body)=>body(frame,...args),frame:()=>frame,promise:(executor)=>new Promise(executor),callback:same,retry:(call)=>call()}' +
   '})((value)=>value);'
 
 /** Where a node stands, within its nearest function. */
@@ -39,6 +42,8 @@ interface Place {
   readonly isOwn: boolean
   /** That function, if it has a frame. */
   readonly marked?: FunctionNode | undefined
+  /** That function, marked or not. */
+  readonly named?: Named | undefined
   readonly isInTry?: boolean
   /** In the block of a `try` whose `catch` handles errors. */
   readonly isGuarded?: boolean
@@ -62,6 +67,7 @@ class Marker {
   readonly #hasNativePromise: boolean
   /** The texts around the nodes that are still to be visited, the outermost first. */
   readonly #wrappers = new Map<Node, [before: string, after: string][]>()
+  readonly #retries = new Set<Node>()
   #sites = 0
 
   constructor(code: string, hasNativePromise: boolean) {
@@ -101,7 +107,8 @@ class Marker {
   #mark(node: Node, place: Place): ((child: Node) => Partial<Place>) | undefined {
     if (isFunction(node)) return this.#markFunction(node, place)
     const { parent, isOwn, marked, isInTry = false, isGuarded } = place
-    if (isOwn && node.type === 'CallExpression') this.#markCallbacks(node)
+    if (this.#retries.has(node)) this.#wrap(node, `${MARKS}.retry(()=>`, ')')
+    if (isOwn && node.type === 'CallExpression') this.#markCallbacks(node, place)
     if (marked === undefined) return undefined
     if (node.type === 'AwaitExpression') {
       const use = parent.type === 'ExpressionStatement' ? (isGuarded ? 2 : 1) : 0
@@ -123,7 +130,10 @@ class Marker {
     // Code finds the class of async functions by means of an empty one.
     const isEmpty = body.type === 'BlockStatement' && body.body.length === 0
     const marked = node.async && (isOwn ? !isEmpty : awaits(body)) ? node : undefined
-    const inner = { marked, isInTry: false, isGuarded: false, isInLoop: false }
+    const id = 'id' in node ? node.id : undefined
+    const name = ('key' in node ? keyOf(node) : (id?.name ?? impliedName(parent))) ?? ''
+    const path = id || parent.type === 'VariableDeclarator' ? name : `this.${name}`
+    const inner = { marked, named: { path, node }, isInTry: false, isGuarded: false, isInLoop: false }
     const within = (child: Node) => ('key' in node && child === node.key ? {} : inner)
     if (marked === undefined) return within
     const site = isOwn ? ++this.#sites : 0
@@ -135,11 +145,10 @@ class Marker {
     const counted = params.findIndex(({ type }) => type === 'AssignmentPattern' || type === 'RestElement')
     const names = params.slice(0, counted < 0 ? undefined : counted).map((_, at) => `${MARKS}${at}`)
     const call = `${MARKS}.call(${site},${!onlyWaits(node)},`
-    const id = 'id' in node ? node.id : undefined
     const open = this.#code.indexOf('(', ('key' in node ? node.key : id)?.end ?? node.start ?? 0)
     // The inner function gets the name, for stacks.
-    const name = JSON.stringify(('key' in node ? keyOf(node) : (id?.name ?? impliedName(parent))) ?? '')
-    const [before, after] = [`{[${name}]:`, `}[${name}])`]
+    const key = JSON.stringify(name)
+    const [before, after] = [`{[${key}]:`, `}[${key}])`]
     if (node.type === 'ArrowFunctionExpression') {
       const all = [...names, `...${MARKS}_`]
       this.#wrap(node, `(${all})=>${call}[${all}],${before}`, after)
@@ -162,7 +171,7 @@ class Marker {
       this.#insert(start, `${MARKS}.promise`, 'new Promise'.length)
   }
 
-  #markCallbacks({ callee, arguments: given }: CallExpression): void {
+  #markCallbacks({ callee, arguments: given }: CallExpression, place: Place): void {
     const isMethod = callee.type === 'MemberExpression' && !callee.computed
     const name = isMethod && callee.property.type === 'Identifier' ? callee.property.name : ''
     if (!['then', 'catch', 'finally'].includes(name)) return
@@ -170,11 +179,27 @@ class Marker {
       if (callback.type === 'SpreadElement') return
       const isHandler = name !== 'then' || at > 0
       const hasNoEffects = isFunction(callback) && isInert(callback.body)
-      this.#wrap(callback, `${MARKS}.callback((`, `),${++this.#sites},${isHandler},${hasNoEffects})`)
+      const isPause =
+        isHandler && isFunction(callback) && this.#markRetries(callback.body, place, callback.async)
+      this.#wrap(
+        callback,
+        `${MARKS}.callback((`,
+        `),${++this.#sites},${isHandler},${hasNoEffects},${isPause})`
+      )
     }
   }
 
-  #markTry(node: TryStatement, { parent, isGuarded, isInLoop }: Place): (child: Node) => Partial<Place> {
+  /** Marks the retries of a handler, and the pauses in front of them. Returns whether all of it may be a pause. */
+  #markRetries(handler: Node, { named, isInLoop = false }: Place, hasFrame: boolean): boolean {
+    const retries = retriesIn(handler, named)
+    for (const retry of retries) this.#retries.add(retry)
+    if (hasFrame)
+      for (const pause of pausesIn(handler, retries, isInLoop)) this.#wrap(pause, `{${FRAME}.pause();`, '}')
+    return isInLoop || retries.length > 0 || isWait(handler)
+  }
+
+  #markTry(node: TryStatement, place: Place): (child: Node) => Partial<Place> {
+    const { parent, isGuarded, isInLoop } = place
     const { block, handler, finalizer } = node
     const [mayBeCancelled, isIgnoring] = [awaits(block), ignoresErrors(node)]
     if (handler && mayBeCancelled) {
@@ -194,13 +219,23 @@ class Marker {
         this.#markCleanup(next, failed)
       }
     }
+    this.#wrap(block, '{try{', `}${THREW}}`)
     for (const cleanup of [handler?.body, finalizer]) if (cleanup) this.#markCleanup(cleanup)
+    if (handler && mayBeCancelled) this.#markRetries(handler.body, place, true)
+    if (finalizer) this.#markRetries(finalizer, { ...place, named: undefined }, true)
+    // The last attempt of a retry loop may clean up before it gives up.
+    for (const part of handler && isInLoop && mayBeCancelled ? partsOf(handler.body) : [])
+      if (leaves(part)) this.#markBranch(part, 'giveUp(__loop)')
     const isGuarding = Boolean(handler) && !isIgnoring
     return (child) => ({ isInTry: true, ...(child === block && isGuarding && { isGuarded: true }) })
   }
 
   #markCleanup(node: Node, count = ''): void {
-    this.#wrap(node, `{${FRAME}.begin(${count});try{`, `}finally{${FRAME}.end(${count})}}`)
+    this.#wrap(node, `{${FRAME}.begin(${count});try{`, `}${THREW}finally{${FRAME}.end(${count})}}`)
+  }
+
+  #markBranch(node: Node, mark: string): void {
+    this.#wrap(node, `{const __outer=${FRAME}.${mark};try{`, `}finally{${FRAME}.exit(__outer)}}`)
   }
 
   /** A label has to stay directly in front of its loop. */
@@ -210,5 +245,13 @@ class Marker {
     if (parent.type === 'LabeledStatement' || !LOOP.test(loop.type) || !awaits(loop)) return
     this.#wrap(node, `{const __loop=${FRAME}.loop();try{`, `}finally{${FRAME}.exit(__loop)}}`)
     this.#wrap((loop as Loop).body, '{try{', `}finally{${FRAME}.round(__loop)}}`)
+    const machine = machineOf(loop as Loop)
+    if (machine === undefined) return
+    // Inner loops hide the name `__loop`.
+    const name = `__machine${++this.#sites}`
+    this.#wrap(node, `{const ${name}=__loop;`, '}')
+    for (const turn of machine.turns) this.#wrap(turn, `{${FRAME}.turn(${name});`, '}')
+    for (const branch of machine.branches)
+      this.#markBranch(branch, `branch(${name},${machine.path.replaceAll('.', '?.')})`)
   }
 }

@@ -37,7 +37,7 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly result?: Result
   /** Of a failed or cancelled run. */
   readonly error?: RunError
-  /** Of a cancelled run: what its cleanup threw, or CLEANUP_ABANDONED if the run was ended first. */
+  /** Of a cancelled run: what its cleanup threw, or CLEANUP_ABANDONED if that was cut short. */
   readonly cleanupError?: RunError
   /** Of a waiting run: up to eight of its steps. Visitors do not get them. */
   readonly waitsFor?: readonly Pick<Step, 'kind' | 'name' | 'until'>[]

@@ -7,11 +7,13 @@
 /** @import { Frame } from './frames.js' */
 /** @import { Turn } from './inputs.js' */
 /** @import { PendingStep } from './steps.js' */
+import { log } from '../host.js'
+import { isCleanupFailure, maySleep, noteCutShort } from './cleanup.js'
 import { cancelled, execution, finish } from './execution.js'
 import { suspended, then } from './frames.js'
 import { drop, held, holdBack, interruptedRequests, pending, series } from './steps.js'
 import { addTimer, fireTimers, timers } from './timers.js'
-import { isCancellation } from './values.js'
+import { errorOf, isCancellation } from './values.js'
 
 /** How long a request in flight may take to answer. It leaves cleanup half of the time that a second cancellation allows. */
 const ANSWER_MS = 5_000
@@ -24,6 +26,7 @@ let answerTimer
 
 /** @param {PendingStep} step */
 const interruptRequest = (step) => {
+  if (!step.hasOutcome) log(`the cancellation has interrupted ${step.name}, which may have taken effect`)
   interruptedRequests.set(step.digest, [...(interruptedRequests.get(step.digest) ?? []), step])
   drop(step)
   holdBack(step)
@@ -48,7 +51,24 @@ export const uninterrupted = (key, task) => {
 }
 
 /** @param {PendingStep} step */
-const continues = ({ isCleanup, ownKey }) => isCleanup || series.has(ownKey)
+const continues = ({ isCleanup, ownKey, wait }) => isCleanup || series.has(ownKey) || maySleep(wait)
+
+/** Ends the waits that cleanup has begun since the cancellation, unless they may continue. */
+const holdWaits = () => {
+  for (const step of pending.values())
+    if (step.wait && !continues(step)) {
+      drop(step)
+      holdBack(step)
+    }
+}
+
+/** @param {Turn} turn */
+const throwHeld = (turn) =>
+  turn(() => {
+    if (held.length === 0) return
+    const { code, message } = cancelled()
+    for (const step of held.splice(0)) step.take({ error: { code, message } })
+  })
 
 /** Phase 1. @param {Cancel} entry */
 export const beginCancellation = ({ value, sent = Number.POSITIVE_INFINITY }) => {
@@ -72,14 +92,18 @@ const throwCancellation = (turn) => {
   // A pause in a `catch` block may last for days.
   if (pending.size === 0) fireTimers(Number.POSITIVE_INFINITY, turn, ({ isCleanup }) => isCleanup)
   execution.isCancellationThrown = true
-  turn(() => {
-    if (held.length === 0) return
-    const { code, message } = cancelled()
-    for (const step of held.splice(0)) step.take({ error: { code, message } })
-  })
+  throwHeld(turn)
 }
 
 const isCleaningUp = () => pending.size > 0 || timers.values().some(({ isCleanup }) => isCleanup)
+
+/** @param {Frame} frame @param {Turn} turn */
+const interrupt = (frame, turn) => {
+  const isAwaited = (frame.waiters ?? frame.site) > 0
+  if (frame.isCleanup && frame.scope?.isPause === false && isAwaited)
+    noteCutShort('it has awaited a promise that nothing settles after a cancellation')
+  turn(() => frame.interrupt?.(cancelled()))
+}
 
 /** Phase 3. A function is newer than its caller, so its `finally` runs first. Returns whether nothing is left. @param {Turn} turn */
 const unwind = (turn) => {
@@ -87,6 +111,11 @@ const unwind = (turn) => {
   let frames = []
   let haveTimersFired = false
   for (let count = 0; count < INTERRUPTIONS && !execution.end; count++) {
+    holdWaits()
+    if (held.length > 0) {
+      throwHeld(turn)
+      continue
+    }
     if (suspended.size === 0) return execution.ending !== undefined || !isCleaningUp()
     if (isCleaningUp()) return false
     if (frames.length === 0) frames = [...suspended].sort((a, b) => a.id - b.id)
@@ -96,7 +125,7 @@ const unwind = (turn) => {
       haveTimersFired = true
       frames.push(frame)
       fireTimers(Number.POSITIVE_INFINITY, turn)
-    } else if (frame.interrupt) turn(() => frame.interrupt?.(cancelled()))
+    } else if (frame.interrupt) interrupt(frame, turn)
   }
   return true
 }
@@ -104,11 +133,15 @@ const unwind = (turn) => {
 /** Goes as far as the outcomes allow. @param {Turn} turn */
 export const continueCancellation = (turn) => {
   if (!execution.isCancellationThrown) {
-    if (series.size > 0 || pending.values().some((step) => !step.isCleanup)) return
+    holdWaits()
+    if (series.size > 0 || !pending.values().every(continues)) return
     throwCancellation(turn)
   }
   if (!unwind(turn) || execution.end) return
   const { ending = { thrown: cancelled() }, hiddenFailure } = execution
-  const hasFailed = 'thrown' in ending && !isCancellation(ending.thrown)
-  finish(hasFailed ? ending : (hiddenFailure ?? ending))
+  if (!('thrown' in ending) || isCancellation(ending.thrown)) return finish(hiddenFailure ?? ending)
+  if (isCleanupFailure(ending.thrown)) return finish(ending)
+  const { code, message } = errorOf(ending.thrown)
+  log(`the cancelled function has thrown ${code}: ${message}`)
+  finish(hiddenFailure ?? { thrown: cancelled() })
 }

@@ -24,7 +24,7 @@ export const execution = {
   isCancellationThrown: false,
   /** Whether the cancellation has kept the code from doing something. */
   isCutShort: false,
-  /** The error of a branch whose cleanup has failed after another branch had thrown. @type {End | undefined} */
+  /** A failure of cleanup that the function's own end does not show (cleanup.js). @type {End | undefined} */
   hiddenFailure: undefined,
   /** Under the first rules: whether the function has yet to be told of the cancellation, because it was awaiting no step. */
   isCancellationDue: false,

@@ -5,11 +5,30 @@
 //
 //   - while it is in such a block, or if it was called by cleanup;
 //   - once it has been told of the cancellation, by catching an error or by awaiting something that has caught one;
-//   - but not while it repeats the loop in which it was told. That is the next item of a batch, or a retry.
+//   - but not while it repeats the loop in which it was told. That is the next item of a batch, or a retry. A state machine that has
+//     turned to a new state repeats nothing.
 import { cancelled, execution } from './execution.js'
 import { Link, linked, linkOf } from './links.js'
+import { isCancellation } from './values.js'
 
-/** @typedef {{ wasCleanup: boolean, wasRepeating: boolean, rounds: number }} Loop */
+/** @typedef {{ wasRepeating: boolean, hadPassed: boolean }} Outer what a frame returns to after a loop or a branch */
+
+/**
+ * @typedef {object} Rounds
+ * @property {boolean} wasCleanup
+ * @property {number} rounds since the cancellation
+ * @property {Map<unknown, boolean>} [states] of a state machine: whether each compensates
+ * @property {unknown} [state] the latest of them
+ * @property {boolean} [hasTurned] whether a `catch` block has set its state
+ */
+
+/** @typedef {Outer & Rounds} Loop */
+
+/**
+ * An outermost `catch` or `finally`, with all that it calls. It may sleep once it has begun a step. A pause is its last `await` in front of
+ * a retry, so nothing is lost if that ends early.
+ * @typedef {{ hasStep: boolean, isPause: boolean }} Scope
+ */
 
 /** The values of `told`. An error is ignored by a handler that leaves no trace of it. */
 export const TOLD = { no: 0, ignored: 1, caught: 2 }
@@ -19,6 +38,12 @@ const IGNORED_BY_USE = [TOLD.caught, TOLD.ignored, TOLD.no]
 
 /** A loop that swallows the cancellation this often is left by force, because it may never end. */
 const CANCELLED_ROUNDS = 1_000
+
+/** A variable with more values than this is no state. */
+const STATES = 100
+
+/** Whether each error has come from cleanup. The first frame that sees it decides. @type {WeakMap<object, boolean>} */
+export const origins = new WeakMap()
 
 export const { then } = Promise.prototype
 export const resolved = Promise.resolve()
@@ -32,11 +57,17 @@ export class Frame extends Link {
   id = ++lastFrame
   /** How many `catch` and `finally` blocks it is in. */
   blocks = 0
-  /** Whether it is a handler, or was called by cleanup. */
-  isAllCleanup = false
-  /** Whether it has left a `try` in which the cancellation came. */
+  /** How many its callers are in. A handler counts as one, and so does a caller that is cleanup for another reason. */
+  outerBlocks = 0
+  /** @type {Scope | undefined} */
+  scope
+  /** That of its caller. @type {Scope | undefined} */
+  outerScope
+  /** Whether it has left a `try` in which the cancellation came, or is in a state that compensates. */
   hasPassed = false
   isRepeating = false
+  /** The latest error that it has seen. @type {unknown} */
+  error
   /** Whether it follows `comet.restart()`, and so has no effect. */
   isOver = false
   /** The site of the first `.catch` or `.finally` callback that has led here. @type {number | undefined} */
@@ -54,9 +85,21 @@ export class Frame extends Link {
     // A function that calls itself after it has been told is a loop.
     const isLoop = site > 0 && site === parent.site && parent.told > 0 && parent.blocks === 0
     this.isRepeating = parent.isRepeating || (isLoop && !parent.isAllCleanup)
-    this.isAllCleanup = parent.isCleanup
     this.origin = parent.origin
     this.isOver = parent.isOver
+    if (!parent.isCleanup) return
+    this.outerBlocks = Math.max(1, parent.outerBlocks + parent.blocks)
+    this.scope = this.outerScope = parent.scope
+  }
+
+  /** Whether it is a handler, or was called by cleanup. */
+  get isAllCleanup() {
+    return this.outerBlocks > 0
+  }
+
+  /** Whether it is in one handler, and that has interrupted new work. */
+  get isInFirstHandler() {
+    return this.outerBlocks + this.blocks === 1
   }
 
   /** @returns {boolean} */
@@ -98,7 +141,8 @@ export class Frame extends Link {
   wait(value, use = 0, isInTry = false) {
     // The next job either continues after the `await`, or calls the `then` of a foreign promise, which may begin steps.
     if (!(value instanceof Promise && value.constructor === Promise)) this.resumeNext()
-    if (!isThenable(value)) return value
+    const adopt = /** @type {Partial<PromiseLike<unknown>>} */ (value)?.then
+    if (typeof adopt !== 'function') return value
     const source = linkOf(value)
     const { promise, resolve, reject } = Promise.withResolvers()
     let isWaiting = true
@@ -108,6 +152,7 @@ export class Frame extends Link {
       isWaiting = false
       this.suspend(undefined)
       this.release(source)
+      if (isRejected) this.threw(result, source)
       // The `catch` blocks of packages have no marks.
       if (isRejected && this.site === 0 && execution.cancellation) this.tell(TOLD.caught)
       if (!isRejected && source) this.tell(source.told === TOLD.ignored ? IGNORED_BY_USE[use] : source.told)
@@ -115,11 +160,39 @@ export class Frame extends Link {
       if (isRejected) reject(result)
       else resolve(result)
     }
-    then.call(Promise.resolve(value), settle(false), settle(true))
+    const awaited = value instanceof Promise ? value : this.adopted(value, adopt)
+    then.call(Promise.resolve(awaited), settle(false), settle(true))
     this.hold(source)
     this.isInTry = isInTry
     if (this.site > 0) this.suspend(settle(true))
     return promise
+  }
+
+  /**
+   * A thenable, such as a library's result type, has no link. The frame that settles it knows whether it has caught the cancellation.
+   * @param {unknown} thenable @param {PromiseLike<unknown>['then']} adopt
+   */
+  adopted(thenable, adopt) {
+    /** @type {(resolve: (value: unknown) => void, reject: (error: unknown) => void) => unknown} */
+    const listen = (resolve, reject) =>
+      adopt.call(
+        thenable,
+        (result) => {
+          this.tell(current.told)
+          resolve(result)
+        },
+        reject
+      )
+    // biome-ignore lint/suspicious/noThenProperty: it stands for the thenable
+    return { then: listen }
+  }
+
+  /** Marks an error that leaves a block, or that a promise brings. @param {unknown} error @param {Link} [source] */
+  threw(error, source) {
+    this.error = error
+    if (typeof error === 'object' && error !== null && !origins.has(error))
+      origins.set(error, this.isCleanup || (source instanceof Frame && source.isCleanup))
+    return error
   }
 
   /** Marks what the frame returns. The engine would adopt a promise by its `then`, and so count as a waiter for ever. @param {unknown} value */
@@ -134,7 +207,8 @@ export class Frame extends Link {
       settle(result)
     }
     /** @type {(resolve: (value: unknown) => void, reject: (error: unknown) => void) => unknown} */
-    const adopt = (resolve, reject) => then.call(value, after(resolve), after(reject))
+    const adopt = (resolve, reject) =>
+      then.call(value, after(resolve), (error) => after(reject)(this.threw(error, source)))
     // biome-ignore lint/suspicious/noThenProperty: it stands for a promise
     return { then: adopt }
   }
@@ -155,12 +229,19 @@ export class Frame extends Link {
   /** Marks the beginning of cleanup, if the count is 1. */
   begin(count = 1) {
     this.blocks += count
+    if (count > 0) this.scope ??= { hasStep: false, isPause: false }
     current = this
   }
 
   /** Marks its end. */
   end(count = 1) {
     this.blocks -= count
+    if (this.blocks === 0) this.scope = this.outerScope
+  }
+
+  /** Marks the statement that may be the backoff of a retry. The retries of cleanup are cleanup. */
+  pause() {
+    if (this.isInFirstHandler) this.scope = { hasStep: false, isPause: true }
   }
 
   /** Marks a `catch` block whose `try` awaits something. @param {number} told */
@@ -180,7 +261,12 @@ export class Frame extends Link {
 
   /** Marks the beginning of a loop. @returns {Loop} */
   loop() {
-    return { wasCleanup: this.isCleanup, wasRepeating: this.isRepeating, rounds: 0 }
+    return {
+      wasCleanup: this.isCleanup,
+      wasRepeating: this.isRepeating,
+      hadPassed: this.hasPassed,
+      rounds: 0
+    }
   }
 
   /** Marks the end of each round. @param {Loop} loop */
@@ -190,17 +276,53 @@ export class Frame extends Link {
     if (++loop.rounds > CANCELLED_ROUNDS) throw cancelled()
   }
 
-  /** Marks the end of the loop. @param {Loop} loop */
-  exit({ wasRepeating }) {
+  /** Marks a `catch` block that sets the state of a machine. @param {Loop} loop */
+  turn(loop) {
+    loop.hasTurned = true
+    // A state that runs into the cancellation would do so in every round.
+    if (isCancellation(this.error)) loop.states?.set(loop.state, false)
+  }
+
+  /**
+   * Marks code that the state has chosen. It compensates if only an error has led to this state.
+   * @param {Loop} loop @param {unknown} value @returns {Outer}
+   */
+  branch(loop, value) {
+    const outer = this.loop()
+    const state = typeof value === 'object' ? value !== null : value
+    loop.states ??= new Map()
+    const { states } = loop
+    if (states.size > STATES) return outer
+    loop.state = state
+    const compensates = states.get(state) !== false && (loop.hasTurned || this.told > 0)
+    if (!compensates || execution.isCancellationThrown) states.set(state, compensates)
+    if (compensates) {
+      this.isRepeating = loop.wasRepeating
+      this.hasPassed = true
+      return outer
+    }
+    loop.hasTurned = false
+    // It has returned to its work, and would go round for ever.
+    if (execution.isCancellationThrown) for (const known of states.keys()) states.set(known, false)
+    return outer
+  }
+
+  /** Marks a part of a `catch` block that leaves the loop, and so runs only once. @param {Loop} loop @returns {Outer} */
+  giveUp({ wasRepeating }) {
+    const outer = this.loop()
     this.isRepeating = wasRepeating
+    return outer
+  }
+
+  /** Marks the end of a loop or of a branch. @param {Outer} outer */
+  exit({ wasRepeating, hadPassed }) {
+    this.isRepeating = wasRepeating
+    this.hasPassed = hadPassed
   }
 }
 
 /** The frame whose code is running. */
 export let current = new Frame(undefined)
-
-/** @param {unknown} value */
-const isThenable = (value) => typeof (/** @type {{ then?: unknown }} */ (value)?.then) === 'function'
 
 /** @type {<Result>(frame: Frame, task: () => Result) => Result} */
 export const within = (frame, task) => {
@@ -221,6 +343,13 @@ export const callInFrame = (site, hasCode, args, body) => {
     within(frame, () => body(frame, ...args)),
     frame
   )
+}
+
+/** Marks the call by which a handler repeats its function. That is new work, unless cleanup has called the function. @param {() => unknown} call */
+export const retry = (call) => {
+  if (!current.isInFirstHandler) return call()
+  if (execution.isCancellationThrown) return Promise.reject(cancelled())
+  return within(Object.assign(new Frame(undefined), { isOver: current.isOver }), call)
 }
 
 /** The code that runs on from here begins no steps. */

@@ -4,10 +4,12 @@
 /** @import { Entry, OutcomeOfStep } from './formats.js' */
 import { host, log, rules } from '../host.js'
 import { beginCancellation, continueCancellation } from './cancellation.js'
+import { noteOutcome } from './cleanup.js'
 import { workflow } from './definition.js'
 import { effects, enter, execution, finish, finishAfterTurn, leave, now, start } from './execution.js'
 import { cancelAtOnce } from './first-rules.js'
 import { Frame, resolved, then, within } from './frames.js'
+import { linkOf } from './links.js'
 import { pending, unsent } from './steps.js'
 import { fireTimers, timers } from './timers.js'
 import { coded, unpacked } from './values.js'
@@ -18,13 +20,14 @@ import { deliverSignals, parkLosers, reviveLosers, signals } from './waits.js'
 /** @param {Turn} turn */
 const callMain = (turn) => {
   const { main } = workflow
-  turn(() =>
-    then.call(
-      main(...unpacked(start)),
+  turn(() => {
+    const called = main(...unpacked(start))
+    return then.call(
+      called,
       (result) => finishAfterTurn({ result }),
-      (thrown) => finishAfterTurn({ thrown })
+      (thrown) => finishAfterTurn({ thrown: new Frame(undefined).threw(thrown, linkOf(called)) })
     )
-  )
+  })
 }
 
 /** @param {OutcomeOfStep} outcome @param {Turn} turn */
@@ -33,6 +36,8 @@ const deliverOutcome = (outcome, turn) => {
   if (step === undefined) return
   unsent.delete(step)
   if (outcome.isRetried) return void step.retries++
+  if (!step.hasOutcome) noteOutcome(step, outcome)
+  if (step.repeated && !outcome.error) step.repeated.isResolved = true
   step.hasOutcome = true
   if (!outcome.more) pending.delete(step.id)
   turn(() => step.take(outcome))

@@ -3,7 +3,7 @@
 //
 //   the instance    main.js → methods.js → run.js → replay.js, dispatch.js, journal.js        what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
-//   its branches    cancellation.js, promises.js → frames.js → links.js                        for runs of 0.3.0: first-rules.js
+//   its branches    cancellation.js, promises.js → cleanup.js → frames.js → links.js           for runs of 0.3.0: first-rules.js
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { log, rules } from '../host.js'

@@ -1,9 +1,9 @@
 // Gives promises their links (links.js), and their callbacks frames (frames.js). The first rules have none of this.
 import { rules } from '../host.js'
+import { isCleanupFailure } from './cleanup.js'
 import { execution } from './execution.js'
-import { callInFrame, current, Frame, TOLD, then, within } from './frames.js'
+import { callInFrame, current, Frame, retry, TOLD, then, within } from './frames.js'
 import { linked, linkOf } from './links.js'
-import { isCancellation } from './values.js'
 
 /** @typedef {((...args: unknown[]) => unknown) & { isInert?: boolean }} Callback an inert one has no effects */
 
@@ -21,7 +21,7 @@ class Group extends Frame {
   hear({ told }, isRejected, result) {
     const { kind } = this
     // The first error hides all later ones, and so it would hide a branch whose cleanup fails.
-    if (this.isDecided && isRejected && execution.isCancellationThrown && !isCancellation(result))
+    if (this.isDecided && isRejected && execution.isCancellationThrown && isCleanupFailure(result))
       execution.hiddenFailure ??= { thrown: result }
     if (this.isDecided) return
     this.tell(told)
@@ -44,6 +44,7 @@ function tracedThen(onValue, onError) {
   /** @type {(callback: Callback | undefined, isRejected: boolean) => (result: unknown) => unknown} */
   const reaction = (callback, isRejected) => (result) => {
     const isHandled = typeof callback === 'function'
+    if (isRejected) frame.threw(result, source)
     if (!isRejected) frame.tell(source?.told ?? TOLD.no)
     else if (isHandled && execution.cancellation) frame.tell(callback.isInert ? TOLD.ignored : TOLD.caught)
     frame.release(source)
@@ -123,17 +124,24 @@ const construct = (executor) => {
 }
 
 /** Marks the author's argument of `.then`, `.catch` or `.finally`. @param {unknown} callback @param {number} site */
-const markCallback = (callback, site, isHandler = false, isInert = false) => {
+const markCallback = (callback, site, isHandler = false, isInert = false, isPause = false) => {
   if (typeof callback !== 'function') return callback
   /** @this {unknown} @param {unknown[]} args */
   function marked(...args) {
     const frame = new Frame(current, site)
     // A handler that has led to itself, as `.finally(next)` does in a queue, is a loop.
-    if (isHandler && frame.origin === site) frame.isAllCleanup = false
+    if (isHandler && frame.origin === site) Object.assign(frame, { outerBlocks: 0, scope: undefined })
     else frame.tell(current.told)
-    if (isHandler && frame.origin !== site && !frame.isAllCleanup)
-      Object.assign(frame, { isAllCleanup: true, origin: site })
-    const result = within(frame, () => Reflect.apply(/** @type {Callback} */ (callback), this, args))
+    if (isHandler && frame.origin !== site) {
+      if (++frame.outerBlocks === 1) frame.origin = site
+      frame.scope ??= { hasStep: false, isPause }
+    }
+    let result
+    try {
+      result = within(frame, () => Reflect.apply(/** @type {Callback} */ (callback), this, args))
+    } catch (error) {
+      throw frame.threw(error)
+    }
     // A cancelled run does not end while a suspended frame cleans up.
     if (!isHandler || !(result instanceof Promise)) return result
     return linked(/** @type {Promise<unknown>} */ (frame.wait(result, 0, true)), frame)
@@ -151,6 +159,7 @@ export const marks =
         /** For an async generator. @param {number} site */
         frame: (site) => Object.assign(new Frame(current, site), { hasCode: true }),
         promise: construct,
-        callback: markCallback
+        callback: markCallback,
+        retry
       }
     : undefined

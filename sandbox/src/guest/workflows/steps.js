@@ -2,9 +2,11 @@
 // until its last outcome, or until it is dropped. This file sends nothing; dispatch.js does.
 //
 // A new kind of step needs one call of `perform`, and an answer for the run's onAnswer with the context that `send` was given.
+/** @import { CleanupWait } from './cleanup.js' */
 /** @import { Outcome, Step } from './formats.js' */
 /** @import { Frame } from './frames.js' */
-import { log, rules } from '../host.js'
+import { rules } from '../host.js'
+import { cleanupWait, noteCutShort, noteRefusedWait } from './cleanup.js'
 import { cancelled, effects, execution, isSilent, needRunning, start } from './execution.js'
 import { current } from './frames.js'
 import { timers } from './timers.js'
@@ -31,7 +33,9 @@ import { coded, measure, real } from './values.js'
  * @property {(outcome: Outcome) => void} take gets each outcome, until one lacks `more`
  * @property {number} retries by an operator
  * @property {boolean} isCleanup whether it continues after a cancellation
+ * @property {CleanupWait} [wait] of a sleep or a `receive` that cleanup has begun
  * @property {PendingStep} [repeated] the interrupted request that it repeats
+ * @property {boolean} [isResolved] of an interrupted request: whether its repetition has got a response
  * @property {boolean} [hasOutcome] whether `take` has been called
  * @property {number} [timer] the id of the timer for `until`
  * @property {number} [waiters] how many wait for its promise, if they are counted (waits.js)
@@ -70,6 +74,7 @@ export const isAttended = (step) => step.waiters !== 0
 /** @param {PendingStep} step */
 export const holdBack = (step) => {
   held.push(step)
+  if (isAttended(step)) noteRefusedWait(step.wait, step.kind)
   if (!step.isWait) execution.isCutShort = true
 }
 
@@ -81,12 +86,17 @@ const admit = (step) => {
     if (step.abort) interrupted.add(step.digest)
     return false
   }
-  if (series.has(step.ownKey)) return true
+  // The step for which a sleep is the timeout may begin later in this turn, so cancellation.js decides after it.
+  if (series.has(step.ownKey) || step.wait?.isShort) return true
   const earlier = interruptedRequests.get(step.digest)
   if (earlier === undefined || !step.isCleanup) return step.isCleanup
   // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform it a second time.
   const at = earlier.findIndex(({ ownKey }) => ownKey === step.ownKey)
-  if (at < 0) return false
+  if (at < 0 && earlier.every(({ isResolved }) => isResolved)) return true
+  if (at < 0) {
+    noteCutShort(`it may repeat the interrupted ${step.name} only with the same Idempotency-Key`, new Error())
+    return false
+  }
   step.repeated = earlier[at]
   earlier.push(...earlier.splice(at, 1))
   return true
@@ -104,12 +114,15 @@ export const perform = ({ content, ...described }, take, frame = current) => {
   const isCleanup = frame.isCleanup && send !== undefined
   /** @type {PendingStep} */
   const step = { ...described, id: 0, digest, bytes, take, isCleanup, retries: 0 }
+  if (send === undefined) step.wait = cleanupWait(frame, kind === 'sleep' ? until : undefined)
+  if (isCleanup && frame.scope) frame.scope.hasStep = true
   if (execution.cancellation && !admit(step)) {
-    if (kind === 'sleep' && frame.isAllCleanup)
-      log('comet.sleep() throws in the cleanup of a cancelled run; pause with setTimeout there')
-    if (rules === 1 || execution.isCancellationThrown) throw cancelled()
-    holdBack(step)
-    return step
+    if (rules > 1 && !execution.isCancellationThrown) {
+      holdBack(step)
+      return step
+    }
+    noteRefusedWait(step.wait, kind)
+    throw cancelled()
   }
   if (pending.size >= PENDING_STEPS)
     throw coded(

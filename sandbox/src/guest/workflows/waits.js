@@ -55,7 +55,7 @@ export const parkLosers = () => {
       drop(step)
       link.isParked = true
       if (link.listeners > 0 && losers.push(link) > RECENT_LOSERS) losers.shift()
-    } else if (!isLost && link.isParked && !execution.cancellation) {
+    } else if (!isLost && link.isParked && (!execution.cancellation || step.wait)) {
       link.isParked = false
       pending.set(step.id, step)
       startTimer(step)

@@ -1,0 +1,62 @@
+// Judges the cleanup of a cancelled run: which of its sleeps continue, and whether it has failed. A failure becomes the run's `cleanupError`.
+/** @import { Outcome } from './formats.js' */
+/** @import { Frame, Scope } from './frames.js' */
+import { execution, now } from './execution.js'
+import { origins } from './frames.js'
+import { coded, isCancellation } from './values.js'
+
+/**
+ * A sleep or a `receive` of cleanup.
+ * @typedef {object} CleanupWait
+ * @property {Scope | undefined} scope
+ * @property {boolean} isShort
+ * @property {boolean} followsFailure whether a step of cleanup had failed, so that it is likely the backoff of a refund
+ * @property {Error} site has the author's line
+ */
+
+/** What follows a longer sleep in a `catch` block is more likely the next charge than a refund. */
+const LONGEST_SLEEP_MS = 3_600_000
+
+/** Whether a step of cleanup has failed: the latest step, or any since the cancellation. */
+let hasStepFailed = false
+
+/** @param {{ isCleanup: boolean, kind: string }} step @param {Outcome} outcome its first */
+export const noteOutcome = ({ isCleanup, kind }, { error, value }) => {
+  const isFailure = error !== undefined || (kind === 'fetch' && Object(value).status >= 400)
+  hasStepFailed = (isCleanup && isFailure) || (hasStepFailed && execution.cancellation !== undefined)
+}
+
+/** Undefined unless the frame is cleanup. @param {Frame} frame @param {number | undefined} until of a sleep @returns {CleanupWait | undefined} */
+export const cleanupWait = ({ isCleanup, scope }, until = Number.POSITIVE_INFINITY) =>
+  isCleanup && (scope || hasStepFailed)
+    ? { scope, isShort: until - now <= LONGEST_SLEEP_MS, followsFailure: hasStepFailed, site: new Error() }
+    : undefined
+
+/** @param {CleanupWait} wait */
+const isUnderWay = ({ scope, followsFailure }) => followsFailure || scope?.hasStep === true
+
+/** @param {CleanupWait | undefined} wait */
+export const maySleep = (wait) => wait?.isShort === true && isUnderWay(wait)
+
+/** The code gets RUN_CANCELLED, which looks like an orderly end. @param {string} what @param {Error} [site] */
+export const noteCutShort = (what, site = Object.assign(new Error(), { stack: '' })) => {
+  execution.hiddenFailure ??= {
+    thrown: coded('CLEANUP_ABANDONED', `the cleanup was cut short: ${what}`, site)
+  }
+}
+
+/** @param {CleanupWait | undefined} wait @param {string} kind */
+export const noteRefusedWait = (wait, kind) => {
+  if (wait === undefined || (wait.scope?.isPause && !isUnderWay(wait))) return
+  const rule =
+    kind === 'sleep' ? 'sleep only after a step of its own, and for an hour at most' : 'not receive signals'
+  noteCutShort(`it may ${rule}`, wait.site)
+}
+
+/** Whether new work has thrown the error, or one that it wraps. @type {(thrown: unknown, depth?: number) => boolean} */
+const isOfWork = (thrown, depth = 3) =>
+  origins.get(Object(thrown)) === false ||
+  (depth > 0 && !hasStepFailed && thrown instanceof Error && isOfWork(thrown.cause, depth - 1))
+
+/** Cleanup that throws a declined payment's error again has not failed. @param {unknown} thrown */
+export const isCleanupFailure = (thrown) => !isCancellation(thrown) && !isOfWork(thrown)
