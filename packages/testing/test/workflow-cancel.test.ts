@@ -95,6 +95,7 @@ test('a cancelled run begins no new work, although its code swallows errors', as
       await retry()`,
     chained: `${send}; const retry = () => send().catch(() => retry()); await retry()`,
     flagged: `${send}; let isRetry = false; for (let at = 0; at < 9; at++) try { if (isRetry) await delay(4000); await send() } catch { isRetry = true }`,
+    varied: `${send}; let isRetry = false; for (let at = 0; at < 9; at++) try { await send(isRetry) } catch { isRetry = true }`,
     sameState: `${send}; let state = 'send'
       for (let at = 0; at < 9; at++) try { if (state === 'send') await send(); else await delay(1); state = 'send' } catch { state = 'pause' }`,
     table: `${send}; const jobs = [send, send, send]; let at = 0; while (at < 3) { try { await jobs[at]() } catch { failed++ } at = at + 1 }`,
@@ -142,6 +143,10 @@ test('a state machine compensates in its next rounds', async (t) => {
         await comet.workflow('flow', 'tested').status()
         try { this.state = { kind: await next() } } catch { this.state = { kind: 'undo' } }
       }`,
+    argument: `${table}; const perform = (state) => table[state](); let state = 'wait'
+      for (;;) try { return await perform(state) } catch { state = 'undo' }`,
+    direction: `${table}; const perform = (state) => table[state](); let step = 1
+      for (;;) try { return await perform(step > 0 ? 'wait' : 'undo') } catch { step = -1 }`,
     field: `const job = { kind: 1 }; let isFailed = false
       while (job.kind) try { if (job.kind && isFailed) return log.add('undone'); if (job.kind) await comet.receive('a') }
         catch { isFailed = true; void ((kind) => { kind = 'local' })() }`,

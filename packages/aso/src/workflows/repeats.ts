@@ -1,7 +1,6 @@
 // Tells the ways in which a workflow's code goes on after an error: it pauses, it retries, or its loop turns to compensation. A cancellation
 // ends the first two, and lets the third run (marks.ts).
 import type { AssignmentExpression, Function as FunctionNode, Loop, Node, TryStatement } from '@babel/types'
-import { childrenOf } from '../bundle/module.ts'
 import { awaits, contains, partsOf } from './effects.ts'
 
 /** A function, and how it would call itself, such as `retry` or `this.pay`. */
@@ -119,6 +118,11 @@ function isName(node: Node, path = '.'): boolean {
   return /Literal$|^(?:Identifier|ObjectExpression)$/.test(node.type)
 }
 
+function isText(node: Node): boolean {
+  if (node.type === 'ConditionalExpression') return isText(node.consequent) || isText(node.alternate)
+  return node.type === 'StringLiteral'
+}
+
 /** Whether it is an `if`, a `switch` or a `? :` that tests the variable. */
 function branchesOn(node: Node, path: string): boolean {
   if (node.type === 'SwitchStatement') return mentions(node.discriminant, path)
@@ -159,11 +163,7 @@ export function machineOf(loop: Loop): Machine | undefined {
     const turns = handlers
       .map(({ body }) => body)
       .filter((body) => sets.some((set) => isWithin(set, body) && isName(set.right, root)))
-    const isSetToState = ({ right }: AssignmentExpression) =>
-      callsBy(right, [path]) ||
-      (right.type === 'ConditionalExpression' ? childrenOf(right) : [right]).some(
-        ({ type }) => type === 'StringLiteral'
-      )
+    const isSetToState = ({ right }: AssignmentExpression) => callsBy(right, [path]) || isText(right)
     if (turns.length === 0 && !sets.some(isSetToState)) return undefined
     const aliases = declarators.flatMap(({ id, init }) =>
       init?.type === 'MemberExpression' && init.computed && mentions(init.property, path)
@@ -172,8 +172,14 @@ export function machineOf(loop: Loop): Machine | undefined {
     )
     const choices = parts.filter((node) => branchesOn(node, path))
     const reducers = sets.filter(({ right }) => turns.length > 0 && mentions(right, path))
+    // The name of a state may be an argument, as in `await perform(state)`. A flag or a number there only varies a retry.
+    const isNamed = sets.some((set) => isText(set.right) && turns.some((turn) => isWithin(set, turn)))
+    const takesName = (wait: Node) =>
+      isNamed ? mentions(wait, path) : choices.some((choice) => isText(choice) && isWithin(choice, wait))
     const isChosen = (wait: Node) =>
-      callsBy(wait, [path, ...aliases]) || [...choices, ...reducers].some((outer) => isWithin(wait, outer))
+      callsBy(wait, [path, ...aliases]) ||
+      takesName(wait) ||
+      [...choices, ...reducers].some((outer) => isWithin(wait, outer))
     if ((guarded.length > 0 ? guarded : waits).every(isChosen)) return { path, turns, branches: [loop.body] }
     // Some steps are begun in every state, and those stay new work.
     const branches = choices.filter(
