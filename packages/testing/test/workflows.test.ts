@@ -249,7 +249,7 @@ test('a method that waits is pointed to workflows', async (t) => {
   for (const body of [
     "await fetch('https://pay.example')",
     "await comet.sleep('1s')",
-    "comet.object('a', 'b')"
+    "await comet.receive('go')"
   ]) {
     await node.classes.deploy('a', { code: await method(body) })
     await assert.rejects(node.classes.call('a', 'b', 'm'), pointer)
