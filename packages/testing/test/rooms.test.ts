@@ -505,7 +505,7 @@ test('of two simultaneous joins of a session, one has to be repeated', async () 
   assert.deepEqual([ends, (await board().present()).size], [['lost'], 1])
 })
 
-test('comet.id names the instance or the run, however comet is reached', async () => {
+test('comet.id names the instance, however comet is reached', async () => {
   await using world = await start(3)
   const { a } = world
   const imported = "import { comet } from 'halley-dht/object'\n"
@@ -520,9 +520,6 @@ test('comet.id names the instance or the run, however comet is reached', async (
     await a.classes.deploy(name, { code })
     assert.equal((await a.classes.call(name, 'a/é', 'read')).value, 'a/é', name)
   }
-  const code = await classCode(`${imported}export default async function flow() { return comet.id }`)
-  await a.classes.deploy('flow', { code })
-  assert.equal(await a.workflow('flow', 'first').run(), 'first')
 })
 
 const PATIENT = `static roomOptions = { graceMs: 20_000, maxConnections: 1 }

@@ -242,6 +242,19 @@ test('cleanup may repeat an interrupted request, but only under its key', async 
   assert.match(JSON.stringify(network.ordered.logs('flow/one')), /interrupted POST .* may have taken effect/)
 })
 
+test('the log names the steps that code has tried in vain after the cancellation', async (t) => {
+  const { network, run, lines } = await startFlow(
+    t,
+    "for (let item = 0; item < 50; item++) try { await (item === 0 ? comet.receive('a') : log.add(item)) } catch {}",
+    { cacheLoss: 1 }
+  )
+  await run.start(null)
+  await run.cancel()
+  await network.advance('1s')
+  assert.deepEqual(await lines(), [])
+  assert.equal(JSON.stringify(network.ordered.logs('flow/one')).match(/did not begin .*?add/g)?.length, 10)
+})
+
 test('steps that were waiting for their turn are never sent', async (t) => {
   const { network, run, lines } = await startFlow(
     t,

@@ -135,3 +135,8 @@ test('a run that a cancellation reaches too late can still return errors', async
   release()
   assert.deepEqual(await run.result(), [{ name: 'Error', message: 'a' }])
 })
+
+test('comet.id is the id of the run', async (t) => {
+  const { run } = await startFlow(t, 'return comet.id')
+  assert.equal(await run.run(null), 'one')
+})

@@ -1,6 +1,7 @@
 // Judges the cleanup of a cancelled run: which of its sleeps continue, and whether it has failed. A failure becomes the run's `cleanupError`.
 /** @import { Outcome } from './formats.js' */
 /** @import { Frame, Scope } from './frames.js' */
+import { log } from '../host.js'
 import { execution, now } from './execution.js'
 import { origins } from './frames.js'
 import { coded, isCancellation } from './values.js'
@@ -51,6 +52,17 @@ export const noteRefusedWait = (wait, kind) => {
   const rule =
     kind === 'sleep' ? 'sleep only after a step of its own, and for an hour at most' : 'not receive signals'
   noteCutShort(`it may ${rule}`, wait.site)
+}
+
+/** A batch that goes on may be refused a thousand times. */
+const LOGGED_REFUSALS = 10
+
+let refusals = 0
+
+/** Code that goes on after the cancellation may have meant to compensate, in a form that the marks do not show. @param {string} name */
+export const noteRefusedStep = (name) => {
+  if (++refusals <= LOGGED_REFUSALS)
+    log(`the cancelled run did not begin ${name}, which is not in its cleanup`)
 }
 
 /** Whether new work has thrown the error, or one that it wraps. @type {(thrown: unknown, depth?: number) => boolean} */

@@ -6,7 +6,7 @@
 /** @import { Outcome, Step } from './formats.js' */
 /** @import { Frame } from './frames.js' */
 import { rules } from '../host.js'
-import { cleanupWait, noteCutShort, noteRefusedWait } from './cleanup.js'
+import { cleanupWait, noteCutShort, noteRefusedStep, noteRefusedWait } from './cleanup.js'
 import { cancelled, effects, execution, isSilent, needRunning, start } from './execution.js'
 import { current } from './frames.js'
 import { timers } from './timers.js'
@@ -122,6 +122,7 @@ export const perform = ({ content, ...described }, take, frame = current) => {
       return step
     }
     noteRefusedWait(step.wait, kind)
+    if (rules > 1 && send) noteRefusedStep(name)
     throw cancelled()
   }
   if (pending.size >= PENDING_STEPS)
