@@ -93,13 +93,14 @@ const beginRound = (run) => {
 
 /**
  * Moves the entry on which the run has failed to the present, or a sleep that fixed code begins there might be over at once. Not if steps
- * have to be repeated, which may have the time in them. And not if that would fire a timeout ahead of a signal that came in time.
+ * have to be repeated, which may have the time in them. And not if that would fire a timeout ahead of a signal that came in time. Under
+ * the first rules, the entry keeps its time.
  * @param {Run} run
  */
 export const resumeNow = (run) => {
   const { done, entries } = run
   run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
-  if (done === entries || readEffects(done).began.length > 0) return
+  if (rules === 1 || done === entries || readEffects(done).began.length > 0) return
   if (done === entries - 1 || readEntry(done).type !== 'timer') amendEntry(done, { at: run.updatedAt })
 }
 
