@@ -155,7 +155,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   reads: {
     what: 'a call that reads another instance, beside two calls',
-    takes: '1 min',
+    takes: '2 min',
     heading: 'Reading another instance',
     load: () => import('./suites/reads.ts')
   },

@@ -8,8 +8,8 @@ import { count, figure, median, table } from '../figures.ts'
 
 /** Enough that the leaders of a project, of its organization and the client's node meet in every combination. */
 const INSTANCES = 100
-/** The ways take turns, so that a disturbance hits them alike. */
-const ROUNDS = { count: 7, calls: 600 }
+/** The ways take turns, so that a disturbance hits them alike. V8 needs about a minute of this load to compile their paths. */
+const ROUNDS = { warming: 10, measured: 9, calls: 600 }
 
 const CLASSES = {
   org: `export default class Org {
@@ -61,11 +61,10 @@ export async function bench(_input?: string, isShort = false): Promise<ReadsResu
     for (let at = 0; at < INSTANCES; at++) await clients[0]?.object<Org>('org', `${at}`).add('ann')
 
     const samples: Record<Way, number[]> = { plain: [], reading: [], twice: [] }
-    for (let round = 0; round <= (isShort ? 1 : ROUNDS.count); round++)
-      for (const way of Object.keys(WAYS) as Way[])
-        samples[way].push(await medianMs(clients, way, isShort ? INSTANCES : ROUNDS.calls))
-    // The first round warms the nodes up.
-    const of = (way: Way): number => figure(median(samples[way].slice(1)))
+    const { warming, measured, calls } = isShort ? { warming: 1, measured: 1, calls: INSTANCES } : ROUNDS
+    for (let round = 0; round < warming + measured; round++)
+      for (const way of Object.keys(WAYS) as Way[]) samples[way].push(await medianMs(clients, way, calls))
+    const of = (way: Way): number => figure(median(samples[way].slice(warming)))
     return { plain: of('plain'), reading: of('reading'), twice: of('twice') }
   } finally {
     for (const client of clients) client.close()
@@ -96,7 +95,7 @@ async function medianMs(clients: readonly Client[], way: Way, calls: number): Pr
 export function show(ms: ReadsResult): string {
   const row = (name: string, way: Way) => [name, `${count(ms[way])} ms`, figure(ms[way] / ms.twice)]
   return [
-    `Three nodes with default flags hold ${INSTANCES} projects, each with an organization. A client asks the nodes in turn, with one request in flight. Each row changes a project.`,
+    `Three nodes with default flags hold ${INSTANCES} projects, each with an organization. A client asks the nodes in turn, with one request in flight, after a minute of warming up. Each row changes a project.`,
     table(
       ['', 'median', 'as a share of two calls'],
       [
