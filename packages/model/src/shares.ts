@@ -18,6 +18,11 @@ export function sourceOf(address: string = OWN_PROGRAM): Source {
   return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`
 }
 
+/** What a visitor is charged for the work of a handler, in milliseconds of CPU. */
+export function priceOfWork({ instructions, steps }: Record<'instructions' | 'steps', number>): number {
+  return (instructions * 8 + steps * 2) / 1e6
+}
+
 /**
  * A shared resource. A source is admitted while it holds less than four times what is still free. So a single source can use 80 %, and busy
  * sources tend towards equal shares as they release and acquire.

@@ -6,10 +6,10 @@ import {
   type ClientResponse,
   type Failure,
   type InstanceRead,
+  priceOfWork,
   requestOfRead,
   type SeenRead,
-  seenRead,
-  type Usage
+  seenRead
 } from '@halley/model'
 import { READ_STEPS } from '@halley/objects'
 import { HalleyError, type MethodChange, readsThrough } from '@halley/requests'
@@ -24,14 +24,6 @@ type VersionOf = (key: string) => Promise<ClassVersion | Failure>
 
 /** A read that differs at once may do so each time, for example if the node has no room for its watch. So the reader waits this long. */
 const REPEAT_MS = 250
-
-/** Prices in milliseconds of CPU, as the gateway has them for the usage of a call. */
-const INSTRUCTION_MS = 0.000_008
-const STEP_MS = 0.000_002
-
-export function priceOfReads({ instructions, steps }: Omit<Usage, 'memory'>): number {
-  return instructions * INSTRUCTION_MS + steps * STEP_MS
-}
 
 export class InstanceReads {
   readonly #parts: ClassParts
@@ -63,7 +55,7 @@ export class InstanceReads {
     if (reads === undefined || address === undefined) return
     // A failure has no usage, and names its steps only if they are many.
     const steps = Math.max(Number(error?.details.steps ?? 0), reads.length * READ_STEPS)
-    const ms = priceOfReads(error === undefined && usage ? usage : { instructions: 0, steps })
+    const ms = priceOfWork(error === undefined && usage ? usage : { instructions: 0, steps })
     this.#parts.queries?.onPrice?.({ node: this.#parts.self, address, path, isWatch: true, ms })
   }
 

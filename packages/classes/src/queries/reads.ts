@@ -1,10 +1,10 @@
 // The reads of a query function: of instances, and of the query functions of other classes. Such a function runs at this node too, and its
 // queries count as the reader's own, so a watch of the reader follows them.
-import { type Failure, seenRead } from '@halley/model'
+import { type Failure, priceOfWork, seenRead } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import { nestedRead, OPEN_NETWORK, type ReadCall, resultOfRead, usageOfRead } from '@halley/objects'
 import { errorOf } from '@halley/requests'
-import { type InstanceReads, priceOfReads } from '../calls/reads.ts'
+import type { InstanceReads } from '../calls/reads.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type FunctionCall, keyOf, type ReadResult } from './run.ts'
 import type { RunContext, WatchesInit } from './watches.ts'
@@ -27,7 +27,7 @@ export async function readFor(
   const object = keyOf(reader.className)
   if (call.type === 'object') {
     const response = await reads.read(call, object)
-    context.charge(priceOfReads(usageOfRead(response)))
+    context.charge(priceOfWork(usageOfRead(response)))
     const result = resultOfRead(call, response)
     if ('code' in result) return { outage: errorOf(result) }
     context.onRead?.(seenRead(call, response))

@@ -1,6 +1,6 @@
 // What the request of a visitor costs, in milliseconds of CPU. Like the price of a handler (objects/src/budgets/price.ts) it is computed from
 // counts, because a clock would also show pauses of the garbage collector and other programs on the machine.
-import type { Usage } from '@halley/model'
+import { priceOfWork, type Usage } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { Call } from '../call.ts'
 import { JsonText } from '../json-text.ts'
@@ -43,7 +43,7 @@ export function priceOfOutput(json: unknown): number {
 
 /** The least that the handler of an answer has cost. `steps` is rounded up to a power of two. */
 export function priceOfUsage({ usage }: { readonly usage?: Usage }): number {
-  return usage === undefined ? 0 : (usage.instructions * 8 + usage.steps * 2) / 1e6
+  return usage === undefined ? 0 : priceOfWork(usage)
 }
 
 export function priceOfFailure({ about }: Call, error: unknown): number {
