@@ -385,8 +385,8 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'runs two events of an object at a time',
     file: 'objects/src/mailbox.ts',
-    find: 'if (gate.inside !== undefined) {',
-    replace: 'if (gate.inside === turn) {'
+    find: 'if (inside !== undefined ||',
+    replace: 'if (inside === turn ||'
   },
   {
     what: 'writes although another event has changed the object since the read',
@@ -750,8 +750,8 @@ const CALLS: readonly Mutation[] = [
   {
     what: 'runs the next event while a handler waits',
     file: 'objects/src/mailbox.ts',
-    find: 'if (gate.inside !== undefined) {',
-    replace: 'if (gate.inside !== undefined && gate.queue.length < 2) {'
+    find: 'if (inside !== undefined ||',
+    replace: 'if ((inside !== undefined && queue.length < 2) ||'
   }
 ]
 
