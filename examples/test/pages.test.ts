@@ -78,7 +78,7 @@ test('chat room: two people talk, and what looks like HTML is text', { skip: NO_
     await shows(page, 'li', 'Ann: <img src=x onerror=alert(1)>', '<b>Bob</b>: Hello Ann')
 })
 
-test('kanban: a board of 20,000 cards opens with 100 KB, and a move sends 1 KB', {
+test('kanban: a board of 20,000 cards opens with 10 KB besides the client, and a move sends 1 KB', {
   skip: NO_BROWSER
 }, async (t) => {
   const [ann, bob] = await openTwice(t, 'kanban')
@@ -89,7 +89,7 @@ test('kanban: a board of 20,000 cards opens with 100 KB, and a move sends 1 KB',
   let received = 0
   bob.on('response', async (response) => {
     const { length } = await response.body()
-    received += length
+    if (!response.url().endsWith('/client.js')) received += length
   })
   bob.on('websocket', (socket) =>
     socket.on('framereceived', ({ payload }) => {
@@ -104,7 +104,7 @@ test('kanban: a board of 20,000 cards opens with 100 KB, and a move sends 1 KB',
   await shows(bob, '#doing span', 'Card 19999')
   const moving = received - opening
   t.diagnostic(`opening takes ${opening} bytes, and a move ${moving}`)
-  assert.ok(opening < 100_000 && moving > 0 && moving < 1_000)
+  assert.ok(opening < 10_000 && moving > 0 && moving < 1_000)
   await bob.click('#todo [aria-label="older cards"]')
   await shows(bob, '#todo li:first-child span', 'Card 19969')
   await bob.click('#todo li:first-child [aria-label=remove]')
