@@ -137,7 +137,7 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
   const cart = {
     code: await classCode("export default async function cart() { await comet.receive(['a', 'b']) }")
   }
-  await assert.rejects(a.classes.deploy('cart', cart), { message: /several names/ })
+  await assert.rejects(a.classes.deploy('cart', cart), { message: /several signals/ })
   endDowngrade()
   await nodes.start('c')
   await startAt(OWN_FORMS, 'upgraded')

@@ -10,9 +10,7 @@ import {
   decodeValue,
   encodeValue,
   FORMS,
-  hasFilters,
   hasMigrations,
-  hasReads,
   isWorkflow,
   LruMap,
   OWN_FORMS,
@@ -50,7 +48,7 @@ import { withDuplicates } from './duplicates.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
-import { namesSignals } from './newer-features.ts'
+import { refuseNewerFeatures } from './newer-features.ts'
 import { openWarnings, partialMark } from './open-network.ts'
 import { checkOwner, newOwner } from './owners.ts'
 import type { ClassParts } from './parts.ts'
@@ -220,7 +218,7 @@ export class NodeClasses {
         `the share is ${percent}; a whole number from 1 to 100 is allowed`
       )
     const description = await this.#describe(name, code)
-    this.#checkMembers(description)
+    if ((this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields) refuseNewerFeatures(description, code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
     const change = (before: ClassRecord | undefined): ClassRecord => {
       const existing = unlessRemoved(before)
@@ -258,11 +256,6 @@ export class NodeClasses {
     const { self, wall, evaluate, isPrivate } = this.#parts
     if (isWorkflow(source) && !isPrivate)
       throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
-    if (hasReads(source) && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
-      throw new HalleyError(
-        'READ_UNSUPPORTED',
-        'the class reads other instances, which a node of this cluster cannot do, because it runs 0.3.0; upgrade all nodes first. "halley peers" shows their versions'
-      )
     const outcome = await evaluate({
       ...(isPrivate && { isDeployed: true }),
       ...{ key: name, source, hash: sha256(source), event: 'get', caller: { id: self } },
@@ -277,21 +270,6 @@ export class NodeClasses {
         'CODE_INVALID',
         'only an ordered class can have indexes, and this one is always-writable'
       )
-    if (hasGrace && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
-      throw new HalleyError(
-        'CODE_INVALID',
-        'the room has a grace period, which a member of the cluster would ignore, because it runs Halley 0.3.0. Update all nodes first; "halley status" shows their versions'
-      )
-    if (hasFilters(source) && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
-      throw new HalleyError(
-        'INDEX_UNSUPPORTED',
-        'a query of the class has a filter or a list of values, and a member of the cluster runs Halley 0.3.0, which would refuse it. Update all nodes first; "halley status" shows their versions'
-      )
-    if (namesSignals(source) && (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields)
-      throw new HalleyError(
-        'CODE_INVALID',
-        'the workflow gives comet.receive() several names, and a member of the cluster runs Halley 0.3.0, which takes one. Update all nodes first; "halley status" shows their versions'
-      )
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
     if (typeof ordered === 'boolean' && Array.isArray(methods))
       return {
@@ -305,13 +283,6 @@ export class NodeClasses {
       'CODE_INVALID',
       'this is not the code of a class. Write "export default class", and read the file with readObject or deploy it with "halley deploy"'
     )
-  }
-
-  #checkMembers({ indexes = {} }: Description): void {
-    const [name] = Object.entries(indexes).find(([, { unique }]) => unique) ?? []
-    if (name === undefined || (this.#parts.readByAll?.() ?? OWN_FORMS) >= FORMS.fields) return
-    const message = `the index ${name} is unique, and a member of the cluster runs Halley 0.3.0, which would accept duplicates. Update all nodes first; "halley status" shows their versions`
-    throw new HalleyError('INDEX_UNSUPPORTED', message)
   }
 
   #checkSize(used: number): void {
