@@ -4,6 +4,10 @@
 //              sets it, and after the machine has slept.
 //   steadyMs   for intervals, such as timeouts, retries, pauses and rates. This clock never jumps and never runs backwards.
 
+// Both are getters, and a request reads the clock a dozen times.
+const PERFORMANCE = performance
+const ORIGIN_MS = performance.timeOrigin
+
 /** The time of the wall clock, in milliseconds since 1970. */
 export function wallMs(): number {
   return Date.now()
@@ -11,7 +15,7 @@ export function wallMs(): number {
 
 /** The time of the monotonic clock, in milliseconds. Only the difference between two readings in one process has a meaning. */
 export function steadyMs(): number {
-  return performance.timeOrigin + performance.now()
+  return ORIGIN_MS + PERFORMANCE.now()
 }
 
 /** The CPU time of this thread in microseconds, or undefined before Node 22.19. It may lag by one tick of the kernel. */

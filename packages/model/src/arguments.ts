@@ -5,7 +5,8 @@
 
 /** Marks the undefined arguments. */
 export function markUndefined<T>(args: readonly (T | undefined)[]): (T | Mark)[] {
-  return Array.from(args, (arg) =>
+  // Spreading turns the holes of a sparse array into `undefined`.
+  return [...args].map((arg) =>
     arg === undefined ? { $undefined: true } : isMark(arg) ? { $undefined: arg } : arg
   )
 }

@@ -34,7 +34,7 @@ export const NO_ATTACHMENTS: Attachments = { get: () => undefined, scan: () => [
 
 /** The UTF-8 bytes of a text, as a part of a name. */
 export function textKey(text: string): string {
-  return Buffer.from(text).toString('latin1')
+  return /^\p{ASCII}*$/u.test(text) ? text : Buffer.from(text).toString('latin1')
 }
 
 export function keyText(key: string): string {

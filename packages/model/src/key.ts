@@ -12,7 +12,7 @@ export type Key = string
 export function parseKey(text: unknown): Key {
   if (typeof text !== 'string') throw invalid(`a key is text, not ${typeof text}`)
   if (text.length === 0) throw invalid('a key has at least one character')
-  if (text.length > KEY_BYTES || Buffer.byteLength(text) > KEY_BYTES) {
+  if (text.length > KEY_BYTES || (3 * text.length > KEY_BYTES && Buffer.byteLength(text) > KEY_BYTES)) {
     throw invalid(
       `the key has ${keyBytes(text.slice(0, 4 * KEY_BYTES)).length} bytes; at most ${KEY_BYTES} are allowed`
     )
@@ -37,7 +37,7 @@ export function orderedKey(key: string): Key {
 }
 
 export function isOrdered(key: Key): boolean {
-  return key.startsWith(ORDERED)
+  return key[0] === ORDERED
 }
 
 /** The key as clients and handlers see it. */

@@ -1,7 +1,9 @@
 // What a node sees of the migrations of an instance (aso/src/guest/migrations.js): a hidden field with their progress, and a timer.
+
 import { FieldReader } from './indexes/fields.ts'
 import type { Timer } from './record/timer.ts'
 import { type EncodedValue, isPlainObject } from './values/value.ts'
+import { includesBytes } from './wire/bytes.ts'
 
 export const MIGRATIONS_FIELD = '#halley:migrations'
 
@@ -16,7 +18,7 @@ const READER = new FieldReader([MIGRATIONS_FIELD])
 
 /** Every write of an instance asks, so a native search spares most states the reader. */
 export function migrationProgressOf(state: EncodedValue): MigrationProgress | undefined {
-  if (!Buffer.prototype.includes.call(state, MARK)) return undefined
+  if (!includesBytes(state, MARK)) return undefined
   const progress = READER.read(state)[MIGRATIONS_FIELD]
   return isPlainObject(progress) ? (progress as MigrationProgress) : undefined
 }

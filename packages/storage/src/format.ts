@@ -1,5 +1,6 @@
 // The format number of a database, which keeps an older version of Halley from opening data that it cannot read. The number is raised only
 // once the database uses the newer feature, so a downgrade stays possible until then.
+import { areSameBytes } from '@halley/model'
 import type { LmdbEngine } from './lmdb/engine.ts'
 import { type Change, FIELDS_MARK, SHARED_CODE_MARK } from './port.ts'
 
@@ -17,7 +18,7 @@ const MARKS = [
 ]
 
 export function isMark({ space, key }: Change): boolean {
-  return space === 'meta' && MARKS.some((mark) => Buffer.compare(key, mark.key) === 0)
+  return space === 'meta' && MARKS.some((mark) => areSameBytes(key, mark.key))
 }
 
 /**

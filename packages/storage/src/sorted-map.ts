@@ -4,7 +4,9 @@ import type { Span } from './engine.ts'
 
 /** A key as text with one character for each byte. The order of such texts is the order of the bytes. */
 export function toText(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
+  return (key instanceof Buffer ? key : Buffer.from(key.buffer, key.byteOffset, key.length)).toString(
+    'latin1'
+  )
 }
 
 /** The keys are given as text; see `toText`. */

@@ -1,19 +1,23 @@
 // An LRU map: when it is full, the least recently used entry is evicted.
+//
+// The order is a linked list, so using an entry allocates nothing. Moving it to the end of a Map would rebuild the Map's table again and
+// again, and the old tables would keep their values in memory (transit-map.ts).
+
+interface Entry<K, V> {
+  readonly key: K
+  value: V | undefined
+  older: Entry<K, V> | undefined
+  newer: Entry<K, V> | undefined
+}
+
 export class LruMap<K, V> {
-  readonly #entries = new Map<K, V>()
+  readonly #entries = new Map<K, Entry<K, V>>()
   readonly #max: number
-  /**
-   * Finds the oldest entry. The iterator is used for many entries, because a new one first has to skip all deleted entries, which takes 6
-   * µs in a map of 10,000. It is replaced from time to time, because an old iterator keeps old tables of the map in memory.
-   */
-  #oldest: Iterator<[K, V]>
-  /** How many entries were added or used since the iterator was created. */
-  #moved = 0
-  #newest: K | undefined
+  #oldest: Entry<K, V> | undefined
+  #newest: Entry<K, V> | undefined
 
   constructor(max: number) {
     this.#max = max
-    this.#oldest = this.#entries.entries()
   }
 
   get size(): number {
@@ -21,59 +25,78 @@ export class LruMap<K, V> {
   }
 
   get(key: K): V | undefined {
-    const value = this.#entries.get(key)
-    if (value === undefined) return undefined
-    this.#touch(key, value)
-    return value
+    const entry = this.#entries.get(key)
+    if (entry === undefined) return undefined
+    this.#touch(entry)
+    return entry.value
   }
 
   /** Like `get`, but does not count as a use. */
   peek(key: K): V | undefined {
-    return this.#entries.get(key)
+    return this.#entries.get(key)?.value
   }
 
   /** Returns the key of the entry that was removed to make room, if there was one. */
   set(key: K, value: V): K | undefined {
-    this.#touch(key, value)
+    const known = this.#entries.get(key)
+    if (known !== undefined) {
+      known.value = value
+      this.#touch(known)
+      return undefined
+    }
+    const entry: Entry<K, V> = { key, value, older: undefined, newer: undefined }
+    this.#entries.set(key, entry)
+    this.#append(entry)
     return this.#entries.size <= this.#max ? undefined : this.shift()?.[0]
   }
 
   delete(key: K): void {
-    this.#entries.delete(key)
+    this.take(key)
   }
 
   /** Removes an entry and returns its value. */
   take(key: K): V | undefined {
-    const value = this.#entries.get(key)
+    const entry = this.#entries.get(key)
+    if (entry === undefined) return undefined
+    const { value } = entry
     this.#entries.delete(key)
+    this.#unlink(entry)
+    entry.value = undefined
     return value
   }
 
   /** Removes and returns the least recently used entry. */
   shift(): [K, V] | undefined {
-    let oldest = this.#oldest.next()
-    if (oldest.done) oldest = this.#renew().next()
-    if (oldest.done) return undefined
-    const [key] = oldest.value
-    this.#entries.delete(key)
-    return oldest.value
+    const oldest = this.#oldest
+    return oldest && [oldest.key, this.take(oldest.key) as V]
   }
 
+  /** The least recently used first. */
   values(): Iterable<V> {
-    return this.#entries.values()
+    const values: V[] = []
+    for (let entry = this.#oldest; entry !== undefined; entry = entry.newer) values.push(entry.value as V)
+    return values
   }
 
-  #touch(key: K, value: V): void {
-    // V8 keeps each deleted entry in its bucket until the table is rebuilt, so moving one key again and again gets slower each time.
-    if (key !== this.#newest) this.#entries.delete(key)
-    this.#newest = key
-    this.#entries.set(key, value)
-    if (++this.#moved > this.#entries.size) this.#renew()
+  #touch(entry: Entry<K, V>): void {
+    if (entry === this.#newest) return
+    this.#unlink(entry)
+    this.#append(entry)
   }
 
-  #renew(): Iterator<[K, V]> {
-    this.#moved = 0
-    this.#oldest = this.#entries.entries()
-    return this.#oldest
+  #append(entry: Entry<K, V>): void {
+    entry.older = this.#newest
+    if (this.#newest === undefined) this.#oldest = entry
+    else this.#newest.newer = entry
+    this.#newest = entry
+  }
+
+  #unlink(entry: Entry<K, V>): void {
+    const { older, newer } = entry
+    if (older === undefined) this.#oldest = newer
+    else older.newer = newer
+    if (newer === undefined) this.#newest = older
+    else newer.older = older
+    entry.older = entry.newer = undefined
   }
 }

@@ -3,6 +3,7 @@
 //
 // `merge` joins the knowledge of two records. It is associative, commutative and idempotent. So replicas may receive versions in any order
 // and any number of times, and still converge on the same record.
+import { keeping } from '../collections/lists.ts'
 import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
@@ -184,7 +185,8 @@ export function ownQuorum({ siblings }: ObjectRecord): Quorum | undefined {
 
 /** The versions that a reader sees at `now`: without tombstones and expired versions. */
 export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  return record.siblings.filter(
+  return keeping(
+    record.siblings,
     (sibling) => sibling.kind === 'value' && !(sibling.expiresAt !== undefined && sibling.expiresAt <= now)
   )
 }
@@ -217,7 +219,7 @@ export function distinctSiblings(siblings: readonly Sibling[]): readonly Sibling
 
 /** The dots of all siblings with the same content as `sibling`, its own dot included. */
 export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): readonly Dot[] {
-  return siblings.filter((other) => sameContent(sibling, other)).map(({ dot }) => dot)
+  return keeping(siblings, (other) => other === sibling || sameContent(sibling, other)).map(({ dot }) => dot)
 }
 
 /**
@@ -271,4 +273,10 @@ function bySiblingDot(a: Sibling, b: Sibling): number {
 
 function dotKey(dot: Dot): string {
   return `${dot.actor}:${dot.counter}`
+}
+
+/** The version that the content becomes with this dot. */
+export function versionOf(content: Content, dot: Dot): Sibling {
+  // With the dot first, all versions have the shape that the reader gives them.
+  return Object.assign({ dot }, content, { dot })
 }

@@ -90,7 +90,10 @@ export function join(a: VersionVector, b: VersionVector): VersionVector {
 
 /** The vector with one more event, and with all earlier events of its actor. */
 export function withDot(vector: VersionVector, dot: Dot): VersionVector {
-  return { ...vector, [dot.actor]: Math.max(vector[dot.actor] ?? 0, dot.counter) }
+  // V8 takes a slow path for a computed name in a literal.
+  const extended: Record<Actor, number> = { ...vector }
+  extended[dot.actor] = Math.max(vector[dot.actor] ?? 0, dot.counter)
+  return extended
 }
 
 /** Whether both name the same event. */

@@ -52,16 +52,7 @@ function writeText(to: Writer, value: string): void {
 
 /** Bytes that are held as text, with one character for each, as the keys of a group's state are. */
 export function latin1(maxBytes: number): Codec<string> {
-  return {
-    write(to, value) {
-      to.varint(value.length)
-      for (let at = 0; at < value.length; at++) to.byte(value.charCodeAt(at))
-    },
-    read(from, name) {
-      const { buffer, byteOffset, length } = from.view(name, maxBytes)
-      return Buffer.from(buffer, byteOffset, length).toString('latin1')
-    }
-  }
+  return { write: (to, value) => to.latin1(value), read: (from, name) => from.latin1(name, maxBytes) }
 }
 
 export function hex(digits: number): Codec<string> {
@@ -121,9 +112,9 @@ export function list<T>(item: Codec<T>, max: number): Codec<readonly T[]> {
 
 export function pair<A, B>(first: Codec<A>, second: Codec<B>): Codec<readonly [A, B]> {
   return {
-    write(to, [a, b]) {
-      first.write(to, a)
-      second.write(to, b)
+    write(to, both) {
+      first.write(to, both[0])
+      second.write(to, both[1])
     },
     read: (from, name) => [first.read(from, name), second.read(from, name)]
   }

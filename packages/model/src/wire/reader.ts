@@ -1,5 +1,6 @@
 // Reads the primitives of the wire format: numbers, texts and bytes (docs/internals/wire.md). The input is untrusted, so each length
 // is compared with its limit, and with the number of bytes that are left, before memory is allocated.
+import { copyBytes, copyOf, transientBytes } from './bytes.ts'
 import { cachedActor, TextCache } from './text-cache.ts'
 
 /** Why the bytes are malformed. The codec converts it to a ModelError. */
@@ -8,6 +9,7 @@ export class WireError extends Error {}
 export class Reader {
   readonly #bytes: Uint8Array
   #at = 0
+  #buffer: Buffer | undefined
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes
@@ -52,10 +54,8 @@ export class Reader {
 
   /** A copy of this many bytes. */
   raw(length: number): Uint8Array {
-    const copy = new Uint8Array(this.#require(length))
-    copy.set(this.#bytes.subarray(this.#at, this.#at + length))
-    this.#at += length
-    return copy
+    this.#at += this.#require(length)
+    return copyOf(this.#bytes, this.#at - length, this.#at)
   }
 
   /** Passes over this many bytes. */
@@ -63,9 +63,11 @@ export class Reader {
     this.#at += this.#require(length)
   }
 
-  /** A copy of the bytes that were read since this position. */
+  /** A copy of the bytes that were read since this position, for use within seconds. */
   copySince(at: number): Uint8Array {
-    return new Uint8Array(this.#bytes.subarray(at, this.#at))
+    const copy = transientBytes(this.#at - at)
+    copyBytes(this.#bytes, at, this.#at, copy, 0)
+    return copy
   }
 
   /** Length-prefixed bytes. Returns a copy. */
@@ -112,9 +114,13 @@ export class Reader {
 
   /** This many bytes as hexadecimal digits, in lower case. */
   hex(bytes: number): string {
-    const from = this.#at
-    this.#at += this.#require(bytes)
-    return Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + from, bytes).toString('hex')
+    return this.#string(bytes, 'hex')
+  }
+
+  /** Length-prefixed bytes, as text with one character for each. */
+  latin1(name: string, max: number): string {
+    const length = this.varint(name, 0, max)
+    return length === 1 ? String.fromCharCode(this.byte()) : this.#string(length, 'latin1')
   }
 
   float32(): number {
@@ -140,10 +146,16 @@ export class Reader {
     return found
   }
 
-  #view(length: number): DataView {
-    const from = this.#bytes.byteOffset + this.#at
+  #string(length: number, encoding: 'hex' | 'latin1'): string {
+    const bytes = this.#bytes
     this.#at += this.#require(length)
-    return new DataView(this.#bytes.buffer, from, length)
+    this.#buffer ??= Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    return this.#buffer.toString(encoding, this.#at - length, this.#at)
+  }
+
+  #view(length: number): DataView {
+    for (let at = 0; at < length; at++) FLOAT.setUint8(at, this.byte())
+    return FLOAT
   }
 
   #require(length: number): number {
@@ -154,3 +166,5 @@ export class Reader {
 
 /** For the ids of nodes and the names of handlers. */
 const TEXTS = new TextCache(1_024)
+
+const FLOAT = new DataView(new ArrayBuffer(8))

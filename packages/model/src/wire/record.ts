@@ -33,7 +33,16 @@ export function writeRecord(to: Writer, { context, times, siblings }: ObjectReco
     to.varint(times?.[actor] ?? 0)
   }
   to.varint(siblings.length)
-  for (const sibling of siblings) writeSibling(to, sibling)
+  for (const sibling of siblings) writeSibling(to, sibling, sibling.code)
+}
+
+/** The record that has only this version, without its code, and knows of no other. */
+export function writeSoleVersion(to: Writer, version: Sibling): void {
+  to.varint(1)
+  writeDot(to, version.dot)
+  to.varint(0)
+  to.varint(1)
+  writeSibling(to, version, undefined)
 }
 
 /** @param mayOmit whether sources may be omitted (record/sources.ts) */
@@ -78,8 +87,8 @@ const KINDS = ['value', 'tombstone'] as const
  * kind (1 byte) · flags (code, timers, quorum, owner, expiresAt, fields) · dot · born (8 bytes) · writtenAt · state
  * · code · timers · quorum · owner · expiresAt · fields
  */
-function writeSibling(to: Writer, sibling: Sibling): void {
-  const { code, timers, quorum, owner, expiresAt } = sibling
+function writeSibling(to: Writer, sibling: Sibling, code: Sibling['code']): void {
+  const { timers, quorum, owner, expiresAt } = sibling
   const hasFields = CONTENT_FIELDS.areWritten(to, sibling)
   to.byte(KINDS.indexOf(sibling.kind))
   to.byte(

@@ -2,6 +2,7 @@
 //
 // Messages are written back to back into a large buffer (a slab), and each message is a view of it. So most messages need neither a
 // copy nor an allocation. A view keeps its whole slab in memory, so `copied` must be used for bytes that are kept.
+import { copyOf } from './bytes.ts'
 
 /** The size of a slab in bytes. It has room for several hundred typical messages. */
 const SLAB_BYTES = 65_536
@@ -12,6 +13,7 @@ export class Writer {
   /** Whether the current message is for release 0.3.0, which needs the old forms (../legacy). */
   isLegacy = false
   #slab = Buffer.allocUnsafeSlow(SLAB_BYTES)
+  #memory = this.#slab.buffer
   /** Where the current message begins. */
   #start = 0
   #at = 0
@@ -35,10 +37,17 @@ export class Writer {
     return bytes
   }
 
+  /** The message, for use within seconds: a view if it is small, and otherwise a copy. */
+  transient(): Uint8Array {
+    if (this.#slab.length > SLAB_BYTES || this.length > SLAB_BYTES / 16) return this.copied()
+    const bytes = new Uint8Array(this.#memory, this.#start, this.length)
+    this.#start = this.#at
+    return bytes
+  }
+
   /** A copy of the message. */
   copied(): Uint8Array {
-    const bytes = new Uint8Array(this.#at - this.#start)
-    bytes.set(this.#slab.subarray(this.#start, this.#at))
+    const bytes = copyOf(this.#slab, this.#start, this.#at)
     this.#at = this.#start
     if (this.#slab.length > SLAB_BYTES) this.#newSlab(0)
     return bytes
@@ -97,6 +106,15 @@ export class Writer {
     this.#at += this.#slab.write(text, this.#at)
   }
 
+  /** The length of the text, then one byte for each character. */
+  latin1(text: string): void {
+    this.varint(text.length)
+    this.#reserve(text.length)
+    const slab = this.#slab
+    for (let at = 0; at < text.length; at++) slab[this.#at + at] = text.charCodeAt(at)
+    this.#at += text.length
+  }
+
   /** Hexadecimal digits in lower case, two in each byte. */
   hex(text: string, digits: number): void {
     if (text.length !== digits) throw new TypeError(`"${text.slice(0, 80)}" does not have ${digits} digits`)
@@ -125,7 +143,8 @@ export class Writer {
   // For a short text this loop is faster than a call of Node's native functions.
   #ascii(text: string): boolean {
     const { length } = text
-    const [slab, from] = [this.#slab, this.#at + 1]
+    const slab = this.#slab
+    const from = this.#at + 1
     for (let at = 0; at < length; at++) {
       const unit = text.charCodeAt(at)
       if (unit >= 0x80) return false
@@ -144,6 +163,7 @@ export class Writer {
   #newSlab(bytes: number): void {
     const before = this.#slab.subarray(this.#start, this.#at)
     this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, 2 * before.length + bytes + TAIL_BYTES))
+    this.#memory = this.#slab.buffer
     this.#slab.set(before)
     this.#start = 0
     this.#at = before.length

@@ -38,7 +38,8 @@ export class Generation {
   add(changes: readonly Change[]): void {
     const cancelled: Change[] = []
     for (const change of changes) {
-      const [space, key] = [this.in(change.space), toText(change.key)]
+      const space = this.in(change.space)
+      const key = toText(change.key)
       const earlier = space.get(key)
       if (change.value === null && earlier?.isNew === true && earlier.value !== null) {
         space.delete(key)

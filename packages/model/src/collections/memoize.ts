@@ -1,0 +1,17 @@
+// Memoizes a pure function that every request calls with the same few arguments, such as the source of a class or the id of a member.
+
+/** @param max the results that are kept. All are dropped when there are more, which costs less than keeping an order */
+export function memoize<Argument, Result>(
+  max: number,
+  compute: (argument: Argument) => Result
+): (argument: Argument) => Result {
+  const results = new Map<Argument, Result>()
+  return (argument) => {
+    const known = results.get(argument)
+    if (known !== undefined || results.has(argument)) return known as Result
+    if (results.size === max) results.clear()
+    const result = compute(argument)
+    results.set(argument, result)
+    return result
+  }
+}

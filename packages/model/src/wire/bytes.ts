@@ -1,0 +1,51 @@
+// Copies and searches short runs of bytes. Native code needs a buffer of its own for each array and a view for each part, which take
+// longer to make and to collect than a loop takes to run.
+
+/** V8 keeps arrays of up to this many bytes in its own heap, until native code or a view asks for their buffer. */
+const SHORT_BYTES = 64
+
+/** Copies the bytes from `start` up to `end`. */
+export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
+  if (end - start > SHORT_BYTES) to.set(from.subarray(start, end), at)
+  else for (let index = start; index < end; index++) to[at + index - start] = from[index] as number
+}
+
+/** A copy in memory of its own. */
+export function copyOf(from: Uint8Array, start: number, end: number): Uint8Array {
+  const copy = new Uint8Array(end - start)
+  copyBytes(from, start, end, copy, 0)
+  return copy
+}
+
+export function areSameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false
+  if (a.length > SHORT_BYTES) return a === b || Buffer.compare(a, b) === 0
+  for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false
+  return true
+}
+
+export function includesBytes(whole: Uint8Array, part: Uint8Array): boolean {
+  if (whole.length > SHORT_BYTES) return Buffer.prototype.includes.call(whole, part)
+  for (let start = 0; start + part.length <= whole.length; start++) {
+    let at = 0
+    while (at < part.length && whole[start + at] === part[at]) at++
+    if (at === part.length) return true
+  }
+  return false
+}
+
+const SLAB_BYTES = 16_384
+
+let slab = new ArrayBuffer(0)
+let used = 0
+
+/** Zeroed bytes that are needed only briefly. Short ones share a slab, which stays in memory as long as any of them. */
+export function transientBytes(length: number): Uint8Array {
+  if (length > SLAB_BYTES / 4) return new Uint8Array(length)
+  if (used + length > slab.byteLength) {
+    slab = new ArrayBuffer(SLAB_BYTES)
+    used = 0
+  }
+  used += length
+  return new Uint8Array(slab, used - length, length)
+}
