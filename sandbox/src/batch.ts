@@ -9,7 +9,7 @@ import { decodeBoxed, decodeValue, encodeValue, PLAIN_VALUE_BYTES } from '@halle
 import type { Batch, Failed, Invocation, SandboxEvent, Stored, StoredOutcome, Waiting } from './contract.ts'
 import { BATCH, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
 import type { Running } from './machine/chains.ts'
-import { splitMessages, withState } from './machine/frame.ts'
+import { messageAt, withState } from './machine/frame.ts'
 import { workOf } from './machine/in-turn.ts'
 import type { Decision, MachineReply, MachineRequest } from './machine/outcome.ts'
 import type { Attempts } from './pool/attempts.ts'
@@ -74,8 +74,14 @@ export class BatchRun {
   run(): undefined | Promise<void> {
     const { attempts } = this.#parts
     const { code, events, state } = this.#batch
-    const [hash, object, limits] = [this.#hash, this.#object, this.#limits]
-    const job = { hash, code, object, limits, events: events.length, stateBytes: state?.length ?? 0 }
+    const job = {
+      hash: this.#hash,
+      code,
+      object: this.#object,
+      limits: this.#limits,
+      events: events.length,
+      stateBytes: state?.length ?? 0
+    }
     if (attempts?.takes(job) === true)
       while (this.#hasNext && this.#attempt(attempts)) if (!attempts.continues(job)) break
     if (this.#hasNext) return this.#onWorkers()
@@ -182,7 +188,7 @@ export class BatchRun {
     const outcome = this.#outcome(reply, request)
     if (!this.#give(outcome) || !outcome.ok || !reply.ok) return false
     if (outcome.stored !== this.#state) {
-      const message = reply.stored && splitMessages(reply.frame!).first
+      const message = reply.stored && messageAt(reply.frame!, 0)
       this.#message = message?.length === 0 ? undefined : message
       this.#state = outcome.stored
     }
@@ -263,7 +269,8 @@ export class BatchRun {
   }
 
   #keepState(): void {
-    const [cbor, message] = [this.#state, this.#message]
+    const cbor = this.#state
+    const message = this.#message
     if (cbor !== this.#batch.state && cbor !== undefined && message !== undefined)
       this.#parts.translations.keep(this.#object, { cbor, message })
   }

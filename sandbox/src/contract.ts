@@ -66,7 +66,7 @@ export interface Invocation {
    * from its start, so only the last result counts, and it has all writes when the outcome is `ok`.
    */
   readonly rows?: (() => Rows) | undefined
-  readonly limits?: Partial<Limits>
+  readonly limits?: Partial<Limits> | undefined
   /**
    * An operator has deployed the code. It gets the sandbox's `deployedLimits`, which `limits` can only lower. Default: false, for a
    * stranger's code.

@@ -1,11 +1,11 @@
 // Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's caller gets (contract.ts), and enforces the
 // size limits. The counterpart of request.ts.
-import { decodeValue, ModelError, WARNING_PREFIX } from '@halley/model'
+import { decodeValue, ModelError, type Mutable, WARNING_PREFIX } from '@halley/model'
 import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'
 import { chainLost } from './machine/failures.ts'
-import { splitMessages } from './machine/frame.ts'
+import { endOfMessage, messageAt, splitMessages } from './machine/frame.ts'
 import { handlerName } from './machine/handlers.ts'
 import { MODULE_NAME } from './machine/interpreter.ts'
 import type { Decision, EventType, InvocationError, MachineReply, MachineRequest } from './machine/outcome.ts'
@@ -46,7 +46,7 @@ export function stateOf({ frame, stateChanged }: Done, invocation: Asked, limits
   if (frame === undefined && type === 'update') return incoming ?? null
   if (frame === undefined || !stateChanged) return invocation.state ?? {}
   const reader = new ValueReader(openMessage(splitMessages(frame).first), invocation.boxesKeys)
-  return within(reader, 'the state', limits.stateBytes, () => formerSize(invocation))!
+  return within(reader, 'the state', limits.stateBytes, formerSize, invocation)!
 }
 
 /**
@@ -60,14 +60,14 @@ export function effectsOf(
   { stateBytes }: Limits,
   isStored = false
 ): Omit<Finished, 'state'> {
-  const given = { local: (invocation.local ?? {}) as PlainObject }
+  const given = (invocation.local ?? {}) as PlainObject
   if (frame === undefined) {
     const reply = invocation.event.type === 'get' ? (invocation.state ?? {}) : undefined
     return {
       ok: true,
       decision,
       stateChanged,
-      ...given,
+      local: given,
       localChanged,
       reply,
       actions: [],
@@ -76,12 +76,15 @@ export function effectsOf(
       usage
     }
   }
-  const { first: second, second: copied } = splitMessages(splitMessages(frame).second)
+  const secondAt = endOfMessage(frame, 0)
+  const copiesAt = endOfMessage(frame, secondAt)
+  const second = messageAt(frame, secondAt)
   const message = openMessage(second)
   const reader = new ValueReader(message, invocation.boxesKeys)
-  const copies = new Copies(copied, invocation.boxesKeys)
-  const local = within(reader, 'local', stateBytes, () => encodedSize(given.local)) as PlainObject
-  const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, () => replySize(invocation))
+  const copies =
+    copiesAt === frame.length ? NO_COPIES : new Copies(frame.subarray(copiesAt), invocation.boxesKeys)
+  const local = within(reader, 'local', stateBytes, localSize, invocation) as PlainObject
+  const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, replySize, invocation)
   // A timer or a refused event has no reply.
   const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
   const mayBeLarge = second.length > SMALL_MESSAGE_BYTES
@@ -90,26 +93,27 @@ export function effectsOf(
       ? nextInCbor(reader, second, stateBytes)
       : undefined
   let answer = storedReply === undefined ? readReply(reader) : undefined
-  const raw = (reader.next('the actions', ACTION_BYTES) ?? []) as unknown as RawAction[]
-  const actions = withData(raw, copies, ACTION_BYTES - reader.spent).map((action) =>
-    withOrigins(action, invocation)
-  )
+  const raw = reader.next('the actions', ACTION_BYTES) as unknown as RawAction[] | undefined
+  const actions =
+    raw === undefined
+      ? []
+      : withData(raw, copies, ACTION_BYTES - reader.spent).map((action) => withOrigins(action, invocation))
   for (const warning of copies.warnings) actions.push({ type: 'log', text: WARNING_PREFIX + warning })
   // The data of `comet.answer`.
   if (message.length > 3) answer = copies.resolve(readReply(reader), readReply)
-  const effects: Omit<Finished, 'state'> = {
+  const effects: Mutable<Omit<Finished, 'state'>> = {
     ok: true,
     decision,
     stateChanged,
-    local: localChanged ? local : given.local,
+    local: localChanged ? local : given,
     localChanged,
     reply: isAnswered ? answer : undefined,
     actions: decision === 'refuse' ? actions.filter(({ type }) => type === 'log') : actions,
     repeatable,
-    ...(hasReadClock && { hasReadClock }),
     handlers,
     usage
   }
+  if (hasReadClock) effects.hasReadClock = true
   if (storedReply === undefined) return effects
   const get = () => decodeValue(storedReply, 'the reply', storedReply.length)
   return Object.defineProperties(effects, {
@@ -135,8 +139,14 @@ function nextInCbor(reader: ValueReader, message: Uint8Array, maxBytes: number):
  *
  * @throws ValueError, SizeError
  */
-function within(reader: ValueReader, name: string, limit: number, granted: () => number): Value | undefined {
-  const allowed = () => Math.max(limit, Math.min(granted(), MAXIMAL_LIMITS.stateBytes))
+function within(
+  reader: ValueReader,
+  name: string,
+  limit: number,
+  granted: (invocation: Invocation) => number,
+  invocation: Invocation
+): Value | undefined {
+  const allowed = () => Math.max(limit, Math.min(granted(invocation), MAXIMAL_LIMITS.stateBytes))
   const value = reader.next(name, limit, allowed)
   if (value === undefined || 10 * reader.spent <= limit) return value
   const used = encodedSize(value)
@@ -153,6 +163,10 @@ function formerSize({ event: { type, incoming, siblings }, state }: Invocation):
     ...versions.map((version) => (isPlainObject(version) ? version.state : undefined))
   ]
   return Math.max(...states.map((former) => encodedSize(former ?? null)))
+}
+
+function localSize({ local = {} }: Invocation): number {
+  return encodedSize(local)
 }
 
 /** A get may return a full state with something around it, such as `{ items: this.items, count }`. */
@@ -184,6 +198,8 @@ class Copies {
     return read(new ValueReader(openMessage(this.#messages[data[0] as number]!), this.#boxesKeys))
   }
 }
+
+const NO_COPIES = new Copies(new Uint8Array())
 
 /** An action as it leaves the heap: its data is in copies, an argument may be absent, and comet.replyAll() names several capabilities. */
 type RawAction =

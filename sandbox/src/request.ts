@@ -116,21 +116,24 @@ function encodeInvocation(
   // The time travels outside the frame, so that the frame does not vary with it.
   if (!Number.isFinite(event.time)) throw new ValueError('the time', `is ${event.time}`)
   const overlaid = CREATING_EVENTS.has(event.type)
-  const [first, second] = argumentsOf(event)
+  const both = argumentsOf(event)
+  const first = both[0]
+  const second = both[1]
   const passesCaller = first.name === CALLER || second.name === CALLER
   const object = [
-    { name: 'the state', value: state ?? (overlaid ? undefined : {}), maxBytes: stored },
-    { name: "the node's id", value: node?.id ?? '', maxBytes },
-    { name: "the node's address", value: node?.address ?? '', maxBytes }
+    partOf('the state', state ?? (overlaid ? undefined : {}), stored),
+    partOf("the node's id", node?.id ?? '', maxBytes),
+    partOf("the node's address", node?.address ?? '', maxBytes)
   ]
+  const firstBytes = 10 * (event.type === 'merge' || event.type === 'upgrade' ? stored : maxBytes)
   const happening = [
-    { name: 'local', value: withholdLocal ? {} : local, maxBytes: stored },
-    { ...first, maxBytes: 10 * (event.type === 'merge' || event.type === 'upgrade' ? stored : maxBytes) },
-    { ...second, maxBytes },
-    { name: 'pure', value: PURE_EVENTS.has(event.type), maxBytes },
-    { name: "the caller's index", value: first.name === CALLER ? 1 : 2, maxBytes },
-    { name: 'withheld', value: withholdLocal, maxBytes },
-    { name: 'the key', value: key ?? '', maxBytes }
+    partOf('local', withholdLocal ? {} : local, stored),
+    partOf(first.name, first.value, firstBytes, first.without, first.wrapping),
+    partOf(second.name, second.value, maxBytes, second.without, second.wrapping),
+    partOf('pure', PURE_EVENTS.has(event.type), maxBytes),
+    partOf("the caller's index", first.name === CALLER ? 1 : 2, maxBytes),
+    partOf('withheld', withholdLocal, maxBytes),
+    partOf('the key', key ?? '', maxBytes)
   ]
   const frame = encodeMessages([object, happening])
   // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
@@ -142,6 +145,10 @@ function encodeInvocation(
   whole.set(frame)
   whole.set(coordinates, frame.length)
   return { frame: whole }
+}
+
+function partOf(name: string, value: unknown, maxBytes: number, without?: string, wrapping?: number): Part {
+  return { name, value, maxBytes, without, wrapping }
 }
 
 function encodeCoordinates(

@@ -14,18 +14,34 @@
 import { bodyStart } from '../values/outline.ts'
 import { allocate } from '../values/sink.ts'
 
-/** The first message is prefixed with its length. */
-export function joinMessages(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
-  const joined = allocate(4 + first.length + second.length)
-  writeLength(joined, first.length)
+/** Each message but the last is prefixed with its length. */
+export function joinMessages(
+  first: Uint8Array,
+  second: Uint8Array,
+  third?: Uint8Array
+): Uint8Array<ArrayBuffer> {
+  const secondAt = 4 + first.length + (third === undefined ? 0 : 4)
+  const joined = allocate(secondAt + second.length + (third?.length ?? 0))
+  writeLength(joined, 0, first.length)
   joined.set(first, 4)
-  joined.set(second, 4 + first.length)
+  joined.set(second, secondAt)
+  if (third === undefined) return joined
+  writeLength(joined, secondAt - 4, second.length)
+  joined.set(third, secondAt + second.length)
   return joined
 }
 
 export function splitMessages(frame: Uint8Array): { first: Uint8Array; second: Uint8Array } {
-  const length = frame[0]! + frame[1]! * 0x100 + frame[2]! * 0x10000 + frame[3]! * 0x1000000
-  return { first: frame.subarray(4, 4 + length), second: frame.subarray(4 + length) }
+  return { first: messageAt(frame, 0), second: frame.subarray(endOfMessage(frame, 0)) }
+}
+
+/** @param at where its length is */
+export function messageAt(frame: Uint8Array, at: number): Uint8Array {
+  return frame.subarray(at + 4, endOfMessage(frame, at))
+}
+
+export function endOfMessage(frame: Uint8Array, at: number): number {
+  return at + 4 + frame[at]! + frame[at + 1]! * 0x100 + frame[at + 2]! * 0x10000 + frame[at + 3]! * 0x1000000
 }
 
 /** How an object's message begins if its state is undefined: the version, no names, an array, its length, and that tag. */
@@ -37,20 +53,19 @@ const STATELESS_BYTES = 5
  * @param state the message `[state]`, or the whole message of the same object
  */
 export function withState(frame: Uint8Array, state: Uint8Array): Uint8Array {
-  const { first, second } = splitMessages(frame)
   const lengthAt = bodyStart(state) + 1
-  if (state[lengthAt] !== 1) return joinMessages(state, second)
+  if (state[lengthAt] !== 1) return joinMessages(state, frame.subarray(endOfMessage(frame, 0)))
   const joined = allocate(frame.length - STATELESS_BYTES + state.length)
-  writeLength(joined, first.length - STATELESS_BYTES + state.length)
+  writeLength(joined, 0, endOfMessage(frame, 0) - 4 - STATELESS_BYTES + state.length)
   joined.set(state, 4)
-  joined[4 + lengthAt] = first[STATELESS_BYTES - 2]!
+  joined[4 + lengthAt] = frame[4 + STATELESS_BYTES - 2]!
   joined.set(frame.subarray(4 + STATELESS_BYTES), 4 + state.length)
   return joined
 }
 
-function writeLength(frame: Uint8Array, length: number): void {
-  frame[0] = length
-  frame[1] = length >>> 8
-  frame[2] = length >>> 16
-  frame[3] = length >>> 24
+function writeLength(frame: Uint8Array, at: number, length: number): void {
+  frame[at] = length
+  frame[at + 1] = length >>> 8
+  frame[at + 2] = length >>> 16
+  frame[at + 3] = length >>> 24
 }

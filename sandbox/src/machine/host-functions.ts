@@ -13,7 +13,7 @@ import { collate } from '../web/intl.ts'
 import { operate } from '../web/operations.ts'
 import { type Services, settled } from '../web/services.ts'
 import { HOST } from './bootstrap.ts'
-import { InterpreterFault } from './instance.ts'
+import { coordinatesOf, InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
 import { runTurn } from './turns.ts'
 
@@ -92,7 +92,7 @@ function compare({ instance, context, heap }: Interpreter, operands: Pointer, se
 
 /** The seed follows the two coordinates in their message (frame.ts). */
 function seedOf({ instance: { host } }: Interpreter): string {
-  const reader = new ValueReader(openMessage(host.coordinates()))
+  const reader = new ValueReader(openMessage(coordinatesOf(host)))
   reader.next("the caller's coordinates")
   reader.next("the node's coordinates")
   return reader.text()

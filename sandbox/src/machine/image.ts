@@ -70,6 +70,8 @@ export class Images {
   readonly #activeWords: Int32Array
   /** What the topmost diff has overwritten in `#active`, at the same addresses. */
   readonly #covered: Buffer
+  /** Reused for each restore. */
+  readonly #runs: number[] = []
   #image: HeapImage
   /** Whether all writes since the last restore are marked. */
   #isMarked = false
@@ -209,8 +211,8 @@ export class Images {
 
   #copyMarked(top: number): void {
     const { memory } = this.#instance
-    const runs = this.#markedRuns(top)
-    for (let index = 0; index < runs.length; index += 2) {
+    const runs = this.#runs
+    for (let index = 0, count = this.#findRuns(top, GAP_BYTES); index < count; index += 2) {
       const start = runs[index]!
       // Unlike `set`, this needs no view of its own for each piece.
       this.#active.copy(memory, start, start, runs[index + 1])
@@ -222,27 +224,33 @@ export class Images {
 
   /** The runs of dirty blocks, as ordered pairs of start and end. */
   #markedRuns(top: number, gap = GAP_BYTES): number[] {
-    const runs: number[] = []
-    this.#addRuns(runs, 0, this.dataEnd, gap)
-    this.#addRuns(runs, this.resting, top, gap)
-    return runs
+    return this.#runs.slice(0, this.#findRuns(top, gap))
   }
 
-  #addRuns(runs: number[], from: number, to: number, gap: number): void {
+  /** Puts them into `#runs`, and returns how many numbers that takes. */
+  #findRuns(top: number, gap: number): number {
+    return this.#addRuns(this.#addRuns(0, 0, this.dataEnd, gap), this.resting, top, gap)
+  }
+
+  #addRuns(before: number, from: number, to: number, gap: number): number {
+    const runs = this.#runs
+    let count = before
     const { memory } = this.#instance
     const marks = this.#marks
     const last = groupOf(to)
     for (let group = groupOf(from); group <= last; group++) {
       group = nextMarked(marks, group, last)
-      if (group > last) return
+      if (group > last) break
       for (let block = 4 * group; block < 4 * group + 4; block++) {
         if (memory[MARKS.table + block] === 0) continue
         const start = block << MARKS.shift
         const end = start + MARKS.blockBytes + MARKS.beyond
-        if (runs.length > 0 && runs[runs.length - 1]! + gap >= start) runs[runs.length - 1] = end
-        else runs.push(start, end)
+        if (count > 0 && runs[count - 1]! + gap >= start) count--
+        else runs[count++] = start
+        runs[count++] = end
       }
     }
+    return count
   }
 
   /** Whether a program wrote into the mark table. Only a bug in the interpreter would allow that. */

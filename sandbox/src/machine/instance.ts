@@ -38,7 +38,7 @@ export interface Host {
   /** Whether the handler read the clock. Recorded outside the heap, where no program can change it. */
   clockRead: boolean
   /** The message [caller's coordinates, node's coordinates, seed]. */
-  coordinates: () => Uint8Array
+  coordinates: Uint8Array | (() => Uint8Array)
   /** Whether the handler read any coordinates. */
   coordinatesRead: boolean
   /** The number of host calls that the handler has made. */
@@ -51,22 +51,23 @@ export interface Host {
   call: (context: number, id: number, operands: number) => number
   /** Like `call`, for host functions that take a value. */
   compute: (id: number, operand: number) => number
-  /** Like `compute`, for `comet.rows` of the running handler. */
-  rows: (operand: number) => number
   /** In a turn of a workflow (turns.ts): takes the address of an error's stack as text, and returns that of the text to use. */
   rewriteStack: ((text: number) => number) | undefined
-  /** Where the running handler's log lines, copies and rejections go (journal.ts). Undefined while a module loads. */
-  journal:
-    | {
-        log(line: number): void
-        copy(operands: number): number
-        rejected(promise: bigint, isHandled: boolean): void
-        takeRejections(): string[]
-        exempt(work: 'check' | 'load' | undefined): void
-        /** Of a workflow: its code, and the event's meter (meter.ts). */
-        readonly run: { readonly code: string; readonly meter: JournalMeter } | undefined
-      }
-    | undefined
+  /** Undefined while a module loads. */
+  journal: HandlerHost | undefined
+}
+
+/** Where the running handler's calls of `comet.rows`, log lines, copies and rejections go (handler-host.ts). */
+export interface HandlerHost {
+  /** Returns a pointer to a value, or 0 for undefined. */
+  rows(operands: number): number
+  log(line: number): void
+  copy(operands: number): number
+  rejected(promise: bigint, isHandled: boolean): void
+  takeRejections(): string[]
+  exempt(work: 'check' | 'load' | undefined): void
+  /** Of a workflow: its code, and the event's meter (meter.ts). */
+  readonly run: { readonly code: string; readonly meter: JournalMeter } | undefined
 }
 
 /** Meters an event of a workflow, which may show the function several entries of its journal. */
@@ -101,14 +102,13 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
   const host: Host = {
     clock: 0,
     clockRead: false,
-    coordinates: () => new Uint8Array(),
+    coordinates: new Uint8Array(),
     coordinatesRead: false,
     asked: 0,
     attempted: false,
     isShort: false,
     call: () => 0,
     compute: () => 0,
-    rows: () => 0,
     rewriteStack: undefined,
     journal: undefined
   }
@@ -250,4 +250,8 @@ function installAllocator(exports: WebAssembly.Exports): Instance['allocator'] {
     table.set(first + index, exports[name])
   })
   return [first, first + 1, first + 2, first + 3]
+}
+
+export function coordinatesOf({ coordinates }: Host): Uint8Array {
+  return coordinates instanceof Uint8Array ? coordinates : coordinates()
 }

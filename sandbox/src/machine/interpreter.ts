@@ -1,6 +1,7 @@
 // Sets up QuickJS in a WebAssembly instance (instance.ts): a runtime with the counting allocator, a context, and the sandbox's own
 // JavaScript (../guest/bootstrap/). It also wraps the QuickJS calls that machine.ts makes. JavaScript values are passed as pointers into the heap,
 // which stay valid in all later snapshots of it (images).
+import { copyBytes } from '@halley/model'
 import { guestScript } from '../guest/scripts.ts'
 import { withArrays } from '../values/collections.ts'
 import { allocate } from '../values/sink.ts'
@@ -9,7 +10,7 @@ import { BOOTSTRAP, HOST, MAX_ACTIONS, MAX_TEXT } from './bootstrap.ts'
 import { serialiseCollections } from './collections.ts'
 import { localWithheld } from './failures.ts'
 import { Heap } from './heap.ts'
-import { AttemptEnded, type Instance, InterpreterFault, readClock } from './instance.ts'
+import { AttemptEnded, coordinatesOf, type Instance, InterpreterFault, readClock } from './instance.ts'
 import { InvocationFailure } from './outcome.ts'
 
 /** A pointer to a JavaScript value in the heap. */
@@ -127,9 +128,9 @@ function runBootstrap(
         return native.newFloat64(callContext, readClock(host))
       case HOST.coordinates:
         host.coordinatesRead = true
-        return deserialise(interpreter as Interpreter, host.coordinates())
+        return deserialise(interpreter as Interpreter, coordinatesOf(host))
       case HOST.rows:
-        return host.rows(operands)
+        return host.journal?.rows(operands) ?? 0
       case HOST.note:
         host.journal?.log(operands)
         return 0
@@ -251,7 +252,7 @@ export function serialise(interpreter: Interpreter, value: Pointer): Uint8Array 
   const at = native.getArrayBuffer(context, buffer)
   const length = native.getArrayBufferLength(context, buffer)
   const bytes = allocate(length)
-  bytes.set(memory.subarray(at, at + length))
+  copyBytes(memory, at, at + length, bytes, 0)
   native.freeValue(context, buffer)
   return bytes
 }

@@ -32,12 +32,13 @@ export class Journal {
   /** What the handler has done that is often a mistake. They follow its log lines if it succeeds. */
   readonly warnings: string[] = []
   readonly rejections = new Rejections()
-  readonly #copies = { actions: [] as Uint8Array[], calls: [] as Uint8Array[] }
+  /** Most handlers make none. */
+  #copies: { readonly actions: Uint8Array[]; readonly calls: Uint8Array[] } | undefined
   #count = 0
 
   /** The memory that the journal takes. */
   get bytes(): number {
-    const { actions, calls } = this.#copies
+    const { actions = [], calls = [] } = this.#copies ?? {}
     return [...actions, ...calls, ...this.lines].reduce((sum, { length }) => sum + length, 0)
   }
 
@@ -58,6 +59,7 @@ export class Journal {
     const bytes = copyOperands(interpreter, operands)
     if (this.#count++ < FREE_COPIES) meter.refund(Math.min(left - meters.steps.value, FREE_COPY_STEPS))
     if (host.attempted && (bytes?.length ?? 0) > limits.stateBytes) throw new AttemptEnded()
+    this.#copies ??= { actions: [], calls: [] }
     const copies = view.getUint32(operands + 2 * VALUE_BYTES, true)
       ? this.#copies.calls
       : this.#copies.actions
@@ -80,8 +82,8 @@ export class Journal {
    */
   takeCopies(of: 'actions' | 'calls'): Uint8Array {
     const warnings = of === 'actions' ? this.warnings : []
-    if (this.#copies[of].length + warnings.length === 0) return NOTHING
-    const items = [...this.#copies[of].splice(0), ...warnings]
+    if ((this.#copies?.[of].length ?? 0) + warnings.length === 0) return NOTHING
+    const items = [...(this.#copies?.[of].splice(0) ?? []), ...warnings]
     const parts = items.map((value) => ({ name: 'a copy', value, maxBytes: Infinity }))
     return encodeParts(parts).bytes
   }

@@ -43,20 +43,24 @@ export function lossIn(
 ): string | undefined {
   const { heap } = interpreter
   let walk: Walk | undefined
-  for (const [index, { name, isStored }] of items.entries()) {
+  for (let index = 0; index < items.length; index++) {
+    const { name, isStored } = items[index]!
     const object = heap.objectAt(heap.part(heap.objectAt(array), index))
     if (object === 0) continue
     walk ??= new Walk(interpreter, strictness)
-    const describe = ({ path, why }: Loss) => `${(name + path).slice(0, 200).toWellFormed()} ${why}`
     let loss = walk.lossOf(object, isStored, 0)
     if (loss?.isFatal === false) {
-      strictness.warnings.push(`${describe(loss)}; use a plain object instead`)
+      strictness.warnings.push(`${describe(name, loss)}; use a plain object instead`)
       walk = new Walk(interpreter, strictness)
       loss = walk.lossOf(object, isStored, 0)
     }
-    if (loss !== undefined) return describe(loss)
+    if (loss !== undefined) return describe(name, loss)
   }
   return undefined
+}
+
+function describe(name: string, { path, why }: Loss): string {
+  return `${(name + path).slice(0, 200).toWellFormed()} ${why}`
 }
 
 interface Loss {

@@ -4,13 +4,11 @@
 //
 //   restore image → read object → read event → handler (and its promises) → collect → serialise → compare → reply
 //        └── with the state in it, if there is such an image ──┘
-import { steadyMs } from '@halley/clock'
-import { RUN_ROW_BYTES } from '@halley/model'
 
+import { steadyMs } from '@halley/clock'
 import { Keeper } from '../cache/keeper.ts'
 import type { CacheReply, CacheRequest } from '../cache/kept-heap.ts'
 import { HEAPS, INPUT, MAXIMAL_LIMITS, SANDBOX_LIMITS } from '../limits.ts'
-
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
 import { SizeError, type Value, ValueError } from '../values/value.ts'
@@ -18,7 +16,8 @@ import { type Bounds, STRANGERS_BOUNDS } from './bounds.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { disarm } from './exhaustion.ts'
 import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
-import { joinMessages, splitMessages } from './frame.ts'
+import { endOfMessage, joinMessages, messageAt, splitMessages } from './frame.ts'
+import { type Hosted, RunningHost } from './handler-host.ts'
 import {
   CREATING_EVENTS,
   HANDLERS,
@@ -37,7 +36,7 @@ import { type InvocationError, InvocationFailure, type MachineReply, type Machin
 import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
-import { requests, results, strictnessOf } from './results.ts'
+import { requests, results } from './results.ts'
 import { RowAccess } from './rows.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
@@ -147,23 +146,24 @@ export class Machine {
     const { host } = this.#instance
     const { loads } = this.#programs
     const meter = new InvocationMeter(this.#interpreter, short.limits, chain?.used, bounds.overheads)
-    const steps = () => meter.steps + (this.#programs.loads - loads) * bounds.limits.loadSteps
     host.attempted = true
     this.#mayWait = mayWait
     this.#journal = undefined
     let program: Program | undefined
+    let reply: MachineReply | undefined
     try {
       program = chain?.running.program ?? this.#programs.get(short)
       const part = chain ? this.#resume(chain, short.frame, meter) : this.#event(program, short, meter)
-      return { reply: this.#ended(program, part, meter, started), steps: steps() }
+      reply = this.#ended(program, part, meter, started)
     } catch (stopped) {
       if (!(stopped instanceof InvocationFailure || isCausedByProgram(stopped))) throw stopped
-      if (!(stopped instanceof InvocationFailure && OWN_ERRORS.has(stopped.error.code)))
-        return { steps: steps(), isUnloaded: program === undefined }
-      return { reply: this.#stopped(stopped, handlerName(short.type), meter, started), steps: steps() }
+      if (stopped instanceof InvocationFailure && OWN_ERRORS.has(stopped.error.code))
+        reply = this.#stopped(stopped, handlerName(short.type), meter, started)
     } finally {
       host.attempted = false
     }
+    const steps = meter.steps + (this.#programs.loads - loads) * bounds.limits.loadSteps
+    return reply === undefined ? { steps, isUnloaded: program === undefined } : { reply, steps }
   }
 
   #again({ chain: number, type, frame }: MachineRequest, started: number): MachineReply {
@@ -180,7 +180,21 @@ export class Machine {
 
   #ended({ handlers }: Program, part: Part, meter: InvocationMeter, started: number): MachineReply {
     if (this.#keeper === undefined) this.#images.ended()
-    return { ok: true, ...part, handlers, usage: meter.usage(started) }
+    const { decision, frame, stateChanged, stored, localChanged, repeatable, hasReadClock, rows } = part
+    const usage = meter.usage(started)
+    return {
+      ok: true,
+      decision,
+      frame,
+      stateChanged,
+      stored,
+      localChanged,
+      repeatable,
+      hasReadClock,
+      rows,
+      handlers,
+      usage
+    }
   }
 
   #stopped(stopped: unknown, handler: string, meter: InvocationMeter, started: number): MachineReply {
@@ -197,8 +211,12 @@ export class Machine {
   #event(program: Program, request: Running['request'], meter: InvocationMeter): Part {
     const { type } = request
     if (type === 'load') meter.loaded(program.used)
-    const { first, second } = splitMessages(request.frame)
-    const { first: event, second: coordinates } = splitMessages(second)
+    const { frame } = request
+    const eventAt = endOfMessage(frame, 0)
+    const restAt = endOfMessage(frame, eventAt)
+    const first = messageAt(frame, 0)
+    const event = messageAt(frame, eventAt)
+    const coordinates = restAt === frame.length ? NO_BYTES : frame.subarray(restAt)
     const initial = CREATING_EVENTS.has(type)
     const object = initial ? overlay(program, first, request) : first
     const method = type === 'load' ? undefined : program.methods.get(HANDLERS[type])
@@ -206,9 +224,7 @@ export class Machine {
       return this.#handle(program, request, { object, event, coordinates }, method, meter)
     return {
       decision: WITHOUT_HANDLER[type],
-      frame: initial
-        ? joinMessages(encodeState(object), joinMessages(encodeEmptyOutput(event), NO_BYTES))
-        : undefined,
+      frame: initial ? joinMessages(encodeState(object), encodeEmptyOutput(event), NO_BYTES) : undefined,
       stateChanged: initial || type === 'update',
       localChanged: false,
       repeatable: true
@@ -236,26 +252,26 @@ export class Machine {
       meter,
       held
     )
-    this.#arm({ program, request, coordinates, self, rows, journal }, meter)
+    const running = {
+      program,
+      request,
+      object,
+      event,
+      coordinates,
+      self,
+      first,
+      result: 0,
+      words,
+      outstanding: NONE,
+      asked: 0,
+      rows,
+      journal
+    }
+    this.#arm(running, meter)
     this.#instance.host.asked = 0
     meter.beginHandler()
-    const result = call(this.#interpreter, method, self, [first, second])
-    return this.#advance(
-      {
-        program,
-        request,
-        ...messages,
-        self,
-        first,
-        result,
-        words,
-        outstanding: NONE,
-        asked: 0,
-        rows,
-        journal
-      },
-      meter
-    )
+    running.result = call(this.#interpreter, method, self, [first, second])
+    return this.#advance(running, meter)
   }
 
   // Resumes a suspended handler by settling the promises of the answered calls.
@@ -308,10 +324,22 @@ export class Machine {
       this.#images.unchanged(words)
     const repeatable =
       asked === 0 && !request.cache && !running.rows.isUsed && isRepeatable(interpreter, request)
+    const hasReadClock = asked > 0 && (running.hasReadClock || this.#instance.host.clockRead)
+    const { decision, frame, stateChanged, stored, localChanged } = results(
+      interpreter,
+      meter,
+      verdict,
+      running,
+      untouched
+    )
     const part = {
-      ...results(interpreter, meter, verdict, running, untouched),
+      decision,
+      frame,
+      stateChanged,
+      stored,
+      localChanged,
       repeatable,
-      hasReadClock: asked > 0 && (running.hasReadClock || this.#instance.host.clockRead),
+      hasReadClock,
       rows: running.rows.last
     }
     if (part.stateChanged && request.isStored) this.#states.replaced()
@@ -394,39 +422,16 @@ export class Machine {
   }
 
   // Sets the time, the coordinates and the rows that the handler can ask for, and its journal.
-  #arm(
-    {
-      program,
-      request,
-      coordinates: sent,
-      self,
-      rows,
-      journal
-    }: Pick<Running, 'program' | 'request' | 'coordinates' | 'self' | 'rows' | 'journal'>,
-    meter: InvocationMeter
-  ): void {
-    const { type, time, coordinates, limits } = request
+  #arm(running: Hosted, meter: InvocationMeter): void {
+    const { type, time, coordinates, limits } = running.request
     const { host } = this.#instance
-    const interpreter = this.#interpreter
-    const strictness = strictnessOf({ program, self, journal })
-    this.#journal = journal
-    if (program.hasStandardStreams) meter.makeRoomForStreams()
-    if (program.isRun && limits.isDeployed) rows.maxBytes = RUN_ROW_BYTES.written
-    host.rows = (operands) => rows.call(interpreter, meter, operands, strictness)
-    host.journal = {
-      log: (line) => journal.lines.push(interpreter.heap.textAt(line)!),
-      copy: (operands) => journal.copy(interpreter, meter, operands, { strictness, limits }),
-      exempt: (work) => meter.exempt(work),
-      run: program.code === undefined ? undefined : { code: program.code, meter },
-      rejected: (promise, isHandled) => {
-        if (program.isClass || program.isRun) journal.rejections.track(interpreter, promise, isHandled)
-      },
-      takeRejections: () => journal.rejections.take(interpreter)
-    }
+    this.#journal = running.journal
+    if (running.program.hasStandardStreams) meter.makeRoomForStreams()
+    host.journal = new RunningHost(this.#interpreter, meter, running)
     host.clock = PURE_EVENTS.has(type) ? undefined : time
     host.isShort = limits.isShort === true
     host.clockRead = false
-    host.coordinates = coordinates ?? (() => sent)
+    host.coordinates = coordinates ?? running.coordinates
     host.coordinatesRead = false
   }
 }

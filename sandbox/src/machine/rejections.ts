@@ -13,12 +13,13 @@ const TAKEN = 8
 
 export class Rejections {
   /** A reference to each promise, by its address, the oldest first. It keeps the reason alive, and the address from being used again. */
-  readonly #unhandled = new Map<number, Pointer>()
+  #unhandled: Map<number, Pointer> | undefined
 
   /** @param promise a JavaScript value, whose lower half is the address */
   track(interpreter: Interpreter, promise: bigint, isHandled: boolean): void {
     const { instance, context, argumentsAt } = interpreter
     const address = Number(BigInt.asUintN(32, promise))
+    this.#unhandled ??= new Map()
     if (isHandled) {
       // The promise may have been rejected while the module was loaded.
       const held = this.#unhandled.get(address)
@@ -35,6 +36,7 @@ export class Rejections {
   take(interpreter: Interpreter): string[] {
     const { instance, context } = interpreter
     const messages: string[] = []
+    if (this.#unhandled === undefined) return messages
     for (const promise of this.#unhandled.values()) {
       const reason = instance.native.promiseResult(context, promise)
       const { message = 'an error', code } = textsOf(interpreter, reason)
@@ -49,6 +51,7 @@ export class Rejections {
 
   /** The reason of the first unhandled rejection that fails the event. If there is none, adds a warning of the first that does not. */
   fatalReason(interpreter: Interpreter, isStrict: boolean, warnings: string[]): Pointer | undefined {
+    if (this.#unhandled === undefined) return undefined
     const { instance, context } = interpreter
     let warning: string | undefined
     for (const promise of this.#unhandled.values()) {

@@ -44,7 +44,7 @@ export function results(
   const rest = writer.rest(call(interpreter, bootstrap.collect, undefinedValue, [reply]))
   return {
     decision,
-    frame: joinMessages(changed, joinMessages(rest.bytes, journal.takeCopies('actions'))),
+    frame: joinMessages(changed, rest.bytes, journal.takeCopies('actions')),
     stateChanged: changed.length > 0,
     stored: writer.stored,
     localChanged: !refused && !hasSameFirstItem(event, rest)
@@ -75,6 +75,7 @@ const REST = [
   { name: 'local', isStored: true },
   { name: 'the reply', isStored: false }
 ]
+const STATE_NAMES = ['the state']
 const REST_NAMES = ['local', 'the reply', 'the actions', 'the reply']
 const CALL_NAMES = Array.from({ length: MAX_ACTIONS }, (_, index) => `call ${index + 1}`)
 
@@ -94,7 +95,7 @@ class Writer {
 
   /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
   state(state: Pointer, object: Uint8Array, ofAnyKind: boolean): Uint8Array {
-    const names = ['the state']
+    const names = STATE_NAMES
     const bytes = this.#serialised(state, names)
     const created = CREATING_EVENTS.has(this.#running.request.type)
     // An instance may have the same bytes as the plain object that it has replaced.
@@ -133,7 +134,7 @@ class Writer {
 
   #checked(items: Pointer, bytes: Uint8Array, names: readonly string[], ofAnyKind = false): Outline {
     const found = outline(bytes) ?? this.#refuse(items, bytes, names)
-    const [first] = found.items
+    const first = found.items[0]
     if (!ofAnyKind && first !== undefined && first.tag !== TAG.object)
       throw new InvocationFailure(notPlain(names[0]!))
     refuseOversize(found, names, this.#running.request.limits, this.#interpreter.instance)

@@ -9,7 +9,9 @@
 //
 // Decoding a small state is faster than switching images. So a small state is only looked up if the previous invocation of the same code
 // had the same state, which is always true of stateless objects.
+
 import { crc32 } from 'node:zlib'
+import { areSameBytes } from '@halley/model'
 import type { HeapImage } from './image.ts'
 import type { Pointer } from './interpreter.ts'
 import type { Program } from './program.ts'
@@ -94,13 +96,13 @@ export class States {
 
   #lookUp(program: Program, message: Uint8Array): Found {
     const last = this.#last
-    if (last !== undefined && last.program === program && same(last.message, message)) {
+    if (last !== undefined && last.program === program && areSameBytes(last.message, message)) {
       return { state: last, repeated: true }
     }
     if (message.length < this.#builtBytes && !this.#isSameAgain(program, message)) return NEW
     const print = fingerprint(program, message)
     const state = this.#kept.get(print)
-    if (state !== undefined && same(state.message, message)) {
+    if (state !== undefined && areSameBytes(state.message, message)) {
       this.#kept.delete(print)
       this.#kept.set(print, state)
       this.#last = state
@@ -115,7 +117,7 @@ export class States {
 
   #isSameAgain(program: Program, message: Uint8Array): boolean {
     const before = this.#small.get(program)
-    if (before !== undefined && same(before, message)) return true
+    if (before !== undefined && areSameBytes(before, message)) return true
     if (before?.length === message.length) before.set(message)
     else this.#small.set(program, message.slice())
     return false
@@ -154,8 +156,4 @@ function bytesOf({ message, image, words }: KeptState): number {
 
 function fingerprint({ number }: Program, message: Uint8Array): string {
   return `${number} ${message.length} ${crc32(message)}`
-}
-
-function same(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && Buffer.compare(a, b) === 0
 }

@@ -1,6 +1,8 @@
 // Translates a state from CBOR into QuickJS's format (../values/format.ts) in one pass, without building it. The result has the same bytes
 // as decoding with the model's codec and encoding with ../values/encode.ts. What either of these would refuse or rearrange is left to them.
+
 import { isUtf8 } from 'node:buffer'
+import { copyBytes } from '@halley/model'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
 import { allocate, Sink } from '../values/sink.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from '../values/value.ts'
@@ -63,7 +65,7 @@ class Translation {
   readonly #cbor: Uint8Array
   #at = 0
   /** A hash table with linear probing, which is at most a quarter full. */
-  #slots: (Name | undefined)[] = new Array(32)
+  #slots: (Name | undefined)[] = new Array(16)
   #names = 0
   #objects = 0
 
@@ -81,8 +83,8 @@ class Translation {
     head.unsigned(this.#names)
     head.append(names)
     const message = allocate(head.length + body.length)
-    head.bytes.copy(message, 0, 0, head.length)
-    body.bytes.copy(message, head.length, 0, body.length)
+    copyBytes(head.bytes, 0, head.length, message, 0)
+    copyBytes(body.bytes, 0, body.length, message, head.length)
     return message
   }
 
@@ -216,7 +218,7 @@ class Translation {
     if (known !== undefined) return known
     if (isProto(cbor, start, this.#at)) throw UNUSUAL
     this.#text(start, names)
-    const name = { start, length, hash, reference: 2 * ++this.#names, owners: [] }
+    const name = { start, length, hash, reference: 2 * ++this.#names, owners: [0] }
     this.#slots[slot] = name
     if (4 * this.#names > this.#slots.length) this.#grow()
     return name

@@ -1,6 +1,7 @@
 // Translates a state or a reply from QuickJS's format (../values/format.ts) into CBOR in one pass, which also checks it. The result has the
 // same bytes as decoding with ../values/decode.ts and encoding with the model's codec. Anything that those codecs would refuse, or that is
 // rare, counts as unusual: the translation gives up, and the caller uses the codecs, which name what is wrong.
+import { copyOf } from '@halley/model'
 import type { Position } from '../values/decode.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
 import { Sink } from '../values/sink.ts'
@@ -66,6 +67,10 @@ export function itemToCbor(
 // Translations are synchronous, so they share these buffers.
 const names = new Sink()
 const out = new Sink()
+/** Where each name ends in `names`, which has them in CBOR. */
+const nameEnds = [0]
+/** A stack with two numbers for each property of the open objects: its rank, and where it starts in the output. */
+const properties: number[] = []
 const float = new DataView(new ArrayBuffer(4))
 
 /** JavaScript lists the properties that are indices first, in ascending order. So the rank of such a property is its index, and any other has this rank. */
@@ -82,14 +87,12 @@ class Translation {
    * could refer to one object of undefined properties a million times, and take long to translate without ever reaching this limit.
    */
   #room: number
-  /** Where each name ends in `names`, which has them in CBOR. */
-  readonly #nameEnds = [0]
+  #names = 0
   /** Where each object starts, by the number that references use. */
   #starts: number[] = []
   /** The number of the next object. */
   #next = 0
-  /** A stack with two numbers for each property of the open objects: its rank, and where it starts in the output. `#top` is its height. */
-  readonly #properties: number[] = []
+  /** The height of `properties`. */
   #top = 0
 
   constructor(message: Uint8Array, maxBytes: number) {
@@ -125,7 +128,7 @@ class Translation {
     this.#value(0)
     if (out.length > this.#room) throw UNUSUAL
     // Nodes keep a state for long, so it gets memory of its own.
-    return new Uint8Array(out.bytes.subarray(0, out.length))
+    return copyOf(out.bytes, 0, out.length)
   }
 
   #name(): void {
@@ -136,7 +139,7 @@ class Translation {
     const { bytes, length } = names
     if (isShort && (arrayIndex(bytes, start + 1, length) >= 0 || isProto(bytes, start + 1, length)))
       throw UNUSUAL
-    this.#nameEnds.push(length)
+    nameEnds[++this.#names] = length
   }
 
   #value(depth: number): void {
@@ -261,7 +264,6 @@ class Translation {
     const count = this.#unsigned()
     const head = out.length
     writeHead(out, MAJOR.map, count)
-    const properties = this.#properties
     const bottom = this.#top
     let isRegular = true
     for (let left = count, last = -1; left > 0; left--) {
@@ -289,8 +291,8 @@ class Translation {
     const reference = this.#unsigned()
     const number = reference >>> 1
     if ((reference & 1) === 0) {
-      if (number === 0 || number >= this.#nameEnds.length) throw UNUSUAL
-      copy(names.bytes, this.#nameEnds[number - 1]!, this.#nameEnds[number]!, out)
+      if (number === 0 || number > this.#names) throw UNUSUAL
+      copy(names.bytes, nameEnds[number - 1]!, nameEnds[number]!, out)
       return NAMED
     }
     if (number > MAX_INTEGER_NAME) this.isCanonical = false
@@ -303,7 +305,6 @@ class Translation {
   // Writes the object that starts at `head` again, with the number of properties that it really has, and its indices first.
   #rewrite(head: number, bottom: number): void {
     this.isCanonical = false
-    const properties = this.#properties
     const written = new Uint8Array(out.bytes.subarray(head, out.length))
     const parts: { rank: number; start: number; end: number }[] = []
     for (let at = bottom; at < this.#top; at += 2) {

@@ -70,7 +70,7 @@ export class ValueReader {
   #limit = 0
   #allowed: (() => number) | undefined
   // The path to the current value. It is joined into a string only for an error, since errors are rare.
-  readonly #path: (string | number | ItemStep)[] = []
+  #path: (string | number | ItemStep)[] = []
 
   /** @param boxesKeys see `Batch` */
   constructor(message: Message, boxesKeys = false) {
@@ -114,8 +114,7 @@ export class ValueReader {
     this.#max = maxBytes
     this.#limit = maxBytes
     this.#allowed = allowed
-    this.#path.length = 0
-    this.#path.push(path)
+    this.#path = [path]
     return this.#value(0)
   }
 

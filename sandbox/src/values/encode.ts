@@ -22,9 +22,9 @@ export interface Part {
   readonly value: unknown
   readonly maxBytes: number
   /** A property of the value that is left out. */
-  readonly without?: string
+  readonly without?: string | undefined
   /** Levels that the host has put around the values in it, such as the list of siblings. They do not count towards VALUE_DEPTH. */
-  readonly wrapping?: number
+  readonly wrapping?: number | undefined
 }
 
 /**
@@ -71,7 +71,8 @@ function encode(messages: readonly (readonly Part[])[], isFramed: boolean): Uint
 function writeMessage(parts: readonly Part[]): void {
   body.length = 0
   names.length = 0
-  indices.clear()
+  // Clearing allocates, even if the map is empty.
+  if (indices.size > 0) indices.clear()
   body.byte(TAG.array)
   body.unsigned(parts.length)
   for (const part of parts) {

@@ -55,14 +55,16 @@ export function bodyStart(bytes: Uint8Array): number {
   return walk.at
 }
 
+// How many values are left at each level that is open, and whether each of them has a name. Walks are synchronous, so they share these.
+const left = new Float64Array(VALUE_DEPTH + 1)
+const keyed = new Uint8Array(VALUE_DEPTH + 1)
+
 class Walk {
   readonly bytes: Uint8Array
   at = 0
   names = 0
   hasSharedParts = false
-  // How many values are left at each level that is open, and whether each of them has a name.
-  readonly #left: number[] = []
-  readonly #keyed: boolean[] = []
+  #depth = 0
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes
@@ -86,20 +88,16 @@ class Walk {
 
   /** Skips one value. Returns false if it is invalid. */
   value(): boolean {
-    const left = this.#left
-    const keyed = this.#keyed
-    left.length = keyed.length = 0
+    this.#depth = 0
     if (!this.#token(false)) return false
-    while (left.length > 0) {
-      const level = left.length - 1
-      const rest = left[level]!
-      if (rest === 0) {
-        left.pop()
-        keyed.pop()
+    while (this.#depth > 0) {
+      const level = this.#depth - 1
+      if (left[level] === 0) {
+        this.#depth--
         continue
       }
-      left[level] = rest - 1
-      const named = keyed[level]!
+      left[level]!--
+      const named = keyed[level] === 1
       if (named) this.#name()
       if (!this.#token(!named)) return false
     }
@@ -155,10 +153,10 @@ class Walk {
     }
   }
 
-  #enter(keyed: boolean): boolean {
-    this.#left.push(this.unsigned())
-    this.#keyed.push(keyed)
-    return this.#left.length <= VALUE_DEPTH
+  #enter(isKeyed: boolean): boolean {
+    left[this.#depth] = this.unsigned()
+    keyed[this.#depth] = Number(isKeyed)
+    return ++this.#depth <= VALUE_DEPTH
   }
 
   // The upper bits of a float that is infinite or not a number are all ones.

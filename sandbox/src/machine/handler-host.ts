@@ -1,0 +1,52 @@
+// What the host does for one running handler, besides telling the time: it reads rows, and keeps the journal.
+import { RUN_ROW_BYTES } from '@halley/model'
+import type { Running } from './chains.ts'
+import type { HandlerHost } from './instance.ts'
+import type { Interpreter } from './interpreter.ts'
+import type { InvocationMeter } from './meter.ts'
+import { strictnessOf } from './results.ts'
+
+export type Hosted = Pick<Running, 'program' | 'request' | 'coordinates' | 'self' | 'rows' | 'journal'>
+
+export class RunningHost implements HandlerHost {
+  readonly run: HandlerHost['run']
+  readonly #interpreter: Interpreter
+  readonly #meter: InvocationMeter
+  readonly #running: Hosted
+
+  constructor(interpreter: Interpreter, meter: InvocationMeter, running: Hosted) {
+    const { program, request, rows } = running
+    this.#interpreter = interpreter
+    this.#meter = meter
+    this.#running = running
+    this.run = program.code === undefined ? undefined : { code: program.code, meter }
+    if (program.isRun && request.limits.isDeployed) rows.maxBytes = RUN_ROW_BYTES.written
+  }
+
+  rows(operands: number): number {
+    return this.#running.rows.call(this.#interpreter, this.#meter, operands, strictnessOf(this.#running))
+  }
+
+  log(line: number): void {
+    this.#running.journal.lines.push(this.#interpreter.heap.textAt(line)!)
+  }
+
+  copy(operands: number): number {
+    const { journal, request } = this.#running
+    const rules = { strictness: strictnessOf(this.#running), limits: request.limits }
+    return journal.copy(this.#interpreter, this.#meter, operands, rules)
+  }
+
+  exempt(work: 'check' | 'load' | undefined): void {
+    this.#meter.exempt(work)
+  }
+
+  rejected(promise: bigint, isHandled: boolean): void {
+    const { program, journal } = this.#running
+    if (program.isClass || program.isRun) journal.rejections.track(this.#interpreter, promise, isHandled)
+  }
+
+  takeRejections(): string[] {
+    return this.#running.journal.rejections.take(this.#interpreter)
+  }
+}
