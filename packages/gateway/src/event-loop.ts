@@ -1,7 +1,6 @@
 // Two short waits, measured in iterations (rounds) of the event loop, that requests make before they reach the node: one batches gets, and
 // the other drops writes whose client has disconnected.
 import type { Socket } from 'node:net'
-import { setImmediate } from 'node:timers/promises'
 
 let ending: Promise<void> | undefined
 
@@ -10,7 +9,7 @@ let ending: Promise<void> | undefined
  * to other nodes, and the CPU does not switch between the HTTP parser and the node, with cold caches, for every get.
  */
 export function endOfRound(): Promise<void> {
-  ending ??= setImmediate().then(() => {
+  ending ??= new Promise((resolve) => setImmediate(resolve)).then(() => {
     ending = undefined
   })
   return ending
@@ -23,13 +22,22 @@ export function endOfRound(): Promise<void> {
  * have written through another node since, and the old write would become a sibling of the newer one.
  */
 export function pendingDisconnects(): Promise<void> {
-  const round = endOfRound()
-  if (waiting?.round !== round) waiting = { round, next: round.then(endOfRound) }
-  return waiting.next
+  return new Promise(afterDisconnects)
 }
 
-/** The writes of one round share their wait. */
-let waiting: { readonly round: Promise<void>; readonly next: Promise<void> } | undefined
+/** The same with a callback, which must not throw. The writes of one round share their wait. */
+export function afterDisconnects(then: () => void): void {
+  if (waiting.push(then) > 1) return
+  setImmediate(() => {
+    const round = waiting
+    waiting = []
+    setImmediate(() => {
+      for (const next of round) next()
+    })
+  })
+}
+
+let waiting: (() => void)[] = []
 
 export function isGone(socket: Socket): boolean {
   return socket.destroyed || socket.readableEnded

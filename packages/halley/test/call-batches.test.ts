@@ -112,6 +112,41 @@ describe('a batch of calls', () => {
     assert.equal(stored.revision, results.at(-1)?.revision)
   })
 
+  it('keeps the calls of different instances apart, also in the entries that they share', async () => {
+    const node = nodes.at('a')
+    const ids = Array.from({ length: 40 }, (_, at) => `shared ${at}`)
+    const last = new Map<string, { value: unknown; revision?: number }>()
+    for (const id of ids) last.set(id, await node.classes.call('ordered', id, 'add'))
+    // Some instances are called once, some often, and some fail in between.
+    const calls = Array.from({ length: 400 }, (_, at) => ({
+      id: ids[(at * at) % 37] as string,
+      method: at % 7 === 3 ? 'throws' : at % 5 === 0 ? 'put' : 'add'
+    }))
+    const results = await Promise.allSettled(
+      calls.map(({ id, method }, at) =>
+        node.classes.call('ordered', id, method, method === 'put' ? [`row ${at}`] : [])
+      )
+    )
+    const counts = new Map(ids.map((id) => [id, { add: 1, put: 0 }]))
+    const revisions = []
+    for (const [at, result] of results.entries()) {
+      const { id, method } = calls[at]!
+      assert.equal(result.status, method === 'throws' ? 'rejected' : 'fulfilled')
+      if (result.status === 'rejected') continue
+      assert.equal(result.value.value, ++counts.get(id)![method as 'add' | 'put'])
+      assert.ok(result.value.revision! > last.get(id)!.revision!)
+      last.set(id, result.value)
+      revisions.push(result.value.revision)
+    }
+    assert.ok(new Set(revisions).size < revisions.length, 'no entry was shared')
+    await nodes.stop('a')
+    await nodes.start('a')
+    for (const id of ids) {
+      const { value, revision } = await nodes.at('a').classes.call('ordered', id, 'read')
+      assert.deepEqual([(value as number[])[0], revision], [counts.get(id)!.add, last.get(id)!.revision])
+    }
+  })
+
   it('keeps a chain of calls in one batch', async () => {
     const node = nodes.at('a')
     await node.classes.call('ordered', 'chain', 'add')

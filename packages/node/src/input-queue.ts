@@ -15,10 +15,7 @@ export class InputQueue {
     else if (input.type !== 'client.gone') this.#inputs.push(input)
     else {
       const after = this.#inputs.findLastIndex(
-        (other) =>
-          other.type === 'time.resumed' ||
-          (other.type === 'client.requests' && other.requests.some(({ id }) => id === input.id)) ||
-          ((other.type === 'client.request' || other.type === 'client.watch') && other.id === input.id)
+        (other) => other.type === 'time.resumed' || isFrom(other, input.id)
       )
       this.#inputs.splice(after + 1, 0, input)
     }
@@ -33,4 +30,9 @@ export class InputQueue {
   take(): Input | undefined {
     return this.#inputs.shift()
   }
+}
+
+function isFrom(input: Input, client: number): boolean {
+  if (input.type === 'batch') return input.inputs.some((one) => isFrom(one, client))
+  return (input.type === 'client.request' || input.type === 'client.watch') && input.id === client
 }

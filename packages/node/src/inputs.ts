@@ -39,8 +39,8 @@ export interface FinishedInput {
 
 export type Input =
   | ClientInput
-  /** Requests that came together. They share messages, jobs of the sandbox and writes. */
-  | { readonly type: 'client.requests'; readonly requests: readonly ClientInput[] }
+  /** Inputs that came together, in order. They share messages, jobs of the sandbox and writes. */
+  | { readonly type: 'batch'; readonly inputs: readonly Input[] }
   /** A client waits for a state of an object that it has not seen (watchers.ts). Answered by `client.changed`. */
   | {
       readonly type: 'client.watch'
@@ -118,8 +118,6 @@ export type Input =
   /** Answers `owned.validate`. */
   | { readonly type: 'owned.validated'; readonly id: number; readonly verdict: Verdict }
   | FinishedInput
-  /** Jobs of the sandbox that ended together. Their changes share a write and messages. */
-  | { readonly type: 'sandbox.jobs'; readonly jobs: readonly FinishedInput[] }
   /**
    * The process has resumed after a pause so long that other nodes may consider it down. This input precedes all that queued up meanwhile.
    */

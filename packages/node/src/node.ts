@@ -328,8 +328,9 @@ export class Node {
    *
    * @param now the monotonic clock, for timeouts
    * @param wall the wall clock, for the versions, lifetimes and timers of objects
+   * @param isFollowed another step follows at once. The messages and the write of the Raft groups then wait for that, and carry more
    */
-  step(input: Input, now: Millis, wall = now): Effect[] {
+  step(input: Input, now: Millis, wall = now, isFollowed = false): Effect[] {
     if (this.#startedAt === undefined) {
       this.#startedAt = now
       this.peers.versions.started(now)
@@ -339,11 +340,13 @@ export class Node {
     this.#wall = wall
     this.peers.clocks.check(now, wall)
     this.#dispatch(input, now)
-    this.#ordered.order.flush()
+    if (isFollowed) this.#ordered.order.settle()
+    else this.#ordered.order.flush()
     const effects = this.#effects
     this.#effects = []
     // All events of this step have arrived now, so the batches are complete.
-    for (const [at, effect] of effects.entries()) {
+    for (let at = 0; at < effects.length; at++) {
+      const effect = effects[at] as Effect
       if (effect.type !== 'sandbox.invoke') continue
       const behind = this.#objects.behind(effect.turn)
       if (behind !== undefined) effects[at] = { ...effect, behind }
@@ -434,9 +437,8 @@ export class Node {
     switch (input.type) {
       case 'client.request':
         return this.#intake.request(input.id, input.request, input.caller, input.waitMs)
-      case 'client.requests':
-        for (const { id, request, caller, waitMs } of input.requests)
-          this.#intake.request(id, request, caller, waitMs)
+      case 'batch':
+        for (const one of input.inputs) this.#dispatch(one, now)
         return
       case 'client.watch':
         return this.#watch(input)
@@ -517,12 +519,9 @@ export class Node {
       case 'owned.validated':
         return replication.validated(input.id, input.verdict, now)
       case 'sandbox.finished':
-        return this.#ordered.finishes(input)
-          ? undefined
-          : this.#objects.finished(input.turn, input.outcome, now, input.behind)
-      case 'sandbox.jobs':
-        for (const job of input.jobs) this.#dispatch(job, now)
-        return
+        return input.behind === undefined || this.#ordered.isBatchSound(input.turn)
+          ? this.#objects.finished(input.turn, input.outcome, now, input.behind)
+          : this.#objects.unfinished(input.turn, now)
       case 'time.resumed':
         this.#coordinator.permissions.resumed()
         this.#coordinator.repeats.resumed(now)

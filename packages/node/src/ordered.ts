@@ -188,14 +188,9 @@ export class Ordered {
     }
   }
 
-  /** Takes the outcomes of an ordered object's batch. Returns false for any others. */
-  finishes({ turn, outcome, behind }: Input & { type: 'sandbox.finished' }): boolean {
-    const { objects, now } = this.#init
-    const event = behind === undefined ? undefined : this.#events.get(turn)
-    event?.batch((isSound) =>
-      isSound ? objects.finished(turn, outcome, now(), behind) : objects.unfinished(turn, now())
-    )
-    return event !== undefined
+  /** False if a handler of the turn's batch has read damaged rows. */
+  isBatchSound(turn: number): boolean {
+    return this.#events.get(turn)?.isBatchSound() ?? true
   }
 
   /** Executes an effect of the objects core. Returns false if the effect does not belong to an ordered event, or is for the sandbox. */
@@ -221,7 +216,7 @@ export class Ordered {
         if ('until' in written) written.until(() => this.serves(effect))
         else if ('code' in written) objects.uncommitted(turn, written)
         else {
-          this.#uncommittedTicks.delete(turn)
+          if (event.request.op === 'tick') this.#uncommittedTicks.delete(turn)
           objects.committed(turn, written.record, written.dots)
         }
         return true
@@ -235,7 +230,7 @@ export class Ordered {
       case 'respond':
       case 'ended':
         this.#events.delete(turn)
-        if (this.#uncommittedTicks.delete(turn)) this.counts.add('ticksPutOff')
+        if (event.request.op === 'tick' && this.#uncommittedTicks.delete(turn)) this.counts.add('ticksPutOff')
         event.end(effect.type === 'respond' ? effect.response : undefined)
         return true
       default:

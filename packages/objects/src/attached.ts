@@ -1,15 +1,21 @@
 // Which changes of an ordered object's attachments (model/attachments.ts) an event commits. A handler's changes share the fate of its
 // changes to `this`, and each handler of an event sees those of the earlier ones.
-import { type AttachmentChange, type Broadcast, ChangedAttachments } from '@halley/model'
+import {
+  type AttachmentChange,
+  type Attachments,
+  type Broadcast,
+  ChangedAttachments,
+  gathered
+} from '@halley/model'
 import type { Invocation, Outcome } from './invocation.ts'
 import type { EventContext, Step } from './step.ts'
 import { deploys, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
-export function withAttachments({ attachments, outcomes }: EventContext, invocation: Invocation): Invocation {
-  if (attachments === undefined) return invocation
+export function attachmentsAfter({ attachments, outcomes }: EventContext): Attachments | undefined {
   const earlier = changesOf(outcomes)
-  const changed = earlier.length === 0 ? attachments : new ChangedAttachments(attachments, earlier)
-  return { ...invocation, attachments: changed }
+  return attachments === undefined || earlier.length === 0
+    ? attachments
+    : new ChangedAttachments(attachments, earlier)
 }
 
 /** The outcome without its changes of attachments, if its state is not kept either: it refused, or was only asked to allow a deploy. */
@@ -44,6 +50,6 @@ export function broadcastsBy(
     : all
 }
 
-function changesOf(outcomes: readonly Outcome[]): AttachmentChange[] {
-  return outcomes.flatMap((outcome) => (outcome.ok ? (outcome.attached ?? []) : []))
+function changesOf(outcomes: readonly Outcome[]): readonly AttachmentChange[] {
+  return gathered(outcomes, (outcome) => (outcome.ok ? outcome.attached : undefined))
 }

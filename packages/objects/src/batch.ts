@@ -9,12 +9,14 @@
 // So a batch decides nothing. Its one rule is that a turn may use its outcome only if the object is what the sandbox assumed: every earlier
 // change of the batch was written, and nothing else was. If a write is refused, or the object has expired or was changed elsewhere, the
 // remaining outcomes are discarded, and their turns run again.
+
 import { type Dot, type GetOrCall, isGetOrCall, type Millis, type Sibling, sameDot } from '@halley/model'
 import type { ObjectsCounts } from './counts.ts'
 import { isBehind } from './events/instance.ts'
 import type { Invocation, LaterInvocation, LaterOutcome } from './invocation.ts'
+import type { Seeds } from './seeds.ts'
 import { type EventContext, invocationSeed } from './step.ts'
-import { seedOf, type Turn, type TurnBatch } from './turn.ts'
+import type { Turn, TurnBatch } from './turn.ts'
 
 /** The most turns in a batch. The sandbox also limits the work of a job. */
 const TURNS = 128
@@ -23,8 +25,7 @@ const TURNS = 128
 const DISCARDS = 2
 
 interface BatchInit {
-  /** Seeds the randomness of handlers. */
-  readonly secret: string
+  readonly seeds: Seeds
   readonly counts: ObjectsCounts
 }
 
@@ -57,7 +58,7 @@ export class Batch implements TurnBatch {
     return later.length === 0 ? undefined : new Batch(first, later, version, node)
   }
 
-  private constructor(first: Turn, later: readonly Turn[], version: Sibling, { secret, counts }: BatchInit) {
+  private constructor(first: Turn, later: readonly Turn[], version: Sibling, { seeds, counts }: BatchInit) {
     this.#counts = counts
     this.#dot = version.dot
     this.#time = later.reduce(
@@ -70,7 +71,7 @@ export class Batch implements TurnBatch {
       caller: turn.caller,
       payload: (turn.request as GetOrCall).payload,
       time: this.#time,
-      seed: () => invocationSeed(seedOf(turn, secret), 0)
+      seed: () => invocationSeed(seeds.of(turn.id), 0)
     }))
   }
 

@@ -13,11 +13,12 @@ export function clockFailure(
   request: TurnRequest,
   { siblings }: Pick<ObjectRecord, 'siblings'>
 ): Failure | undefined {
+  if (aheadMs === 0) return undefined
   const isTimed =
     request.op === 'tick' ||
     (request.op === 'put' && request.expiresAt !== undefined) ||
     siblings.some(dependsOnTime)
-  return aheadMs === 0 || !isTimed ? undefined : failure(aheadMs)
+  return isTimed ? failure(aheadMs) : undefined
 }
 
 /** Ends a tick at a node that has just started. Timers that were due meanwhile would otherwise run before any peer has told its time. */

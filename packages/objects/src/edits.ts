@@ -39,13 +39,21 @@ export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded)
     return mergeEdit(ctx, sibling)
   const supersedes = dotsOf(ctx, sibling)
   if (outcome.deleteSelf) return { supersedes, content: tombstone(ctx.now, sibling) }
-  const { dot: _, timers, ...rest } = sibling
-  const content: Mutable<Content> = rest
+  const { timers } = sibling
+  const content = contentOf(sibling)
   content.state = outcome.state
   content.writtenAt = ctx.now
   if ((timers ?? outcome.timers) !== undefined)
     Object.assign(content, applyTimerActions(timers, outcome.timers, ctx.timerContext))
   return { supersedes, content }
+}
+
+/** A copy of the version without its dot and its timers. A rest element would say the same, but takes ten times as long. */
+function contentOf(version: Sibling): Mutable<Content> {
+  const content: Record<string, unknown> = {}
+  for (const name in version)
+    if (name !== 'dot' && name !== 'timers') content[name] = version[name as keyof Sibling]
+  return content as unknown as Content
 }
 
 /** The edit that stores a version which onMerge made. Undefined for other versions. */

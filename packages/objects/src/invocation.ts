@@ -9,6 +9,7 @@ import {
   type Caller,
   type EncodedValue,
   type Failure,
+  gathered,
   isOrdered,
   type Key,
   type Mail,
@@ -222,5 +223,5 @@ export function willBeRerun(
 
 /** Replies of the invocations to earlier callers. */
 export function repliesOf(outcomes: readonly Outcome[]): readonly LateReply[] {
-  return outcomes.flatMap((outcome) => (outcome.ok ? (outcome.replies ?? []) : []))
+  return gathered(outcomes, (outcome) => (outcome.ok ? outcome.replies : undefined))
 }

@@ -6,16 +6,16 @@ import { type Actor, type Key, TransitMap } from '@halley/model'
 
 interface Gate {
   /** The turn that holds the gate. */
-  inside?: number
+  inside: number | undefined
   readonly queue: number[]
   /** The turns that have stepped aside, and have not ended. Absent if there are none. */
-  aside?: Set<number> | undefined
+  aside: Set<number> | undefined
   /** How often the object has changed since the gate was created. A turn that read the object before the last change has to read again. */
   changes: number
   /** Turns that are reading, waiting or inside. */
   present: number
   /** The actor of the object's last write. */
-  actor?: Actor
+  actor: Actor | undefined
 }
 
 /** Holds the gate in place of a turn while a shared commit is written. The ids of turns are positive. */
@@ -40,10 +40,18 @@ export class Mailboxes {
    * @param isRead reads have as much room again, because the turns that fill the mailbox may be waiting for them
    */
   arrive(key: Key, isRead = false): boolean {
-    const gate = this.#gates.get(key) ?? { queue: [], changes: 0, present: 0 }
+    const known = this.#gates.get(key)
+    const gate = known ?? {
+      inside: undefined,
+      queue: [],
+      aside: undefined,
+      changes: 0,
+      present: 0,
+      actor: undefined
+    }
     if (gate.present >= (isRead ? 2 : 1) * this.#max) return false
     gate.present++
-    this.#gates.set(key, gate)
+    if (known === undefined) this.#gates.set(key, gate)
     return true
   }
 
@@ -133,8 +141,7 @@ export class Mailboxes {
     const gate = this.#gates.get(key)
     if (gate?.inside !== turn) return undefined
     const next = gate.aside === undefined ? gate.queue.shift() : this.#takePassing(gate.queue, gate.aside)
-    if (next === undefined) delete gate.inside
-    else gate.inside = next
+    gate.inside = next
     return next
   }
 

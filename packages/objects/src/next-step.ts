@@ -71,10 +71,12 @@ export function nextStep(ctx: EventContext): Step {
   const step = isOrdered(ctx.request.key)
     ? orderedStep(ctx, replicatedStep)
     : withReceipt(replicatedStep(ctx), ctx)
-  const edits = step.do === 'commit' ? step.edits : []
-  const failure = edits.map(({ content }) => timersFull(content?.timers)).find((found) => found !== undefined)
-  if (failure !== undefined) return { do: 'fail', failure, violation: failure }
-  return step.do === 'commit' && isDryRun(ctx.request) ? dryRunStep(ctx, step) : step
+  if (step.do !== 'commit') return step
+  for (const { content } of step.edits) {
+    const failure = timersFull(content?.timers)
+    if (failure !== undefined) return { do: 'fail', failure, violation: failure }
+  }
+  return isDryRun(ctx.request) ? dryRunStep(ctx, step) : step
 }
 
 function replicatedStep(ctx: EventContext): Step {

@@ -11,6 +11,7 @@
 // An event is a transaction. State, reply and actions are released together, when the write that they depend on is durable. An event
 // that fails releases nothing but its failure. The next event may read the object meanwhile, but decides only when this one is over, or
 // has joined a shared commit (shared-commit.ts). Its handler may have run already, in the same job of the sandbox (batch.ts).
+
 import {
   type Caller,
   type ClassVersion,
@@ -28,6 +29,7 @@ import {
   type Millis,
   type Mutable,
   mergeToFit,
+  NO_ITEMS,
   type NodeId,
   type ObjectRecord,
   OUT_OF_TURN,
@@ -36,7 +38,7 @@ import {
   sentBytes,
   TransitMap
 } from '@halley/model'
-import { attachedBy, broadcastsBy, withAttachments, withoutDroppedAttachments } from './attached.ts'
+import { attachedBy, attachmentsAfter, broadcastsBy, withoutDroppedAttachments } from './attached.ts'
 import { Batch } from './batch.ts'
 import type { Debt } from './budgets/debts.ts'
 import { bytesOf, priceOf } from './budgets/price.ts'
@@ -68,6 +70,7 @@ import { Mailboxes, SHARED } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
 import { Reads, withReads } from './reads.ts'
+import { Seeds } from './seeds.ts'
 import { isShareable, type Member, mayShare, REFUSED_UNSTORED, SharedCommit } from './shared-commit.ts'
 import type { Answer, EventContext, Step } from './step.ts'
 import {
@@ -112,6 +115,7 @@ export class Objects {
   /** Shared commits that turns may still join, by key, and those being written, by the turn that is told the result. */
   readonly #gathering = new TransitMap<Key, SharedCommit>()
   readonly #writing = new TransitMap<number, SharedCommit>()
+  readonly #seeds: Seeds
   readonly #chains: Chains
   readonly #reads: Reads
   readonly spending: Spending
@@ -130,6 +134,7 @@ export class Objects {
     const { self, options, wall, emit, owe = () => {} } = init
     this.#init = init
     this.#emit = emit
+    this.#seeds = new Seeds(init.secret)
     this.#mailboxes = new Mailboxes(options.mailboxEvents, (...asked) => this.#mayPass(...asked))
     this.#chains = new Chains({ self, options, counts: this.counts, emit })
     this.#reads = new Reads({ options, counts: this.counts, emit, ready: (turn) => this.#reenter(turn) })
@@ -169,7 +174,17 @@ export class Objects {
       measured: 0,
       readAt: now,
       batch: undefined,
-      discards: 0
+      discards: 0,
+      // A turn that gets all its usual fields at once keeps one shape.
+      read: undefined,
+      ctx: undefined,
+      invocation: undefined,
+      afterwards: undefined,
+      answer: undefined,
+      commit: undefined,
+      permitted: undefined,
+      pauses: undefined,
+      hasFailed: undefined
     }
     this.#turns.set(id, turn)
     const { key } = request
@@ -217,7 +232,7 @@ export class Objects {
   ): EventContext {
     const time = turn.batch?.timeOf(turn) ?? object.at ?? this.#init.wall()
     turn.readAt = this.#now
-    turn.ctx = eventContextOf(turn, object, this.#init.secret, time)
+    turn.ctx = eventContextOf(turn, object, this.#seeds, time)
     return turn.ctx
   }
 
@@ -228,7 +243,7 @@ export class Objects {
   }
 
   #enterSuccessors(turn: Turn): void {
-    const { successors = [] } = turn
+    const { successors = NO_ITEMS } = turn
     turn.successors = undefined
     for (const successor of successors) this.#enter(successor)
   }
@@ -268,11 +283,16 @@ export class Objects {
     const queue = first === undefined ? [] : this.#mailboxes.queue(first.request.key)
     if (first?.phase !== 'deciding' || queue.length === 0) return undefined
     const turns = queue.values().map((waiting) => this.#turns.get(waiting) as Turn)
-    return Batch.of(first, turns, { secret: this.#init.secret, counts: this.counts })?.behind
+    return Batch.of(first, turns, { seeds: this.#seeds, counts: this.counts })?.behind
   }
 
   /** A handler's outcome: answers `invoke` and `resume`. @param behind the outcomes of the later invocations that have run */
-  finished(id: number, result: Outcome | Waiting, now: Millis, behind: readonly LaterOutcome[] = []): void {
+  finished(
+    id: number,
+    result: Outcome | Waiting,
+    now: Millis,
+    behind: readonly LaterOutcome[] = NO_ITEMS
+  ): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'deciding') return
     this.#now = now
@@ -562,12 +582,14 @@ export class Objects {
     }
   }
 
-  #invoke(turn: Turn, invocation: Invocation): void {
+  #invoke(turn: Turn, invocation: Mutable<Invocation>): void {
     const { id, batch } = turn
     const outcome = batch?.take(turn, invocation)
     turn.phase = 'deciding'
     if (outcome === undefined) {
-      turn.invocation = this.#cacheStamps.attach(turn, withAttachments(turn.ctx as EventContext, invocation))
+      const attachments = attachmentsAfter(turn.ctx as EventContext)
+      if (attachments !== undefined) invocation.attachments = attachments
+      turn.invocation = this.#cacheStamps.attach(turn, invocation)
       this.spending.begun(id, triggerOf(turn.ctx as EventContext, invocation.source))
       return this.#emit({ type: 'sandbox.invoke', turn: id, invocation: turn.invocation })
     }
@@ -753,8 +775,7 @@ export class Objects {
     const next = this.#mailboxes.end(turn.request.key, turn.id, changed)
     if (changed) this.#refusals.changed(turn.request.key)
     if (turn.request.op === 'tick') countTick(this.counts, turn.outcomes)
-    const affords = (nodes: number): boolean => this.#chains.affords(turn.request.key, nodes, this.#now)
-    for (const released of releasedEffects(turn, response, affords)) this.#emit(released)
+    if (response?.ok !== false) this.#release(turn)
     if (turn.request.op === 'select')
       this.counts.add(response === undefined ? 'selections' : 'selectionsFailed')
     const { reading } = turn
@@ -764,6 +785,19 @@ export class Objects {
     const nextTurn = next === undefined ? undefined : this.#turns.get(next)
     if (nextTurn !== undefined) this.#begin(nextTurn)
     this.#enterSuccessors(turn)
+  }
+
+  /** Emits what a successful event releases besides its response: replies to earlier callers, and copies at chosen nodes. */
+  #release({ id, request, outcomes, copies, afterwards }: Turn): void {
+    if (isForWatcher(request) || isDryRun(request)) return
+    const { key } = request
+    const replies = repliesOf(outcomes)
+    const chosen = afterwards?.chosen
+    const places = chosen !== undefined && this.#chains.affords(key, chosen.length, this.#now)
+    if (replies.length > 0) this.#emit({ type: 'reply', turn: id, key, replies })
+    if (copies !== undefined) this.#emit({ type: 'spread', turn: id, key, nodes: copies })
+    if (afterwards?.selects) this.#emit({ type: 'select', turn: id, key })
+    if (places) this.#emit({ type: 'place', turn: id, key, nodes: chosen })
   }
 }
 
@@ -793,30 +827,6 @@ function uncertainWrite({ message }: Failure): Failure {
 function violationEffect(turn: number, invocation: Invocation, failure: Failure): ObjectsEffect {
   const { key, event } = invocation
   return { type: 'sandbox.rejected', turn, key, event, failure, invocation }
-}
-
-/**
- * What a successful event releases besides its response: replies to earlier callers, and copies at chosen nodes.
- *
- * @param affords whether the object may have this many nodes asked to hold copies
- */
-function releasedEffects(
-  turn: Turn,
-  response: ClientResponse | undefined,
-  affords: (nodes: number) => boolean
-): readonly ObjectsEffect[] {
-  if (response?.ok === false || isForWatcher(turn.request) || isDryRun(turn.request)) return []
-  const { id, request, outcomes, copies, afterwards = {} } = turn
-  const { selects, chosen } = afterwards
-  const { key } = request
-  const replies = repliesOf(outcomes)
-  const released: ObjectsEffect[] = []
-  if (replies.length > 0) released.push({ type: 'reply', turn: id, key, replies })
-  if (copies !== undefined) released.push({ type: 'spread', turn: id, key, nodes: copies })
-  if (selects) released.push({ type: 'select', turn: id, key })
-  if (chosen !== undefined && affords(chosen.length))
-    released.push({ type: 'place', turn: id, key, nodes: chosen })
-  return released
 }
 
 /** The response to the client. An event without a client only ends. */

@@ -1,6 +1,7 @@
 // A turn is one execution of an event, such as a get, a put or a timer's tick, at the node that runs the object's handlers (its
 // coordinator). It reads the object from a quorum, runs the handlers, and commits their changes. This file has the state of a turn, and
 // what is derived from it; objects.ts advances it. A turn's phase says what it is waiting for.
+
 import {
   type Caller,
   type ClientResponse,
@@ -13,6 +14,7 @@ import {
   liveSiblings,
   type Millis,
   mergeTimers,
+  NO_ITEMS,
   NO_USAGE,
   type NodeId,
   type ObjectRecord,
@@ -23,7 +25,6 @@ import {
   type SeenRead,
   type Sibling,
   sameDot,
-  sha256,
   type Usage,
   unpackLocal,
   unpackTicks,
@@ -36,6 +37,7 @@ import { conditionsOf } from './events/conditions.ts'
 import { mailOf } from './events/outbox.ts'
 import type { TimersOptions } from './events/timers.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
+import type { Seeds } from './seeds.ts'
 import type { Answer, AnswerParts, EventContext, Step } from './step.ts'
 import { actsAsOwner, isForWatcher, type TurnRequest } from './turn-request.ts'
 
@@ -96,15 +98,15 @@ export interface Turn {
   /** Whether every replica was asked, because a quorum knew less than the client. */
   askedEveryone: boolean
   /** Everything that the next step depends on. Absent until the object is read. */
-  ctx?: EventContext
+  ctx?: EventContext | undefined
   /** The object as the replicas had it, without changes that are only in memory. */
-  read?: ObjectRecord
+  read?: ObjectRecord | undefined
   /** The turn that has to decide before this one. If that one fails, so does this one. */
   predecessor?: Turn | undefined
   /** Turns that have read the object, and queue for it once this one has. Absent from then on. */
   successors?: Turn[] | undefined
   /** It has ended with a failure other than its handler's. */
-  hasFailed?: boolean
+  hasFailed?: boolean | undefined
   /** When `ctx` was made, by the monotonic clock. */
   readAt: Millis
   /** The batch in whose job its handler runs, and how often the outcome of one was discarded. */
@@ -118,17 +120,16 @@ export interface Turn {
   /** The latest invocation. */
   invocation?: Invocation | undefined
   /** Whether the request's origin has granted permission. From then on it asks no other coordinator. */
-  permitted?: boolean
+  permitted?: boolean | undefined
   /** How often the process had been paused when permission to write came. */
-  pauses?: number
+  pauses?: number | undefined
   /** Nodes that handlers of this turn gave copies to. They receive the object as it is after the event. */
   copies?: readonly NodeId[]
   /** What happens to the extra copies after the commit. */
-  afterwards?: Pick<Step & { do: 'commit' }, 'selects' | 'chosen' | 'violation'>
+  afterwards?: Pick<Step & { do: 'commit' }, 'selects' | 'chosen' | 'violation'> | undefined
   /** The write, and the answer once it is durable. */
-  commit?: Commit
-  answer?: Answer
-  seed?: string
+  commit?: Commit | undefined
+  answer?: Answer | undefined
   reading?: Reading
 }
 
@@ -144,14 +145,14 @@ export function eventContextOf(
     attachments,
     term
   }: Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments' | 'term'>,
-  secret: string,
+  seeds: Seeds,
   now: Millis
 ): EventContext {
   const { request, caller, options, outcomes, target, isWritingCall } = turn
   const alive = correctForClockRollback(liveSiblings(record, now), now)
   const live =
     alive.length < 2 ? alive : distinctSiblings(alive).map((sibling) => withTimersOfEquals(sibling, alive))
-  const incarnations = local === null ? [] : live.map(({ born }) => born)
+  const incarnations = local === null ? NO_ITEMS : live.map(({ born }) => born)
   return {
     request,
     caller,
@@ -169,15 +170,9 @@ export function eventContextOf(
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
     now,
-    seed: () => seedOf(turn, secret),
+    seed: () => seeds.of(turn.id),
     outcomes
   }
-}
-
-export function seedOf(turn: Turn, secret: string): string {
-  const { id, startedAt, request } = turn
-  turn.seed ??= sha256(`${secret}/${id}/${startedAt}/${request.key}`)
-  return turn.seed
 }
 
 // Equal versions may have different timers, because each coordinator sets them by its own clock.
@@ -283,10 +278,10 @@ export const SINGLE_REPLICA = { n: 1, r: 1, w: 1 }
 /** How many replicas the request has to read. */
 export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
   const maybeNew = request.op === 'put' && request.update !== true && conditionsOf(request) === undefined
-  const shared = isForWatcher(request) ? { shared: true as const } : {}
-  const scope = { everyone, maybeNew, ...shared }
-  if (request.op === 'put' && request.quorum !== undefined) return { ...scope, quorum: request.quorum }
-  return { ...scope, narrow: !isBackground(request) }
+  if (request.op === 'put' && request.quorum !== undefined)
+    return { everyone, maybeNew, quorum: request.quorum }
+  const scope = { everyone, maybeNew, narrow: !isBackground(request) }
+  return isForWatcher(request) ? { ...scope, shared: true } : scope
 }
 
 /**
@@ -296,17 +291,20 @@ export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
  * channel that tells a client how much of a guessed secret is right.
  */
 function reportedUsage(outcomes: readonly Outcome[]): Usage {
-  const usage = outcomes.reduce(
-    (sum: Usage, { usage }) => ({
-      instructions: sum.instructions + usage.instructions,
-      steps: sum.steps + usage.steps,
-      memory: Math.max(sum.memory, usage.memory)
-    }),
-    NO_USAGE
-  )
-  return usage.steps === 0
-    ? usage
-    : { ...usage, steps: Math.max(MIN_REPORTED_STEPS, 2 ** Math.ceil(Math.log2(usage.steps))) }
+  const usage =
+    outcomes.length === 1
+      ? (outcomes[0] as Outcome).usage
+      : outcomes.reduce(
+          (sum: Usage, { usage }) => ({
+            instructions: sum.instructions + usage.instructions,
+            steps: sum.steps + usage.steps,
+            memory: Math.max(sum.memory, usage.memory)
+          }),
+          NO_USAGE
+        )
+  const { instructions, steps, memory } = usage
+  if (steps === 0) return usage
+  return { instructions, steps: Math.max(MIN_REPORTED_STEPS, 2 ** Math.ceil(Math.log2(steps))), memory }
 }
 
 /** About 5 µs of native code, which is more than comparing any secret takes. */

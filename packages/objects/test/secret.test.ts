@@ -5,6 +5,7 @@ import { record } from '../../model/test/words.ts'
 import type { ObjectsEffect } from '../src/effects.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS } from '../src/options.ts'
+import { Seeds } from '../src/seeds.ts'
 
 /** The seed of the first get that a node with this secret runs, at 1,000. */
 function seedOf(secret: string): string {
@@ -25,4 +26,13 @@ function seedOf(secret: string): string {
 it('the seed of an event follows the secret of the node, and is the same for the same one', () => {
   assert.notEqual(seedOf('one'), seedOf('another'))
   assert.equal(seedOf('one'), seedOf('one'))
+})
+
+it('each turn has a seed of its own, in whatever order the turns ask', () => {
+  const turns = Array.from({ length: 200 }, (_, turn) => turn)
+  const [forwards, jumping] = [new Seeds('one'), new Seeds('one')]
+  const seeds = turns.map((turn) => forwards.of(turn))
+  assert.equal(new Set(seeds).size, turns.length)
+  for (const turn of turns.map((at) => (at * 67) % 200)) assert.equal(jumping.of(turn), seeds[turn])
+  for (const seed of seeds) assert.match(seed, /^[0-9a-f]{64}$/)
 })

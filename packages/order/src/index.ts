@@ -18,7 +18,7 @@ export {
   recordOnDisk,
   recordsOnDisks
 } from './objects/on-disk.ts'
-export type { OrderedEvent } from './objects/service.ts'
+export type { OrderedEvent } from './objects/run.ts'
 export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from './options.ts'
 export { Order, type OrderEffect } from './order.ts'
 export type { GroupMember, GroupView } from './origin/status-poll.ts'

@@ -16,6 +16,7 @@
 //   member     a node's part in one group, with its Raft state. A node that loses its disk becomes a new member, never the old one.
 //   epoch      the number of a group's forced recoveries. Terms are compared only within one epoch.
 //   receipt    the stored answer to a request, for its retries
+
 import {
   type Caller,
   type ClientRequest,
@@ -40,6 +41,7 @@ import type { GroupSet } from './disk/layout.ts'
 import type { GroupMessage, GroupMessageOf } from './group-messages.ts'
 import { Creation, type CreationFacts } from './groups/creation.ts'
 import type { Electorate } from './groups/electorate.ts'
+import { epochAfter } from './groups/epoch.ts'
 import { groupOf } from './groups/group-of.ts'
 import { LocalGroups, membersOn } from './groups/local-groups.ts'
 import type { Placement } from './groups/reconfiguration.ts'
@@ -47,7 +49,7 @@ import { Background } from './indexes/background.ts'
 import { askAllGroups } from './indexes/fan-out.ts'
 import type { AnyIndexQuestion, IndexAnswer, IndexCatalog } from './indexes/format.ts'
 import { IndexServer } from './indexes/server.ts'
-import type { OrderedEvent } from './objects/service.ts'
+import type { OrderedEvent } from './objects/run.ts'
 import { ORDER_COUNTS, type OrderOptions } from './options.ts'
 import { type OwnId, OwnIds } from './origin/own-ids.ts'
 import { type Outcome, Router } from './origin/router.ts'
@@ -58,6 +60,7 @@ import type { Backlog } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
 import { type AnswerTo, declarationOf, type Query, type Question, type Result } from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
+import { RecentQueries } from './recent-queries.ts'
 import { decodePacket, encodePackets, whyUnreadable } from './wire/group-messages.ts'
 
 export type OrderEffect =
@@ -100,9 +103,6 @@ export interface OrderInit {
 /** After the disk has refused a write, the members start again from what it has. */
 const REOPEN_MS = 1_000
 
-/** Queries of other nodes that are remembered, so that a duplicated message is not run twice. */
-const QUERIES_REMEMBERED = 4_096
-
 export class Order {
   readonly counts = new Counts(ORDER_COUNTS)
   readonly watches: Watches
@@ -122,8 +122,8 @@ export class Order {
   readonly #outbox = new Map<NodeId, GroupMessage[]>()
   /** Nodes whose messages must not wait. */
   readonly #urgent = new Set<NodeId>()
-  readonly #ownMessages: GroupMessage[] = []
-  readonly #queries = new LruMap<string, true>(QUERIES_REMEMBERED)
+  #ownMessages: GroupMessage[] = []
+  readonly #queries = new RecentQueries()
   readonly #foreigners = new LruMap<NodeId, true>(100)
   #drawn = 0
   #tickedAt: Millis = Number.NEGATIVE_INFINITY
@@ -278,9 +278,7 @@ export class Order {
       if (groups.length === 0) this.#members?.create()
       for (const { group, state, survivor, revision, era: found } of groups) {
         if (state !== 'lost') continue
-        // The random part decides between two recoveries that do not know of each other.
-        const count = Math.floor(Math.max(found, this.#router.epochOf(group)) / 2 ** 16) + 1
-        const epoch = count * 2 ** 16 + Number.parseInt(sha256(this.#unique()).slice(0, 4), 16)
+        const epoch = epochAfter(Math.max(found, this.#router.epochOf(group)), sha256(this.#unique()))
         // Only this node may begin a recovery epoch without entries (groups/local-groups.ts).
         const to = survivor !== undefined && revision > 0 ? survivor : this.#init.self
         this.#send(to, { type: 'recover', group, epoch })
@@ -367,16 +365,20 @@ export class Order {
     this.flush()
   }
 
-  /** Emits the messages and the write that the inputs so far have led to. To be called at the end of each step. */
+  /** Takes the messages that this node has sent to itself. To be called at the end of each step. */
+  settle(): void {
+    while (this.#ownMessages.length > 0) {
+      const messages = this.#ownMessages
+      this.#ownMessages = []
+      for (const message of messages) this.#take(this.#init.self, message)
+    }
+  }
+
+  /** Settles, and emits the messages and the write that the inputs so far have led to. The more inputs share that, the less each costs. */
   flush(): void {
-    const { self, emit } = this.#init
+    const { emit } = this.#init
     do {
-      for (
-        let message = this.#ownMessages.shift();
-        message !== undefined;
-        message = this.#ownMessages.shift()
-      )
-        this.#take(self, message)
+      this.settle()
       this.#indexServer.flush()
       this.#members?.flush()
     } while (this.#ownMessages.length > 0)
@@ -466,15 +468,14 @@ export class Order {
     )
       return reply({ kind: 'elsewhere', mayHaveRun: false })
     if (query.kind !== 'request' || from === self) return group.service.ask(query, reply)
-    if (this.#queries.get(`${origin} ${id}`)) return
-    this.#queries.set(`${origin} ${id}`, true)
+    if (!this.#queries.add(origin, id)) return
     const isVouched =
       query.caller.id === origin && (from === origin || group.reconfiguration?.isMember(from) === true)
     const caller = isVouched ? prove(query.request, query.caller) : UNPROVEN
     if (caller === UNPROVEN && from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
     else if ('code' in caller)
       reply({ kind: 'response', response: { ok: false, failure: caller }, isRecorded: false })
-    else group.service.ask({ ...query, caller }, reply)
+    else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply)
   }
 
   #mayList(group: number, from: NodeId, origin: NodeId): boolean {

@@ -18,7 +18,7 @@ import type { Change, Disk, Pair } from '../src/disk/journal.ts'
 import type { GroupSet } from '../src/disk/layout.ts'
 import type { GroupMessage } from '../src/group-messages.ts'
 import type { IndexCatalog } from '../src/indexes/format.ts'
-import type { OrderedEvent } from '../src/objects/service.ts'
+import type { OrderedEvent } from '../src/objects/run.ts'
 import { ORDER_DEFAULTS, type OrderOptions } from '../src/options.ts'
 import { Order } from '../src/order.ts'
 import { decodePacket, encodePackets } from '../src/wire/group-messages.ts'
@@ -281,4 +281,18 @@ export function run(event: OrderedEvent): void {
   if ('until' in written) return written.until(() => run(event))
   if ('code' in written) return event.end({ ok: false, failure: written })
   event.end({ ...answered, op: 'put', context: written.record.context, dots: written.dots })
+}
+
+/** The event with some of its members replaced. */
+export function altered(event: OrderedEvent, members: Partial<OrderedEvent>): OrderedEvent {
+  return {
+    request: event.request,
+    caller: event.caller,
+    read: () => event.read(),
+    commit: (commit) => event.commit(commit),
+    afterwards: (action) => event.afterwards(action),
+    isBatchSound: () => event.isBatchSound(),
+    end: (response) => event.end(response),
+    ...members
+  }
 }

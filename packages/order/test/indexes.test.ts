@@ -16,7 +16,7 @@ import {
 } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '../src/indexes/format.ts'
 import type { OrderOptions } from '../src/options.ts'
-import { Cluster, NODES, run } from './cluster.ts'
+import { altered, Cluster, NODES, run } from './cluster.ts'
 
 const SCORES: IndexDefinition = { key: ['score'] }
 const id = indexId('player', SCORES)
@@ -28,14 +28,15 @@ const code = { source, hash: sha256(source), handlers: [] }
 function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
   const cluster = new Cluster(options, nodes)
   cluster.run = (event) =>
-    run({
-      ...event,
-      commit: ({ edits, ...rest }) =>
-        event.commit({
-          ...rest,
-          edits: edits.map((edit) => ({ ...edit, content: { ...edit.content!, code } }))
-        })
-    })
+    run(
+      altered(event, {
+        commit: ({ edits, ...rest }) =>
+          event.commit({
+            ...rest,
+            edits: edits.map((edit) => ({ ...edit, content: { ...edit.content!, code } }))
+          })
+      })
+    )
   const declare = (isDeclared: boolean): void => {
     const wanted = { className: 'player', definition: SCORES, declared: new Map() }
     const revision = (cluster.indexes?.revision ?? 0) + 1

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientResponse, encodeValue, NO_USAGE } from '@halley/model'
 import { RESERVED_BYTES } from '../src/objects/receipt-room.ts'
-import { BORN, Cluster, run } from './cluster.ts'
+import { altered, BORN, Cluster, run } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 
 const LARGE = encodeValue('soup '.repeat(18_000))
@@ -17,7 +17,7 @@ function menu() {
     const replies = [{ value: method.answer, dot: { actor: BORN, counter: 1 } }]
     const usage = { ...NO_USAGE, instructions: 1 }
     const end = (): void => event.end({ ok: true, op: 'get', coordinator: 'a', usage, context: {}, replies })
-    run({ ...event, request: method.writes ? PUT : event.request, end })
+    run(altered(event, { request: method.writes ? PUT : event.request, end }))
   }
   const call = (id: string, address = '10.0.0.1'): ClientResponse =>
     cluster.answer('b', (core, done) =>

@@ -13,7 +13,7 @@ import {
 import { LOST } from '../src/disk/layout.ts'
 import { RESERVED_BYTES } from '../src/objects/receipt-room.ts'
 import { SESSION_SLOTS } from '../src/objects/sessions.ts'
-import { BORN, Cluster, NODES, run } from './cluster.ts'
+import { altered, BORN, Cluster, NODES, run } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 
 const MINUTE = 60_000
@@ -29,7 +29,7 @@ function counter(nodes = NODES) {
     const replies = [{ value, dot: { actor: BORN, counter: 1 } }]
     const usage = { ...NO_USAGE, instructions: 1 }
     const end = (): void => event.end({ ok: true, op: 'get', coordinator: 'a', usage, context: {}, replies })
-    run({ ...event, request: PUT, end })
+    run(altered(event, { request: PUT, end }))
   }
   const send = (caller: Partial<Caller>): ClientResponse =>
     cluster.answer(via, (core, done) =>

@@ -227,12 +227,9 @@ export class Client {
     checkGuards(options)
     const request = { op: 'call' as const, key: checked(() => this.#key(key)), payload, instance }
     const { wait } = options
-    const response = await this.#send(
-      request,
-      options,
-      wait === undefined ? undefined : checked(() => checkedWaitMs(wait)),
-      connection
-    )
+    const waitMs = wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
+    const response = await this.#ask(request, options, waitMs, connection)
+    if (!response.ok) throw this.#errorOf(request, options, response)
     if (response.op !== 'get') throw wrongResponse(response)
     return resultOf(response, isOrdered(request.key), decoderOf(options))
   }
@@ -421,30 +418,57 @@ export class Client {
   async #send(
     request: ClientRequest,
     options: SendOptions = {},
+    waitMs?: number
+  ): Promise<Exclude<ClientResponse, FailedResponse>> {
+    const response = await this.#ask(request, options, waitMs)
+    if (response.ok) return response
+    throw this.#errorOf(request, options, response)
+  }
+
+  #ask(
+    request: ClientRequest,
+    options: SendOptions,
     waitMs?: number,
     connection?: MethodCall['connection']
-  ): Promise<Exclude<ClientResponse, FailedResponse>> {
-    const { jwt, requestId, traced = false, signal, idempotencyKey } = options
+  ): Promise<ClientResponse> {
+    const { jwt, idempotencyKey } = options
     if (options.after !== undefined && idempotencyKey === undefined)
       throw new HalleyError('REQUEST_INVALID', 'a call that follows another one needs an idempotency key')
     const caller = callerOf(this.#self, options)
     if (connection !== undefined) caller.connection = connection
-    if (jwt !== undefined) caller.login = (await this.#signIn.verify(jwt)).login
+    if (jwt === undefined) return this.#askAs(caller, request, options, waitMs)
+    return this.#signIn
+      .verify(jwt)
+      .then(({ login }) => this.#askAs({ ...caller, login }, request, options, waitMs))
+  }
+
+  #askAs(
+    caller: Mutable<Caller>,
+    request: ClientRequest,
+    options: SendOptions,
+    waitMs: number | undefined
+  ): Promise<ClientResponse> {
+    const { requestId, traced = false, signal, idempotencyKey } = options
     if (idempotencyKey !== undefined) caller.attempt = attemptOf(idempotencyKey, options)
     if (waitMs !== undefined) caller.capability = this.#capability(waitMs)
     // The driver notices only later aborts.
     if (signal?.aborted) throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
-    const response = await this.#node.request(request, caller, waitMs, name, signal, options.onWaiting)
-    if (response.ok) return response
-    const { failure } = response
+    return this.#node.request(request, caller, waitMs, name, signal, options.onWaiting)
+  }
+
+  #errorOf(
+    request: ClientRequest,
+    { after, idempotencyKey }: SendOptions,
+    { failure }: FailedResponse
+  ): HalleyError {
     this.#counters.add('failures')
-    if (request.op === 'call' && !isOutOfTurn(failure, options.after)) this.#counters.add('failedMethodCalls')
+    if (request.op === 'call' && !isOutOfTurn(failure, after)) this.#counters.add('failedMethodCalls')
     // Clients retry a TIMEOUT unless it has an `outcome`: with the request's id, or without one for a get that they know to be harmless.
     const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
     if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
-      throw errorOf({ ...failure, details: { ...failure.details, outcome: 'unknown' } })
-    throw errorOf(failure)
+      return errorOf({ ...failure, details: { ...failure.details, outcome: 'unknown' } })
+    return errorOf(failure)
   }
 
   #capability(waitMs: Millis): string {

@@ -4,7 +4,7 @@ export { abortable } from './abortable.ts'
 export { callerOf, NO_PROVIDER } from './callers.ts'
 export { namedFailure } from './calls/method-names.ts'
 export type { CallOptions, CallResult } from './calls/options.ts'
-export { encodeCall, isOutOfTurn, methodError } from './calls/request.ts'
+export { encodeCall, isOutOfTurn, type MethodCall, methodError } from './calls/request.ts'
 export {
   type Asked,
   Client,

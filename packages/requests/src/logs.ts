@@ -72,7 +72,7 @@ export class Logs {
     outcome: Outcome | StoredOutcome,
     invocation?: Invocation
   ): void {
-    if (outcome.ok && outcome.chain !== undefined) return
+    if (outcome.ok && (outcome.chain !== undefined || outcome.actions.length === 0)) return
     const lines = outcome.ok
       ? outcome.actions.flatMap((action) => (action.type === 'log' ? action.text : []))
       : (outcome.logs ?? [])

@@ -32,21 +32,20 @@ interface Histogram extends Timing {
 }
 
 export class Timings {
-  readonly #histograms = new Map<string, Histogram>()
+  readonly #histograms: Histogram[] = []
 
   /** @param ms how long it took, each of these `times` */
   add(part: Timing['part'], operation: string, ms: number, times = 1): void {
-    const name = `${part} ${operation}`
-    let histogram = this.#histograms.get(name)
+    let histogram = this.#histograms.find((one) => one.operation === operation && one.part === part)
     if (histogram === undefined) {
       histogram = { part, operation, buckets: new Array(TIMING_BOUNDS.length + 1).fill(0), seconds: 0 }
-      this.#histograms.set(name, histogram)
+      this.#histograms.push(histogram)
     }
     histogram.buckets[bucketOf(ms)]! += times
     histogram.seconds += times * (ms / 1_000)
   }
 
   all(): readonly Timing[] {
-    return [...this.#histograms.values()]
+    return [...this.#histograms]
   }
 }

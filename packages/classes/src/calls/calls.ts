@@ -14,7 +14,6 @@ import {
   encodeValue,
   type Failure,
   HTTP_METHOD,
-  type InstanceTerms,
   instanceKey,
   LruMap,
   markUndefined,
@@ -24,8 +23,17 @@ import {
   TokenBucket,
   type Value
 } from '@halley/model'
-import type { Client, MethodChange } from '@halley/requests'
-import { abortable, checked, encodeCall, HalleyError, isOutOfTurn, methodError } from '@halley/requests'
+import {
+  abortable,
+  type Client,
+  checked,
+  encodeCall,
+  HalleyError,
+  isOutOfTurn,
+  type MethodCall,
+  type MethodChange,
+  methodError
+} from '@halley/requests'
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import type { Catalog, Records } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
@@ -71,35 +79,45 @@ export class Calls {
     // The caller may change the arguments while the call waits for the catalog.
     const payload = this.#payloadOf(method, args)
     const key = checked(() => instanceKey(name, id))
-    const { client, terms, isWorkflow, methods } = this.#route(name, key, await this.#catalog.find(name))
+    const found = this.#catalog.find(name)
+    const record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
+    const { version, hash } = targetOf(record, key)
     const { steady, tally } = this.#parts
     const since = steady()
-    let [hasFailed, isCounted] = [false, true]
-    const call = (mode: InstanceTerms['mode']): Promise<CallResult> =>
-      client.call(
-        key,
-        { payload, instance: { version: terms.version, hash: terms.hash, mode }, connection },
-        options
-      )
+    let hasFailed = false
+    let isCounted = true
+    const mode = options.isVisitor ? 'call-existing' : 'call'
+    const call: MethodCall = { payload, instance: { version, hash, mode }, connection }
     try {
-      if (!options.isVisitor) return await call('call')
-      // Only the instance knows whether the call would create it.
-      return await call('call-existing').catch(async (error: HalleyError) => {
-        if (error.code !== 'TOO_MANY_INSTANCES') throw error
-        // A user with a key of its own counts as its address, because keys cost nothing.
-        const { jwt, address } = options
-        this.#chargeCreation(
-          error,
-          jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`
-        )
-        return call(isWorkflow ? 'visit' : 'call')
-      })
+      return await (options.isVisitor
+        ? this.#visit(record, key, call, options)
+        : clientOf(this.#parts, record).call(key, call, options))
     } catch (error) {
       hasFailed = true
       isCounted = !(error instanceof HalleyError && isOutOfTurn(error, options.after))
       throw error instanceof HalleyError ? methodError(error, method) : error
     } finally {
-      if (isCounted) tally?.called(name, methods, method, steady() - since, hasFailed)
+      if (isCounted) tally?.called(name, record.methods, method, steady() - since, hasFailed)
+    }
+  }
+
+  /** Only the instance knows whether a visitor's call would create it. So the call is first made without the right to. */
+  async #visit(
+    record: ClassRecord,
+    key: string,
+    call: MethodCall,
+    options: CallOptions
+  ): Promise<CallResult> {
+    const client = clientOf(this.#parts, record)
+    try {
+      return await client.call(key, call, options)
+    } catch (error) {
+      if (!(error instanceof HalleyError) || error.code !== 'TOO_MANY_INSTANCES') throw error
+      // A user with a key of its own counts as its address, because keys cost nothing.
+      const { jwt, address } = options
+      this.#chargeCreation(error, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
+      const mode = record.isWorkflow ? 'visit' : 'call'
+      return client.call(key, { ...call, instance: { ...call.instance, mode } }, options)
     }
   }
 
@@ -187,10 +205,11 @@ export class Calls {
   ): AsyncGenerator<Seen> {
     const found = yield* this.#recordToWatch(name, options.signal)
     if (options.signal?.aborted) return
-    const { client, terms, isWorkflow } = this.#route(name, key, found)
+    const record = usable(name, found, this.#catalog.records)
+    const [client, terms, { isWorkflow }] = [clientOf(this.#parts, record), targetOf(record, key), record]
     const check = (): void => {
-      const record = this.#catalog.records.get(name)
-      if (!takesCalls(record) || targetOf(record, key).version !== terms.version) outdated.abort()
+      const current = this.#catalog.records.get(name)
+      if (!takesCalls(current) || targetOf(current, key).version !== terms.version) outdated.abort()
     }
     const unfollow = this.#catalog.follow(check)
     const signal = AbortSignal.any([outdated.signal, ...(options.signal ? [options.signal] : [])])
@@ -229,17 +248,6 @@ export class Calls {
     if (!Array.isArray(args))
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
     return encodeCall(method, markUndefined(args), method === HTTP_METHOD ? EXCHANGE_BYTES : undefined)
-  }
-
-  /** The client for the class's kind of object, and the version that the instance should have. */
-  #route(name: string, key: string, found: ClassRecord | undefined) {
-    const record = usable(name, found, this.#catalog.records)
-    return {
-      client: clientOf(this.#parts, record),
-      terms: targetOf(record, key),
-      methods: record.methods,
-      isWorkflow: record.isWorkflow
-    }
   }
 
   #chargeCreation({ code, message }: HalleyError, source: Source | string): void {

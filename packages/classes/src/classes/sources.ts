@@ -46,14 +46,22 @@ export class Sources {
     const stub = parseStub(invocation.source)
     if (stub === undefined) return invocation
     const { hash } = stub
-    const resolved = (source: string): Invocation => ({
+    const found = this.#catalog.isBehind(invocation.key, stub) ? this.#getAhead(hash) : this.get(hash)
+    if (typeof found === 'string') return this.#withSource(invocation, hash, found)
+    return found
+      .then(
+        (source) => this.#withSource(invocation, hash, source),
+        (error) => this.#standIn(invocation, hash, error)
+      )
+      .catch(unavailable)
+  }
+
+  #withSource(invocation: Invocation, hash: string, source: string): Invocation {
+    return {
       ...invocation,
       source: invocation.event === 'upgrade' ? this.#forUpgrade(hash, source) : source,
       hash
-    })
-    const found = this.#catalog.isBehind(invocation.key, stub) ? this.#getAhead(hash) : this.get(hash)
-    if (typeof found === 'string') return resolved(found)
-    return found.then(resolved, (error) => this.#standIn(invocation, hash, error)).catch(unavailable)
+    }
   }
 
   /** A leader enforces only the unique indexes that its node's catalog has. So code with one waits until the node has read the catalog. */

@@ -11,8 +11,8 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
-import type { Answer, Route } from '../call.ts'
-import { isGone, pendingDisconnects } from '../event-loop.ts'
+import type { Answer, Call, Route } from '../call.ts'
+import { afterDisconnects, isGone } from '../event-loop.ts'
 import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
@@ -29,7 +29,7 @@ interface FastRoute {
 }
 
 /** The last simple request for a route that fastify served on a connection. */
-interface Template {
+interface Template extends Pick<Call, 'isVisitor' | 'requireRight'> {
   readonly route: Route
   /** Names and values, alternating, as they arrived. */
   readonly rawHeaders: readonly string[]
@@ -60,31 +60,36 @@ export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): Request
   app.addHook('preHandler', (request, reply, done) => {
     const fast = fastRouteOf(request.raw)
     if (fast !== undefined && Object.keys(reply.getHeaders()).join(' ') === USUAL_HEADERS) {
-      const template = toTemplate(fast.route, request, connections.of(request.socket).source)
+      const template = toTemplate(endpoint, fast.route, request, connections.of(request.socket).source)
       if (template !== undefined) fast.templates.set(request.socket, template)
     }
     done()
   })
-  return (request, response) => {
-    const fast = fastRouteOf(request)
-    const template = fast?.templates.get(request.socket)
-    if (fast === undefined || template === undefined || !fits(template, request))
-      return app.routing(request, response)
-    const params = (fast.pattern.exec(request.url as string) as string[]).slice(1)
+  const serveOrPass = (template: Template, params: readonly string[], response: ServerResponse): void => {
+    const { req: request } = response
     const connection = connections.of(request.socket)
-    const serveOrPass = async (): Promise<void> => {
-      if (request.method !== 'GET') {
-        await pendingDisconnects()
-        if (isGone(request.socket)) return void request.socket.destroy()
-        // Fastify waits for the rest of the body, and applies the limits meanwhile.
-        if (!request.complete) return app.routing(request, response)
-      }
-      if (!connections.isTrusted(connection) || !isAdmitted(endpoint, template, params))
+    try {
+      const isWrite = request.method !== 'GET'
+      if (isWrite && isGone(request.socket)) return void request.socket.destroy()
+      // Fastify waits for the rest of the body, and applies the limits meanwhile.
+      const isWhole = !isWrite || request.complete
+      if (!isWhole || !connections.isTrusted(connection) || !isAdmitted(endpoint, template, params))
         return app.routing(request, response)
       connections.move(connection, template.source)
-      return serve(endpoint, template, params, response)
+      void serve(endpoint, template, params, response)
+    } catch (error) {
+      connections.fail(connection, error)
     }
-    serveOrPass().catch((error) => connections.fail(connection, error))
+  }
+  return (request, response) => {
+    for (const { route, pattern, templates } of fastRoutes) {
+      const template = route.method === request.method ? templates.get(request.socket) : undefined
+      const params = template && pattern.exec(request.url as string)?.slice(1)
+      if (template === undefined || params === undefined || !fits(template, request)) continue
+      if (request.method === 'GET') return serveOrPass(template, params, response)
+      return afterDisconnects(() => serveOrPass(template, params, response))
+    }
+    app.routing(request, response)
   }
 }
 
@@ -93,13 +98,20 @@ function toFastRoute(route: Route): FastRoute {
   return { route, pattern, templates: new WeakMap() }
 }
 
-function toTemplate(route: Route, request: FastifyRequest, source: Source): Template | undefined {
+function toTemplate(
+  { tokens }: Endpoint,
+  route: Route,
+  request: FastifyRequest,
+  source: Source
+): Template | undefined {
   const { headers, raw, body } = request
   if (SPECIAL_HEADERS.some((name) => headers[name] !== undefined)) return undefined
   // Only a body shows that fastify accepts its type.
   if (body === undefined && headers['content-length'] !== undefined) return undefined
   const [credential, address] = [Credential.from(headers), clientAddress(request.ip)]
-  return { route, rawHeaders: raw.rawHeaders, headers, credential, address, source }
+  const isVisitor = () => credential.isVisitor(tokens?.())
+  const requireRight: Call['requireRight'] = (right) => credential.require(right, tokens?.())
+  return { route, rawHeaders: raw.rawHeaders, headers, credential, address, source, isVisitor, requireRight }
 }
 
 function fits({ rawHeaders: known }: Template, { rawHeaders, headers }: IncomingMessage): boolean {
@@ -123,47 +135,70 @@ function isAdmitted(endpoint: Endpoint, { route, credential }: Template, params:
 }
 
 async function serve(
-  { connections, metrics, tokens, isStopping, nextId, failed }: Endpoint,
-  { route, headers, address, credential }: Template,
+  endpoint: Endpoint,
+  template: Template,
   params: readonly string[],
   response: ServerResponse
 ): Promise<void> {
+  const { connections, metrics, nextId, failed } = endpoint
+  const { route, headers, address, isVisitor, requireRight } = template
+  const { req: request } = response
+  const { socket } = request
+  const { method, about } = route
   const startMs = steadyMs()
   const id = nextId()
-  response.on('finish', () => {
-    metrics.answered(route.path, route.method, response.statusCode, (steadyMs() - startMs) / 1_000)
-  })
-  const send = ({ status, headers: own, body }: Answer) => {
-    const text = stringify(body)
-    const head = ['cache-control', 'no-store', REQUEST_ID_HEADER, id]
-    for (const name in own) head.push(name, own[name] as string)
-    head.push('content-type', 'application/json; charset=utf-8')
-    if (isStopping()) head.push('connection', 'close')
-    const seconds = defaultRetryAfter(status)
-    if (seconds !== undefined && own?.['retry-after'] === undefined) head.push('retry-after', seconds)
-    head.push('content-length', String(Buffer.byteLength(text)))
-    response.writeHead(status, head).end(connections.holdFor(response, text))
-  }
   try {
-    const [{ method, about }, { req: request }] = [route, response]
-    const signal = () => disconnectSignal(response)
-    send(
-      await route.answer({
+    try {
+      const body = method === 'GET' ? undefined : bodyOf(headers, request.read())
+      const signal = () => disconnectSignal(response)
+      const call = {
         id,
         method,
         about,
         params,
         query: '',
         headers: request.headers,
-        body: method === 'GET' ? undefined : bodyOf(headers, request.read()),
+        body,
         address,
-        connection: request.socket,
-        isVisitor: () => credential.isVisitor(tokens?.()),
-        requireRight: (right) => credential.require(right, tokens?.()),
+        connection: socket,
+        isVisitor,
+        requireRight,
         signal
-      })
-    )
+      }
+      send(endpoint, response, id, await route.answer(call))
+    } catch (error) {
+      send(endpoint, response, id, failed(error))
+    }
+    if (!socket.destroyed)
+      metrics.answered(route.path, method, response.statusCode, (steadyMs() - startMs) / 1_000)
   } catch (error) {
-    send(failed(error))
+    connections.fail(connections.of(socket), error)
   }
 }
+
+function send(
+  { connections, isStopping }: Endpoint,
+  response: ServerResponse,
+  id: string,
+  { status, headers, body }: Answer
+): void {
+  const text = stringify(body)
+  const length = String(Buffer.byteLength(text))
+  const head = [
+    'cache-control',
+    'no-store',
+    REQUEST_ID_HEADER,
+    id,
+    'content-type',
+    JSON_TYPE,
+    'content-length',
+    length
+  ]
+  for (const name in headers) head.push(name, headers[name] as string)
+  if (isStopping()) head.push('connection', 'close')
+  const seconds = defaultRetryAfter(status)
+  if (seconds !== undefined && headers?.['retry-after'] === undefined) head.push('retry-after', seconds)
+  response.writeHead(status, head).end(connections.holdFor(response, text))
+}
+
+const JSON_TYPE = 'application/json; charset=utf-8'

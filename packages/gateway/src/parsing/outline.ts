@@ -16,7 +16,9 @@ export interface Outline {
 
 /** The outline of the value that begins at `from`. */
 export function outlineOf(text: string, from = 0): Outline {
-  let [values, depth, isOpened] = [1, 0, false]
+  let values = 1
+  let depth = 0
+  let isOpened = false
   for (let at = from; at < text.length; at++) {
     const code = text.charCodeAt(at)
     if (code <= SPACE) continue

@@ -24,22 +24,30 @@ const TYPES_PROTOCOL = 'halley.types'
 export type JsonWriter = (value: Value) => unknown
 
 export function jsonWriterFor(call: Call): JsonWriter {
-  const write = takesTypes(call) ? toJson : toPlainJson
-  return (value) => (value instanceof JsonText ? value : write(value))
+  return takesTypes(call) ? writeTyped : writePlain
 }
+
+const writeTyped: JsonWriter = (value) => (value instanceof JsonText ? value : toJson(value))
+const writePlain: JsonWriter = (value) => (value instanceof JsonText ? value : toPlainJson(value))
 
 /** A result of up to this many bytes is decoded within a millisecond, whatever its shape. */
 const SMALL_RESULT_BYTES = 2_048
 
 /** Has the node give a large result as JSON text. Only the writer of `jsonWriterFor` may look at such a result. */
 export function resultsAsJson<Options extends object>(call: Call, options: Options): Options {
-  const decode: ResultDecoder = (bytes, what) => {
-    const isLarge = bytes.length > SMALL_RESULT_BYTES && bytes.length <= PLAIN_VALUE_BYTES
-    const written = isLarge ? encodedToJson(bytes, takesTypes(call)) : undefined
-    return written === undefined ? decodeResult(bytes, what) : (new JsonText(written) as unknown as Value)
-  }
-  return Object.assign(options, { [DECODER]: decode })
+  const decoding: Options & { [DECODER]?: ResultDecoder } = options
+  decoding[DECODER] = takesTypes(call) ? decodeTyped : decodePlain
+  return options
 }
+
+const [decodeTyped, decodePlain] = [true, false].map(
+  (withTypes): ResultDecoder =>
+    (bytes, what) => {
+      const isLarge = bytes.length > SMALL_RESULT_BYTES && bytes.length <= PLAIN_VALUE_BYTES
+      const written = isLarge ? encodedToJson(bytes, withTypes) : undefined
+      return written === undefined ? decodeResult(bytes, what) : (new JsonText(written) as unknown as Value)
+    }
+) as [ResultDecoder, ResultDecoder]
 
 function takesTypes({ headers }: Call): boolean {
   return headers['halley-types'] === 'true'

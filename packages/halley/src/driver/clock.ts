@@ -22,6 +22,7 @@ interface Timed {
 export class Alarm {
   readonly #timed: Timed
   readonly #fire: () => void
+  readonly #beforeLookup: () => void
   #lookup: NodeJS.Immediate | undefined
   /** When the lookup was scheduled, which was in this iteration of the event loop. */
   #lookupSince = 0
@@ -30,7 +31,9 @@ export class Alarm {
   /** When the running timer fires. */
   #firesAt = 0
 
-  constructor(timed: Timed, fire: () => void) {
+  /** @param beforeLookup is called at the end of each iteration of the event loop in which `check` was */
+  constructor(timed: Timed, fire: () => void, beforeLookup = (): void => {}) {
+    this.#beforeLookup = beforeLookup
     this.#timed = timed
     this.#fire = fire
   }
@@ -40,6 +43,7 @@ export class Alarm {
     if (this.#lookup !== undefined) return
     this.#lookupSince = steadyNow()
     this.#lookup = setImmediate(() => {
+      this.#beforeLookup()
       this.#lookup = undefined
       this.#set(this.#timed.deadline()?.at)
     })
@@ -106,7 +110,8 @@ export class PauseDetector {
   }
 
   check(): void {
-    const [steady, wall] = [steadyMs(), wallMs()]
+    const steady = steadyMs()
+    const wall = wallMs()
     // While a machine sleeps, the monotonic clock may stop, too.
     const passed = Math.max(steady - this.#steadyAt, wall - this.#wallAt)
     this.#steadyAt = steady

@@ -13,6 +13,7 @@ import {
   encodeMessageInPieces,
   FORMS,
   type GetRequest,
+  isOrdered,
   type Key,
   LruMap,
   type Message,
@@ -33,7 +34,6 @@ import {
   undeliverable,
   type WatchCursor
 } from '@halley/node'
-import type { Failed, Invocation } from '@halley/objects'
 import type { RequestName } from '@halley/requests'
 import { STOPPED_MIDWAY, STOPPING } from '@halley/requests'
 import type { Storage } from '@halley/storage'
@@ -42,7 +42,6 @@ import { faultLog } from '../health/peer-faults.ts'
 import type { Refusals } from '../health/refusals.ts'
 import { refusalLog } from '../health/refused-entries.ts'
 import { isWaitedFor, RequestTracer } from '../health/request-tracer.ts'
-import { isBatched, RequestQueue } from './call-queue.ts'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './clock.ts'
 import { storeDebts } from './disk/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './disk/disk.ts'
@@ -51,7 +50,7 @@ import { feedIndex } from './disk/disk-index.ts'
 import type { MembershipFile } from './disk/membership-file.ts'
 import { orderEvent, writeOrder } from './disk/order-disk.ts'
 import { diskSources } from './disk/sources.ts'
-import { type HandlerParts, run, taken } from './handlers/evaluate.ts'
+import { type HandlerParts, Job, taken } from './handlers/evaluate.ts'
 import { Validators } from './handlers/validators.ts'
 import type { OperatorRequests } from './operator-requests.ts'
 import { findClass, postWebhook } from './outbox.ts'
@@ -77,20 +76,23 @@ export class Driver {
   readonly #init: DriverInit
   #network: Network | undefined
   readonly #inputs = new InputQueue()
-  readonly #requests = new RequestQueue((input) => this.feed(input))
+  /** The calls and the messages of Raft groups that this turn of the event loop has brought. They enter the cores together at its end. */
+  #gathered: Input[] = []
   readonly #clients = new TransitMap<number, (response?: ClientResponse) => void>()
   /** What to call when a client begins to wait for a later reply. */
   readonly #waiters = new TransitMap<number, () => void>()
   readonly #watchers = new TransitMap<number, (seen?: WatchCursor) => void>()
   #nextClient = 1
   #stepping = false
+  /** The node has had inputs since the last END_OF_TURN. */
+  #isMidTurn = false
   #stopped = false
   /** The time that lifetimes count from. If this machine's clock is far off, it is the time that most nodes agree on. */
   readonly now = (): number => wallMs() + this.#init.node.clockAhead(steadyNow(), wallMs())
   readonly #alarm: Alarm
   readonly #pauseDetector = new PauseDetector(() => this.#resume())
   /** Handlers that are to run, and the traced requests that they belong to. */
-  readonly #queuedHandlers: { readonly effect: RunEffect; readonly request: string | undefined }[] = []
+  #queuedHandlers: { readonly effect: RunEffect; readonly request: string | undefined }[] = []
   /** Inputs are held back, because the process has just resumed after a pause. */
   #isHeld = false
   readonly #logFault = faultLog((entry) => this.#init.log?.(entry), steadyMs)
@@ -106,7 +108,11 @@ export class Driver {
   constructor(init: DriverInit) {
     this.#init = init
     this.#tracer = new RequestTracer(init.log ?? (() => {}))
-    this.#alarm = new Alarm(init.node, () => this.feed({ type: 'time.reached' }))
+    this.#alarm = new Alarm(
+      init.node,
+      () => this.feed({ type: 'time.reached' }),
+      () => this.#endTurn()
+    )
     this.#stopWatchingClock = watchWallClock(() => this.feed({ type: 'time.reached' }))
   }
 
@@ -167,23 +173,30 @@ export class Driver {
     const isTraced = name !== undefined && this.#tracer.begins(name)
     return new Promise((resolve) => {
       const id = this.#nextClient++
-      const onAbort = (): void => {
-        this.#requests.flush()
-        this.feed({ type: 'client.gone', id })
-      }
-      signal?.addEventListener('abort', onAbort)
+      const stopListening = signal && this.#followClient(id, signal)
       if (waitMs !== undefined && onWaiting !== undefined) this.#waiters.set(id, onWaiting)
       this.#clients.set(id, (response = mayTakeEffect(request) ? STOPPED_MIDWAY : STOPPING) => {
-        this.#waiters.delete(id)
-        signal?.removeEventListener('abort', onAbort)
+        if (waitMs !== undefined) this.#waiters.delete(id)
+        stopListening?.()
         if (name !== undefined) this.#tracer.ended(name, isTraced, request, response, since)
         resolve(response)
       })
       const input: ClientInput = { type: 'client.request', id, request, caller, waitMs }
-      if (isBatched(request) && !isTraced) return this.#requests.add(input)
-      if (isTraced) this.#requests.flush()
+      // Other requests for ordered objects take the same way as calls, and keep their place among them.
+      if ((request.op === 'call' || isOrdered(request.key)) && !isTraced) return this.#gather(input)
+      if (isTraced) this.#feedGathered()
       this.feed(input, isTraced ? name.id : undefined)
     })
+  }
+
+  /** Tells the node if the client stops waiting. Returns a function that ends this. */
+  #followClient(id: number, signal: AbortSignal): () => void {
+    const onAbort = (): void => {
+      this.#feedGathered()
+      this.feed({ type: 'client.gone', id })
+    }
+    signal.addEventListener('abort', onAbort)
+    return () => signal.removeEventListener('abort', onAbort)
   }
 
   /**
@@ -265,6 +278,8 @@ export class Driver {
       this.#send(from, notice, this.#network, undefined)
     const request = this.#tracer.received(from, message)
     if (message.type === 'catalog') this.#init.classes?.().catalog.heard(message.revision, from)
+    else if (message.type === 'ordered' && request === undefined)
+      this.#gather({ type: 'message.received', from, message })
     else if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
   }
 
@@ -283,6 +298,7 @@ export class Driver {
   }
 
   #peerChanged(input: Input): void {
+    this.#feedGathered()
     this.#inputs.add({ type: 'placement.changed', lost: input.type === 'peer.lost' })
     this.feed(input)
   }
@@ -299,6 +315,34 @@ export class Driver {
     this.#run()
   }
 
+  #gather(input: Input): void {
+    if (this.#stopped) return
+    this.#gathered.push(input)
+    this.#alarm.check()
+  }
+
+  /** Also for an input that must not overtake them. */
+  #feedGathered(): void {
+    const inputs = this.#gathered
+    if (inputs.length === 0) return
+    this.#gathered = []
+    this.feed({ type: 'batch', inputs })
+  }
+
+  /**
+   * Takes all that the turn has brought as far as it can go. Only then do the Raft groups send and write, so that all of it shares a
+   * message to each node and a sync of the disk. Nothing waits for more than the turn has brought.
+   */
+  #endTurn(): void {
+    const network = this.#network
+    if (network === undefined) return
+    do {
+      this.#feedGathered()
+      while (this.#queuedHandlers.length > 0) this.#runHandlers(network)
+      this.feed(END_OF_TURN)
+    } while (this.#gathered.length > 0 || (this.#isMidTurn && this.#mayStep))
+  }
+
   /** After a pause, Node.js needs a moment to read all that has arrived meanwhile. The queue then orders it, as in the simulator. */
   #resume(): void {
     this.#isHeld = true
@@ -309,13 +353,18 @@ export class Driver {
     }, HELD_MS)
   }
 
+  get #mayStep(): boolean {
+    return !this.#isHeld && !this.#stepping && !this.#stopped
+  }
+
   #run(): void {
-    if (this.#isHeld || this.#stepping || this.#stopped || this.#network === undefined) return
+    if (!this.#mayStep || this.#network === undefined) return
     this.#stepping = true
     try {
       for (let next = this.#inputs.take(); next !== undefined; next = this.#inputs.take()) {
         const tracedRequest = this.#tracer.take(next)
-        for (const effect of this.#init.node.step(next, steadyNow(), wallMs()))
+        this.#isMidTurn = next !== END_OF_TURN
+        for (const effect of this.#init.node.step(next, steadyNow(), wallMs(), this.#isMidTurn))
           this.#execute(effect, this.#network, tracedRequest)
       }
     } finally {
@@ -350,7 +399,7 @@ export class Driver {
       case 'storage.remember':
         return storeUptime(storage, effect.uptime)
       case 'order.write':
-        return this.#feedWhenDone(writeOrder(storage, effect))
+        return void writeOrder(storage, effect).then((written) => this.#gather(written))
       case 'order.post':
         return this.#feedWhenDone(postWebhook(this.#init.poster, effect, this.now))
       case 'order.request':
@@ -418,29 +467,32 @@ export class Driver {
     else client?.(response)
   }
 
-  // Runs the handlers of all messages that arrived together in one batch. The interpreter then stays in the CPU caches, so each handler is
+  // Runs the handlers of all inputs that arrived together as one job. The interpreter then stays in the CPU caches, so each handler is
   // faster.
   #runHandlers(network: Network): void {
-    const ran = this.#queuedHandlers
-      .splice(0)
-      .map(({ effect, request }) => ({ answer: this.#runHandler(effect, network), request }))
-    const jobs: FinishedInput[] = []
-    for (const { answer, request } of ran) {
-      if (answer instanceof Promise || request !== undefined) this.#feedWhenDone(answer, request)
-      else jobs.push(answer)
-    }
-    if (jobs.length > 0) this.feed({ type: 'sandbox.jobs', jobs })
+    const queued = this.#queuedHandlers
+    if (queued.length === 0) return
+    this.#queuedHandlers = []
+    const job = new Job(this.#init, network)
+    const answers = queued.map(({ effect }) => this.#runHandler(effect, job))
+    const inputs = answers.filter((answer, at): answer is FinishedInput => {
+      const request = queued[at]?.request
+      if (!(answer instanceof Promise) && request === undefined) return true
+      this.#feedWhenDone(answer, request)
+      return false
+    })
+    if (inputs.length > 0) this.feed({ type: 'batch', inputs })
   }
 
-  #runHandler(effect: RunEffect, network: Network): FinishedInput | Promise<FinishedInput> {
-    const sources = this.#init.classes?.().sources
-    if (effect.type === 'sandbox.resume' || sources === undefined) return run(this.#init, effect, network)
-    const runResolved = (found: Invocation | Failed): FinishedInput | Promise<FinishedInput> =>
+  #runHandler(effect: RunEffect, job: Job): FinishedInput | Promise<FinishedInput> {
+    if (effect.type === 'sandbox.resume') return job.run(effect, effect.resumption)
+    const resolved = this.#init.classes?.().sources.resolve(effect.invocation) ?? effect.invocation
+    if (!(resolved instanceof Promise)) return job.run(effect, resolved)
+    return resolved.then((found) =>
       'failure' in found
         ? { type: 'sandbox.finished', turn: effect.turn, outcome: found }
-        : run(this.#init, found === effect.invocation ? effect : { ...effect, invocation: found }, network)
-    const resolved = sources.resolve(effect.invocation)
-    return resolved instanceof Promise ? resolved.then(runResolved) : runResolved(resolved)
+        : job.run(effect, found)
+    )
   }
 
   #read(effect: Read, storage: Storage, request: string | undefined): void {
@@ -484,6 +536,8 @@ export class Driver {
 }
 
 type RunEffect = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
+
+const END_OF_TURN: Input = { type: 'batch', inputs: [] }
 
 /** While a large message is being transferred, the node is told at most this often. */
 const PROGRESS_MS = 200

@@ -62,11 +62,11 @@ export class Intake {
   /** @param waitMs how long the client would wait for a later reply */
   request(id: number, request: ClientRequest, claimed: Caller, waitMs: Millis | undefined): void {
     const group = this.#init.groupOf(request.key)
-    const admission = this.#admissions.get(group) ?? new Admission(this.#init.options, 1)
-    this.#admissions.set(group, admission)
-    this.#unanswered.set(id, admission)
+    if (!this.#admissions.has(group)) this.#admissions.set(group, new Admission(this.#init.options, 1))
+    this.#unanswered.set(id, this.#admissions.get(group) as Admission)
     const caller = this.#init.proofs.prove(request, claimed)
     if ('code' in caller) return this.#answer(id, { ok: false, failure: caller })
+    if (request.op !== 'put') return this.#admit(id, request, caller, waitMs)
     const { now } = this.#init
     const queuedAt = now()
     this.#largeWrites.enter(id, request, () =>
@@ -84,7 +84,11 @@ export class Intake {
       return this.answered(id, { ok: false, failure })
     }
     const coordinates = this.#init.coordinates()
-    this.#init.origin.start(id, request, coordinates === undefined ? caller : { ...caller, coordinates })
+    this.#init.origin.start(
+      id,
+      request,
+      coordinates === undefined ? caller : Object.assign({}, caller, { coordinates })
+    )
   }
 
   #expectReply(

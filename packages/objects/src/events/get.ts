@@ -11,7 +11,9 @@ import {
   type GetOrCall,
   type GetRequest,
   HEDGE_DECLINED,
+  keeping,
   LARGE_RECORD_BYTES,
+  NO_ITEMS,
   PLAIN_VALUE_BYTES,
   RECORD_BYTES,
   type Reply,
@@ -40,17 +42,23 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
   const failed = outcomes.find((outcome) => !outcome.ok)
   if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
 
-  const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
+  const withOnGet = keeping(live, (sibling) => handles(sibling, 'onGet'))
   const next = withOnGet[outcomes.length]
   if (next?.code !== undefined) {
-    const [{ state }, { payload, instance }] = [next, request]
+    const { state } = next
+    const { payload, instance } = request
     if (instance?.mode === 'visit' || instance?.mode === 'call-existing')
       return invoke(ctx, next.code, 'get', { state, payload, isVisitor: true })
     return invoke(ctx, next.code, 'get', payload === undefined ? { state } : { state, payload })
   }
+  return answerStep(ctx, withOnGet)
+}
 
+/** @param withOnGet the versions that the outcomes belong to */
+function answerStep(ctx: EventContext<GetOrCall>, withOnGet: readonly Sibling[]): Step {
+  const { request, live, outcomes } = ctx
   // If the get changed several versions, only the latest one is rewritten, as in put.ts.
-  let edits: Edit[] = []
+  let edits: readonly Edit[] = NO_ITEMS
   let rewritten: Reply | undefined
   const replies = live.map((sibling) => {
     const outcome = outcomes[withOnGet.indexOf(sibling)]

@@ -54,6 +54,7 @@ export function instanceStep(original: Context, terms: InstanceTerms): Step {
     : { ...original, live: original.live.filter(isInstance) }
   if (ctx.live.length === 0 && original.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
   if (terms.mode === 'remove') return removeStep(ctx, terms)
+  if (!isBehind(ctx.live, terms)) return methodStep(ctx, terms)
   if (ctx.live.length > 0)
     return upgradeStep(ctx, terms, (upgraded) => methodStep(upgraded, terms), terms.mode === 'upgrade')
   return terms.mode === 'upgrade' ? storeMergedStep(ctx) : createStep(ctx, terms)

@@ -15,13 +15,14 @@ export function orderedStep(ctx: EventContext, decide: (ctx: EventContext) => St
   // A write replaces the version that is there, whether or not the client names it.
   const replacesCurrent = request.op === 'put' || (request.op === 'delete' && live.length === 0)
   const step = decide(replacesCurrent ? { ...ctx, request: { ...request, context: record.context } } : ctx)
-  const failure =
-    step.do === 'commit' ? step.edits.map(editRefusal).find((found) => found !== undefined) : undefined
+  let failure: Failure | undefined
+  if (step.do === 'commit') for (const edit of step.edits) failure ??= editRefusal(edit)
   return failure === undefined ? step : { do: 'fail', failure, violation: failure }
 }
 
-function requestRefusal({ request, live: [version] }: EventContext): Failure | undefined {
+function requestRefusal({ request, live }: EventContext): Failure | undefined {
   if (request.op !== 'put') return undefined
+  const [version] = live
   if (request.quorum !== undefined) return OWN_QUORUM
   if ((request.restored?.siblings.length ?? 0) > 1) return SEVERAL_VERSIONS
   const { context, conditions, update } = request

@@ -11,6 +11,7 @@ import {
   encodeValue,
   type Failure,
   type GetOrCall,
+  gathered,
   hasRunHandlers,
   isOrdered,
   type Mail,
@@ -181,6 +182,6 @@ function allowanceOf(request: TurnRequest, isRun: boolean): number {
   return (isRun ? undefined : mailOf(request)?.allowance) ?? SEND_ALLOWANCE
 }
 
-function sendsOf(outcomes: readonly Outcome[]): Send[] {
-  return outcomes.flatMap((outcome) => (outcome.ok ? (outcome.sends ?? []) : []))
+function sendsOf(outcomes: readonly Outcome[]): readonly Send[] {
+  return gathered(outcomes, (outcome) => (outcome.ok ? outcome.sends : undefined))
 }

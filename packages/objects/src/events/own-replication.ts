@@ -14,6 +14,7 @@ import {
   decodeBoxed,
   type Edit,
   type Failure,
+  includesBytes,
   isPlainObject,
   ModelError,
   PLAIN_VALUE_BYTES,
@@ -35,6 +36,7 @@ export function withOwnReplication(
   step: Commit,
   ctx: EventContext
 ): Commit | { do: 'fail'; failure: Failure } {
+  if (ctx.request.op !== 'put' && !step.edits.some(mayChoose)) return step
   try {
     const edits = step.edits.map((edit) => editWithReplication(edit, ctx))
     if (edits.every((edit, at) => edit === step.edits[at])) return step
@@ -47,6 +49,10 @@ export function withOwnReplication(
     if (!(error instanceof ModelError)) throw error
     return { do: 'fail', failure: { code: error.code, message: error.message } }
   }
+}
+
+function mayChoose({ content }: Edit): boolean {
+  return content?.code !== undefined && includesBytes(content.state, PROPERTY_BYTES)
 }
 
 function editWithReplication(edit: Edit, ctx: EventContext): Edit {
@@ -82,7 +88,7 @@ type Choice = Readonly<Record<string, Value>>
 // Decoding takes time, and most objects choose nothing. CBOR stores property names verbatim, so a state without these bytes lacks the
 // property.
 function choiceOf({ state }: Content): Choice | undefined {
-  if (!Buffer.prototype.includes.call(state, PROPERTY_BYTES)) return undefined
+  if (!includesBytes(state, PROPERTY_BYTES)) return undefined
   const value: Value = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES)
   const choice = isChoice(value) ? value[PROPERTY] : undefined
   if (choice === undefined || choice === null) return undefined

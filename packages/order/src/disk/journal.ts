@@ -30,7 +30,8 @@ export interface Disk {
 
 /** A number below 2^48 as a part of a key. Such keys sort as their numbers do. */
 export function numberKey(number: number): string {
-  const [high, low] = [Math.floor(number / 2 ** 24), number % 2 ** 24]
+  const high = Math.floor(number / 2 ** 24)
+  const low = number % 2 ** 24
   return String.fromCharCode(
     high >> 16,
     (high >> 8) & 255,
@@ -49,13 +50,13 @@ export function keyNumber(key: string, from: number): number {
   return number
 }
 
-export function changeBytes([key, value]: Change): number {
-  return key.length + (value?.length ?? 0)
+export function changeBytes(change: Change): number {
+  return change[0].length + (change[1]?.length ?? 0)
 }
 
 function valueBytes(changes: Iterable<Change>): number {
   let bytes = 0
-  for (const [, value] of changes) bytes += value?.length ?? 0
+  for (const change of changes) bytes += change[1]?.length ?? 0
   return bytes
 }
 
@@ -85,12 +86,14 @@ export class Journal {
   }
 
   write(changes: Iterable<Change>): Ticket {
-    for (const change of changes) {
-      this.#queue.push(change)
-      this.#queued++
-      this.#owedBytes += change[1]?.length ?? 0
-    }
+    for (const change of changes) this.add(change)
     return this.#queued
+  }
+
+  add(change: Change): Ticket {
+    this.#queue.push(change)
+    this.#owedBytes += change[1]?.length ?? 0
+    return ++this.#queued
   }
 
   /** Calls `then` when all changes up to the ticket are durable: at once if they are, and not at all if the disk refuses them. */

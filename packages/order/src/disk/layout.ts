@@ -60,7 +60,10 @@ export function unlessDamaged<T>(read: () => T): T | undefined {
 
 /** How one kind of value is stored. `decode` throws Damaged. */
 export interface Format<T> {
-  /** @param isLegacy whether release 0.3.0 has to read the bytes */
+  /**
+   * The bytes may share a buffer with others, so whatever keeps them for long has to copy them.
+   * @param isLegacy whether release 0.3.0 has to read the bytes
+   */
   encode(value: T, isLegacy?: boolean): Uint8Array
   decode(bytes: Uint8Array | undefined): T
 }
@@ -75,7 +78,7 @@ export function stored<Declared extends Codec<unknown>>(
     ...codec,
     encode(value, isLegacy) {
       codec.write(writer.begin(isLegacy), value)
-      return writer.copied()
+      return writer.transient()
     },
     decode(bytes) {
       try {

@@ -6,7 +6,8 @@ import { type GroupSet, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/
 import type { GroupMessageBody, GroupStatus, Send } from '../group-messages.ts'
 import type { IndexParts } from '../indexes/group-indexes.ts'
 import { measureWith } from '../objects/group-clock.ts'
-import { type OrderedEvent, Service } from '../objects/service.ts'
+import type { OrderedEvent } from '../objects/run.ts'
+import { Service } from '../objects/service.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { OutboxTransport } from '../outbox/parts.ts'
 import type { Leader } from '../raft/leader.ts'
@@ -76,7 +77,7 @@ export class Group {
 
   /** @throws Damaged */
   constructor(init: GroupInit) {
-    const { member, group, options } = init
+    const { member, group, epoch, options } = init
     this.#init = init
     this.raft = new Raft({
       ...init,
@@ -84,7 +85,7 @@ export class Group {
       times: options,
       send: (to, message, mayWait = false) => {
         measureWith(init.clocks, nodeOf(to), message)
-        this.#send(nodeOf(to), { type: 'raft', from: member, to, rpc: message }, mayWait)
+        init.send(nodeOf(to), { type: 'raft', group, epoch, from: member, to, rpc: message }, mayWait)
       },
       leaderChanged: () => this.#leaderChanged(),
       applied: () => this.service?.applied()
@@ -216,8 +217,8 @@ export class Group {
     return { leader, service, reconfiguration }
   }
 
-  #send(to: NodeId, message: GroupMessageBody, mayWait = false): void {
+  #send(to: NodeId, message: GroupMessageBody): void {
     const { send, group, epoch } = this.#init
-    send(to, { ...message, group, epoch }, mayWait)
+    send(to, { ...message, group, epoch })
   }
 }

@@ -199,8 +199,9 @@ export class LocalGroups {
     for (const index of [...this.#touched]) {
       const group = this.groupOf(index)
       group?.flush()
-      const { leaderId, log } = group?.raft ?? {}
-      if (leaderId !== undefined && !log?.configuration.members.isForming) this.#campaigns.ended(index)
+      const raft = group?.raft
+      if (raft?.leaderId !== undefined && !raft.log.configuration.members.isForming)
+        this.#campaigns.ended(index)
       const earliest = this.#queued.has(index) ? this.#init.now() + QUEUE_MS : 0
       const dueAt = Math.max(earliest, group?.deadline ?? Number.POSITIVE_INFINITY)
       this.#dueAt[index] = dueAt
@@ -255,6 +256,7 @@ export class LocalGroups {
     const joined = this.groupAt(index, epoch)
     const place = this.#places.get(index)
     const group = epoch === place?.epoch ? joined : undefined
+    if (message.type === 'raft' && message.to === group?.raft.id) return this.#deliver(from, group, message)
     const answer = (body: GroupMessageBody, inEpoch = epoch): void =>
       this.#init.send(from, { ...body, group: index, epoch: inEpoch })
     const reportStatus = (): void => answer({ type: 'found', status: statusOf(place) }, place?.epoch ?? 0)
@@ -274,7 +276,7 @@ export class LocalGroups {
       reportStatus()
     } else if (epoch < (place?.epoch ?? epoch)) reportStatus()
     else if (message.type === 'invite') this.#invited(message, (member) => answer({ type: 'joined', member }))
-    else if (message.type === 'raft' && message.to !== group?.raft.id)
+    else if (message.type === 'raft')
       // Until a purge is durable, a crash brings the member back.
       this.#afterWrites(() => answer({ type: 'vacant', member: message.to }))
     else if (group !== undefined) this.#deliver(from, group, message)
@@ -420,7 +422,7 @@ export class LocalGroups {
       reading = { at: now(), values: [] }
       for (const group of this.#places.keys()) {
         const value = this.groupOf(group)?.read(key)
-        if (value !== undefined) reading.values.push([group, value])
+        if (value !== undefined) reading.values.push([group, value.slice()])
       }
       this.#readings.set(key, reading)
     }

@@ -95,7 +95,14 @@ interface Checked {
   readonly growth: number
   /** It needs a claim to these (claims.ts). */
   readonly newKeys: readonly NewKeys[]
+  /** The most that it adds to an entry of the log. */
+  readonly size?: EntrySize
 }
+
+const UNCHANGED: Checked = { growth: 0, newKeys: [] }
+
+/** The totals of an index, and two counts of its census. */
+const COUNTS_CHANGED = 3
 
 /** What one step of a build or a sweep reads at most. It takes a few milliseconds. */
 const STEP = { instances: 200, keys: 1_000, bytes: 256 * 1024 }
@@ -267,13 +274,17 @@ export class GroupIndexes {
     upgradedState: EncodedValue | undefined
   ): Checked | Failure {
     const slots = this.#slotsOf(key)
+    if (slots.length === 0) return UNCHANGED
     const newKeys: NewKeys[] = []
+    const size = { changes: 0, bytes: 0 }
     let growth = 0
     for (const slot of slots) {
       if (isSame(slot, before, after)) continue
       const id = bareKey(key).slice(slot.head.className.length + 1)
       const [was, is] = [indexedIn(slot, id, before), indexedIn(slot, id, after)]
       growth += is.bytes - was.bytes
+      size.changes += was.entries.size + is.entries.size + COUNTS_CHANGED
+      size.bytes += was.bytes + is.bytes
       if (slot.head.definition.unique && cause !== 'import') {
         const upgraded = upgradedState ? slot.indexer.of(id, upgradedState, undefined) : NOT_INDEXED
         const keys = keysAdded(slot, is, [was, upgraded])
@@ -292,7 +303,7 @@ export class GroupIndexes {
       const message = `the index ${declared.name} cannot hold the instance: ${reason}. Nothing was changed`
       return { code: 'INDEX_KEY_INVALID', message, details: { index: declared.name } }
     }
-    return { growth, newKeys }
+    return { growth, newKeys, size }
   }
 
   /** Only the catalog has the name of an index, and this node's copy may be older than the index. */

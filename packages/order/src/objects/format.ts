@@ -31,8 +31,8 @@ import {
   textKey,
   WireError,
   writeCode,
-  writeRecord,
-  writeResponse
+  writeResponse,
+  writeSoleVersion
 } from '@halley/model'
 import { Damaged, type Format, isLocalDamage, stored } from '../disk/layout.ts'
 import {
@@ -84,11 +84,11 @@ export const CLOCKS = stored(struct({ time: whole(), age: SUM }))
 
 const CODE_ID = orUndefined(SHA_256)
 
-/** The id of its code · a record with one version. Every call reads and writes an object, so this is written by hand. */
+/** The id of its code · a record with one version, without the code. Every call reads and writes an object, so this is written by hand. */
 export const OBJECT = stored<Codec<{ readonly codeId: string | undefined; readonly version: Sibling }>>({
   write(to, { codeId, version }) {
     CODE_ID.write(to, codeId)
-    writeRecord(to, { context: { [version.dot.actor]: version.dot.counter }, siblings: [version] })
+    writeSoleVersion(to, version)
   },
   read(from) {
     const codeId = CODE_ID.read(from, 'codeId')

@@ -15,7 +15,7 @@
 // `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can advance it.
 import type { ClusterClocks, Millis, NodeId } from '@halley/model'
 import type { Leader } from '../raft/leader.ts'
-import { allVoters, type MemberId, nodeOf, reachedByMajority } from '../raft/members.ts'
+import { allVoters, type MemberId, type Members, nodeOf, reachedByMajority } from '../raft/members.ts'
 import type { RaftMessage } from '../raft/messages.ts'
 
 export interface GroupClockInit {
@@ -33,6 +33,9 @@ const LEAP_MS = 1_000
 /** How often a leader measures the clock of a member that it writes to, and how long the sample counts. */
 const MEASURE_MS = 1_000
 const FRESH_MS = 3_000
+
+/** How often the time is compared with the samples, while the leader's own clocks agree. */
+const CORRECT_MS = 50
 
 /** How often a follower measures its leader's clock. That sample breaks a tie if the leader fails. */
 const FOLLOWER_MEASURE_MS = 60_000
@@ -71,7 +74,8 @@ export class GroupClock {
   readonly #ageOffset: Millis
   /** By how much the monotonic clock has outrun the voters' wall clocks. */
   #gainedMs: Millis = 0
-  #correctedAt: Millis | undefined
+  #correctedAt: Millis = Number.NEGATIVE_INFINITY
+  #correctedFor: Members | undefined
 
   /** @param stored what the last entry has recorded */
   constructor(init: GroupClockInit, stored: { readonly time: Millis; readonly age: Millis }) {
@@ -102,12 +106,15 @@ export class GroupClock {
     const now = this.#init.now()
     const { voters, outgoing, isForming } = leader.members
     const own = voters.length === 1 && outgoing === undefined ? wall() : clocks.own()
-    // A request reads the clock many times, and one look at the samples in a millisecond is enough.
-    const isCorrect = now === this.#correctedAt && own - now === this.#ownOffset && this.#doubt === undefined
+    // A batch reads the clock many times, and the samples are renewed only once a second.
+    const isSteady = Math.abs(own - now - this.#ownOffset) <= 1 && this.#doubt === undefined
+    const isCorrect =
+      isSteady && leader.members === this.#correctedFor && now - this.#correctedAt < CORRECT_MS
     // A group that is forming lacks most of its voters.
     if (!isForming && !isCorrect) {
       this.#correct(now, own)
       this.#correctedAt = now
+      this.#correctedFor = leader.members
     }
     this.#ownOffset = own - now
     const age = Math.max(this.#age, this.#ageOffset + now - this.#gainedMs)

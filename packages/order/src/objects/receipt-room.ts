@@ -83,7 +83,8 @@ export class ReceiptRoom {
 
   /** Whether the address may add these bytes, for an answer of that size. */
   admits(address: string | undefined, bytes: number, answerBytes: number): boolean {
-    const [here, source] = [this.bytes + bytes, sourceOf(address)]
+    const here = this.bytes + bytes
+    const source = sourceOf(address)
     const heldBefore = (this.#current.bySource.get(source) ?? 0) + (this.#previous.bySource.get(source) ?? 0)
     const held = address === undefined ? 0 : heldBefore + bytes
     const needed = answerBytes > SMALL_RECEIPT_BYTES ? held : held / 4

@@ -73,8 +73,8 @@ export const NO_ROOM: Failure = {
 export function identify(request: ClientRequest, caller: Caller, attempt: Attempt): IdentifiedRequest {
   // Anybody may replay a signed write, with any id. Only a receipt under the id in its proof stops that.
   const numbered = caller.request === undefined ? numberedOf(caller, attempt.scope, attempt.id) : undefined
-  const [names, after] = [namesOfAttempt(caller, attempt), nameOfPredecessor(caller, attempt)]
-  return { request, caller, attempt, names, after, numbered }
+  const names = namesOfAttempt(caller, attempt)
+  return { request, caller, attempt, names, after: nameOfPredecessor(caller, attempt), numbered }
 }
 
 /** A session belongs to one user and scope, as an id does. A node's own session has the node as its scope, and serves all its users. */
@@ -194,10 +194,11 @@ export class Receipts {
 
   /** The changes that store what was recorded since the last call. They have to be appended at once. */
   changes(): Change[] {
-    const changes: Change[] = [...this.#recorded]
+    const changes: Change[] = this.#recorded.size === 0 ? [] : [...this.#recorded]
     if (changes.length > 0) this.#recorded.clear()
     this.#sessions.close(changes)
-    return changes.length === 0 ? changes : changes.concat(this.#room.changes())
+    if (changes.length > 0) changes.push(...this.#room.changes())
+    return changes
   }
 
   /** Removes some receipts that have expired. Returns whether more may be left. */

@@ -2,6 +2,7 @@
 // above those of its source. The index itself cannot jump while the group has several members.
 import type { Change } from '../disk/journal.ts'
 import { stored, unlessDamaged } from '../disk/layout.ts'
+import { recoveriesOf } from '../groups/epoch.ts'
 import { struct, type TypeOf, whole } from '../wire/codec.ts'
 import { HIGHEST_SUM, KEYS } from './format.ts'
 import type { Readable } from './view.ts'
@@ -30,7 +31,10 @@ export class Positions {
     this.#epoch = epoch
     if (anchor?.epoch === epoch) this.raise(anchor.index, anchor.position)
     // A recovery has moved the index up to the wall clock. Keeping the offset would count that distance twice.
-    else if (anchor !== undefined) this.raise(last, anchor.position + (epoch - anchor.epoch) * RECOVERY)
+    else if (anchor !== undefined) {
+      const recoveries = Math.max(1, recoveriesOf(epoch) - recoveriesOf(anchor.epoch))
+      this.raise(last, anchor.position + recoveries * RECOVERY)
+    }
     this.#anchor = anchor
   }
 

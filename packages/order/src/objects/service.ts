@@ -6,16 +6,17 @@
 //      └──► event: read ──► handlers ──► changes and receipt: one entry ───────┤ until the entry is committed
 //                              └──► nothing to write ──────────────────────────┘ until a majority has confirmed the leader
 //
-// The event ends as soon as its entry is in the log, so the object's next event does not wait for the commit. Its answer and its later
+// The event ends as soon as its changes are in an entry, so the object's next event does not wait for the commit. Its answer and its later
 // replies do wait. If the term ends before, they are dropped, and the client's node asks the next leader. A receipt is the stored answer to
 // a request, for its retries (receipts.ts).
+
 import {
   type Attachments,
   type Caller,
   type ClientRequest,
   type ClientResponse,
   type Commit,
-  type Dot,
+  type Content,
   type Failure,
   isGetOrCall,
   type Key,
@@ -26,60 +27,40 @@ import {
   OUT_OF_TURN,
   OUTCOME_UNKNOWN,
   type ReadObject,
-  type Sending,
-  type Sibling
+  type Sibling,
+  TransitMap
 } from '@halley/model'
 import type { Change, Journal } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
-import { type Claim, covers, type NewKeys } from '../indexes/claims.ts'
+import { covers, type NewKeys } from '../indexes/claims.ts'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
 import type { DeadKind } from '../outbox/dead-letters.ts'
 import type { Backlog } from '../outbox/format.ts'
 import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
-import type { OutboxEvent, OutboxParts } from '../outbox/parts.ts'
+import type { OutboxParts } from '../outbox/parts.ts'
 import { isRoomQuery, type Query, type Result } from '../questions.ts'
 import { type EntrySize, eventRoom, isWithin } from '../raft/entry-size.ts'
 import { allVoters, type MemberId, type Members, nodeOf } from '../raft/members.ts'
-import { type RoomChanges, Rooms } from '../rooms/rooms.ts'
+import { Rooms } from '../rooms/rooms.ts'
 import { ConsistentSnapshots } from './consistent-snapshots.ts'
-import { EventAttachments, type Reading } from './event-attachments.ts'
+import { EventAttachments } from './event-attachments.ts'
 import { ANSWER } from './format.ts'
 import { stagedFor } from './imports.ts'
 import { answerOperator, type OperatorKind, type OperatorParts } from './operators.ts'
 import { type IdentifiedRequest, identify, isNotKept, NO_ROOM, Receipts } from './receipts.ts'
 import { RowPages } from './row-pages.ts'
-import { type Draft, Store, type StoreInit } from './store.ts'
+import {
+  type EventRequest,
+  type OrderedEvent,
+  type Postponed,
+  type Requester,
+  Run,
+  type RunSteps,
+  type Written
+} from './run.ts'
+import { Store, type StoreInit } from './store.ts'
 import { Timers } from './timers.ts'
-
-export type EventRequest = ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
-
-/** An event cannot commit yet. It keeps its object's gate meanwhile, and its changes take another entry than those of its batch so far. */
-export interface Postponed {
-  /** Calls `retry` once, in a later step of the node, and also if the term ends. The event then offers the same commit again. */
-  until(retry: () => void): void
-}
-
-/** One event of an ordered object, as the objects core sees it. It must call `end` exactly once. */
-export interface OrderedEvent {
-  readonly request: EventRequest
-  readonly caller: Caller
-  /** The object as it is now. */
-  read(): ReadObject | Failure
-  /** Takes the event's changes. Unless that is postponed, `end` must follow before any other event of the group continues. */
-  commit(
-    commit: Commit
-  ): { readonly record: ObjectRecord; readonly dots: readonly Dot[] } | Failure | Postponed
-  /** Calls `action` when the event is committed, and not at all if it is discarded. */
-  afterwards(action: () => void): void
-  /**
-   * The handlers of a batch that began with this event have run. The events that end during `finish` share one entry of the log.
-   * @param finish `isSound` is false if one of the handlers has read damaged rows, and it is not known which
-   */
-  batch(finish: (isSound: boolean) => void): void
-  /** @param response undefined for a tick */
-  end(response: ClientResponse | undefined): void
-}
 
 export interface ServiceInit
   extends Omit<
@@ -96,37 +77,6 @@ export interface ServiceInit
   readonly damaged: () => boolean
   /** The deadline may have moved closer. */
   readonly touched: () => void
-}
-
-/** A query that is not answered yet. */
-interface Requester {
-  readonly reply: (result: Result) => void
-  /** Whether the log has an entry for it. */
-  isLogged: boolean
-}
-
-interface Run extends Reading {
-  readonly requester: Requester | undefined
-  readonly identified: IdentifiedRequest | undefined
-  readonly actions: (() => void)[]
-  /** Later attempts at the same request, and its successors. */
-  readonly waiting: (() => void)[]
-  /** For the event of a message or an answer. */
-  readonly outboxEvent?: OutboxEvent
-  /** An earlier attempt was answered without an effect, so this one must have none. */
-  isRerun?: true
-  draft?: Draft | undefined
-  /** The event's messages and webhooks. */
-  sent?: { readonly key: Key; readonly born: string; readonly sending: Sending } | undefined
-  room?: RoomChanges | undefined
-  /** For the event of a connection that leaves. It gets no response if the event is discarded. */
-  readonly ended?: (response?: ClientResponse) => void
-  /** It is in its object's mailbox, or beyond. */
-  hasBegun?: true
-  /** Why it must not run. That leaves no receipt. */
-  refusal?: Failure | undefined
-  /** To the unique keys that it gives its instance. */
-  claim?: Claim
 }
 
 interface Voters extends Pick<ReadObject, 'quorum' | 'list'> {
@@ -157,8 +107,8 @@ export class Service {
   readonly #timers: Timers
   readonly #outbox: Outbox
   readonly #inbox: Inbox
-  readonly #askers = new Set<Requester>()
-  readonly #byName = new Map<string, Run>()
+  readonly #askers = new TransitMap<number, Requester>()
+  readonly #byName = new TransitMap<string, Run>()
   /** Attempts whose answer is recorded, and waits for the majority, by the names of their request. */
   readonly #repeats = new Map<
     string,
@@ -169,8 +119,12 @@ export class Service {
     this.#isOver ? undefined : this.#store.attachmentsOf(version)
   #lastVoters: Voters | undefined
   #isOver = false
-  /** The object whose batch is being finished. */
-  #batchKey: Key | undefined
+  #asked = 0
+  readonly #steps: RunSteps = {
+    read: (run) => this.#read(run),
+    commit: (run, commit) => this.#commitWithRoom(run, commit),
+    end: (run, response) => this.#end(run, this.#withOutbox(run.request, response))
+  }
 
   constructor(init: ServiceInit) {
     this.#init = init
@@ -193,24 +147,19 @@ export class Service {
     this.indexes = new GroupIndexes({ ...init, store: this.#store, hasRoom: () => this.#hasRoom })
     this.#rowPages = new RowPages(this.#store)
     this.#receipts = new Receipts(this.#store, init)
-    this.#timers = new Timers(this.#store, (key) => {
-      const run = { requester: undefined, identified: undefined, actions: [], waiting: [] }
-      this.#begin(run, { op: 'tick', key, on: 'primary' }, { id: init.self })
-    })
+    this.#timers = new Timers(this.#store, (key) =>
+      this.#begin(new Run(this.#steps, { op: 'tick', key, on: 'primary' }, { id: init.self }))
+    )
     const parts: OutboxParts = {
       ...init,
       store: this.#store,
       isOver: () => this.#isOver,
       isPaused: () => this.#cuts.isPaused,
       begin: (outboxEvent) => {
-        const run = {
-          requester: undefined,
-          identified: undefined,
-          actions: [],
-          waiting: [outboxEvent.ended],
-          outboxEvent
-        }
-        this.#begin(run, outboxEvent.request, outboxEvent.caller)
+        const run = new Run(this.#steps, outboxEvent.request, outboxEvent.caller)
+        run.outboxEvent = outboxEvent
+        run.waiting.push(outboxEvent.ended)
+        this.#begin(run)
       }
     }
     this.#outbox = new Outbox(parts)
@@ -228,12 +177,11 @@ export class Service {
       ...init,
       store: this.#store,
       hasRoom: () => this.#hasRoom && !this.#cuts.isPaused,
-      run: (request, caller, ended) =>
-        this.#begin(
-          { requester: undefined, identified: undefined, actions: [], waiting: [], ended },
-          request,
-          caller
-        )
+      run: (request, caller, ended) => {
+        const run = new Run(this.#steps, request, caller)
+        run.ended = ended
+        this.#begin(run)
+      }
     })
   }
 
@@ -291,8 +239,9 @@ export class Service {
 
   ask(query: Exclude<Query, Query<'index'>>, reply: (result: Result) => void): void {
     if (!this.isServing) return reply({ kind: 'elsewhere', mayHaveRun: false })
-    const requester = { reply, isLogged: false }
-    this.#askers.add(requester)
+    const requester = { id: this.#asked++ % 2 ** 30, reply, isLogged: false }
+    this.#askers.set(requester.id, requester)
+    if (query.kind !== 'request') this.#store.seal()
     if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
     else if (isRoomQuery(query))
       this.rooms.ask(query, (result) => this.#answer(requester, 'code' in result ? failed(result) : result))
@@ -309,6 +258,7 @@ export class Service {
   }
 
   tick(): void {
+    this.#store.seal()
     this.indexes.claims.tick()
     // Timers wait too. What they send would overtake the imported messages of their objects.
     if (this.#cuts.isPaused) return
@@ -317,6 +267,7 @@ export class Service {
   }
 
   beat(): void {
+    this.#store.seal()
     for (const [key, { until }] of this.#polls) {
       if (until > this.#init.now()) break
       this.#notify(key)
@@ -342,12 +293,13 @@ export class Service {
     this.#isOver = true
     this.indexes.close()
     this.#outbox.close()
-    for (const requester of this.#askers) this.#redirect(requester)
+    for (const requester of this.#askers.values()) this.#redirect(requester)
   }
 
   get #hasRoom(): boolean {
     const { leader, log } = this.#init
-    const [{ commit, held }, last] = [leader, log.last.index]
+    const { commit, held } = leader
+    const last = log.last.index
     const isFull =
       Math.max(held, last - commit) >= HELD_ANSWERS || log.bytesBetween(commit, last) >= UNCOMMITTED_BYTES
     return this.isServing && !isFull
@@ -367,9 +319,12 @@ export class Service {
     const { attempt } = caller
     const identified =
       attempt !== undefined && mayTakeEffect(request) ? identify(request, caller, attempt) : undefined
-    const run: Run = { requester, identified, actions: [], waiting: [] }
-    if (identified === undefined) return this.#begin(run, request, caller)
-    const earlier = identified.names.map((name) => this.#byName.get(name)).find((one) => one !== undefined)
+    const run = new Run(this.#steps, request, caller)
+    run.requester = requester
+    run.identified = identified
+    if (identified === undefined) return this.#begin(run)
+    let earlier: Run | undefined
+    for (const name of identified.names) earlier ??= this.#byName.get(name)
     if (earlier !== undefined) {
       if (earlier.waiting.length >= WAITING_ATTEMPTS) this.#answer(requester, failed(REPEATED))
       else
@@ -405,7 +360,6 @@ export class Service {
     this.#init.counts.add('orderedRepeats')
     if (repeats.push({ requester, response }) > 1) return
     this.#repeats.set(name, repeats)
-    this.#store.seal()
     this.#init.leader.afterConfirmation(() => {
       this.#repeats.delete(name)
       for (const { requester, response } of repeats)
@@ -413,38 +367,16 @@ export class Service {
     })
   }
 
-  #beginIdentified(run: Run, { request, caller, attempt }: IdentifiedRequest): void {
+  #beginIdentified(run: Run, { request, attempt: { ttlMs } }: IdentifiedRequest): void {
     // The origin's clock may differ from the group's.
-    const ttlMs = 'expiresAt' in request ? attempt.ttlMs : undefined
-    this.#begin(
-      run,
-      ttlMs === undefined || request.op !== 'put'
-        ? request
-        : { ...request, expiresAt: this.#store.time + ttlMs },
-      caller
-    )
+    if (request.op === 'put' && 'expiresAt' in request && ttlMs !== undefined)
+      run.request = { ...request, expiresAt: this.#store.time + ttlMs }
+    this.#begin(run)
   }
 
-  #begin(run: Run, request: EventRequest, caller: Caller): void {
+  #begin(run: Run): void {
     run.hasBegun = true
-    this.#init.run({
-      request,
-      caller,
-      read: () => this.#read(run, request),
-      commit: (commit) => this.#commitWithRoom(run, request, commit),
-      afterwards: (action) => run.actions.push(action),
-      batch: (finish) => this.#batch(run, request.key, finish),
-      end: (response) => this.#end(run, request, this.#withOutbox(request, response))
-    })
-  }
-
-  #batch(run: Run, key: Key, finish: (isSound: boolean) => void): void {
-    const isSound = run.damage === undefined
-    run.damage = undefined
-    this.#batchKey = key
-    finish(isSound)
-    this.#batchKey = undefined
-    if (!this.#isOver) this.#store.seal()
+    this.#init.run(run)
   }
 
   /** The predecessor need not be committed: its changes come first in the log. */
@@ -462,7 +394,8 @@ export class Service {
     return { version: undefined }
   }
 
-  #read(run: Run, request: EventRequest): ReadObject | Failure {
+  #read(run: Run): ReadObject | Failure {
+    const { request } = run
     run.refusal = this.#turnFailure(run)
     if (run.refusal !== undefined) return run.refusal
     // Loading decides whether the object has expired, so the event's time must not be later.
@@ -509,30 +442,30 @@ export class Service {
     return readLife === undefined || this.#store.isAlive(key, readLife) ? undefined : ELSEWHERE
   }
 
-  #commitWithRoom(run: Run, request: EventRequest, commit: Commit): ReturnType<OrderedEvent['commit']> {
-    const written = this.#commitWithSends(run, request, commit)
+  #commitWithRoom(run: Run, commit: Commit): Written {
+    const written = this.#commitWithSends(run, commit)
+    if (commit.broadcasts === undefined || !('record' in written)) return written
     const { key, base, attached = [], broadcasts } = commit
-    if (broadcasts === undefined || !('record' in written)) return written
     const born = (run.draft?.after ?? base.siblings[0])?.born
     const isDeleted = run.draft !== undefined && run.draft.after === undefined
     if (born !== undefined) run.room = { key, born, attached: isDeleted ? [] : attached, broadcasts }
     return written
   }
 
-  #commitWithSends(run: Run, request: EventRequest, commit: Commit): ReturnType<OrderedEvent['commit']> {
+  #commitWithSends(run: Run, commit: Commit): Written {
     const { key, base, sending } = commit
-    if (sending === undefined) return this.#commit(run, request, commit)
+    if (sending === undefined) return this.#commit(run, commit)
     const bornBefore = base.siblings[0]?.born ?? ''
     const failure =
       this.#outbox.pending.roomFailure(key, bornBefore, sending, run.outboxEvent !== undefined) ??
       this.#diskFailure([], false)
     // A tick has no client who would see this.
     const refused = (why: Failure): Failure => {
-      if (why !== ELSEWHERE && request.op === 'tick') this.#init.transport.report(key, why)
+      if (why !== ELSEWHERE && run.request.op === 'tick') this.#init.transport.report(key, why)
       return why
     }
     if (failure !== undefined) return refused(failure)
-    const written = this.#commit(run, request, commit)
+    const written = this.#commit(run, commit)
     if (!('record' in written)) return written
     run.sent = { key, born: run.draft?.after?.born ?? bornBefore, sending }
     const tooLarge = this.#discardIfTooLarge(run, run.outboxEvent === undefined ? 0 : MAIL_BYTES)
@@ -566,11 +499,8 @@ export class Service {
     return outbox === undefined ? response : { ...response, outbox }
   }
 
-  #commit(
-    run: Run,
-    request: EventRequest,
-    { key, base, edits, attached, visitor, upgradedState }: Commit
-  ): ReturnType<OrderedEvent['commit']> {
+  #commit(run: Run, { key, base, edits, attached, visitor, upgradedState, sending }: Commit): Written {
+    const { request } = run
     const found = this.#load(request)
     if ('code' in found) return found
     const before = found.version
@@ -583,7 +513,11 @@ export class Service {
     if (staged !== undefined && 'code' in staged) return staged
     this.indexes.follow()
     const life = staged && { born: staged.version.born }
-    const version = this.#store.next(life === undefined ? content : { ...content, ...life })
+    const joins = sending === undefined && this.#mayJoin(run) && keepsCode(before, content)
+    const version = this.#store.next(
+      life === undefined ? content : { ...content, ...life },
+      joins ? key : undefined
+    )
     const draft = { key, before, after: version.kind === 'value' ? version : undefined, attached, staged }
     const cause = request.op === 'call' ? 'call' : restored === undefined ? 'other' : 'import'
     const checked = this.#misread(run, key) ?? this.indexes.check(draft, cause, upgradedState)
@@ -594,6 +528,7 @@ export class Service {
     const failure = this.#readOrRetire(() => this.#store.roomFailure(draft, visitor, undefined, growth))
     if (failure !== undefined) return failure
     run.draft = draft
+    run.indexed = checked.size
     return { record: this.#store.recordOf(version), dots: [version.dot] }
   }
 
@@ -601,6 +536,8 @@ export class Service {
   #claim(run: Run, newKeys: readonly NewKeys[]): Failure | Postponed | undefined {
     const { claims } = this.indexes
     if (run.claim !== undefined && covers(run.claim, newKeys)) return run.claim.failure
+    // The index has to show the keys that earlier calls have given up.
+    this.#store.seal()
     return {
       until(retry) {
         if (run.claim !== undefined) claims.release(run.claim)
@@ -609,10 +546,10 @@ export class Service {
     }
   }
 
-  #end(run: Run, request: EventRequest, response: ClientResponse | undefined): void {
+  #end(run: Run, response: ClientResponse | undefined): void {
     if (this.#isOver) return
-    const { requester, identified, draft, waiting } = run
-    if (!this.#mayJoin(run, request)) this.#store.seal()
+    const { request, requester, identified, draft, waiting } = run
+    if (!this.#mayJoin(run)) this.#store.seal()
     for (const name of identified?.names ?? []) this.#byName.delete(name)
     const isDiscarded = response?.ok === false && response.failure === ELSEWHERE
     const failure = isDiscarded
@@ -621,7 +558,7 @@ export class Service {
         ? (run.refusal ?? this.#misread(run, request.key))
         : undefined
     if (failure !== undefined) this.#fail(requester, failure)
-    else this.#conclude(run, request, response)
+    else this.#conclude(run, response)
     if (run.claim !== undefined) this.indexes.claims.release(run.claim)
     if (request.op === 'tick') this.#timers.ended(request.key, draft !== undefined)
     run.ended?.(failure === undefined ? response : undefined)
@@ -629,24 +566,22 @@ export class Service {
     for (const admit of waiting) admit()
   }
 
-  /** Sends are numbered by their entries, and a snapshot has to see each change before it is made. So those take entries of their own. */
-  #mayJoin({ draft, sent, outboxEvent }: Run, request: EventRequest): boolean {
-    if (
-      request.key !== this.#batchKey ||
-      !isGetOrCall(request) ||
-      (sent ?? outboxEvent) !== undefined ||
-      this.#cuts.size > 0
-    )
+  /**
+   * Sends are numbered by their entries, a snapshot has to see each change before it is made, and a claim must last until its key is in
+   * the index. So those take entries of their own.
+   */
+  #mayJoin({ request, draft, sent, outboxEvent, claim }: Run): boolean {
+    if (!isGetOrCall(request) || (sent ?? outboxEvent ?? claim) !== undefined || this.#cuts.size > 0)
       return false
-    return draft === undefined || (draft.after !== undefined && draft.after.code === draft.before?.code)
+    return draft === undefined || keepsCode(draft.before, draft.after)
   }
 
-  #conclude(run: Run, request: EventRequest, response: ClientResponse | undefined): void {
-    const { requester, identified, isRerun, draft, actions, outboxEvent, sent } = run
+  #conclude(run: Run, response: ClientResponse | undefined): void {
+    const { request, requester, identified, isRerun, draft, actions, outboxEvent, sent } = run
     if (sent && identified && response) {
       const receipt = ANSWER.encode({ response, capability: identified.caller.capability })
       const failure = this.#discardIfTooLarge(run, identified.names.length * receipt.length)
-      if (failure !== undefined) return this.#conclude(run, request, { ok: false, failure })
+      if (failure !== undefined) return this.#conclude(run, { ok: false, failure })
     }
     const { leader, counts, log } = this.#init
     const { room } = run
@@ -665,11 +600,11 @@ export class Service {
       if (draft !== undefined) counts.add('orderedChanges')
       for (const action of actions) action()
       if (requester && response)
-        this.#answer(requester, { kind: 'response', response, isRecorded: isRerun ?? isRecorded })
+        this.#answer(requester, { kind: 'response', response, isRecorded: isRerun || isRecorded })
     }
-    if (this.#mayJoin(run, request) && (draft !== undefined || this.#store.hasBatch)) {
+    if (this.#mayJoin(run) && (draft !== undefined || this.#store.isOpen)) {
       if (requester !== undefined) requester.isLogged = draft !== undefined || isRecorded
-      return this.#store.join(draft, isRecorded ? bytesOf(response) : 0, release)
+      return this.#store.join(draft, release, isRecorded ? bytesOf(response) : 0, run.indexed)
     }
     const concluded = (response && outboxEvent?.conclude(response, sent !== undefined)) ?? []
     const receipt = this.#receipts.changes()
@@ -710,8 +645,6 @@ export class Service {
   // ── answers ──
 
   #confirm(requester: Requester, result: Result): void {
-    // The result may show what a batch has done so far.
-    this.#store.seal()
     this.#init.leader.afterConfirmation(() => this.#answer(requester, result))
   }
 
@@ -725,14 +658,14 @@ export class Service {
   }
 
   #answer(requester: Requester, result: Result): void {
-    if (this.#askers.delete(requester)) requester.reply(result)
+    if (this.#askers.delete(requester.id)) requester.reply(result)
   }
 
   // ── watches ──
 
   #poll(requester: Requester, key: Key, revision: number): void {
     const found = unlessDamaged(() => this.#store.load(key)?.dot.counter ?? 0)
-    if (this.#askers.size > POLLS) return void this.#askers.delete(requester)
+    if (this.#askers.size > POLLS) return void this.#askers.delete(requester.id)
     const poll = this.#polls.get(key) ?? { until: this.#init.now() + POLL_MS, askers: [] }
     poll.askers.push(requester)
     this.#polls.set(key, poll)
@@ -773,6 +706,11 @@ const WAITING_ATTEMPTS = 16
 /** Calls of one instance keep their order in its mailbox, so a successor can queue at once, and join the same batch. */
 function isAheadOf({ hasBegun, identified }: Run, { op, key }: ClientRequest): boolean {
   return hasBegun === true && op === 'call' && identified?.request.op === op && identified.request.key === key
+}
+
+/** Whether the object stays, with the same code. */
+function keepsCode(before: Sibling | undefined, after: Content | undefined): boolean {
+  return after?.kind === 'value' && after.code === before?.code
 }
 
 /** About what the response takes in a receipt. */

@@ -40,7 +40,7 @@ interface Page {
   highest: number
   bytes: number
   /** Who has been charged for the bytes. Empty for a page of an earlier leader. */
-  charges: (readonly [Source, number])[]
+  charges: readonly [Source, number][]
 }
 
 class Session {
@@ -112,11 +112,14 @@ class Session {
         answers: []
       }
     }
-    const [{ page, answers }, source] = [this.#open, sourceOf(address)]
+    const { page, answers } = this.#open
+    const source = sourceOf(address)
     room.charge(source, bytes)
     this.#bytes += growth
     page.bytes += bytes
-    page.charges.push([source, bytes])
+    const last = page.charges.at(-1)
+    if (last?.[0] === source) last[1] += bytes
+    else page.charges = [...page.charges, [source, bytes]]
     answers.push([number, answer])
     this.#index(page, number)
     return 'added'

@@ -26,7 +26,9 @@ export class Codes {
   }
 
   idOf(code: Code): string {
-    const id = this.#ids.get(code) ?? idOfCode(code)
+    const known = this.#ids.get(code)
+    if (known !== undefined) return known
+    const id = idOfCode(code)
     this.#ids.set(code, id)
     return id
   }

@@ -1,5 +1,5 @@
 // The ordered objects of one Raft group, as its leader reads and writes them. Each write has an entry of the log, whose position gives the
-// object's revision (revisions.ts). The writes of a batch share the last of their entries (batch-entry.ts). Methods that read throw Damaged.
+// object's revision (revisions.ts). Calls share an entry (open-entry.ts). Methods that read throw Damaged.
 import {
   type Actor,
   type AttachmentChange,
@@ -16,9 +16,9 @@ import {
   justBefore,
   type Key,
   keyText,
-  LruMap,
   type Millis,
   NO_ATTACHMENTS,
+  NO_ITEMS,
   type ObjectRecord,
   orderedKey,
   revisionAt,
@@ -27,8 +27,8 @@ import {
   siblingBytes,
   textKey,
   under,
-  VALUE_BYTES,
-  type Visitor
+  type Visitor,
+  versionOf
 } from '@halley/model'
 import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -38,10 +38,11 @@ import { type EntrySize, sizeOf } from '../raft/entry-size.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
-import { BatchEntry } from './batch-entry.ts'
 import { viewAt } from './consistent-snapshots.ts'
+import { DecodedObjects } from './decoded-objects.ts'
 import { BYTES, CLOCKS, HIDDEN, HIGHEST_SUM, KEYS, MARK, OBJECT, readVersion, roomKey } from './format.ts'
 import { GroupClock, type GroupClockInit } from './group-clock.ts'
+import { OpenEntry } from './open-entry.ts'
 import { Positions } from './revisions.ts'
 import { Codes, versionIn } from './sources.ts'
 import { type Readable, View } from './view.ts'
@@ -61,7 +62,7 @@ export interface StoreInit extends GroupClockInit {
   /** Why the members' disks cannot take these changes, if so. */
   readonly diskFailure: (changes: readonly Change[], shrinks: boolean) => Failure | undefined
   /** The changes that store the answers which were recorded since the last entry. */
-  readonly recorded: () => readonly Change[]
+  readonly recorded: () => Change[]
   /** An entry is about to change these attachments. */
   readonly changing: (version: Sibling, changes: readonly AttachmentChange[]) => void
   /** What an entry with these changes has to save for cuts. */
@@ -85,9 +86,6 @@ export interface Draft {
   readonly staged?: { readonly key: Key; readonly version: Sibling } | undefined
 }
 
-/** Decoded objects that are kept. Those above VALUE_BYTES are not. */
-const CACHED_OBJECTS = 64
-
 /** A page ends when it has read this much. It fits into a message, with its last object. */
 const PAGE_BYTES = 2 * 1024 * 1024
 
@@ -97,8 +95,8 @@ export class Store {
   readonly #init: StoreInit
   readonly #codes: Codes
   readonly #positions: Positions
-  readonly #cache = new LruMap<Key, { readonly version: Sibling | undefined }>(CACHED_OBJECTS)
-  #batch: BatchEntry | undefined
+  readonly #cache: DecodedObjects
+  #open: OpenEntry | undefined
   #mayHaveGarbage = true
   #uncounted = 0
   /** A draft is checked for room before it is appended, and its attachments are looked up only once. */
@@ -107,6 +105,8 @@ export class Store {
   constructor(init: StoreInit) {
     this.#init = init
     this.view = new View(init.log)
+    this.#cache = new DecodedObjects(init.groups)
+    init.leader.seal = () => this.seal()
     this.#codes = new Codes(this.view)
     this.#positions = new Positions(this.view, init.epoch, init.log.last.index)
     const stored = unlessDamaged(() => CLOCKS.decode(this.view.read(KEYS.clocks)))
@@ -139,7 +139,7 @@ export class Store {
 
   /** The same without removing anything. */
   peek(key: Key): Sibling | undefined {
-    return this.#batch?.key === key ? this.#batch.version : versionIn(this.view, textKey(bareKey(key)))
+    return this.#open?.instances.get(key)?.after ?? versionIn(this.view, textKey(bareKey(key)))
   }
 
   /** Whether the object that has this life is still there. */
@@ -161,7 +161,9 @@ export class Store {
 
   /** The object as the objects core expects it. An absent object has the revision of its group, so that revisions only grow. */
   recordOf(version: Sibling | undefined): ObjectRecord {
-    const context = { [version?.dot.actor ?? this.#init.actor]: this.revisionOf(version).revision }
+    const context: Record<Actor, number> = {}
+    context[version?.dot.actor ?? this.#init.actor] =
+      version?.dot.counter ?? this.revisionOf(version).revision
     return { context, siblings: version === undefined ? [] : [version] }
   }
 
@@ -178,24 +180,28 @@ export class Store {
   /** Makes all later revisions exceed this one. Returns the group's revision. */
   raise(revision: number): number {
     if (revision > this.revisionOf(undefined).revision) {
+      this.seal()
       this.#positions.raise(this.#init.log.last.index, Math.ceil(revision / 2))
       this.append([])
     }
     return this.revisionOf(undefined).revision
   }
 
-  /** The version that this content becomes in the next entry. */
-  next(content: Content): Sibling {
-    const { actor } = this.#init
-    return {
-      ...content,
-      dot: { actor, counter: revisionAt(this.#positions.of(this.#lastIndex + 1), content.kind === 'value') }
-    }
+  /**
+   * The version that this content becomes in the next entry.
+   * @param joining the key of the instance, if the version is going to `join` the open entry
+   */
+  next(content: Content, joining?: Key): Sibling {
+    if (joining !== undefined && this.#open?.takes(joining) === false) this.seal()
+    const isShared = joining !== undefined && this.#open?.instances.has(joining) === false
+    const position = this.#positions.of(this.#lastIndex + (isShared ? 0 : 1))
+    const dot = { actor: this.#init.actor, counter: revisionAt(position, content.kind === 'value') }
+    return versionOf(content, dot)
   }
 
-  /** The index of the last entry, with those that a batch has reserved. */
+  /** The index of the last entry, which may be the open one. */
   get #lastIndex(): number {
-    return this.#init.log.last.index + (this.#batch?.writes ?? 0)
+    return this.#init.log.last.index + (this.#open?.length ?? 0)
   }
 
   /** Has the next entry add these bytes, which belong to no object, to the storage that the group uses. */
@@ -203,35 +209,40 @@ export class Store {
     this.#uncounted += bytes
   }
 
-  /**
-   * Appends an entry with these changes, and those of the draft.
-   * @param indexed the change that indexes have to follow. Those of a batch follow only its last state
-   */
-  append(changes: readonly Change[], draft?: Draft, indexed = draft): void {
+  /** Appends an entry with these changes, and those of the draft. */
+  append(changes: readonly Change[], draft?: Draft): void {
     this.seal()
-    const clocks = CLOCKS.encode({ time: this.time, age: this.age })
-    const all: Change[] = [
-      [KEYS.clocks, clocks],
-      ...this.#positions.changes(this.#init.log.last.index + 1),
-      ...changes,
-      ...(draft === undefined ? [] : [this.#objectChange(draft.key, draft.after), ...this.#changes(draft)])
-    ]
-    if (indexed !== undefined) this.#init.index(all, indexed)
+    if (draft === undefined) return this.#append([...changes], NO_ITEMS)
+    const all = [...changes, this.#objectChange(draft.key, draft.after), ...this.#changes(draft)]
+    if (draft.staged) this.#cache.delete(draft.staged.key)
+    this.#append(all, [draft], draft)
+    if (draft.staged || (draft.before && draft.before.born !== draft.after?.born))
+      this.#init.replaced(draft.key, draft.before?.born, draft.after?.born)
+  }
+
+  /**
+   * @param changes gets those that every entry has, and those of indexes and snapshots
+   * @param objects whose changes they are
+   * @param draft if the view does not have its changes yet
+   */
+  #append(changes: Change[], objects: readonly Draft[], draft?: Draft): void {
+    const { leader, log, index, preserve, changing, changed } = this.#init
+    changes.unshift(
+      [KEYS.clocks, CLOCKS.encode({ time: this.time, age: this.age })],
+      ...this.#positions.changes(log.last.index + 1)
+    )
+    for (const object of objects) index(changes, object)
     if (this.#uncounted !== 0) {
       const growth = this.#uncounted + ((draft && this.#growthOf(draft).get(KEYS.usage)) ?? 0)
       const bytes = countOf(this.view.read(KEYS.usage)) + growth
-      all.push([KEYS.usage, bytes > 0 ? BYTES.encode(bytes) : null])
+      changes.push([KEYS.usage, bytes > 0 ? BYTES.encode(bytes) : null])
       this.#uncounted = 0
     }
-    for (const saved of this.#init.preserve(all)) all.push(saved)
-    if (draft?.after && draft.attached) this.#init.changing(draft.after, draft.attached)
-    if (draft?.staged) this.#cache.delete(draft.staged.key)
-    this.view.add(this.#init.leader.append(all), all)
-    if (draft === undefined) return
-    this.#remember(draft.key, draft.after)
-    this.#init.changed(draft.key, wakeTime(draft.after))
-    if (draft.staged || (draft.before && draft.before.born !== draft.after?.born))
-      this.#init.replaced(draft.key, draft.before?.born, draft.after?.born)
+    for (const saved of preserve(changes)) changes.push(saved)
+    if (draft?.after && draft.attached) changing(draft.after, draft.attached)
+    this.view.add(leader.append(changes), changes)
+    for (const { key, after } of objects) this.#cache.set(key, after)
+    for (const { key, after } of objects) changed(key, wakeTime(after))
   }
 
   /** The size of an entry after the draft is added to it, without indexes and snapshots. */
@@ -241,45 +252,45 @@ export class Store {
   }
 
   /** Whether calls have joined an entry that is not in the log yet. */
-  get hasBatch(): boolean {
-    return this.#batch !== undefined
+  get isOpen(): boolean {
+    return this.#open !== undefined
   }
 
   /**
-   * Like `append`, but the call joins the earlier ones of its object in one entry. `seal` has to follow. There must be no snapshot.
+   * Like `append`, but the call joins the open entry, or opens one. There must be no snapshot.
    *
-   * @param draft it keeps the object and its code. Only the first call needs one
-   * @param recordedBytes what the call adds to `recorded`
+   * @param draft from `next`. It keeps the object and its code. A call that opens the entry needs one
    * @param committed is called when the entry is committed
+   * @param recordedBytes what the call adds to `recorded`
+   * @param indexed the most that it changes in indexes
    */
-  join(draft: Draft | undefined, recordedBytes: number, committed: () => void): void {
+  join(draft: Draft | undefined, committed: () => void, recordedBytes: number, indexed?: EntrySize): void {
+    this.#open ??= new OpenEntry()
+    const open = this.#open
     if (draft?.after !== undefined) {
       const changes = this.#changes(draft)
       if (draft.attached) this.#init.changing(draft.after, draft.attached)
-      this.#batch ??= new BatchEntry(draft.key, draft.before, draft.after)
-      this.#batch.write(draft.after, changes)
+      open.write(draft.key, draft.before, draft.after, changes)
       this.view.add(this.#lastIndex, changes)
     }
-    const batch = this.#batch as BatchEntry
-    batch.hold(committed, recordedBytes)
-    if (batch.isFull) this.seal()
+    open.hold(committed, recordedBytes, indexed)
+    if (open.isFull) this.seal()
   }
 
-  /** Appends the entry of the batch, if there is one. */
+  /** Appends the open entry, if there is one. Until then, the view lacks its objects. */
   seal(): void {
-    if (this.#batch === undefined) return
-    const { leader, recorded, changed } = this.#init
-    const { key, before, version, writes, changes, held } = this.#batch
-    this.#batch = undefined
-    for (let write = 1; write < writes; write++) leader.append([])
-    this.append([...recorded(), ...changes, this.#objectChange(key, version)], undefined, {
-      key,
-      before,
-      after: version
-    })
+    const open = this.#open
+    if (open === undefined) return
+    const { leader, recorded } = this.#init
+    const { held } = open
+    this.#open = undefined
+    for (let empty = 1; empty < open.length; empty++) leader.append(NO_ITEMS)
+    const changes = recorded()
+    open.changes?.forEach((value, key) => void changes.push([key, value]))
+    const instances = [...open.instances.values()]
+    for (const { key, after } of instances) changes.push(this.#objectChange(key, after))
+    this.#append(changes, instances)
     for (const release of held) leader.afterCommit(release)
-    this.#remember(key, version)
-    changed(key, wakeTime(version))
   }
 
   /**
@@ -299,7 +310,9 @@ export class Store {
       )
       if (failure !== undefined) return failure
     }
-    return this.#limitFailure(growths, visitor, freed)
+    return growths === NO_GROWTH && visitor === undefined
+      ? undefined
+      : this.#limitFailure(growths, visitor, freed)
   }
 
   /** Why there is no room for changes that belong to no object, if so. */
@@ -397,13 +410,14 @@ export class Store {
   }
 
   #stored(key: Key): Sibling | undefined {
-    if (this.#batch?.key === key) return this.#batch.version
+    const changed = this.#open?.instances.get(key)
+    if (changed !== undefined) return changed.after
     const cached = this.#cache.get(key)
     if (cached !== undefined) return cached.version
     const name = textKey(bareKey(key))
     const bytes = this.view.read(KEYS.object + name)
     const version = bytes === undefined ? undefined : readVersion(this.#codes, bytes)
-    this.#remember(key, version)
+    this.#cache.set(key, version)
     // A recovery may have continued from part of a snapshot, which had the object but not its alarm.
     const due = wakeTime(version)
     const wake = due === undefined ? undefined : KEYS.timer + numberKey(due) + name
@@ -414,21 +428,16 @@ export class Store {
     return version
   }
 
-  #remember(key: Key, version: Sibling | undefined): void {
-    if ((version?.state.length ?? 0) <= VALUE_BYTES) this.#cache.set(key, { version })
-    else this.#cache.delete(key)
-  }
-
   #objectChange(key: Key, after: Sibling | undefined): Change {
     const name = KEYS.object + textKey(bareKey(key))
     if (after === undefined) return [name, null]
-    const { code, ...version } = after
-    return [name, OBJECT.encode({ codeId: code && this.#codes.idOf(code), version })]
+    return [name, OBJECT.encode({ codeId: after.code && this.#codes.idOf(after.code), version: after })]
   }
 
   /** What the draft changes besides the object itself. */
-  #changes(draft: Draft): Change[] {
+  #changes(draft: Draft): readonly Change[] {
     const { key, before, after, staged } = draft
+    if (this.#growthOf(draft) === NO_GROWTH && before?.expiresAt === after?.expiresAt) return NO_ITEMS
     const changes = [...this.#attachingOf(draft).changes]
     const joins = draft.attached?.some(([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE)
     const isHidden = joins && bareKey(key).startsWith(HIDDEN)
@@ -483,6 +492,7 @@ export class Store {
   }
 }
 
+/** Of a draft that changes nothing but the state and the lifetime, and keeps their size. */
 const NO_GROWTH: ReadonlyMap<string, number> = new Map()
 
 /** A quick test, which may miss versions of the same size. */

@@ -19,7 +19,7 @@ export class View {
   }
 
   add(index: number, changes: readonly Change[]): void {
-    for (const [key, value] of changes) this.#unapplied.set(key, { index, value })
+    for (const change of changes) this.#unapplied.set(change[0], { index, value: change[1] })
   }
 
   /** A checkpoint is durable, so its changes can be read from the disk. */

@@ -7,7 +7,15 @@
 //         └── `elsewhere`, a broken connection, silence ◄──┘
 //
 // A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
-import { type Failure, type Millis, mayTakeEffect, type NodeId, OUTCOME_UNKNOWN } from '@halley/model'
+import {
+  type Failure,
+  type Millis,
+  mayTakeEffect,
+  NO_ITEMS,
+  type NodeId,
+  OUTCOME_UNKNOWN,
+  TransitMap
+} from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, Send } from '../group-messages.ts'
 import type { CreationFacts } from '../groups/creation.ts'
@@ -44,6 +52,7 @@ export type Outcome = Exclude<Result, { readonly kind: 'elsewhere' }> | Failure
 
 /** A query that waits for its answer. */
 interface Pending {
+  readonly number: number
   readonly query: Query
   /** The group, given their number. */
   readonly groupOf: (groups: number) => number
@@ -51,7 +60,7 @@ interface Pending {
   readonly done: (outcome: Outcome) => void
   route: Route
   /** Each sending has an id of its own. */
-  readonly ids: number[]
+  ids: readonly number[]
   /** Sendings that may have been carried out. */
   inDoubt: number
   /** The last refusal that did not end the query, because another sending was in doubt. */
@@ -66,7 +75,7 @@ interface Pending {
 /** What this node knows about one group. */
 interface Route {
   readonly group: number
-  readonly pending: Set<Pending>
+  readonly pending: TransitMap<number, Pending>
   epoch: number
   /** Of the latest leader that was heard of. */
   term: number
@@ -103,8 +112,9 @@ const IDLE_MS = 500
 export class Router {
   readonly #init: RouterInit
   readonly #routes = new Map<number, Route>()
-  readonly #byId = new Map<number, Pending>()
+  readonly #byId = new TransitMap<number, Pending>()
   #nextId: number
+  #asked = 0
   #checkAt: Millis = Number.POSITIVE_INFINITY
   /** When this node last continued after a pause, in which it could hear nobody. */
   #resumedAt: Millis = Number.NEGATIVE_INFINITY
@@ -126,17 +136,18 @@ export class Router {
     // Until the group set is known, all queries wait at the first group.
     const route = this.#route(groupOf(groupSet()?.groups ?? 1))
     const pending: Pending = {
+      number: this.#asked++ % 2 ** 30,
       query,
       groupOf,
       since: now(),
       done,
       route,
-      ids: [],
+      ids: NO_ITEMS,
       inDoubt: 0,
       sentTo: undefined,
       sentAt: 0
     }
-    route.pending.add(pending)
+    route.pending.set(pending.number, pending)
     this.#send(pending)
     this.#checkBy(route.via === undefined ? route.findAt : now() + (isLongPoll(query) ? IDLE_MS : SILENCE_MS))
     return () => this.#remove(pending)
@@ -145,10 +156,10 @@ export class Router {
   /** The group set is known now. */
   created({ groups }: GroupSet): void {
     const { pending: waiting } = this.#route(0)
-    for (const pending of [...waiting]) {
-      waiting.delete(pending)
+    for (const pending of [...waiting.values()]) {
+      waiting.delete(pending.number)
       pending.route = this.#route(pending.groupOf(groups))
-      pending.route.pending.add(pending)
+      pending.route.pending.set(pending.number, pending)
       pending.route.findAt = 0
       this.#checkBy(0)
     }
@@ -290,7 +301,7 @@ export class Router {
   #check(route: Route): void {
     const now = this.#init.now()
     let oldest = Number.POSITIVE_INFINITY
-    for (const pending of [...route.pending]) {
+    for (const pending of [...route.pending.values()]) {
       const { query, since, sentTo, sentAt, ids } = pending
       const isWatch = isLongPoll(query)
       if (now - since >= this.#timeoutMs(query) && !this.#isExtended(pending))
@@ -298,7 +309,7 @@ export class Router {
       else if (sentTo === undefined) this.#send(pending)
       else if (!isWatch && route.heardAt > sentAt && now - sentAt >= RESEND_MS * 2 ** (ids.length - 1))
         this.#send(pending)
-      if (route.pending.has(pending) && !isWatch) oldest = Math.min(oldest, pending.sentAt)
+      if (route.pending.has(pending.number) && !isWatch) oldest = Math.min(oldest, pending.sentAt)
     }
     if (route.pending.size === 0) return
     const hasRequests = Number.isFinite(oldest)
@@ -348,12 +359,12 @@ export class Router {
   #use(route: Route, via: NodeId, isNewTerm: boolean): void {
     route.via = via
     route.heardAt = this.#init.now()
-    for (const pending of route.pending) if (isNewTerm || pending.sentTo !== via) this.#send(pending)
+    for (const pending of route.pending.values()) if (isNewTerm || pending.sentTo !== via) this.#send(pending)
   }
 
   #lose(route: Route): void {
     route.via = undefined
-    for (const pending of route.pending) pending.sentTo = undefined
+    for (const pending of route.pending.values()) pending.sentTo = undefined
     if (route.pending.size > 0) this.#checkBy(route.findAt)
   }
 
@@ -374,7 +385,7 @@ export class Router {
     if (pending.inDoubt > 0 && isEmit(pending.query)) return this.#end(pending, OUTCOME_UNKNOWN)
     const id = this.#nextId++
     send(via, { type: 'ask', group, epoch, origin: self, id, query: this.#withElapsedTime(pending) })
-    pending.ids.push(id)
+    pending.ids = pending.ids.length === 0 ? [id] : [...pending.ids, id]
     pending.inDoubt++
     pending.sentTo = via
     pending.sentAt = now()
@@ -448,7 +459,7 @@ export class Router {
   }
 
   #remove(pending: Pending): void {
-    pending.route.pending.delete(pending)
+    pending.route.pending.delete(pending.number)
     for (const id of pending.ids) this.#byId.delete(id)
   }
 
@@ -462,7 +473,7 @@ export class Router {
       const never = Number.NEGATIVE_INFINITY
       route = {
         group,
-        pending: new Set(),
+        pending: new TransitMap(),
         epoch: 0,
         term: 0,
         members: [],

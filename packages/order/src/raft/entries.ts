@@ -38,27 +38,43 @@ const NEW_MEMBERS = orUndefined(MEMBERS)
 
 const NO_BYTES = new Uint8Array(0)
 
-/** An entry is encoded once, by its leader. Each member stores and sends these bytes. A copy of an entry does not inherit them. */
-const ENCODED = Symbol('encoded')
+/** As a base class, this has its subclass add private fields to the entry. That takes a tenth of the time of defining a hidden property. */
+function itself(entry: Entry): Entry {
+  return entry
+}
 
-function withBytes(entry: Entry, value: Uint8Array): Entry {
-  return Object.defineProperty(entry, ENCODED, { value })
+/** An entry is encoded once, by its leader. Each member stores and sends these bytes. A copy of an entry does not inherit them. */
+class Encoded extends (itself as unknown as new (entry: Entry) => object) {
+  readonly #bytes: Uint8Array
+
+  constructor(entry: Entry, bytes: Uint8Array) {
+    super(entry)
+    this.#bytes = bytes
+  }
+
+  static bytesOf(entry: Entry): Uint8Array | undefined {
+    return #bytes in entry ? entry.#bytes : undefined
+  }
+}
+
+function withBytes(entry: Entry, bytes: Uint8Array): Entry {
+  return new Encoded(entry, bytes) as object as Entry
 }
 
 const entryWriter = new Writer()
 
 /** term · changes, each: key · value, which is empty for a removal · optional members */
-export function entryBytes(entry: Entry & { readonly [ENCODED]?: Uint8Array }): Uint8Array {
-  const known = entry[ENCODED]
+export function entryBytes(entry: Entry): Uint8Array {
+  const known = Encoded.bytesOf(entry)
   if (known !== undefined) return known
   entryWriter.begin().varint(entry.term)
   entryWriter.varint(entry.changes.length)
-  for (const [key, value] of entry.changes) {
-    STATE_KEY.write(entryWriter, key)
-    entryWriter.bytes(value ?? NO_BYTES)
+  for (const change of entry.changes) {
+    entryWriter.latin1(change[0])
+    entryWriter.bytes(change[1] ?? NO_BYTES)
   }
   NEW_MEMBERS.write(entryWriter, entry.members)
-  const bytes = entryWriter.copied()
+  const bytes = entryWriter.transient()
   withBytes(entry, bytes)
   return bytes
 }
@@ -77,17 +93,23 @@ export const LOG_ENTRY: Codec<Entry> = {
   read(from) {
     const start = from.at
     const term = COUNTER.read(from, 'term')
-    const places = from.list('changes', READ_CHANGES, () => {
-      const [key, length] = [STATE_KEY.read(from, 'the key'), from.varint('the value', 0, LARGE_RECORD_BYTES)]
+    // For each change: its key, the length of its value, and where that ends.
+    const places: (string | number)[] = []
+    for (let left = from.varint('changes', 0, READ_CHANGES); left > 0; left--) {
+      const key = STATE_KEY.read(from, 'the key')
+      const length = from.varint('the value', 0, LARGE_RECORD_BYTES)
       from.skip(length)
-      return { key, length, end: from.at - start }
-    })
+      places.push(key, length, from.at - start)
+    }
     const members = NEW_MEMBERS.read(from, 'members')
     if (places.length === 0 && members === undefined) return emptyEntry(term)
     const bytes = from.copySince(start)
-    const changes = places.map(
-      ({ key, length, end }): Change => [key, length === 0 ? null : bytes.subarray(end - length, end)]
-    )
+    const changes = new Array<Change>(places.length / 3)
+    for (let at = 0; at < places.length; at += 3) {
+      const length = places[at + 1] as number
+      const end = places[at + 2] as number
+      changes[at / 3] = [places[at] as string, length === 0 ? null : bytes.subarray(end - length, end)]
+    }
     return withBytes(members === undefined ? { term, changes } : { term, changes, members }, bytes)
   }
 }

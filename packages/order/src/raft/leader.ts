@@ -14,7 +14,7 @@
 //
 // A group in which nothing has happened for `restMs` quiesces: its heartbeats are that far apart, and its followers wait that much longer
 // (as in CockroachDB). It quiesces once all followers have answered a heartbeat that says so. Any request unquiesces it.
-import type { Millis } from '@halley/model'
+import { keeping, type Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
 import { type Entry, emptyEntry } from './entries.ts'
 import type { Log } from './log.ts'
@@ -79,6 +79,10 @@ export function hasFullDisk({ fullRound, round }: Follower): boolean {
   return fullRound !== undefined && fullRound >= round
 }
 
+function hasFreeDisk(follower: Follower): boolean {
+  return !hasFullDisk(follower)
+}
+
 /** An answer that waits until its entries are committed and, for a read, until its round is confirmed. */
 interface Held {
   readonly index: number
@@ -103,6 +107,8 @@ export class Leader {
   readonly followers = new Map<MemberId, Follower>()
   /** Sees each piece of a snapshot before it is sent. Undefined: do not send it. */
   inspect: (member: MemberId, pairs: Pair[]) => Pair[] | undefined = (_, pairs) => pairs
+  /** Appends the entry that is still being put together, if there is one. It is called before anything relies on the end of the log. */
+  seal = (): void => {}
   readonly #init: LeaderInit
   readonly #log: Log
   /** The index of this term's first entry. */
@@ -192,7 +198,7 @@ export class Leader {
   hasRoomFor(changes: readonly Change[]): boolean {
     const { journal, member: own } = this.#init
     if (journal.isFull || !journal.fits(changes)) return false
-    if (this.#all((follower) => !hasFullDisk(follower))) return true
+    if (this.#all(hasFreeDisk)) return true
     return isMajority(this.members, (member) => member === own || this.#hasRoom(member))
   }
 
@@ -242,6 +248,7 @@ export class Leader {
 
   /** Returns the entry's index. */
   append(changes: readonly Change[], members?: Members): number {
+    this.seal()
     this.unquiesce()
     const { term } = this
     const plain = changes.length === 0 ? emptyEntry(term) : { term, changes }
@@ -256,11 +263,13 @@ export class Leader {
 
   /** Calls `release` when the log as it is now is committed. It is not called if the term ends before. */
   afterCommit(release: () => void): void {
+    this.seal()
     this.#held.push({ index: this.#log.last.index, round: 0, release })
   }
 
   /** The same for a read. A majority must also confirm that no later leader had been elected when it was made (section 6.4). */
   afterConfirmation(release: () => void): void {
+    this.seal()
     this.unquiesce()
     this.#held.push({ index: this.#log.last.index, round: this.#round + 1, release })
     this.#isRoundWanted = true
@@ -307,6 +316,7 @@ export class Leader {
    */
   flush(): void {
     const { journal, isCurrent, now } = this.#init
+    if (!journal.isWriting || this.isHandingOver) this.seal()
     const isNewRound = this.#isRoundWanted && this.#round - this.#confirmed < ROUNDS
     if (isNewRound) {
       this.#round++
@@ -401,7 +411,8 @@ export class Leader {
   }
 
   #all(holds: (follower: Follower) => boolean): boolean {
-    return this.followers.values().every(holds)
+    for (const follower of this.followers.values()) if (!holds(follower)) return false
+    return true
   }
 
   #isSilent(heardAt: Millis): boolean {
@@ -545,16 +556,19 @@ export class Leader {
     if (this.#held.length === 0) return
     const confirmed = this.#confirmed
     const isDue = ({ index, round }: Held): boolean => index <= this.#commit && round <= confirmed
-    const due = this.#held.filter(isDue)
-    if (due.length > 0) this.#held = this.#held.filter((held) => !isDue(held))
+    if (!this.#held.some(isDue)) return
+    const due = keeping(this.#held, isDue)
+    this.#held = due === this.#held ? [] : this.#held.filter((held) => !isDue(held))
     for (const { release } of due) release()
   }
 
   #finishChange(): void {
     const { index, members } = this.#log.configuration
-    const { outgoing, ...incoming } = members
     if (this.#commit < index) return
-    if (outgoing !== undefined) return void this.append([], incoming)
+    if (members.outgoing !== undefined) {
+      const { outgoing: _, ...incoming } = members
+      return void this.append([], incoming)
+    }
     if (isVoter(members, this.#init.member)) return
     // This member has removed itself (section 4.2.2).
     const [successor] = members.voters.toSorted((a, b) => this.#of(b).match - this.#of(a).match)

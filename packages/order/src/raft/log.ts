@@ -11,15 +11,7 @@
 // keys, so replaying the log from the checkpoint makes the state exact, and every leader has all committed entries. Therefore a checkpoint
 // need not be atomic, and a snapshot can be read from a state that keeps changing and be written in place.
 import { type Span, under } from '@halley/model'
-import {
-  type Change,
-  changeBytes,
-  type Journal,
-  keyNumber,
-  numberKey,
-  type Pair,
-  type Ticket
-} from '../disk/journal.ts'
+import { changeBytes, type Journal, keyNumber, numberKey, type Pair, type Ticket } from '../disk/journal.ts'
 import { Damaged, ENTRY, type GroupKeys, LOG_START, unlessDamaged } from '../disk/layout.ts'
 import { type Entry, entryBytes } from './entries.ts'
 import { ENTRY_LIMITS, isWithin } from './entry-size.ts'
@@ -174,7 +166,7 @@ export class Log {
   append(entry: Entry): void {
     const bytes = entryBytes(entry)
     this.#push(entry, bytes.length)
-    this.ticket = this.#journal.write([[this.#entryKey(this.last.index), bytes, 'new']])
+    this.ticket = this.#journal.add([this.#entryKey(this.last.index), bytes, 'new'])
   }
 
   /** Removes the entries after an index, the last one first, so that a crash leaves no gap. */
@@ -218,7 +210,7 @@ export class Log {
     if (this.isWritingState || (commit === this.#checkpoint.index && base.index === this.#base.index)) return
     const changes = new Map<string, Uint8Array | null>()
     for (let index = this.#checkpoint.index + 1; index <= commit; index++)
-      for (const [key, value] of this.entry(index).changes) changes.set(key, value)
+      for (const change of this.entry(index).changes) changes.set(change[0], change[1])
     const checkpoint = { index: commit, term: this.termAt(commit) as number, members: this.membersAt(commit) }
     this.#writeState(changes)
     this.#stateTicket = this.#storeCheckpoint(checkpoint, base)
@@ -307,7 +299,8 @@ export class Log {
   }
 
   #writeState(changes: ReadonlyMap<string, Uint8Array | null>): Ticket {
-    return this.#journal.write(Array.from(changes, ([key, value]): Change => [this.#keys.state + key, value]))
+    changes.forEach((value, key) => void this.#journal.add([this.#keys.state + key, value]))
+    return this.#journal.write([])
   }
 
   #storeCheckpoint(checkpoint: Checkpoint, base: Position): Ticket {
@@ -323,7 +316,7 @@ export class Log {
 
   #dropper(after: number, upTo: number): () => void {
     return () => {
-      for (let index = after + 1; index <= upTo; index++) this.#journal.write([[this.#entryKey(index), null]])
+      for (let index = after + 1; index <= upTo; index++) this.#journal.add([this.#entryKey(index), null])
     }
   }
 

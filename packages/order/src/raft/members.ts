@@ -3,7 +3,7 @@
 // A member is more than a node: its id also has a random number that is stored with the group's log. Raft assumes that a member
 // remembers its votes and entries. A node that has lost its disk has lost that number too, so it cannot act as the member it was. It joins
 // again as a new member.
-import { type NodeId, REPLICAS, readNode } from '@halley/model'
+import { memoize, type NodeId, REPLICAS, readNode, Writer } from '@halley/model'
 import { type Codec, FLAG, flagged, list, optional, type TypeOf } from '../wire/codec.ts'
 
 /** 16 hexadecimal digits, followed by the id of the node. */
@@ -11,17 +11,32 @@ export type MemberId = string
 
 export const NONCE_DIGITS = 16
 
-export function nodeOf(member: MemberId): NodeId {
-  return member.slice(NONCE_DIGITS)
-}
+/** More members than a node usually deals with. */
+const REMEMBERED = 4_096
+
+export const nodeOf = memoize(REMEMBERED, (member: MemberId): NodeId => member.slice(NONCE_DIGITS))
+
+const memberWriter = new Writer()
+
+const bytesOf = memoize(REMEMBERED, (member: MemberId) => {
+  memberWriter.begin().hex(member.slice(0, NONCE_DIGITS), NONCE_DIGITS)
+  memberWriter.text(nodeOf(member))
+  return memberWriter.copied()
+})
+
+/** The member that was last read with each nonce. The same string for each message is quick to compare and to look up. */
+const lastRead = memoize(REMEMBERED, (_nonce: string) => ({ node: '', member: '' }))
 
 /** nonce (8 bytes) · node */
 export const MEMBER_ID: Codec<MemberId> = {
-  write(to, member) {
-    to.hex(member.slice(0, NONCE_DIGITS), NONCE_DIGITS)
-    to.text(nodeOf(member))
-  },
-  read: (from) => from.actor() + readNode(from)
+  write: (to, member) => to.raw(bytesOf(member)),
+  read(from) {
+    const nonce = from.actor()
+    const node = readNode(from)
+    const last = lastRead(nonce)
+    if (last.node !== node || last.member === '') Object.assign(last, { node, member: nonce + node })
+    return last.member
+  }
 }
 
 const VOTERS = list(MEMBER_ID, REPLICAS)
@@ -68,7 +83,9 @@ function median(voters: readonly MemberId[], progress: (member: MemberId) => num
   // The usual sizes need no sorting.
   if (voters.length === 1) return progress(voters[0] as MemberId)
   if (voters.length === 3) {
-    const [a, b, c] = voters.map(progress) as [number, number, number]
+    const a = progress(voters[0] as MemberId)
+    const b = progress(voters[1] as MemberId)
+    const c = progress(voters[2] as MemberId)
     return Math.max(Math.min(a, b), Math.min(Math.max(a, b), c))
   }
   return voters.map(progress).sort((a, b) => b - a)[voters.length >> 1] ?? Number.NEGATIVE_INFINITY

@@ -62,7 +62,11 @@ export interface Append {
 /** Every write and every heartbeat is an append, so it and its answer are written by hand. */
 const APPEND: Codec<Append> = {
   write(to, { term, round, previous, entries, commit, shared, pace }) {
-    for (const number of [term, round, previous.index, previous.term, entries.length]) to.varint(number)
+    to.varint(term)
+    to.varint(round)
+    to.varint(previous.index)
+    to.varint(previous.term)
+    to.varint(entries.length)
     for (const entry of entries) LOG_ENTRY.write(to, entry)
     to.varint(commit)
     to.varint(shared)
@@ -81,7 +85,9 @@ const APPEND: Codec<Append> = {
 
 const APPENDED: Codec<Pick<Append, 'term' | 'round'> & { readonly index: number }> = {
   write(to, { term, round, index }) {
-    for (const number of [term, round, index]) to.varint(number)
+    to.varint(term)
+    to.varint(round)
+    to.varint(index)
   },
   read: (from) => ({
     term: COUNTER.read(from, 'term'),

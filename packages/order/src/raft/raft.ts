@@ -412,7 +412,7 @@ export class Raft {
   }
 
   #answer(to: MemberId, answer: Answer, mayWait = false): void {
-    const message = { ...answer, term: this.#term }
+    const message = Object.assign(answer, { term: this.#term })
     this.whenDurable(() => this.#init.send(to, message, mayWait))
   }
 

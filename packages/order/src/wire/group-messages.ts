@@ -97,6 +97,7 @@ function writeGroupMessage(to: Writer, message: GroupMessage): void {
 
 function readGroupMessage(from: Reader): GroupMessage {
   const type = from.oneOf('type', TYPES)
-  const [group, epoch] = [GROUP.read(from, 'group'), COUNTER.read(from, 'epoch')]
-  return { type, group, epoch, ...GROUP_MESSAGES[type].read(from, type) } as GroupMessage
+  const group = GROUP.read(from, 'group')
+  const epoch = COUNTER.read(from, 'epoch')
+  return Object.assign({ type, group, epoch }, GROUP_MESSAGES[type].read(from, type)) as GroupMessage
 }

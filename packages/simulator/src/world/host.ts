@@ -280,7 +280,7 @@ export class Host {
   }
 
   #passCalls(): void {
-    if (this.#calls.length > 0) this.take({ type: 'client.requests', requests: this.#calls.splice(0) })
+    if (this.#calls.length > 0) this.take({ type: 'batch', inputs: this.#calls.splice(0) })
   }
 
   /** Gives the node the answer to an effect, unless it has crashed since. */

@@ -72,8 +72,8 @@ const BATCHES: readonly Mutation[] = [
   {
     what: 'reserves no revisions for the earlier calls of a batch',
     file: 'order/src/objects/store.ts',
-    find: 'write < writes; write++',
-    replace: 'false; write++'
+    find: 'empty < open.length; empty++',
+    replace: 'false; empty++'
   }
 ]
 
@@ -962,10 +962,9 @@ const INDEXES: readonly Mutation[] = [
   },
   {
     what: 'leaves the calls of a batch out of an index',
-    file: 'order/src/objects/batch-entry.ts',
-    find: '    this.version = version\n    this.writes++',
-    replace:
-      '    Object.assign(this, { before: this.writes > 0 ? this.version : this.before, version })\n    this.writes++'
+    file: 'order/src/objects/open-entry.ts',
+    find: '      known.after = after\n',
+    replace: '      Object.assign(known, { before: known.after, after })\n'
   },
   {
     what: 'skips the first instance of a build',

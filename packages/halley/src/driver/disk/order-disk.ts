@@ -1,6 +1,7 @@
 // The storage adapter for ordered objects (packages/order/src/disk). Their keys are stored under a prefix in the `meta` space. Earlier
 // versions keep unknown keys there, so a node can be rolled back and upgraded again without losing its memberships of Raft
 // groups.
+import { transientBytes } from '@halley/model'
 import {
   type Effect,
   type Input,
@@ -121,12 +122,21 @@ export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.for
   }
 }
 
-function changeOf([key, value, hint]: OrderChange): Change {
-  return { space: 'meta', key: keyOf(key), value, usesReserve: true, isNew: hint === 'new' }
+function changeOf(change: OrderChange): Change {
+  return {
+    space: 'meta',
+    key: keyOf(change[0]),
+    value: change[1],
+    usesReserve: true,
+    isNew: change[2] === 'new'
+  }
 }
 
 function keyOf(name: string): Uint8Array {
-  return Buffer.from(PREFIX + name, 'latin1')
+  const key = transientBytes(PREFIX.length + name.length)
+  for (let at = 0; at < PREFIX.length; at++) key[at] = PREFIX.charCodeAt(at)
+  for (let at = 0; at < name.length; at++) key[PREFIX.length + at] = name.charCodeAt(at)
+  return key
 }
 
 function nameOf(key: Uint8Array): string {

@@ -6,6 +6,7 @@ import { steadyMs } from '@halley/clock'
 import {
   type Attachments,
   bareKey,
+  type Caller,
   ChangedAttachments,
   type Coordinate,
   classNameOf,
@@ -21,6 +22,7 @@ import {
   loweredSandboxLimits,
   type Mutable,
   markUndefined,
+  memoize,
   NO_USAGE,
   PLAIN_VALUE_BYTES,
   RowTransaction,
@@ -108,45 +110,60 @@ export interface HandlerParts {
   readonly onRun?: (node: string, invocation: Invocation, outcome: Outcome) => void
 }
 
-/** Answers `sandbox.invoke` and `sandbox.resume`, at once if the sandbox can. */
-export function run(
-  parts: HandlerParts,
-  effect: Extract<Effect, { type: 'sandbox.invoke' | 'sandbox.resume' }>,
-  network: Pick<Network, 'self' | 'peers'>
-): FinishedInput | Promise<FinishedInput> {
-  const { sandbox, node, address, counters, operators, logs, getCache } = parts
-  const asked = effect.type === 'sandbox.invoke' ? effect.invocation : effect.resumption
-  const coordinates = node.peers.coordinates.own
-  const id = network.self
-  const whereabouts = (): NodeAddresses => nodeAddressesOf(network.peers(), { id, address })
-  // A "chain" is a handler that is suspended until its network calls are answered.
-  const invocation = 'chain' in asked ? asked.invocation : asked
-  const later = effect.type === 'sandbox.invoke' ? effect.behind : undefined
-  const since = steadyMs()
-  const answer = ([outcome, ...behind]: JobOutcomes): FinishedInput => {
-    const runs = 1 + behind.length
-    counters.timings.add(
+type RunEffect = Extract<Effect, { type: 'sandbox.invoke' | 'sandbox.resume' }>
+
+/** The handlers that are due together, of any objects. They run back to back, and what they know of the node is found once. */
+export class Job {
+  readonly #parts: HandlerParts
+  readonly #facts: NodeFacts
+
+  constructor(parts: HandlerParts, network: Pick<Network, 'self' | 'peers'>) {
+    const { node, address, operators, logs, getCache, dropsCache } = parts
+    const id = network.self
+    this.#parts = parts
+    this.#facts = {
+      id,
+      address,
+      coordinates: node.peers.coordinates.own,
+      operators,
+      logs,
+      whereabouts: () => nodeAddressesOf(network.peers(), { id, address }),
+      recollections: getCache,
+      dropsCache,
+      readByAll: () => node.peers.versions.readByAll()
+    }
+  }
+
+  /**
+   * Answers `sandbox.invoke` and `sandbox.resume`, at once if the sandbox can.
+   * @param asked that of the effect. The invocation of an instance has the source of its class instead of the stub
+   */
+  run(effect: RunEffect, asked: Invocation | Resumption): FinishedInput | Promise<FinishedInput> {
+    const since = steadyMs()
+    // A "chain" is a handler that is suspended until its network calls are answered.
+    const invocation = 'chain' in asked ? asked.invocation : asked
+    const later = effect.type === 'sandbox.invoke' ? effect.behind : undefined
+    const found = evaluateJob(this.#parts.sandbox, asked, later, this.#facts)
+    return found instanceof Promise
+      ? found.then((outcomes) => this.#finished(effect, invocation, outcomes, since))
+      : this.#finished(effect, invocation, found, since)
+  }
+
+  #finished(effect: RunEffect, invocation: Invocation, outcomes: JobOutcomes, since: number): FinishedInput {
+    const outcome = outcomes[0]
+    const event = invocation.isCall ? 'call' : invocation.event
+    this.#parts.counters.timings.add(
       'handler',
-      invocation.isCall ? 'call' : invocation.event,
-      (steadyMs() - since) / runs,
-      runs
+      event,
+      (steadyMs() - since) / outcomes.length,
+      outcomes.length
     )
-    if (!('chain' in outcome) && !invocation.isTrial) count(parts, id, invocation, outcome)
-    return { type: 'sandbox.finished', turn: effect.turn, outcome, ...(later && { behind }) }
+    if (!('chain' in outcome) && !invocation.isTrial) count(this.#parts, this.#facts.id, invocation, outcome)
+    const finished = { type: 'sandbox.finished', turn: effect.turn, outcome } as const
+    return 'behind' in effect && effect.behind
+      ? { ...finished, behind: outcomes.slice(1) as LaterOutcome[] }
+      : finished
   }
-  const facts = {
-    id,
-    address,
-    coordinates,
-    operators,
-    logs,
-    whereabouts,
-    recollections: getCache,
-    dropsCache: parts.dropsCache,
-    readByAll: () => node.peers.versions.readByAll()
-  }
-  const found = evaluateJob(sandbox, asked, later, facts)
-  return found instanceof Promise ? found.then(answer) : answer(found)
 }
 
 /** Executes `sandbox.taken`. */
@@ -212,7 +229,7 @@ export function evaluateJob(
         const dropsCache = node.dropsCache && !isRunBehind(one) ? node.dropsCache : undefined
         return evaluateBatch(sandbox, [one], { ...node, recollections: undefined, dropsCache })
       })
-    : evaluateBatch(sandbox, batchOf(asked, behind ?? []), node)
+    : evaluateBatch(sandbox, behind === undefined ? [asked] : batchOf(asked, behind), node)
   return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
 }
 
@@ -274,37 +291,45 @@ export function evaluateBatch(
     return true
   }
   const events: Batch['events'][number][] = []
-  let object: Omit<Batch, 'events' | 'take'> | undefined
+  let batch: Batch | undefined
   try {
-    object = objectOf(first, node)
+    batch = batchFor(first, node, events, take)
     for (const invocation of invocations)
       events.push({ event: eventOf(invocation, node), rows: attachments && openRows(events.length) })
   } catch (error) {
     // The batch ends before an event that cannot be decoded, which then fails as the first of the next.
     if (events.length === 0) return [logRefusal(first, node, refused(error, NO_USAGE))]
   }
-  return sandbox.run({ ...(object as Batch), events, take })?.then(() => outcomes) ?? outcomes
+  return sandbox.run(batch as Batch)?.then(() => outcomes) ?? outcomes
 }
 
-function objectOf(invocation: Invocation, node: NodeFacts): Omit<Batch, 'events' | 'take'> {
+function batchFor(
+  invocation: Invocation,
+  node: NodeFacts,
+  events: Batch['events'],
+  take: Batch['take']
+): Batch {
   const { source, state, local, withholdLocal, key, isDeployed } = invocation
-  const limits = isDeployed ? loweredSandboxLimits(source) : codeLimits(source)
   return {
     code: source,
     isDeployed,
     cache: cacheOf(invocation, node),
     resumesInline: node.resumesInline ?? isOrdered(key),
     boxesKeys: true,
-    ...(limits === undefined ? {} : { limits }),
+    limits: isDeployed ? limitsOfDeployed(source) : codeLimits(source),
     state,
-    ...(local === undefined ? {} : { local: decodeBoxed(local, 'the local state', PLAIN_VALUE_BYTES) }),
-    ...(withholdLocal === true ? { withholdLocal } : {}),
+    local: local && decodeBoxed(local, 'the local state', PLAIN_VALUE_BYTES),
+    withholdLocal,
     key: bareKey(key),
     node,
     // The workers serve objects round-robin, so an object with many events delays only itself.
-    fairness: key
+    fairness: key,
+    events,
+    take
   }
 }
+
+const limitsOfDeployed = memoize(16, loweredSandboxLimits)
 
 async function resume(
   sandbox: Sandbox,
@@ -403,8 +428,8 @@ function eventOf(
   { event, source, caller, payload, incoming, siblings, neighbors, timer, time, seed }: Invocation,
   { whereabouts }: NodeFacts
 ): SandboxEvent {
-  const { depth: _, proof: __, attempt: ___, login, ...rest } = caller
-  const shown: Mutable<NonNullable<SandboxEvent['caller']>> = rest
+  const { login } = caller
+  const shown = shownOf(caller)
   if (login?.claims !== undefined) shown.claims = decodeBoxed(login.claims, 'the set of claims')
   if (payload !== undefined) shown.payload = payloadOf(payload, source)
   const translated: Mutable<SandboxEvent> = { type: event, caller: shown, time, seed: seed() }
@@ -413,6 +438,15 @@ function eventOf(
   if (neighbors !== undefined) translated.neighbors = describeNodes(neighbors, whereabouts)
   if (timer !== undefined) translated.timer = { ...timer }
   return translated
+}
+
+const HIDDEN_OF_CALLER: ReadonlySet<string> = new Set<keyof Caller>(['depth', 'proof', 'attempt', 'login'])
+
+/** A rest element would say the same, but takes ten times as long. */
+function shownOf(caller: Caller): Mutable<NonNullable<SandboxEvent['caller']>> {
+  const shown: Record<string, unknown> = {}
+  for (const name in caller) if (!HIDDEN_OF_CALLER.has(name)) shown[name] = caller[name as keyof Caller]
+  return shown as unknown as Caller
 }
 
 /** The payload of an instance is `[method, ...arguments]`. */

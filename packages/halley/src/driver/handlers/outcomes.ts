@@ -29,19 +29,17 @@ import type { Action, Failed, Finished, Stored } from '@halley/sandbox'
 export function outcomeOf(outcome: Finished | Stored | Failed, invocation: Invocation): Outcome {
   const usage = usageOf(outcome.usage)
   const { microseconds: micros, loading } = outcome.usage
-  const costs = loading === undefined ? { micros } : { micros, loading }
-  if (!outcome.ok)
-    return {
-      ok: false,
-      failure: failureOf({ ...outcome.error, ...longRunOf(outcome, invocation) }),
-      usage,
-      ...costs
-    }
+  let translated: Mutable<Outcome>
   try {
-    return Object.assign(encodeSuccess(outcome, usage, invocation), costs)
+    translated = outcome.ok
+      ? encodeSuccess(outcome, usage, invocation)
+      : { ok: false, failure: failureOf({ ...outcome.error, ...longRunOf(outcome, invocation) }), usage }
   } catch (error) {
-    return { ...refused(error, usage), ...costs }
+    translated = refused(error, usage)
   }
+  translated.micros = micros
+  if (loading !== undefined) translated.loading = loading
+  return translated
 }
 
 /**
@@ -84,10 +82,10 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
       : (given.local ?? EMPTY_LOCAL),
     localChanged,
     deleteSelf: actions.some(({ type }) => type === 'deleteSelf'),
-    ...('cacheStamp' in outcome && outcome.cacheStamp !== undefined && { cacheStamp: outcome.cacheStamp }),
     handlers,
     usage
   }
+  if ('cacheStamp' in outcome && outcome.cacheStamp !== undefined) success.cacheStamp = outcome.cacheStamp
   if (outcome.hasReadClock) success.hasReadClock = true
   const storedReply = 'storedReply' in outcome ? outcome.storedReply : undefined
   if (storedReply !== undefined) success.reply = withinSize(storedReply, 'the reply', replyBytes)

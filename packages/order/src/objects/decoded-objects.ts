@@ -1,0 +1,43 @@
+// The objects that a leader has used lately, decoded, so that a call need not read and decode its instance.
+import { type Key, LruMap, type Sibling, VALUE_BYTES } from '@halley/model'
+
+/** What the leaders of all groups keep together. Each keeps a few objects in any case. */
+const ALL_GROUPS_BYTES = 16 * 1024 * 1024
+const FEW_OBJECTS = 64
+
+/** About what an object takes in memory besides its state. */
+const OBJECT_BYTES = 1_024
+
+export class DecodedObjects {
+  readonly #objects = new LruMap<Key, { version: Sibling | undefined }>(Number.POSITIVE_INFINITY)
+  readonly #maxBytes: number
+  #bytes = 0
+
+  constructor(groups: number) {
+    this.#maxBytes = ALL_GROUPS_BYTES / groups
+  }
+
+  /** `version` is undefined for an object that is known to be absent. */
+  get(key: Key): { readonly version: Sibling | undefined } | undefined {
+    return this.#objects.get(key)
+  }
+
+  set(key: Key, version: Sibling | undefined): void {
+    if ((version?.state.length ?? 0) > VALUE_BYTES) return this.delete(key)
+    const known = this.#objects.get(key)
+    this.#bytes += bytesOf(version) - (known === undefined ? 0 : bytesOf(known.version))
+    if (known === undefined) this.#objects.set(key, { version })
+    else known.version = version
+    while (this.#bytes > this.#maxBytes && this.#objects.size > FEW_OBJECTS)
+      this.#bytes -= bytesOf(this.#objects.shift()?.[1].version)
+  }
+
+  delete(key: Key): void {
+    const known = this.#objects.take(key)
+    if (known !== undefined) this.#bytes -= bytesOf(known.version)
+  }
+}
+
+function bytesOf(version: Sibling | undefined): number {
+  return OBJECT_BYTES + (version?.state.length ?? 0)
+}

@@ -1,0 +1,66 @@
+// The next entry of a group's log, while calls still join it. It stays open until the disk can take it, or something else needs the log. It
+// has the last state of each instance, the last value of every other key, such as a row, and the answers for retries.
+//
+// A revision comes from the index of an entry. Different instances may have the same one, but each call of one instance needs its own. So
+// an empty entry precedes it for each earlier call of the first instance, and every other instance changes only once:
+//
+//   index      41   42   43
+//   entry      [ ]  [ ]  [the changes of all five calls]
+//   calls      A    A    A B C
+//
+// All answers wait for the last entry. If only empty ones are committed, nothing has happened, and some revisions stay unused.
+import type { Key, Sibling } from '@halley/model'
+import { type Change, changeBytes } from '../disk/journal.ts'
+import type { EntrySize } from '../raft/entry-size.ts'
+
+/** An entry takes no further call once it has this size, without its first instance. That leaves room for a last call with its indexes. */
+const FULL = { changes: 2_000, bytes: 64 * 1024, calls: 256 }
+
+/** An instance before its first call in the entry, and after its last. */
+export interface Changed {
+  readonly key: Key
+  readonly before: Sibling | undefined
+  after: Sibling
+}
+
+export class OpenEntry {
+  readonly instances = new Map<Key, Changed>()
+  /** The indexes of the log that it takes. */
+  length = 1
+  /** Of other keys than the instances. */
+  changes: Map<string, Uint8Array | null> | undefined
+  /** What releases the answers, once the entry is committed. */
+  readonly held: (() => void)[] = []
+  #bytes = 0
+  #changes = 0
+
+  get isFull(): boolean {
+    const changes = this.#changes + (this.changes?.size ?? 0)
+    return this.#bytes >= FULL.bytes || changes >= FULL.changes || this.held.length >= FULL.calls
+  }
+
+  /** Whether the instance may change in this entry. */
+  takes(key: Key): boolean {
+    return this.instances.size === 1 || !this.instances.has(key)
+  }
+
+  write(key: Key, before: Sibling | undefined, after: Sibling, changes: readonly Change[]): void {
+    const known = this.instances.get(key)
+    if (known !== undefined) {
+      known.after = after
+      this.length++
+    } else if (this.instances.set(key, { key, before, after }).size > 1) this.#bytes += after.state.length
+    for (const change of changes) {
+      this.changes ??= new Map()
+      this.changes.set(change[0], change[1])
+      this.#bytes += changeBytes(change)
+    }
+  }
+
+  /** @param answerBytes what the answer takes in the entry @param indexed the most that the call changes in indexes */
+  hold(release: () => void, answerBytes: number, indexed: EntrySize | undefined): void {
+    this.held.push(release)
+    this.#bytes += answerBytes + (indexed?.bytes ?? 0)
+    this.#changes += indexed?.changes ?? 0
+  }
+}

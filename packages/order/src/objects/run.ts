@@ -1,0 +1,122 @@
+// One event of an ordered object at its leader: what the service (service.ts) keeps about it, and the handle that the objects core gets.
+import type {
+  Caller,
+  ClientRequest,
+  ClientResponse,
+  Commit,
+  Dot,
+  Failure,
+  Key,
+  ObjectRecord,
+  ReadObject,
+  Sending
+} from '@halley/model'
+import type { Damaged } from '../disk/layout.ts'
+import type { Claim } from '../indexes/claims.ts'
+import type { OutboxEvent } from '../outbox/parts.ts'
+import type { Result } from '../questions.ts'
+import type { EntrySize } from '../raft/entry-size.ts'
+import type { RoomChanges } from '../rooms/rooms.ts'
+import type { Reading } from './event-attachments.ts'
+import type { IdentifiedRequest } from './receipts.ts'
+import type { Draft } from './store.ts'
+
+export type EventRequest = ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
+
+/** An event cannot commit yet. It keeps its object's gate meanwhile, and its changes take an entry of their own. */
+export interface Postponed {
+  /** Calls `retry` once, in a later step of the node, and also if the term ends. The event then offers the same commit again. */
+  until(retry: () => void): void
+}
+
+export type Written = { readonly record: ObjectRecord; readonly dots: readonly Dot[] } | Failure | Postponed
+
+/** One event of an ordered object, as the objects core sees it. It must call `end` exactly once. */
+export interface OrderedEvent {
+  readonly request: EventRequest
+  readonly caller: Caller
+  /** The object as it is now. */
+  read(): ReadObject | Failure
+  /** Takes the event's changes. Unless that is postponed, `end` must follow before any other event of the group continues. */
+  commit(commit: Commit): Written
+  /** Calls `action` when the event is committed, and not at all if it is discarded. */
+  afterwards(action: () => void): void
+  /** The handlers of a batch that began with this event have run. False if one of them has read damaged rows, and it is not known which. */
+  isBatchSound(): boolean
+  /** @param response undefined for a tick */
+  end(response: ClientResponse | undefined): void
+}
+
+/** A query that is not answered yet. */
+export interface Requester {
+  readonly id: number
+  readonly reply: (result: Result) => void
+  /** Whether the log has an entry for it. */
+  isLogged: boolean
+}
+
+/** The service's part in each event. */
+export interface RunSteps {
+  read(run: Run): ReadObject | Failure
+  commit(run: Run, commit: Commit): Written
+  end(run: Run, response: ClientResponse | undefined): void
+}
+
+export class Run implements OrderedEvent, Reading {
+  request: EventRequest
+  readonly caller: Caller
+  requester: Requester | undefined
+  identified: IdentifiedRequest | undefined
+  /** For the event of a message or an answer. */
+  outboxEvent: OutboxEvent | undefined
+  /** For the event of a connection that leaves. It gets no response if the event is discarded. */
+  ended: ((response?: ClientResponse) => void) | undefined
+  readonly actions: (() => void)[] = []
+  /** Later attempts at the same request, and its successors. */
+  readonly waiting: (() => void)[] = []
+  /** An earlier attempt was answered without an effect, so this one must have none. */
+  isRerun = false
+  /** It is in its object's mailbox, or beyond. */
+  hasBegun = false
+  /** Why it must not run. That leaves no receipt. */
+  refusal: Failure | undefined
+  readLife: string | undefined
+  damage: Damaged | undefined
+  draft: Draft | undefined
+  /** The most that the draft changes in indexes. */
+  indexed: EntrySize | undefined
+  /** The event's messages and webhooks. */
+  sent: { readonly key: Key; readonly born: string; readonly sending: Sending } | undefined
+  room: RoomChanges | undefined
+  /** To the unique keys that it gives its instance. */
+  claim: Claim | undefined
+  readonly #steps: RunSteps
+
+  constructor(steps: RunSteps, request: EventRequest, caller: Caller) {
+    this.#steps = steps
+    this.request = request
+    this.caller = caller
+  }
+
+  read(): ReadObject | Failure {
+    return this.#steps.read(this)
+  }
+
+  commit(commit: Commit): Written {
+    return this.#steps.commit(this, commit)
+  }
+
+  afterwards(action: () => void): void {
+    this.actions.push(action)
+  }
+
+  isBatchSound(): boolean {
+    const isSound = this.damage === undefined
+    this.damage = undefined
+    return isSound
+  }
+
+  end(response: ClientResponse | undefined): void {
+    this.#steps.end(this, response)
+  }
+}
