@@ -10,7 +10,7 @@ import { CREATING_EVENTS, PURE_EVENTS } from './machine/handlers.ts'
 import type { MachineRequest } from './machine/outcome.ts'
 import { EVENT_TYPES } from './pool/jobs.ts'
 import { rowChannel } from './rows.ts'
-import { encodeMessages, encodeParts, type Part } from './values/encode.ts'
+import { encode, encodeParts, type Part } from './values/encode.ts'
 import { allocate } from './values/sink.ts'
 import { encodedSize } from './values/size.ts'
 import { isPlainObject, SizeError, ValueError } from './values/value.ts'
@@ -110,7 +110,7 @@ function encodeInvocation(
   const maxBytes = Math.min(attemptBytes ?? stateBytes, stateBytes)
   // What an object has stored may be above the current limit, which may have been lowered since.
   const stored = attemptBytes ?? MAXIMAL_LIMITS.stateBytes
-  const { event, state, local = {}, withholdLocal = false, key, node } = invocation
+  const { event, state, local = EMPTY, withholdLocal = false, key, node } = invocation
   if (state !== undefined && !isPlainObject(state)) throw new ValueError('the state', 'is not a plain object')
   if (!isPlainObject(local)) throw new ValueError('local', 'is not a plain object')
   // The time travels outside the frame, so that the frame does not vary with it.
@@ -120,22 +120,23 @@ function encodeInvocation(
   const first = both[0]
   const second = both[1]
   const passesCaller = first.name === CALLER || second.name === CALLER
-  const object = [
-    partOf('the state', state ?? (overlaid ? undefined : {}), stored),
-    partOf("the node's id", node?.id ?? '', maxBytes),
-    partOf("the node's address", node?.address ?? '', maxBytes)
-  ]
   const firstBytes = 10 * (event.type === 'merge' || event.type === 'upgrade' ? stored : maxBytes)
-  const happening = [
-    partOf('local', withholdLocal ? {} : local, stored),
-    partOf(first.name, first.value, firstBytes, first.without, first.wrapping),
-    partOf(second.name, second.value, maxBytes, second.without, second.wrapping),
-    partOf('pure', PURE_EVENTS.has(event.type), maxBytes),
-    partOf("the caller's index", first.name === CALLER ? 1 : 2, maxBytes),
-    partOf('withheld', withholdLocal, maxBytes),
-    partOf('the key', key ?? '', maxBytes)
-  ]
-  const frame = encodeMessages([object, happening])
+  const frame = encode((messages) => {
+    messages.begin(3)
+    messages.part('the state', state ?? (overlaid ? undefined : EMPTY), stored)
+    messages.part("the node's id", node?.id ?? '', maxBytes)
+    messages.part("the node's address", node?.address ?? '', maxBytes)
+    messages.end()
+    messages.begin(7)
+    messages.part('local', withholdLocal ? EMPTY : local, stored)
+    messages.part(first.name, first.value, firstBytes, first.without, first.wrapping)
+    messages.part(second.name, second.value, maxBytes, second.without, second.wrapping)
+    messages.part('pure', PURE_EVENTS.has(event.type), maxBytes)
+    messages.part("the caller's index", first.name === CALLER ? 1 : 2, maxBytes)
+    messages.part('withheld', withholdLocal, maxBytes)
+    messages.part('the key', key ?? '', maxBytes)
+    messages.end()
+  })
   // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
   const places = [passesCaller ? event.caller?.coordinates : undefined, node?.coordinates]
   if (isAttempt && places.every(hasStandardShape))
@@ -147,9 +148,7 @@ function encodeInvocation(
   return { frame: whole }
 }
 
-function partOf(name: string, value: unknown, maxBytes: number, without?: string, wrapping?: number): Part {
-  return { name, value, maxBytes, without, wrapping }
-}
+const EMPTY = Object.freeze({})
 
 function encodeCoordinates(
   places: readonly (Coordinates | undefined)[],

@@ -283,6 +283,14 @@ test('a stored state gets an image later if writes have spoilt the earlier ones'
   assert.equal(readsUntilImage(2), 2)
 })
 
+test('a state that many instances pass through keeps its image, and each of them starts from that state', () => {
+  const machine = new Machine(module, 1e8, 1e8, 0)
+  const write = { ...request(object('onGet ()', 'return ++this.n'), { state: { n: 0 } }), isStored: true }
+  const expected = comparableReply(machine.run(write))
+  for (let instance = 0; instance < 5; instance++) assert.equal(comparableReply(machine.run(write)), expected)
+  assert.ok(machine.kept.states > 0)
+})
+
 test('what is kept stays within its bounds', () => {
   const bytes = 60_000
   const machine = new Machine(module, bytes, bytes)

@@ -5,7 +5,8 @@
 // no room. Images are bounded by their bytes, fingerprints by their number. An image is used only if all bytes of the state are equal.
 //
 // Taking an image costs as much as six events without one. So if a program's states are replaced before their images have paid off, as when
-// reads and writes alternate, its next states need twice as many uses.
+// reads and writes alternate, its next states need twice as many uses. A state that comes again after it was replaced keeps its next image:
+// many instances pass through it, such as the one in which they all begin.
 //
 // Decoding a small state is faster than switching images. So a small state is only looked up if the previous invocation of the same code
 // had the same state, which is always true of stateless objects.
@@ -44,6 +45,9 @@ const FIRST_USES = 2
 const MOST_USES = 16
 const PAID_USES = 6
 
+/** Stands for the uses of a state whose image was dropped because an event replaced it. */
+const REPLACED = Number.POSITIVE_INFINITY
+
 const NEW = { state: undefined, repeated: false }
 
 export class States {
@@ -52,6 +56,7 @@ export class States {
   readonly #kept = new Map<string, KeptState>()
   // The number of uses of states without an image.
   readonly #seen = new Map<string, number>()
+  readonly #common = new WeakSet<KeptState>()
   readonly #neededUses = new WeakMap<Program, number>()
   // The image that the current event has used or taken.
   #current: KeptState | undefined
@@ -86,11 +91,13 @@ export class States {
   /** The current event has replaced its state for good. */
   replaced(): void {
     const state = this.#current
-    if (state === undefined) return
+    if (state === undefined || this.#common.has(state)) return
     const { program, message, uses } = state
     const needed = this.#neededUses.get(program) ?? FIRST_USES
     this.#neededUses.set(program, uses < PAID_USES ? Math.min(2 * needed, MOST_USES) : FIRST_USES)
-    this.#drop(fingerprint(program, message))
+    const print = fingerprint(program, message)
+    this.#drop(print)
+    if (this.#seen.has(print)) this.#seen.set(print, REPLACED)
     this.#current = undefined
   }
 
@@ -127,6 +134,7 @@ export class States {
     const print = fingerprint(state.program, state.message)
     this.#drop(print)
     this.#kept.set(print, state)
+    if (this.#seen.get(print) === REPLACED) this.#common.add(state)
     this.#current = state
     this.#bytes += bytesOf(state)
     for (const oldest of this.#kept.keys()) {

@@ -3,14 +3,19 @@ import { ValueError } from './value.ts'
 
 /** @throws ValueError from every method that would read beyond the end */
 export class Cursor {
-  readonly bytes: Buffer
+  readonly bytes: Uint8Array
   at: number
+  #buffer: Buffer | undefined
 
   constructor(bytes: Uint8Array, at: number) {
-    this.bytes = Buffer.isBuffer(bytes)
-      ? bytes
-      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    this.bytes = bytes
     this.at = at
+  }
+
+  /** The same bytes. Most messages have nothing that needs this view. */
+  get buffer(): Buffer {
+    this.#buffer ??= Buffer.from(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length)
+    return this.#buffer
   }
 
   byte(): number {
@@ -41,10 +46,10 @@ export class Cursor {
     const length = Math.floor(head / 2)
     if (head % 2 === 1) {
       const start = this.take(length * 2)
-      return this.bytes.toString('utf16le', start, this.at)
+      return this.buffer.toString('utf16le', start, this.at)
     }
     const start = this.take(length)
-    if (length > 24) return this.bytes.toString('latin1', start, this.at)
+    if (length > 24) return this.buffer.toString('latin1', start, this.at)
     let text = ''
     for (let index = start; index < this.at; index++) text += String.fromCharCode(this.bytes[index]!)
     return text

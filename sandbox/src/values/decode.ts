@@ -3,11 +3,13 @@
 //
 // The interpreter has serialised them natively, so they are well-formed, but an object may have put anything in them: NaN, a cycle,
 // shared parts that expand exponentially. Such parts are refused with their path before anything large is built.
+
 import { boxedCollection, type CollectionBuilder, plainCollection } from '@halley/model'
 import { Cursor } from './cursor.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
+import { type Path, showPath } from './path.ts'
 import { COLLECTION_TAG_BYTES } from './size.ts'
-import { BIGINT_BYTES, SizeError, setOwn, stepToItem, VALUE_DEPTH, type Value, ValueError } from './value.ts'
+import { BIGINT_BYTES, SizeError, setOwn, VALUE_DEPTH, type Value, ValueError } from './value.ts'
 
 /** What a message's array holds: where each item starts and ends in the bytes, and the property names. */
 export interface Message {
@@ -29,7 +31,7 @@ export function openMessage(bytes: Uint8Array, checkName = wellFormed): Message 
   while (names.length < count) names.push(checkName(cursor.text()))
   if (cursor.byte() !== TAG.array) throw new ValueError('the message', 'is not an array')
   const length = cursor.unsigned()
-  return { bytes: cursor.bytes, names, body: cursor.at, length }
+  return { bytes, names, body: cursor.at, length }
 }
 
 // A lone surrogate would change the name as soon as it is written as UTF-8.
@@ -50,35 +52,28 @@ export interface Position {
   readonly next: number
 }
 
-/** The place in a Map or a Set. */
-interface ItemStep {
-  readonly isMap: boolean
-  index: number
-}
-
 /** Reads a message's items one at a time. References may point into items read before. */
 export class ValueReader {
   readonly #cursor: Cursor
   readonly #names: readonly string[]
   readonly #build: CollectionBuilder
-  // Where each object starts, in the order in which they were written, and whether it is still open.
-  #starts: number[] = []
-  readonly #open: boolean[] = []
-  #next = 0
+  // Where each object starts, in the order in which they were written, and whether it is still open. The outer array is the first.
+  // The second is there from the start, since most messages have two, and growing an array takes room for sixteen more.
+  #starts: number[]
+  readonly #open = [true, true]
+  #next = 1
   #spent = 0
   #max = 0
   #limit = 0
   #allowed: (() => number) | undefined
-  // The path to the current value. It is joined into a string only for an error, since errors are rare.
-  #path: (string | number | ItemStep)[] = []
+  readonly #path: Path = ['']
 
   /** @param boxesKeys see `Batch` */
   constructor(message: Message, boxesKeys = false) {
     this.#build = boxesKeys ? boxedCollection : plainCollection
     this.#cursor = new Cursor(message.bytes, message.body)
     this.#names = message.names
-    // The outer array is the first object.
-    this.#note(message.body)
+    this.#starts = [message.body, message.body]
   }
 
   /** The size (size.ts) of the item that was read last is at least this, and at most ten times this. Undefined properties count, too. */
@@ -114,7 +109,8 @@ export class ValueReader {
     this.#max = maxBytes
     this.#limit = maxBytes
     this.#allowed = allowed
-    this.#path = [path]
+    this.#path.length = 1
+    this.#path[0] = path
     return this.#value(0)
   }
 
@@ -159,7 +155,7 @@ export class ValueReader {
         return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
       }
       case TAG.float:
-        return this.#finite(cursor.bytes.readDoubleLE(cursor.take(8)))
+        return this.#finite(cursor.buffer.readDoubleLE(cursor.take(8)))
       case TAG.text: {
         const text = cursor.text()
         if (!text.isWellFormed())
@@ -237,7 +233,7 @@ export class ValueReader {
   #date(): Date {
     const { bytes, at } = this.#cursor
     const isNumber = bytes[at] === TAG.integer || (bytes[at] === TAG.float && at + 9 <= bytes.length)
-    if (!isNumber || (bytes[at] === TAG.float && Number.isNaN(bytes.readDoubleLE(at + 1))))
+    if (!isNumber || (bytes[at] === TAG.float && Number.isNaN(this.#cursor.buffer.readDoubleLE(at + 1))))
       throw this.#error('is an invalid Date')
     return new Date(this.#value(0) as number)
   }
@@ -336,12 +332,7 @@ export class ValueReader {
   }
 
   #error(problem: string): ValueError {
-    const [root, ...way] = this.#path
-    const steps = way.map((step) => {
-      if (typeof step === 'object') return stepToItem(step.isMap, step.index)
-      return typeof step === 'number' ? `[${step}]` : `.${step}`
-    })
-    return new ValueError(`${root}${steps.join('')}`, problem)
+    return new ValueError(showPath(this.#path), problem)
   }
 }
 

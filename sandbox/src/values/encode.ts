@@ -1,7 +1,9 @@
 // Encodes the host's values for the interpreter, in QuickJS's serialisation format (format.ts). A message is one encoded array of values.
 // Anything that is not a value, is nested too deeply or is too large is refused with its path.
+
 import { types } from 'node:util'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
+import { type Path, showPath } from './path.ts'
 import { allocate, Sink } from './sink.ts'
 import {
   BIGINT_BYTES,
@@ -10,7 +12,6 @@ import {
   isCollection,
   itemsOf,
   SizeError,
-  stepToItem,
   UNDEFINED,
   VALUE_DEPTH,
   ValueError
@@ -33,28 +34,53 @@ export interface Part {
  * @throws ValueError, and SizeError when a part is larger than it may be
  */
 export function encodeParts(parts: readonly Part[]): { readonly bytes: Uint8Array<ArrayBuffer> } {
-  return { bytes: encode([parts], false) }
+  const bytes = encode(() => {
+    MESSAGES.begin(parts.length)
+    for (const { name, value, maxBytes, without, wrapping } of parts)
+      MESSAGES.part(name, value, maxBytes, without, wrapping)
+    appendMessage()
+  })
+  return { bytes }
 }
 
-/**
- * Encodes several such arrays, each prefixed with its length, as at the start of a frame (machine/frame.ts). @throws ValueError, SizeError
- */
-export function encodeMessages(messages: readonly (readonly Part[])[]): Uint8Array<ArrayBuffer> {
-  return encode(messages, true)
+/** Writes such arrays part by part, without an object for each. Each gets its length in front, as in a frame (machine/frame.ts). */
+const MESSAGES = {
+  begin(parts: number): void {
+    body.length = 0
+    names.length = 0
+    // Clearing allocates, even if the map is empty.
+    if (indices.size > 0) indices.clear()
+    body.byte(TAG.array)
+    body.unsigned(parts)
+  },
+
+  // Accessors on objects are refused before they can run. Detecting them on arrays would take a descriptor lookup per element, so those do
+  // run. Whatever they do, the result must be a well-formed message or an error.
+  part(name: string, value: unknown, maxBytes: number, without?: string, wrapping = 0): void {
+    spent = 0
+    current.name = name
+    current.maxBytes = maxBytes
+    current.without = without
+    current.wrapping = wrapping
+    write(value, 0)
+  },
+
+  end(): void {
+    const start = frame.length
+    frame.word(0)
+    appendMessage()
+    frame.bytes.writeUInt32LE(frame.length - start - 4, start)
+  }
 }
 
-function encode(messages: readonly (readonly Part[])[], isFramed: boolean): Uint8Array<ArrayBuffer> {
-  // Only a getter on an array element can re-enter the encoder: see `writeMessage`.
+/** Returns the messages that `writeAll` writes. @throws ValueError, SizeError */
+export function encode(writeAll: (messages: typeof MESSAGES) => void): Uint8Array<ArrayBuffer> {
+  // Only a getter on an array element can re-enter the encoder.
   if (encoding) throw new ValueError('a value', 'was encoded in the middle of another')
   encoding = true
   try {
     frame.length = 0
-    for (const parts of messages) {
-      const start = frame.length
-      if (isFramed) frame.word(0)
-      writeMessage(parts)
-      if (isFramed) frame.bytes.writeUInt32LE(frame.length - start - 4, start)
-    }
+    writeAll(MESSAGES)
     const bytes = allocate(frame.length)
     frame.bytes.copy(bytes, 0, 0, frame.length)
     return bytes
@@ -66,20 +92,7 @@ function encode(messages: readonly (readonly Part[])[], isFramed: boolean): Uint
   }
 }
 
-// Accessors on objects are refused before they can run. Detecting them on arrays would take a descriptor lookup per element, so those do
-// run. Whatever they do, the result must be a well-formed message or an error.
-function writeMessage(parts: readonly Part[]): void {
-  body.length = 0
-  names.length = 0
-  // Clearing allocates, even if the map is empty.
-  if (indices.size > 0) indices.clear()
-  body.byte(TAG.array)
-  body.unsigned(parts.length)
-  for (const part of parts) {
-    spent = 0
-    current = part
-    write(part.value, part.name, 0)
-  }
+function appendMessage(): void {
   frame.byte(VERSION)
   frame.unsigned(indices.size)
   frame.append(names)
@@ -93,47 +106,53 @@ const names = new Sink()
 const body = new Sink()
 const indices = new Map<string, number>()
 let spent = 0
-let current: Part = { name: '', value: null, maxBytes: 0 }
+const current = { name: '', maxBytes: 0, without: undefined as string | undefined, wrapping: 0 }
+/** The step that has led to each depth. */
+const steps: Path = []
+
+function invalid(depth: number, problem: string): ValueError {
+  return new ValueError(showPath([current.name, ...steps.slice(0, depth)]), problem)
+}
 
 function spend(bytes: number): void {
   spent += bytes
   if (spent > current.maxBytes) throw new SizeError(current.name, current.maxBytes, current.maxBytes)
 }
 
-function write(value: unknown, path: string, depth: number): void {
+function write(value: unknown, depth: number): void {
   spend(1)
   switch (typeof value) {
     case 'string':
       spend(value.length)
       if (!value.isWellFormed())
-        throw new ValueError(path, 'is text with half a surrogate pair, which is not a value')
+        throw invalid(depth, 'is text with half a surrogate pair, which is not a value')
       body.byte(TAG.text)
       body.text(value)
       break
     case 'number':
-      writeNumber(value, path)
+      writeNumber(value, depth)
       break
     case 'boolean':
       body.byte(value ? TAG.true : TAG.false)
       break
     case 'bigint':
-      writeBigint(value, path)
+      writeBigint(value, depth)
       break
     case 'undefined':
-      if (depth > 0) throw new ValueError(path, 'is undefined, which no value may contain')
+      if (depth > 0) throw invalid(depth, 'is undefined, which no value may contain')
       body.byte(TAG.undefined)
       break
     case 'object':
       if (value === null) body.byte(TAG.null)
       else if (value === UNDEFINED) body.byte(TAG.undefined)
-      else writeObject(value, path, depth + 1)
+      else writeObject(value, depth)
       break
     default:
-      throw new ValueError(path, `is a ${typeof value}, which is not a value`)
+      throw invalid(depth, `is a ${typeof value}, which is not a value`)
   }
 }
 
-function writeNumber(value: number, path: string): void {
+function writeNumber(value: number, depth: number): void {
   if (Number.isInteger(value) && value >= -0x7fffffff && value <= 0x7fffffff) {
     // Zigzag, so that small negative numbers are short. Negative zero becomes zero, as in JSON.
     body.byte(TAG.integer)
@@ -143,11 +162,11 @@ function writeNumber(value: number, path: string): void {
     body.reserve(8)
     body.length = body.bytes.writeDoubleLE(value, body.length)
   } else {
-    throw new ValueError(path, `is ${value}, which is not a value`)
+    throw invalid(depth, `is ${value}, which is not a value`)
   }
 }
 
-function writeBigint(value: bigint, path: string): void {
+function writeBigint(value: bigint, depth: number): void {
   // Two's complement, little endian, as short as the sign allows.
   body.byte(TAG.bigint)
   if (value === 0n) {
@@ -156,7 +175,7 @@ function writeBigint(value: bigint, path: string): void {
   }
   const magnitude = value < 0n ? -value - 1n : value
   if (magnitude >> BigInt(BIGINT_BYTES * 8 - 1) !== 0n) {
-    throw new ValueError(path, `is a big integer of more than ${BIGINT_BYTES} bytes`)
+    throw invalid(depth, `is a big integer of more than ${BIGINT_BYTES} bytes`)
   }
   const length = Math.floor(bitLength(magnitude) / 8) + 1
   spend(length)
@@ -174,17 +193,17 @@ function bitLength(value: bigint): number {
   return value === 0n ? 0 : value.toString(2).length
 }
 
-function writeObject(value: object, path: string, depth: number): void {
-  if (depth > VALUE_DEPTH + (current.wrapping ?? 0))
-    throw new ValueError(path, `is nested more than ${VALUE_DEPTH} levels deep`)
+function writeObject(value: object, depth: number): void {
+  if (depth >= VALUE_DEPTH + current.wrapping)
+    throw invalid(depth, `is nested more than ${VALUE_DEPTH} levels deep`)
   // A proxy's traps would run in the middle of encoding, and could return different results each time.
-  if (types.isProxy(value)) throw new ValueError(path, 'is a Proxy, which is not a value')
+  if (types.isProxy(value)) throw invalid(depth, 'is a Proxy, which is not a value')
   if (value instanceof Uint8Array) writeBytes(value)
-  else if (Array.isArray(value)) writeArray(value, path, depth)
-  else if (hasPlainPrototype(value)) writeProperties(value, path, depth)
-  else if (value instanceof Date) writeDate(value, path)
-  else if (isCollection(value)) writeCollection(value, path, depth)
-  else throw new ValueError(path, `is a ${constructorNameOf(value)}, which is not a value`)
+  else if (Array.isArray(value)) writeArray(value, depth)
+  else if (hasPlainPrototype(value)) writeProperties(value, depth)
+  else if (value instanceof Date) writeDate(value, depth)
+  else if (isCollection(value)) writeCollection(value, depth)
+  else throw invalid(depth, `is a ${constructorNameOf(value)}, which is not a value`)
 }
 
 // Read without running code of the caller's: a constructor or its name may be an accessor.
@@ -194,18 +213,19 @@ function constructorNameOf(value: object): string {
   return typeof name === 'string' && name !== '' ? name : 'strange object'
 }
 
-function writeDate(date: Date, path: string): void {
+function writeDate(date: Date, depth: number): void {
   const time = Date.prototype.getTime.call(date)
-  if (Number.isNaN(time)) throw new ValueError(path, 'is an invalid Date')
+  if (Number.isNaN(time)) throw invalid(depth, 'is an invalid Date')
   body.byte(TAG.date)
-  writeNumber(time, path)
+  writeNumber(time, depth)
 }
 
-function writeCollection(collection: Collection, path: string, depth: number): void {
+function writeCollection(collection: Collection, depth: number): void {
   const [isMap, items] = [collection instanceof Map, itemsOf(collection)]
   body.collection(isMap ? TAG.map : TAG.set, items.length)
-  for (let index = 0; index < items.length; index++)
-    write(items[index], path + stepToItem(isMap, index), depth)
+  const step = { isMap, index: 0 }
+  steps[depth] = step
+  for (; step.index < items.length; step.index++) write(items[step.index], depth + 1)
 }
 
 function writeBytes(value: Uint8Array): void {
@@ -230,23 +250,27 @@ const byteLengthOf = Object.getOwnPropertyDescriptor(
   'byteLength'
 )!.get!
 
-function writeArray(value: readonly unknown[], path: string, depth: number): void {
+function writeArray(value: readonly unknown[], depth: number): void {
   body.byte(TAG.array)
   const { length } = value
   body.unsigned(length)
   // An array that cannot fit may be sparse: it is refused before it is walked.
   if (length > current.maxBytes) spend(length)
-  for (let index = 0; index < length; index++) write(value[index], `${path}[${index}]`, depth)
+  for (let index = 0; index < length; index++) {
+    steps[depth] = index
+    write(value[index], depth + 1)
+  }
 }
 
-function writeProperties(value: object, path: string, depth: number): void {
+function writeProperties(value: object, depth: number): void {
   const keys = Object.keys(value)
-  const without = depth === 1 ? current.without : undefined
+  const without = depth === 0 ? current.without : undefined
   let count = 0
   for (const key of keys) {
     const descriptor = Object.getOwnPropertyDescriptor(value, key)
     if (descriptor === undefined || !('value' in descriptor)) {
-      throw new ValueError(`${path}.${key}`, 'is an accessor, which is not a value')
+      steps[depth] = key
+      throw invalid(depth + 1, 'is an accessor, which is not a value')
     }
     if (descriptor.value !== undefined && key !== without) count++
   }
@@ -258,9 +282,10 @@ function writeProperties(value: object, path: string, depth: number): void {
     count--
     spend(key.length)
     body.unsigned(nameIndex(key))
-    write(item, `${path}.${key}`, depth)
+    steps[depth] = key
+    write(item, depth + 1)
   }
-  if (count !== 0) throw new ValueError(path, 'changed while it was read')
+  if (count !== 0) throw invalid(depth, 'changed while it was read')
 }
 
 // Names that look like array indices below 2³¹ are integers to the interpreter; all others have an index in the table.

@@ -41,7 +41,7 @@ export function expandedSizes({ bytes }: Outline): number[] {
   }
 
   function number(tag: number): number {
-    if (tag === TAG.float) return cursor.bytes.readDoubleLE(cursor.take(8))
+    if (tag === TAG.float) return cursor.buffer.readDoubleLE(cursor.take(8))
     const zigzag = cursor.unsigned()
     return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
   }
