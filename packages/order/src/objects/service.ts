@@ -387,11 +387,15 @@ export class Service {
 
   #load(request: EventRequest): { readonly version: Sibling | undefined } | Failure {
     if (this.#isOver) return ELSEWHERE
-    const found = this.#readOrRetire(() => ({ version: this.#store.load(request.key) }))
-    // An import is the way to bring back an object of which no member has a copy.
-    if (found !== DAMAGED || !('restored' in request)) return found
-    this.indexes.replacing(request.key)
-    return { version: undefined }
+    try {
+      return { version: this.#store.load(request.key) }
+    } catch (error) {
+      const failure = this.#retireFor(error)
+      // An import is the way to bring back an object of which no member has a copy.
+      if (failure !== DAMAGED || !('restored' in request)) return failure
+      this.indexes.replacing(request.key)
+      return { version: undefined }
+    }
   }
 
   #read(run: Run): ReadObject | Failure {
@@ -633,9 +637,14 @@ export class Service {
     try {
       return read()
     } catch (error) {
-      if (!(error instanceof Damaged)) throw error
-      return this.#retire(error)
+      return this.#retireFor(error)
     }
+  }
+
+  /** @throws `error` itself unless it is Damaged */
+  #retireFor(error: unknown): Failure {
+    if (!(error instanceof Damaged)) throw error
+    return this.#retire(error)
   }
 
   #retire({ isLocal }: Damaged): Failure {
