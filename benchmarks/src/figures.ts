@@ -18,6 +18,14 @@ export function sum(samples: readonly number[]): number {
   return samples.reduce((total, sample) => total + sample, 0)
 }
 
+/**
+ * Whether the costs of successive windows have stopped falling: none of the last three is 3 % below the lowest before them. Noise only adds
+ * to a cost, so the lowest ones are compared.
+ */
+export function isLevel(costs: readonly number[]): boolean {
+  return costs.length > 3 && Math.min(...costs.slice(-3)) >= 0.97 * Math.min(...costs.slice(0, -3))
+}
+
 /** Rounds to three significant figures, because machines are too noisy for more. */
 export function figure(value: number): number {
   return Number(value.toPrecision(3))

@@ -15,8 +15,6 @@ export interface Contender {
   readonly urls: readonly string[]
   /** The processes of all nodes. */
   readonly pids: readonly number[]
-  /** For how long it is loaded before it is measured. */
-  readonly warmSeconds: number
   /** Only Halley has classes. */
   change(className?: ClassName): Change
   /** Kills the node that orders the changes of this counter, and returns the URL of another. Absent for a single node. */

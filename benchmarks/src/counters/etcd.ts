@@ -25,7 +25,6 @@ export async function startEtcd(layout: Layout, folder: string): Promise<Contend
   const urls = members.map(({ url }) => url)
   return {
     urls,
-    warmSeconds: 2,
     pids: programs.map(({ child }) => child.pid as number),
     // Keys and values are in base64, which four digits are.
     change: () => ({ path: '/v3/kv/put', body: '{"key":"%s","value":"MQ=="}' }),

@@ -40,12 +40,9 @@ export async function startHalley(layout: Layout, classes: readonly ClassName[])
     return nodes.find(({ id }) => id !== coordinator)?.http as string
   }
   const pids = nodes.map(({ process }) => process.pid as number)
-  // V8 takes seconds of load to compile a node's code. Until then a call costs up to twice as much.
-  const warmSeconds = layout.rttMs > 0 ? 4 : layout.nodes === 1 ? 10 : 24
   return {
     urls,
     pids,
-    warmSeconds,
     change,
     counts: () => countsOf(urls),
     ...(layout.nodes > 1 ? { killLeader } : {}),

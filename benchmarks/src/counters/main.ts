@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { enterNamespace, isolated } from '../../../test/interop/namespace.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { figure, median, sum } from '../figures.ts'
+import { figure, isLevel, median, sum } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
-import type { Cost, Figures, Row } from '../suites/counters.ts'
+import { type Cost, FIRST_SECONDS, type Figures, ROUNDS, type Row } from '../suites/counters.ts'
 import { type Contender, type Layout, raise } from './contender.ts'
 import { startEtcd } from './etcd.ts'
 import { startHalley } from './halley.ts'
@@ -66,7 +66,8 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
     contender,
     columns: COLUMNS.map((load) => trial(system, load))
   }))
-  await run(trials, layout, join(folder, 'wrk.lua'))
+  const script = join(folder, 'wrk.lua')
+  await run(trials, layout, script)
   const rows: Row[] = []
   for (const { system, contender, columns } of lines) {
     const figures = columns.map(summary)
@@ -75,11 +76,16 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
     rows.push({ system, ...layout, perSecond, failed, pauseMs: await timePause(contender) })
   }
   for (const contender of systems.values()) await contender.stop()
-  const costs = pairs.map(({ name, ours, theirs }) => ({
-    name,
-    halley: summary(ours),
-    ...(theirs && { peer: summary(theirs) })
-  }))
+  const costs: Cost[] = []
+  for (const { name, ours, theirs } of pairs) {
+    const isBusyOverHttp = theirs !== undefined && ours.load.clients > 1 && !ours.load.isSocket
+    costs.push({
+      name,
+      halley: summary(ours),
+      ...(theirs && { peer: summary(theirs) }),
+      ...(isBusyOverHttp && !isShort && { firstCpuUs: await firstCost(layout, ours.load, script) })
+    })
+  }
   return { rows, costs }
 }
 
@@ -102,22 +108,45 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
   for (const { contender, load } of trials)
     for (const url of contender.urls)
       await eventually(() => raise(url, contender.change(load.className), FIRST_COUNTER))
-  for (const [contender, own] of Map.groupBy(trials, (trial) => trial.contender)) {
-    const busiest = own.toSorted(
+  // With distant nodes the round trip decides, so neither noise nor the compiler matters much.
+  const isBrief = isShort || rttMs > 0
+  for (const own of Map.groupBy(trials, (trial) => trial.contender).values()) {
+    const [first, ...rest] = own.toSorted(
       (a, b) => b.load.counters - a.load.counters || b.load.clients - a.load.clients
-    )
-    const [first, ...rest] = busiest.filter(({ load }, at) => at === 0 || load.className || load.isSocket)
-    await measure(first as Trial, isShort ? 1 : contender.warmSeconds, script)
-    for (const trial of rest) await measure(trial, isShort ? 1 : contender.warmSeconds / 2, script)
+    ) as [Trial, ...Trial[]]
+    if (isBrief) await measure(first, isShort ? 1 : 4, script)
+    else {
+      await warm(first, 5, script)
+      for (const trial of rest) if (trial.isCase) await warm(trial, 2, script)
+    }
   }
-  // With distant nodes the round trip decides, and noise matters little.
-  const rounds = isShort || rttMs > 0 ? 1 : 3
+  const rounds = isBrief ? 1 : ROUNDS
   for (let round = 0; round < rounds; round++)
     for (const trial of trials)
       trial.rounds.push(await measure(trial, trial.isCase || rttMs > 0 ? 2 : 1, script))
 }
 
-async function measure({ contender, load }: Trial, seconds: number, script: string): Promise<Figures> {
+/** Loads the system until its cost is level. V8 takes up to a minute to compile a node's path, and a call costs much more until then. */
+async function warm(trial: Trial, windowSeconds: number, script: string): Promise<void> {
+  const costs: number[] = []
+  do costs.push((await measure(trial, windowSeconds, script)).cpuUs)
+  while (!isLevel(costs))
+}
+
+/** The CPU time of a call in the first seconds of new nodes, which meet the whole load at once. */
+async function firstCost(layout: Layout, load: Load, script: string): Promise<number> {
+  const contender = await startHalley(layout, ['counter'])
+  for (const url of contender.urls) await eventually(() => raise(url, contender.change(), FIRST_COUNTER))
+  const { cpuUs } = await measure({ contender, load }, FIRST_SECONDS, script)
+  await contender.stop()
+  return figure(cpuUs)
+}
+
+async function measure(
+  { contender, load }: Pick<Trial, 'contender' | 'load'>,
+  seconds: number,
+  script: string
+): Promise<Figures> {
   const { urls, pids, change } = contender
   const counted = await contender.counts?.()
   const before = usageOf(pids)

@@ -61,7 +61,6 @@ export async function startWorkerd(folder: string, worker = WORKER): Promise<Con
   await program.says('"listen"')
   return {
     urls: [`http://${address}`],
-    warmSeconds: 2,
     pids: [program.child.pid as number],
     change: () => ({ path: '/%s', body: '' }),
     stop: async () => void (await program.stop('SIGKILL'))

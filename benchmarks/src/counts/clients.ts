@@ -1,8 +1,10 @@
 // The clients of the suite `counts`. They have a thread of their own, so their work is not counted. They call in rounds, and the nodes'
 // thread stands still until all calls of a round are sent. The size of a batch therefore does not depend on the machine's speed.
+
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
+import { createPrng } from '@halley/model'
 import type { Load } from '../counters/loads.ts'
 
 interface Plan extends Load {
@@ -47,9 +49,9 @@ async function serve({ urls, clients, counters, className = 'counter', isSent }:
     return socket
   })
   const sockets = await Promise.all(connected)
-  let calls = 0
+  const prng = createPrng('clients')
   const call = async (socket: Socket): Promise<void> => {
-    const path = `/v1/classes/${className}/${String(calls++ % counters).padStart(4, '0')}/add`
+    const path = `/v1/classes/${className}/${String(prng.below(counters)).padStart(4, '0')}/add`
     const headers = 'host: 127.0.0.1\r\ncontent-type: application/json\r\ncontent-length: 2'
     socket.write(`POST ${path} HTTP/1.1\r\n${headers}\r\n\r\n[]`)
     let answer = ''

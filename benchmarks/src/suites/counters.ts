@@ -35,6 +35,8 @@ export interface Cost {
   readonly name: string
   readonly halley: Figures
   readonly peer?: Figures
+  /** Of Halley, in the first seconds of new nodes. */
+  readonly firstCpuUs?: number
 }
 
 export interface CountersResult {
@@ -43,6 +45,9 @@ export interface CountersResult {
   readonly rows: readonly Row[]
   readonly costs?: readonly Cost[]
 }
+
+export const ROUNDS = 5
+export const FIRST_SECONDS = 10
 
 export const COLUMNS = ['1 object, 1 client', '1 object, 64 clients', '1,000 objects, 64 clients']
 
@@ -58,14 +63,14 @@ export async function bench(input?: string, isShort = false): Promise<CountersRe
   const [etcd = ''] = /\d[\d.]+/.exec(await new Program('etcd', ['--version']).succeeds()) ?? []
   const program = new Program(process.execPath, [MAIN, ...names, ...(isShort ? ['--short'] : [])], {
     stderr: 'inherit',
-    limitMs: 900_000
+    limitMs: 1_800_000
   })
   return { etcd, workerd: WORKERD_VERSION, ...JSON.parse(await program.succeeds()) }
 }
 
 export function show({ etcd, workerd, rows, costs = [] }: CountersResult): string {
   return [
-    `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, workerd ${workerd} runs a method of a Durable Object with SQLite, and etcd ${etcd} makes a plain put, which runs no code. A change is acknowledged when it is synced to the one disk, or to two of three. Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Each figure is the median of 3 rounds.`,
+    `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, workerd ${workerd} runs a method of a Durable Object with SQLite, and etcd ${etcd} makes a plain put, which runs no code. A change is acknowledged when it is synced to the one disk, or to two of three. Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Each system is loaded until its cost has stopped falling. Each figure is then the median of ${ROUNDS} rounds, in which the systems take turns.`,
     ...showCosts(costs),
     ...showRates(rows)
   ].join('\n\n')
@@ -75,12 +80,12 @@ function showCosts(costs: readonly Cost[]): string[] {
   const all = costs.map((cost) => ({ ...cost, ...(CASES[cost.name] as Case), theirs: cost.peer }))
   const cells = ({ perSecond, p99Ms, cpuUs }: Figures): number[] => [perSecond, p99Ms, cpuUs]
   const heads = ['calls a second', 'p99, ms', 'CPU, µs']
-  const compared = all.flatMap(({ title, nodes, halley, theirs }) =>
+  const compared = all.flatMap(({ title, nodes, halley, theirs, firstCpuUs }) =>
     theirs === undefined
       ? []
       : [
           [
-            ...[title, ...cells(halley), nodes === 1 ? 'workerd' : 'etcd', ...cells(theirs)],
+            ...[title, ...cells(halley), firstCpuUs, nodes === 1 ? 'workerd' : 'etcd', ...cells(theirs)],
             ...[figure(theirs.cpuUs / halley.cpuUs), halley.failed + theirs.failed]
           ]
         ]
@@ -97,8 +102,8 @@ function showCosts(costs: readonly Cost[]): string[] {
     ...(compared.length === 0
       ? []
       : [
-          'The first table compares a counter that 64 clients call. The CPU time is that of all nodes for one call. The ratio is the peer’s CPU time divided by Halley’s, so above 1, Halley needs less. workerd has one object in each row, because it is slower with many. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
-          table(['', ...heads, 'peer', ...heads, 'ratio', 'failed'], compared)
+          'The first table compares a counter that 64 clients call. The CPU time is that of all nodes for one call; the next column has it for new nodes that meet this load at once. The ratio is the peer’s CPU time divided by Halley’s, so above 1, Halley needs less. workerd has one object in each row, because it is slower with many. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
+          table(['', ...heads, `first ${FIRST_SECONDS} s`, 'peer', ...heads, 'ratio', 'failed'], compared)
         ]),
     ...(work.length === 0
       ? []
