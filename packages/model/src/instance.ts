@@ -66,12 +66,17 @@ export function stubOf({ version, hash }: ClassVersion): string {
 
 /** Undefined for any other code. */
 export function parseStub(source: string | undefined): ClassVersion | undefined {
-  if (source === last?.source) return last?.parsed
-  const [, version, hash] = STUB.exec(source ?? '') ?? []
-  if (source === undefined || hash === undefined) return undefined
+  if (source === undefined) return undefined
+  if (source === last?.source) {
+    // Each group has its own copy of the text, and only the same string compares at once.
+    last.source = source
+    return last.parsed
+  }
+  const [, version, hash] = STUB.exec(source) ?? []
+  if (hash === undefined) return undefined
   last = { source, parsed: { version: Number(version), hash } }
   return last.parsed
 }
 
 /** A one-entry cache: each step of a call asks again, and the next call is often of the same class. */
-let last: { readonly source: string; readonly parsed: ClassVersion } | undefined
+let last: { source: string; readonly parsed: ClassVersion } | undefined

@@ -9,13 +9,13 @@ import {
   type ClusterClocks,
   Counts,
   type Failure,
+  IdMap,
   type Key,
   type Millis,
   mayExport,
   type NodeId,
   orderedKey,
-  requestOfRead,
-  TransitMap
+  requestOfRead
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
 import {
@@ -79,11 +79,11 @@ export class Ordered {
   readonly counts = new Counts({ ticksBegun, ticksPutOff })
   readonly order: Order
   readonly #init: OrderedInit
-  readonly #events = new TransitMap<number, OrderedEvent>()
+  readonly #events = new IdMap<OrderedEvent>()
   /** The turns of ticks that have committed nothing so far. */
   readonly #uncommittedTicks = new Set<number>()
   /** For each request that waits, the function that cancels it. */
-  readonly #requests = new TransitMap<number, () => void>()
+  readonly #requests = new IdMap<() => void>()
 
   constructor(init: OrderedInit) {
     const { objects, replication, membership, standings, proofs, versions, now, nextTurn } = init

@@ -66,7 +66,7 @@ export class ValueReader {
   #max = 0
   #limit = 0
   #allowed: (() => number) | undefined
-  readonly #path: Path = ['']
+  #path: Path = []
 
   /** @param boxesKeys see `Batch` */
   constructor(message: Message, boxesKeys = false) {
@@ -109,8 +109,7 @@ export class ValueReader {
     this.#max = maxBytes
     this.#limit = maxBytes
     this.#allowed = allowed
-    this.#path.length = 1
-    this.#path[0] = path
+    this.#path = [path]
     return this.#value(0)
   }
 

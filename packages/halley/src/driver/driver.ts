@@ -13,6 +13,7 @@ import {
   encodeMessageInPieces,
   FORMS,
   type GetRequest,
+  IdMap,
   isOrdered,
   type Key,
   LruMap,
@@ -78,7 +79,7 @@ export class Driver {
   readonly #inputs = new InputQueue()
   /** The calls and the messages of Raft groups that this turn of the event loop has brought. They enter the cores together at its end. */
   #gathered: Input[] = []
-  readonly #clients = new TransitMap<number, (response?: ClientResponse) => void>()
+  readonly #clients = new IdMap<(response?: ClientResponse) => void>()
   /** What to call when a client begins to wait for a later reply. */
   readonly #waiters = new TransitMap<number, () => void>()
   readonly #watchers = new TransitMap<number, (seen?: WatchCursor) => void>()

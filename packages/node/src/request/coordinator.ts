@@ -13,6 +13,7 @@ import {
   type ClientResponse,
   Counts,
   type Failure,
+  IdMap,
   isGetOrCall,
   LruMap,
   type Message,
@@ -64,7 +65,7 @@ export class Coordinator {
   readonly permissions: Permissions
   readonly repeats: Repeats
   readonly #init: CoordinatorInit
-  readonly #requesters = new TransitMap<number, Requester>()
+  readonly #requesters = new IdMap<Requester>()
   /** Checked gets that try this node's own copy first. */
   readonly #checked = new TransitMap<number, { readonly request: ClientRequest; readonly caller: Caller }>()
   readonly #admission: Admission

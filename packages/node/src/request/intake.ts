@@ -12,10 +12,10 @@ import {
   type Coordinate,
   Counts,
   type Failure,
+  IdMap,
   type Key,
   type Millis,
-  sourceOf,
-  TransitMap
+  sourceOf
 } from '@halley/model'
 import { ADMISSION_COUNTS, REPLY_COUNTS } from '../counts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
@@ -47,7 +47,7 @@ export class Intake {
   /** Each group has a limit of its own. Requests that wait for a lost majority would otherwise crowd out those for all other objects. */
   readonly #admissions = new Map<number | undefined, Admission>()
   readonly #largeWrites: LargeWrites
-  readonly #unanswered = new TransitMap<number, Admission>()
+  readonly #unanswered = new IdMap<Admission>()
 
   constructor(init: IntakeInit) {
     this.#init = init

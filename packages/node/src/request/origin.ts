@@ -24,9 +24,9 @@ import {
   type GetRequest,
   type GetResponse,
   HEDGE_DECLINED,
+  IdMap,
   type Millis,
-  type NodeId,
-  TransitMap
+  type NodeId
 } from '@halley/model'
 import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
 import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
@@ -109,7 +109,7 @@ const ABANDONED: Failure = {
 
 export class Origin {
   readonly #init: OriginInit
-  readonly #routes = new TransitMap<number, Route>()
+  readonly #routes = new IdMap<Route>()
   readonly #deadlines = new Deadlines<Due>()
   readonly #checks: CheckedReads
   readonly #view: OriginView & { checkable: number }

@@ -31,6 +31,7 @@ import {
   type Failure,
   fingerprintOf,
   fingerprintsIn,
+  IdMap,
   idReused,
   isEmptyRecord,
   isGetOrCall,
@@ -107,7 +108,7 @@ export class Repeats {
   readonly counts = new Counts(REPEAT_COUNTS)
   readonly #init: RepeatsInit
   readonly #answers: RememberedAnswers
-  readonly #byTurn = new TransitMap<number, OpenRequest>()
+  readonly #byTurn = new IdMap<OpenRequest>()
   readonly #byName = new TransitMap<string, OpenRequest>()
   /** This node knows of all attempts that were first sent after this time. */
   #completeSince: Millis = Number.NEGATIVE_INFINITY

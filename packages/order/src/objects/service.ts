@@ -18,6 +18,7 @@ import {
   type Commit,
   type Content,
   type Failure,
+  IdMap,
   isGetOrCall,
   type Key,
   type Millis,
@@ -107,7 +108,7 @@ export class Service {
   readonly #timers: Timers
   readonly #outbox: Outbox
   readonly #inbox: Inbox
-  readonly #askers = new TransitMap<number, Requester>()
+  readonly #askers = new IdMap<Requester>()
   readonly #byName = new TransitMap<string, Run>()
   /** Attempts whose answer is recorded, and waits for the majority, by the names of their request. */
   readonly #repeats = new Map<

@@ -27,6 +27,7 @@ import {
   EMPTY_RECORD,
   earliestDue,
   type Failure,
+  IdMap,
   type IndexMark,
   isEmptyRecord,
   type Key,
@@ -145,7 +146,7 @@ export class Replica {
   readonly #init: ReplicaInit
   #epoch: number
   readonly #entries = new TransitMap<Key, Entry>()
-  readonly #stores = new TransitMap<number, Entry>()
+  readonly #stores = new IdMap<Entry>()
   /** The last dot issued for each recently written key. */
   readonly #issued = new LruMap<Key, Dot>(CHECKED_KEYS)
   readonly #ownActors = new LruMap<Actor, true>(OWN_ACTORS)
