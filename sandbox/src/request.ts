@@ -1,6 +1,8 @@
 // Converts an invocation (contract.ts) into the encoded request that an interpreter runs (machine/outcome.ts): checks and encodes the
 // values, hashes the code, and turns the seed into a number.
+
 import { createHash } from 'node:crypto'
+import { interned } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
@@ -26,7 +28,7 @@ export class Hashes {
     const known = this.#known.get(code)
     if (known !== undefined) return known
     const hash = createHash('sha256').update(code).digest('base64url')
-    this.#known.set(code, hash, { size: 1 + Math.floor(code.length / LARGE_CHARACTERS) })
+    this.#known.set(interned(code), hash, { size: 1 + Math.floor(code.length / LARGE_CHARACTERS) })
     return hash
   }
 }

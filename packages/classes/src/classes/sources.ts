@@ -11,6 +11,7 @@ import {
   CodedError,
   DEPLOYED_CLASS_BYTES,
   type Failure,
+  interned,
   LruMap,
   mentionsUnique,
   NO_USAGE,
@@ -93,7 +94,7 @@ export class Sources {
     if (known !== undefined) return known
     const cached = this.#parts.cache.read(hash)
     if (cached !== undefined) {
-      this.#inMemory.set(hash, cached)
+      this.#inMemory.set(hash, interned(cached))
       return cached
     }
     const fetching = this.#fetch(hash).finally(() => this.#fetching.delete(hash))
@@ -167,7 +168,7 @@ export class Sources {
         'CLASS_UNKNOWN',
         `the cluster has no source with the hash ${hash}; deploy the class again`
       )
-    this.#inMemory.set(hash, value)
+    this.#inMemory.set(hash, interned(value))
     await cache.write(hash, value)
     return value
   }

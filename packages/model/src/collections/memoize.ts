@@ -1,4 +1,5 @@
 // Memoizes a pure function that every request calls with the same few arguments, such as the source of a class or the id of a member.
+import { interned } from './interned.ts'
 
 /** @param max the results that are kept. All are dropped when there are more, which costs less than keeping an order */
 export function memoize<Argument, Result>(
@@ -11,7 +12,7 @@ export function memoize<Argument, Result>(
     if (known !== undefined || results.has(argument)) return known as Result
     if (results.size === max) results.clear()
     const result = compute(argument)
-    results.set(argument, result)
+    results.set(typeof argument === 'string' ? (interned(argument) as Argument) : argument, result)
     return result
   }
 }
