@@ -13,6 +13,7 @@ const REAL =
 
 /** Files that are long although their sources do not show it: they compute for many seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
+  'benchmarks/test/counts.test.ts',
   'examples/{auction/simulated,shopping-cart/cart,tenants/simulated,test/readmes,test/strangers,tracker/simulated,trackerless/trackerless}.test.ts',
   'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
   'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
