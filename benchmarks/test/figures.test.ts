@@ -34,8 +34,8 @@ test('growth follows the line through all values, so that a single outlier hardl
   assert.ok(Math.abs(growthOf([10, 10, 20, 10, 10])) < 1e-9)
 })
 
-test('a cost is level once three windows have brought no gain, whatever noise adds to them', () => {
-  assert.equal(isLevel([900, 400, 700, 300]), false)
-  assert.equal(isLevel([900, 400, 300, 600, 299]), false)
-  assert.equal(isLevel([900, 400, 300, 600, 299, 320]), true)
+test('a cost is level once four windows have brought no gain, whatever noise adds to them', () => {
+  assert.equal(isLevel([900, 400, 700, 400, 300]), false)
+  assert.equal(isLevel([900, 400, 300, 600, 299, 310]), false)
+  assert.equal(isLevel([900, 400, 300, 600, 299, 310, 320]), true)
 })
