@@ -16,6 +16,10 @@ test('hashes and checksums are those of Node.js', () => {
   for (const text of TEXTS) {
     for (const encoding of ['hex', 'binary', 'base64url'] as const)
       assert.equal(crypto.hash('sha256', text, encoding), node.hash('sha256', text, encoding))
+    const [ours, theirs] = [crypto, node].map((one) =>
+      one.createHash('shake256', { outputLength: 200 }).update(text).digest('hex')
+    )
+    assert.equal(ours, theirs)
     assert.equal(zlib.crc32(text), crc32(text))
     assert.equal(zlib.crc32(text, 7), crc32(text, 7))
   }

@@ -25,7 +25,8 @@ export function areSameBytes(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 export function includesBytes(whole: Uint8Array, part: Uint8Array): boolean {
-  if (whole.length > SHORT_BYTES) return Buffer.prototype.includes.call(whole, part)
+  if (whole.length > SHORT_BYTES)
+    return Buffer.from(whole.buffer, whole.byteOffset, whole.length).includes(part)
   for (let start = 0; start + part.length <= whole.length; start++) {
     let at = 0
     while (at < part.length && whole[start + at] === part[at]) at++

@@ -2,6 +2,7 @@
 // wait for it.
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha256 } from '@noble/hashes/sha2.js'
+import { shake256 } from '@noble/hashes/sha3.js'
 import { Buffer } from './buffer.ts'
 
 type Encoding = 'hex' | 'binary' | 'base64url' | 'buffer'
@@ -11,9 +12,10 @@ export function hash(algorithm: string, data: Data, encoding: Encoding = 'hex'):
   return createHash(algorithm).update(data).digest(encoding)
 }
 
-export function createHash(algorithm: string) {
-  if (algorithm !== 'sha256') throw new Error(`there is no ${algorithm} in the console`)
-  const running = sha256.create()
+export function createHash(algorithm: string, { outputLength = 32 } = {}) {
+  if (algorithm !== 'sha256' && algorithm !== 'shake256')
+    throw new Error(`there is no ${algorithm} in the console`)
+  const running = algorithm === 'sha256' ? sha256.create() : shake256.create({ dkLen: outputLength })
   const hashing = {
     update(data: Data) {
       running.update(bytesOf(data))
