@@ -24,7 +24,7 @@ export function areSameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true
 }
 
-export function includesBytes(whole: Uint8Array, part: Uint8Array): boolean {
+export function includesBytes(whole: Uint8Array, part: Buffer): boolean {
   if (whole.length > SHORT_BYTES)
     return Buffer.from(whole.buffer, whole.byteOffset, whole.length).includes(part)
   for (let start = 0; start + part.length <= whole.length; start++) {
