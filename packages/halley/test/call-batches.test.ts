@@ -147,6 +147,13 @@ describe('a batch of calls', () => {
     }
   })
 
+  it('names an argument that the sandbox refuses as its caller knows it', async () => {
+    await assert.rejects(nodes.at('a').classes.call('ordered', 'odd', 'put', [{ a: [0, Number.NaN] }]), {
+      code: 'VALUE_INVALID',
+      message: 'put: arguments[0].a[1] is NaN, which is not a value'
+    })
+  })
+
   it('keeps a chain of calls in one batch', async () => {
     const node = nodes.at('a')
     await node.classes.call('ordered', 'chain', 'add')

@@ -44,7 +44,8 @@ export function namedFailure(failure: Failure, invocation: Invocation): Failure 
     const named = event === 'put' ? message.replace(/^onPut\b/, 'the constructor or onPut') : message
     return { ...failure, message: named, ...(details && { details: { ...details, ...stack } }) }
   }
-  const named = HANDLER.test(message) ? message.replace(HANDLER, () => method) : `${method}: ${message}`
+  const placed = message.replace(PAYLOAD, (_, index) => `arguments[${index - 1}]`)
+  const named = HANDLER.test(placed) ? placed.replace(HANDLER, () => method) : `${method}: ${placed}`
   return { ...failure, message: named, details: { ...details, ...stack, handler: method } }
 }
 
@@ -55,5 +56,8 @@ function isOfTheCode({ code }: Failure): boolean {
 
 /** Where the sandbox's messages name the handler. */
 const HANDLER = /(?<=^|^what |^reading the input of )on(?:Get|Message)\b/
+
+/** The sandbox gets a call as the payload `[method, ...arguments]`. */
+const PAYLOAD = /^the caller\.payload\[(\d+)\]/
 
 const ADAPTER_FRAMES = /^.*\(generated code\)$\n?/gm
