@@ -183,22 +183,12 @@ function send(
   { status, headers, body }: Answer
 ): void {
   const text = stringify(body)
-  const length = String(Buffer.byteLength(text))
-  const head = [
-    'cache-control',
-    'no-store',
-    REQUEST_ID_HEADER,
-    id,
-    'content-type',
-    JSON_TYPE,
-    'content-length',
-    length
-  ]
+  const head = ['cache-control', 'no-store', REQUEST_ID_HEADER, id]
   for (const name in headers) head.push(name, headers[name] as string)
+  head.push('content-type', 'application/json; charset=utf-8')
   if (isStopping()) head.push('connection', 'close')
   const seconds = defaultRetryAfter(status)
   if (seconds !== undefined && headers?.['retry-after'] === undefined) head.push('retry-after', seconds)
+  head.push('content-length', String(Buffer.byteLength(text)))
   response.writeHead(status, head).end(connections.holdFor(response, text))
 }
-
-const JSON_TYPE = 'application/json; charset=utf-8'
