@@ -48,7 +48,7 @@ export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded)
   return { supersedes, content }
 }
 
-/** A copy of the version without its dot and its timers. A rest element would say the same, but takes ten times as long. */
+/** A copy of the version without its dot and its timers. A rest element would say the same, but V8 has no fast path for it. */
 function contentOf(version: Sibling): Mutable<Content> {
   const content: Record<string, unknown> = {}
   for (const name in version)

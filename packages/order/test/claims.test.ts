@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeValue, indexId, type NodeId, orderedKey, sha256, stubOf } from '@halley/model'
 import { groupOf } from '../src/groups/group-of.ts'
-import { altered, Cluster, NODES, run } from './cluster.ts'
+import { Cluster, NODES, run, withCode } from './cluster.ts'
 
 const definition = { key: ['name'], unique: true }
 
@@ -19,16 +19,7 @@ function start() {
   const cluster = new Cluster({ orderedGroups: 2 })
   const wanted = { className: 'user', definition, declared: new Map() }
   cluster.indexes = { revision: 1, indexes: new Map([[indexId('user', definition), wanted]]) }
-  cluster.run = (event) =>
-    run(
-      altered(event, {
-        commit: ({ edits, ...rest }) =>
-          event.commit({
-            ...rest,
-            edits: edits.map((edit) => ({ ...edit, content: { ...edit.content!, code } }))
-          })
-      })
-    )
+  cluster.run = (event) => run(withCode(event, code))
   /** Sends the put, and lets no time pass. Returns a function that gives its outcome so far. */
   const take = (node: NodeId, key: string, name: string, more = {}) => {
     let outcome = 'waits'

@@ -5,6 +5,7 @@ import {
   type ClientRequest,
   type ClientResponse,
   type ClockSample,
+  type Code,
   encodeValue,
   type Failure,
   NO_USAGE,
@@ -295,4 +296,15 @@ export function altered(event: OrderedEvent, members: Partial<OrderedEvent>): Or
     end: (response) => event.end(response),
     ...members
   }
+}
+
+/** The event, with this code in every version that it writes. */
+export function withCode(event: OrderedEvent, code: Code): OrderedEvent {
+  return altered(event, {
+    commit: ({ edits, ...rest }) =>
+      event.commit({
+        ...rest,
+        edits: edits.map((edit) => ({ ...edit, content: edit.content && { ...edit.content, code } }))
+      })
+  })
 }

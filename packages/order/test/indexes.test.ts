@@ -16,7 +16,7 @@ import {
 } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '../src/indexes/format.ts'
 import type { OrderOptions } from '../src/options.ts'
-import { altered, Cluster, NODES, run } from './cluster.ts'
+import { Cluster, NODES, run, withCode } from './cluster.ts'
 
 const SCORES: IndexDefinition = { key: ['score'] }
 const id = indexId('player', SCORES)
@@ -27,16 +27,7 @@ const code = { source, hash: sha256(source), handlers: [] }
 
 function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
   const cluster = new Cluster(options, nodes)
-  cluster.run = (event) =>
-    run(
-      altered(event, {
-        commit: ({ edits, ...rest }) =>
-          event.commit({
-            ...rest,
-            edits: edits.map((edit) => ({ ...edit, content: { ...edit.content!, code } }))
-          })
-      })
-    )
+  cluster.run = (event) => run(withCode(event, code))
   const declare = (isDeclared: boolean): void => {
     const wanted = { className: 'player', definition: SCORES, declared: new Map() }
     const revision = (cluster.indexes?.revision ?? 0) + 1

@@ -325,23 +325,8 @@ export class Machine {
     const repeatable =
       asked === 0 && !request.cache && !running.rows.isUsed && isRepeatable(interpreter, request)
     const hasReadClock = asked > 0 && (running.hasReadClock || this.#instance.host.clockRead)
-    const { decision, frame, stateChanged, stored, localChanged } = results(
-      interpreter,
-      meter,
-      verdict,
-      running,
-      untouched
-    )
-    const part = {
-      decision,
-      frame,
-      stateChanged,
-      stored,
-      localChanged,
-      repeatable,
-      hasReadClock,
-      rows: running.rows.last
-    }
+    const output = results(interpreter, meter, verdict, running, untouched)
+    const part = Object.assign(output, { repeatable, hasReadClock, rows: running.rows.last })
     if (part.stateChanged && request.isStored) this.#states.replaced()
     if (request.cache) this.#keepHeap(running.program, request.cache)
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)

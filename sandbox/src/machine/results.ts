@@ -95,8 +95,7 @@ class Writer {
 
   /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
   state(state: Pointer, object: Uint8Array, ofAnyKind: boolean): Uint8Array {
-    const names = STATE_NAMES
-    const bytes = this.#serialised(state, names)
+    const bytes = this.#serialised(state, STATE_NAMES)
     const created = CREATING_EVENTS.has(this.#running.request.type)
     // An instance may have the same bytes as the plain object that it has replaced.
     this.#refuseLosses(state, STATE)
@@ -110,7 +109,7 @@ class Writer {
       this.stored = translated.cbor
       return translated.message
     }
-    this.#checked(state, bytes, names, ofAnyKind)
+    this.#checked(state, bytes, STATE_NAMES, ofAnyKind)
     try {
       return created || stateChanged(object, bytes) ? bytes : NOTHING
     } catch (error) {

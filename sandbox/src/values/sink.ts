@@ -88,7 +88,7 @@ function isWide(text: string): boolean {
 
 /**
  * Allocates uninitialised bytes, which the caller must fill. Small allocations share a pool, because a separate buffer would cost each
- * message about 0.9 µs, and as much again to collect.
+ * message about 0.9 µs, and as much again to collect. It is not the model's pool, whose slabs a log keeps for seconds.
  */
 export function allocate(length: number): Uint8Array<ArrayBuffer> {
   if (length > POOL_BYTES / 8) return new Uint8Array(length)

@@ -442,7 +442,7 @@ function eventOf(
 
 const HIDDEN_OF_CALLER: ReadonlySet<string> = new Set<keyof Caller>(['depth', 'proof', 'attempt', 'login'])
 
-/** A rest element would say the same, but takes ten times as long. */
+/** A rest element would say the same, but V8 has no fast path for it. */
 function shownOf(caller: Caller): Mutable<NonNullable<SandboxEvent['caller']>> {
   const shown: Record<string, unknown> = {}
   for (const name in caller) if (!HIDDEN_OF_CALLER.has(name)) shown[name] = caller[name as keyof Caller]
