@@ -304,7 +304,7 @@ export function withCode(event: OrderedEvent, code: Code): OrderedEvent {
     commit: ({ edits, ...rest }) =>
       event.commit({
         ...rest,
-        edits: edits.map((edit) => ({ ...edit, content: edit.content && { ...edit.content, code } }))
+        edits: edits.map((edit) => ({ ...edit, content: { ...edit.content!, code } }))
       })
   })
 }
