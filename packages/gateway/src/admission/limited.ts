@@ -4,17 +4,12 @@ import { type ParsedValues, valuesOf } from './sizes.ts'
 import type { Visits } from './visits.ts'
 
 export function limited(route: Route, parsed: ParsedValues, visits: Visits): Route {
-  const answer = (call: Call): Answer | Promise<Answer> => {
-    const values = valuesOf(route, call)
-    return visits.serve(
-      route.isJoin ? { ...call, meter: visits.meterOf(call) } : call,
-      values,
-      (admitted) => {
-        const release = parsed.hold(call.address, values)
-        return release === undefined ? route.answer(admitted) : answerThen(route, admitted, release)
-      }
-    )
+  const run = (call: Call): Answer | Promise<Answer> => {
+    const release = parsed.hold(call.address, valuesOf(route, call))
+    return release === undefined ? route.answer(call) : answerThen(route, call, release)
   }
+  const answer = (call: Call): Answer | Promise<Answer> =>
+    visits.serve(route.isJoin ? { ...call, meter: visits.meterOf(call) } : call, valuesOf(route, call), run)
   return { ...route, answer }
 }
 

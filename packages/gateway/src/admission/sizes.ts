@@ -4,7 +4,7 @@
 //   values in the body      the route's limit                                 VALUE_TOO_LARGE
 //   values of all requests  a quarter of the heap, shared by address          BUSY
 import { getHeapStatistics } from 'node:v8'
-import { Quota } from '@halley/model'
+import { Quota, type Source } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { Call, Route } from '../call.ts'
 import { sourceAt } from '../connections/connections.ts'
@@ -57,8 +57,11 @@ export class ParsedValues {
    * @throws HalleyError BUSY
    */
   hold(address: string | undefined, values: number): (() => void) | undefined {
-    if (values <= UNCHARGED_VALUES) return undefined
-    const [quota, source] = [this.#quota, sourceAt(address)]
+    return values <= UNCHARGED_VALUES ? undefined : this.#charge(sourceAt(address), values)
+  }
+
+  #charge(source: Source, values: number): () => void {
+    const quota = this.#quota
     // Any single request has to fit, however small the heap is.
     let bytes = Math.min(values * VALUE_HEAP_BYTES, Math.floor(0.75 * quota.allowed))
     const release = (): void => {

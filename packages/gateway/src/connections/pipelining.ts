@@ -1,6 +1,6 @@
 // Serves the requests of an HTTP connection one at a time. A client may pipeline many (RFC 9112, section 9.3.2). Node.js would start them
 // all at once, and keep every answer in memory until the client has read the earlier ones.
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { steadyMs } from '@halley/clock'
 import type { FastifyInstance } from 'fastify'
 import { GATEWAY_LIMITS } from '../limits.ts'
@@ -9,10 +9,10 @@ import type { Connection, Connections } from './connections.ts'
 /** The memory that Node.js uses for a queued request, in addition to its headers. */
 const REQUEST_BYTES = 4_096
 
-export function serveInOrder(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
+export function serveInOrder(app: FastifyInstance, connections: Connections): void {
   const begin = (connection: Connection, request: IncomingMessage, response: ServerResponse) => {
     try {
-      if (!connection.isClosed) serve(request, response)
+      if (!connection.isClosed) app.routing(request, response)
     } catch (error) {
       connections.fail(connection, error)
     }

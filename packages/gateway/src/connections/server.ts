@@ -31,6 +31,8 @@ export function createServer(
   setMaxIdleHTTPParsers(32)
   const http = {
     maxHeaderSize: headerBytes,
+    // shortcut.ts relies on strict line ends, whatever flags Node was started with.
+    insecureHTTPParser: false,
     headersTimeout: headersMs,
     connectionsCheckingInterval: slowCheckMs,
     IncomingMessage: Upgradable

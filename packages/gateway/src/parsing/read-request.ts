@@ -194,10 +194,12 @@ export function parseStrictJson(text: string, what: string): unknown {
   }
 }
 
+const NO_QUERY = Object.freeze({})
+
 /** The query parameters. Only those in the route's description are allowed, each at most once. */
 export function readQuery(call: Call): Record<string, string> {
+  if (call.query === '') return NO_QUERY
   const found: Record<string, string> = {}
-  if (call.query === '') return found
   const allowed = Object.keys(call.about.query ?? {})
   for (const part of call.query.split('&')) {
     if (part === '') continue

@@ -70,12 +70,15 @@ export function needOf(
 ): RequestNeed {
   if (about === undefined) return { right: 'none' }
   if (about.isForClass) return about
-  const has = (name: string) =>
-    query !== '' && about.query?.[name] !== undefined && new URLSearchParams(query).has(name)
+  const isWaiting = hasParameter(about, query, 'wait')
   // The trackers' keys and policy are objects, which a program's token must neither read nor change.
-  if (has('user') || isTrackers(params[0])) return { right: 'operate', isWaiting: has('wait') }
+  if (hasParameter(about, query, 'user') || isTrackers(params[0])) return { right: 'operate', isWaiting }
   const { right, isForVisitors } = about
-  return isForVisitors ? { right, isForVisitors, className: params[0], isWaiting: has('wait') } : about
+  return isForVisitors ? { right, isForVisitors, className: params[0], isWaiting } : about
+}
+
+function hasParameter(about: RouteDescription, query: string, name: string): boolean {
+  return query !== '' && about.query?.[name] !== undefined && new URLSearchParams(query).has(name)
 }
 
 /** @param key decoded or not */

@@ -149,24 +149,29 @@ export function runRights(call: Call, method: string): { readonly authorizeRun?:
 /** Tells the client that it may number its calls of this class (model/src/sessions.ts). */
 const SESSIONS = { 'halley-sessions': '1' }
 
-async function callMethod(classes: Classes, call: Call): Promise<Answer> {
+// Not `async`: V8 allocates the whole frame of such a function, which takes three times as much as `then`.
+function callMethod(classes: Classes, call: Call): Promise<Answer> {
   const [name = '', id = '', method = ''] = call.params
   checkCallable(method)
   const query = readQuery(call)
   const options = resultsAsJson(call, readCall(call, query))
   const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
   const joined = call.headers['halley-connection']
-  try {
-    const { value, revision, usage, coordinator } = await (joined === undefined
+  const result =
+    joined === undefined
       ? classes.call(name, id, method, args, options)
-      : roomsOf(call).find(`${name}/${id}`, String(joined)).call(method, args, options))
-    const body = { value: jsonWriterFor(call)(value), revision, usage, coordinator }
-    const mayNumber =
-      options.idempotencyKey !== undefined && revision !== undefined && classes.hasSessions?.()
-    return mayNumber ? { status: 200, headers: SESSIONS, body } : { status: 200, body }
-  } catch (error) {
-    throw shown(error, call)
-  }
+      : roomsOf(call).find(`${name}/${id}`, String(joined)).call(method, args, options)
+  return result.then(
+    ({ value, revision, usage, coordinator }) => {
+      const body = { value: jsonWriterFor(call)(value), revision, usage, coordinator }
+      const mayNumber =
+        options.idempotencyKey !== undefined && revision !== undefined && classes.hasSessions?.()
+      return mayNumber ? { status: 200, headers: SESSIONS, body } : { status: 200, body }
+    },
+    (error) => {
+      throw shown(error, call)
+    }
+  )
 }
 
 function roomsOf({ socket }: Call): JoinedRooms {
@@ -238,7 +243,8 @@ export function argumentsOf(json: unknown, query: Record<string, string>): reado
       'the arguments are a JSON array, such as [12] or [{"seat": 12}]'
     )
   const args = boxedFromJson(json) as (Value | undefined)[]
-  for (const index of query.undefined?.split(',') ?? []) {
+  if (query.undefined === undefined) return args
+  for (const index of query.undefined.split(',')) {
     if (!/^\d+$/.test(index) || args[Number(index)] !== null)
       throw new HalleyError(
         'ARGUMENTS_INVALID',

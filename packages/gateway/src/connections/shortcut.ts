@@ -1,0 +1,213 @@
+// Reads an HTTP connection in front of Node's parser, so that a repeated simple request can be served without it (adapters/fast-path.ts).
+// Node's objects for a request and its response take more memory than all that a node does for a call.
+//
+//   bytes ──► at the start of a request, with none in flight? ──► the fast path takes them ──► its answer
+//                    └── no ──► Node's parser ◄── it declines ◄──────┘
+//
+// The two readers must agree on where each request ends, or a part of one could be taken for another. So this file interprets no header
+// itself. It follows a request only if Node's parser has found its whole head at the start of a read, with a plain length. After anything
+// else, such as a chunked body or several requests in one read, Node gets all further bytes of the connection.
+import type { IncomingMessage, Server } from 'node:http'
+import type { Socket } from 'node:net'
+import { Server as TlsServer } from 'node:tls'
+import { steadyMs } from '@halley/clock'
+import { afterDisconnects, isGone } from '../event-loop.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import type { Connection, Connections } from './connections.ts'
+
+/** The fast path of one connection. */
+export interface Taker {
+  /** The length of the request that begins with these bytes, or 0 if it is not simple. */
+  measure(bytes: Buffer): number
+  /** Whether the request that was measured last changes something. */
+  readonly isWrite: boolean
+  /** Serves that request, which has to end in `answer`. Returns false if Node has to serve it after all. */
+  take(bytes: Buffer): boolean
+}
+
+export class Shortcuts {
+  readonly #bySocket = new WeakMap<Socket, Shortcut>()
+  readonly #open = new Set<Shortcut>()
+
+  constructor(server: Server, connections: Connections) {
+    server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
+      const connection: Connection | undefined = connections.of(socket)
+      if (connection === undefined) return
+      const shortcut = new Shortcut(socket, connection, connections)
+      this.#bySocket.set(socket, shortcut)
+      this.#open.add(shortcut)
+      socket.once('close', () => this.#open.delete(shortcut))
+    })
+    server.prependListener('request', (request) => this.of(request.socket)?.parsed(request))
+    server.prependListener('upgrade', (request) => this.of(request.socket)?.detach())
+    // Node takes a connection for idle while the fast path serves it.
+    server.on('timeout', (socket: Socket) => this.of(socket)?.isServing || socket.destroy())
+    const closeIdle = server.closeIdleConnections.bind(server)
+    server.closeIdleConnections = () => {
+      const answers = [...this.#open].flatMap((shortcut) => shortcut.answered() ?? [])
+      if (answers.length === 0) closeIdle()
+      else void Promise.all(answers).then(closeIdle)
+    }
+  }
+
+  of(socket: Socket): Shortcut | undefined {
+    return this.#bySocket.get(socket)
+  }
+}
+
+export class Shortcut {
+  taker: Taker | undefined
+  readonly socket: Socket
+  readonly connection: Connection
+  readonly #connections: Connections
+  readonly #parse: (bytes: Buffer) => void
+  /** The bytes that Node's last request still lacks. Infinite once that is unknown. */
+  #owed = 0
+  /** The requests that Node has found in the current read. */
+  #found = 0
+  #last: IncomingMessage | undefined
+  #lastHead: string | undefined
+  /** A write that waits to learn whether its client is gone, and its whole length. */
+  #held: Buffer | undefined
+  #heldLength = 0
+  #isServing = false
+  #gone: AbortController | undefined
+  #answered: PromiseWithResolvers<void> | undefined
+
+  constructor(socket: Socket, connection: Connection, connections: Connections) {
+    this.socket = socket
+    this.connection = connection
+    this.#connections = connections
+    // The HTTP server was the first to listen.
+    this.#parse = socket.listeners('data')[0] as (bytes: Buffer) => void
+    socket.prependListener('data', this.#read).off('data', this.#parse)
+    socket.once('close', () => {
+      this.#gone?.abort()
+      this.#end()
+    })
+  }
+
+  get isServing(): boolean {
+    return this.#isServing
+  }
+
+  /** Aborts if the client disconnects before it has the answer to the current request. */
+  readonly signal = (): AbortSignal => {
+    this.#gone ??= new AbortController()
+    return this.#gone.signal
+  }
+
+  parsed(request: IncomingMessage): void {
+    this.#found++
+    this.#last = this.#owed === 0 ? request : undefined
+  }
+
+  /** The request line and the headers as they arrived. Undefined if the connection cannot take the fast path. */
+  headOf(request: IncomingMessage): string | undefined {
+    return request === this.#last && Number.isFinite(this.#owed) ? this.#lastHead : undefined
+  }
+
+  /** The connection has become a WebSocket. */
+  detach(): void {
+    this.socket.off('data', this.#read)
+  }
+
+  /** Sends the answer to the request that the fast path has taken. @param isLast the connection is closed afterwards */
+  answer(text: string, isLast: boolean): void {
+    const { socket, connection } = this
+    if (!socket.writable) return this.#end()
+    if (text.length < GATEWAY_LIMITS.unchargedBytes && !isLast) {
+      socket.write(text)
+      return this.#end()
+    }
+    const bytes = Buffer.from(text)
+    this.#connections.hold(connection, bytes.length)
+    socket.write(bytes, () => {
+      this.#connections.hold(connection, -bytes.length)
+      if (isLast) socket.destroySoon()
+      this.#end()
+    })
+  }
+
+  /** Resolves when the request that is being served has ended. Undefined if there is none. */
+  answered(): Promise<void> | undefined {
+    if (this.#isServing) this.#answered ??= Promise.withResolvers()
+    return this.#answered?.promise
+  }
+
+  readonly #read = (bytes: Buffer): void => {
+    const { socket, connection, taker } = this
+    if (this.#isServing) return void socket.pause().unshift(bytes)
+    if (this.#held !== undefined) return this.#hold(Buffer.concat([this.#held, bytes]))
+    const isIdle = this.#owed === 0 && connection.requests === 0 && socket.writableLength === 0
+    const length = isIdle && taker !== undefined ? taker.measure(bytes) : 0
+    if (bytes.length > length) this.#forward(bytes)
+    else if (taker?.isWrite) {
+      this.#heldLength = length
+      this.#hold(bytes)
+      afterDisconnects(this.#release)
+    } else this.#offer(bytes)
+  }
+
+  /** A body that is written apart from its head often arrives during the wait. */
+  #hold(bytes: Buffer): void {
+    this.#held = bytes.length > this.#heldLength ? undefined : bytes
+    if (this.#held === undefined) this.#forward(bytes)
+  }
+
+  readonly #release = (): void => {
+    const bytes = this.#held
+    if (bytes === undefined) return
+    this.#held = undefined
+    if (isGone(this.socket)) this.socket.destroy()
+    // Node waits for the rest of the body, and the limits apply meanwhile.
+    else if (bytes.length < this.#heldLength) this.#forward(bytes)
+    else this.#offer(bytes)
+  }
+
+  #offer(bytes: Buffer): void {
+    this.#isServing = true
+    this.connection.requests++
+    try {
+      if (this.taker?.take(bytes)) return
+      this.#end()
+      this.#forward(bytes)
+    } catch (error) {
+      this.#connections.fail(this.connection, error)
+    }
+  }
+
+  #end(): void {
+    if (!this.#isServing) return
+    this.#isServing = false
+    this.#gone = undefined
+    this.connection.requests--
+    this.connection.lastMs = steadyMs()
+    this.#answered?.resolve()
+    this.#answered = undefined
+    if (this.socket.isPaused()) this.socket.resume()
+  }
+
+  #forward(bytes: Buffer): void {
+    this.#found = 0
+    if (this.#owed > 0) {
+      this.#owed = bytes.length > this.#owed ? Number.POSITIVE_INFINITY : this.#owed - bytes.length
+      return this.#parse(bytes)
+    }
+    // Node's parser skips empty lines in front of a request.
+    const headLength = (bytes[0] as number) > SPACE ? bytes.indexOf(END_OF_HEAD) + END_OF_HEAD.length : 0
+    const hasHead = headLength > END_OF_HEAD.length
+    const isShort = hasHead && headLength < GATEWAY_LIMITS.unchargedBytes
+    this.#lastHead = isShort ? bytes.toString('latin1', 0, headLength) : undefined
+    this.#parse(bytes)
+    const headers = this.#found === 1 && hasHead ? this.#last?.headers : undefined
+    const isPlain = headers !== undefined && headers['transfer-encoding'] === undefined
+    const owed = isPlain ? headLength + Number(headers['content-length'] ?? 0) - bytes.length : -1
+    this.#owed = owed >= 0 ? owed : Number.POSITIVE_INFINITY
+    // An idle connection must not keep large headers in memory.
+    if (!isShort) this.#last = undefined
+  }
+}
+
+const END_OF_HEAD = '\r\n\r\n'
+const SPACE = 0x20
