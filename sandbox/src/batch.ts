@@ -6,10 +6,19 @@
 // The state is never built as a value. It passes from event to event in QuickJS's format, and the machine adds its CBOR (translation/).
 // Only an unusual state, or one that is too large, goes through the general codecs, which also explain what is wrong with it.
 import { decodeBoxed, decodeValue, encodeValue, PLAIN_VALUE_BYTES } from '@halley/model'
-import type { Batch, Failed, Invocation, SandboxEvent, Stored, StoredOutcome, Waiting } from './contract.ts'
+import type {
+  Action,
+  Batch,
+  Failed,
+  Invocation,
+  SandboxEvent,
+  Stored,
+  StoredOutcome,
+  Waiting
+} from './contract.ts'
 import { BATCH, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
 import type { Running } from './machine/chains.ts'
-import { messageAt, withState } from './machine/frame.ts'
+import { messageAt, NO_STATE } from './machine/frame.ts'
 import { workOf } from './machine/in-turn.ts'
 import type { Decision, MachineReply, MachineRequest } from './machine/outcome.ts'
 import type { Attempts } from './pool/attempts.ts'
@@ -18,7 +27,7 @@ import { effectsOf, failure, lastRows, rejected, stateOf, undecodable } from './
 import { requestOf } from './request.ts'
 import type { RowChannel } from './rows.ts'
 import type { TranslationCache } from './translation/cache.ts'
-import { UNDEFINED, type Value } from './values/value.ts'
+import type { Value } from './values/value.ts'
 
 type EventRequest = Running['request']
 
@@ -58,6 +67,7 @@ export class BatchRun {
   #index = 0
   #work = 0
   #isOver = false
+  #next: Invocation | undefined
   /** The most events to send to a worker. A job that ends early lowers it, so that the same events are not sent over and over. */
   #window = Number.POSITIVE_INFINITY
 
@@ -188,16 +198,18 @@ export class BatchRun {
     const outcome = this.#outcome(reply, request)
     if (!this.#give(outcome) || !outcome.ok || !reply.ok) return false
     if (outcome.stored !== this.#state) {
-      const message = reply.stored && messageAt(reply.frame!, 0)
+      const isNeeded = this.#hasNext || this.#parts.translations.keeps(outcome.stored)
+      const message = isNeeded ? reply.stored && messageAt(reply.frame!, 0) : undefined
       this.#message = message?.length === 0 ? undefined : message
       this.#state = outcome.stored
     }
     if (outcome.localChanged) this.#local = outcome.local
-    this.#isOver = outcome.decision === 'accept' || outcome.actions.some(({ type }) => type === 'deleteSelf')
+    this.#isOver = outcome.decision === 'accept' || outcome.actions.some(isDeletion)
     return true
   }
 
   #give(outcome: StoredOutcome): boolean {
+    this.#next = undefined
     return this.#batch.take(outcome, this.#index++)
   }
 
@@ -220,7 +232,8 @@ export class BatchRun {
   }
 
   #invocation(): Invocation {
-    return new StoredInvocation(this.#batch, this.#index, this.#state, this.#local)
+    this.#next ??= new StoredInvocation(this.#batch, this.#index, this.#state, this.#local)
+    return this.#next
   }
 
   /** The request of the next event, with the state. @param attemptBytes see `requestOf` */
@@ -228,11 +241,8 @@ export class BatchRun {
     const state = this.#state
     if (state !== undefined && state.length <= MAXIMAL_LIMITS.stateBytes)
       this.#message ??= this.#parts.translations.messageOf(this.#object, state)
-    const message = this.#message
     try {
-      const request = this.#request(this.#index, message === undefined ? state : UNDEFINED, attemptBytes)
-      if (message !== undefined) request.frame = withState(request.frame, message)
-      return request
+      return this.#request(this.#invocation(), this.#message, attemptBytes)
     } catch (error) {
       return rejected(error)
     }
@@ -245,7 +255,10 @@ export class BatchRun {
     let work = this.#work + BATCH.stepsPerByte * first.frame.length
     for (let index = this.#index + 1; index < end && work < BATCH.steps && this.#message; index++) {
       try {
-        const request = this.#request(index, UNDEFINED)
+        const request = this.#request(
+          new StoredInvocation(this.#batch, index, undefined, this.#local),
+          NO_STATE
+        )
         // A job has rows, or has none.
         if ((request.rows === undefined) !== (first.rows === undefined)) break
         requests.push(request)
@@ -259,10 +272,15 @@ export class BatchRun {
     return requests
   }
 
-  /** @param state in CBOR, or UNDEFINED to leave its place in the frame empty */
-  #request(index: number, state: Uint8Array | typeof UNDEFINED | undefined, attemptBytes?: number) {
-    const invocation = new StoredInvocation(this.#batch, index, state, this.#local)
-    const request = requestOf(invocation, this.#hash, this.#limits, this.#parts.nextChain(), attemptBytes)
+  #request(invocation: Invocation, message: Uint8Array | undefined, attemptBytes?: number): EventRequest {
+    const request = requestOf(
+      invocation,
+      this.#hash,
+      this.#limits,
+      this.#parts.nextChain(),
+      attemptBytes,
+      message
+    )
     request.isStored = true
     request.boxesKeys = this.#batch.boxesKeys === true
     return request
@@ -274,6 +292,10 @@ export class BatchRun {
     if (cbor !== this.#batch.state && cbor !== undefined && message !== undefined)
       this.#parts.translations.keep(this.#object, { cbor, message })
   }
+}
+
+function isDeletion({ type }: Action): boolean {
+  return type === 'deleteSelf'
 }
 
 const LOSSES: ReadonlySet<string> = new Set(['WALL_CLOCK_EXCEEDED', 'SANDBOX_FAULT'])
@@ -289,9 +311,9 @@ class StoredInvocation implements Invocation {
   readonly key: Invocation['key']
   readonly node: Invocation['node']
   readonly boxesKeys: boolean | undefined
-  readonly #state: Value | undefined
+  readonly #state: Uint8Array | undefined
 
-  constructor(batch: Batch, index: number, state: Value | undefined, local: Value | undefined) {
+  constructor(batch: Batch, index: number, state: Uint8Array | undefined, local: Value | undefined) {
     const { event, rows } = batch.events[index]!
     this.code = batch.code
     this.name = batch.name
@@ -309,6 +331,6 @@ class StoredInvocation implements Invocation {
   get state(): Value | undefined {
     const state = this.#state
     const decode = this.boxesKeys ? decodeBoxed : decodeValue
-    return state instanceof Uint8Array ? decode(state, 'the state', PLAIN_VALUE_BYTES) : state
+    return state && decode(state, 'the state', PLAIN_VALUE_BYTES)
   }
 }

@@ -1,6 +1,6 @@
 // Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's caller gets (contract.ts), and enforces the
 // size limits. The counterpart of request.ts.
-import { decodeValue, ModelError, type Mutable, WARNING_PREFIX } from '@halley/model'
+import { decodeValue, ModelError, type Mutable, NO_ITEMS, WARNING_PREFIX } from '@halley/model'
 import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'
@@ -11,7 +11,9 @@ import { MODULE_NAME } from './machine/interpreter.ts'
 import type { Decision, EventType, InvocationError, MachineReply, MachineRequest } from './machine/outcome.ts'
 import { SourceMap, showOrigin } from './source-map.ts'
 import { itemToCbor } from './translation/to-cbor.ts'
+import { Cursor } from './values/cursor.ts'
 import { openMessage, ValueReader } from './values/decode.ts'
+import { TAG, VERSION } from './values/format.ts'
 import { outline } from './values/outline.ts'
 import { encodedSize } from './values/size.ts'
 import {
@@ -54,28 +56,82 @@ export function stateOf({ frame, stateChanged }: Done, invocation: Asked, limits
  * @param isStored whether the caller takes a large reply in CBOR, as `storedReply`
  * @throws ValueError, SizeError
  */
-export function effectsOf(
-  { decision, stateChanged, localChanged, repeatable, hasReadClock, handlers, usage, frame }: Done,
+export function effectsOf(done: Done, invocation: Asked, limits: Limits, isStored = false): Effects {
+  const { decision, stateChanged, localChanged, repeatable, hasReadClock, handlers, usage, frame } = done
+  const effects: Effects = {
+    ok: true,
+    decision,
+    stateChanged,
+    local: (invocation.local ?? {}) as PlainObject,
+    localChanged,
+    reply: undefined,
+    actions: NO_ITEMS,
+    repeatable,
+    handlers,
+    usage
+  }
+  if (hasReadClock) effects.hasReadClock = true
+  const { type } = invocation.event
+  if (frame === undefined) {
+    if (type === 'get') effects.reply = invocation.state ?? {}
+    return effects
+  }
+  // A timer or a refused event has no reply.
+  const isAnswered = decision !== 'refuse' && type !== 'timer'
+  const scalar = localChanged ? NOT_SCALAR : scalarReplyIn(frame, limits)
+  if (scalar === NOT_SCALAR) return withOutput(effects, frame, invocation, limits, isAnswered, isStored)
+  if (isAnswered) effects.reply = scalar
+  return effects
+}
+
+type Effects = Mutable<Omit<Finished, 'state'>>
+
+const NOT_SCALAR = Symbol('not scalar')
+
+/** How the second message begins if `local` is empty, and nothing has properties. */
+const WITHOUT_LOCAL = [VERSION, 0, TAG.array, 3, TAG.object, 0]
+
+/** Most handlers leave nothing but a short reply that is no object. Reading that needs no `ValueReader`. */
+function scalarReplyIn(frame: Uint8Array, { stateBytes }: Limits): Value | undefined | typeof NOT_SCALAR {
+  const secondAt = endOfMessage(frame, 0)
+  const isShort = 10 * (frame.length - secondAt) <= stateBytes
+  if (!isShort || endOfMessage(frame, secondAt) !== frame.length || frame.at(-1) !== TAG.undefined)
+    return NOT_SCALAR
+  const cursor = new Cursor(frame, secondAt + 4)
+  for (const byte of WITHOUT_LOCAL) if (cursor.byte() !== byte) return NOT_SCALAR
+  const reply = scalarAt(cursor)
+  return cursor.at === frame.length - 1 ? reply : NOT_SCALAR
+}
+
+/** The machine has checked that a text is well-formed. */
+function scalarAt(cursor: Cursor): Value | undefined | typeof NOT_SCALAR {
+  switch (cursor.byte()) {
+    case TAG.undefined:
+      return undefined
+    case TAG.null:
+      return null
+    case TAG.false:
+      return false
+    case TAG.true:
+      return true
+    case TAG.integer:
+      return cursor.integer()
+    case TAG.text:
+      return cursor.text()
+    default:
+      return NOT_SCALAR
+  }
+}
+
+/** Adds `local`, the reply and the actions. */
+function withOutput(
+  effects: Effects,
+  frame: Uint8Array,
   invocation: Asked,
   { stateBytes }: Limits,
-  isStored = false
-): Omit<Finished, 'state'> {
-  const given = (invocation.local ?? {}) as PlainObject
-  if (frame === undefined) {
-    const reply = invocation.event.type === 'get' ? (invocation.state ?? {}) : undefined
-    return {
-      ok: true,
-      decision,
-      stateChanged,
-      local: given,
-      localChanged,
-      reply,
-      actions: [],
-      repeatable,
-      handlers,
-      usage
-    }
-  }
+  isAnswered: boolean,
+  isStored: boolean
+): Effects {
   const secondAt = endOfMessage(frame, 0)
   const copiesAt = endOfMessage(frame, secondAt)
   const second = messageAt(frame, secondAt)
@@ -85,8 +141,6 @@ export function effectsOf(
     copiesAt === frame.length ? NO_COPIES : new Copies(frame.subarray(copiesAt), invocation.boxesKeys)
   const local = within(reader, 'local', stateBytes, localSize, invocation) as PlainObject
   const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, replySize, invocation)
-  // A timer or a refused event has no reply.
-  const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
   const mayBeLarge = second.length > SMALL_MESSAGE_BYTES
   const storedReply =
     isStored && isAnswered && mayBeLarge && message.length <= 3
@@ -101,19 +155,9 @@ export function effectsOf(
   for (const warning of copies.warnings) actions.push({ type: 'log', text: WARNING_PREFIX + warning })
   // The data of `comet.answer`.
   if (message.length > 3) answer = copies.resolve(readReply(reader), readReply)
-  const effects: Mutable<Omit<Finished, 'state'>> = {
-    ok: true,
-    decision,
-    stateChanged,
-    local: localChanged ? local : given,
-    localChanged,
-    reply: isAnswered ? answer : undefined,
-    actions: decision === 'refuse' ? actions.filter(({ type }) => type === 'log') : actions,
-    repeatable,
-    handlers,
-    usage
-  }
-  if (hasReadClock) effects.hasReadClock = true
+  if (effects.localChanged) effects.local = local
+  if (isAnswered) effects.reply = answer
+  effects.actions = effects.decision === 'refuse' ? actions.filter(({ type }) => type === 'log') : actions
   if (storedReply === undefined) return effects
   const get = () => decodeValue(storedReply, 'the reply', storedReply.length)
   return Object.defineProperties(effects, {

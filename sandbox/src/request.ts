@@ -9,10 +9,9 @@ import { type Limits, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
 import type { Running } from './machine/chains.ts'
 import { joinMessages } from './machine/frame.ts'
 import { CREATING_EVENTS, PURE_EVENTS } from './machine/handlers.ts'
-import type { MachineRequest } from './machine/outcome.ts'
 import { EVENT_TYPES } from './pool/jobs.ts'
 import { rowChannel } from './rows.ts'
-import { encode, encodeParts, type Part } from './values/encode.ts'
+import { encode, encodeParts, type Messages, type Part } from './values/encode.ts'
 import { allocate } from './values/sink.ts'
 import { encodedSize } from './values/size.ts'
 import { isPlainObject, SizeError, ValueError } from './values/value.ts'
@@ -63,8 +62,12 @@ function seedOf(seed: string): bigint {
     low = Math.imul(low ^ unit, 0x01000193)
     high = Math.imul(high ^ unit, 0x85ebca6b) ^ (high >>> 13)
   }
-  return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)
+  HALVES.setInt32(0, high)
+  HALVES.setInt32(4, low)
+  return HALVES.getBigUint64(0)
 }
+
+const HALVES = new DataView(new ArrayBuffer(8))
 
 /** A batch completes its requests afterwards. */
 type Draft = { -readonly [Field in keyof Running['request']]: Running['request'][Field] }
@@ -72,6 +75,7 @@ type Draft = { -readonly [Field in keyof Running['request']]: Running['request']
 /**
  * @param attemptBytes if it runs in the caller's thread: the most that each part may take. Coordinates are then encoded only if the
  * handler asks for them
+ * @param stateMessage `[state]`, if the state is encoded already
  * @throws ValueError, SizeError when a part is larger than it may be, and RangeError for an unknown event
  */
 export function requestOf(
@@ -79,22 +83,29 @@ export function requestOf(
   hash: string,
   limits: RunLimits,
   chain: number,
-  attemptBytes?: number
+  attemptBytes?: number,
+  stateMessage?: Uint8Array
 ): Draft {
-  const { code, event } = invocation
-  const { type, time } = event
+  const { code, event, node } = invocation
+  const { type, time, seed } = event
   if (!EVENT_TYPES.includes(type)) throw new RangeError(`there is no event of type ${type}`)
-  const { frame, coordinates } = encodeInvocation(invocation, limits, attemptBytes)
-  const rows = invocation.rows && rowChannel(invocation.rows)
+  const maxBytes = Math.min(attemptBytes ?? limits.stateBytes, limits.stateBytes)
+  // What an object has stored may be above the current limit, which may have been lowered since.
+  const storedBytes = attemptBytes ?? MAXIMAL_LIMITS.stateBytes
+  const messages = encode(writeInvocation, { invocation, stateMessage, maxBytes, storedBytes })
+  // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
+  const place = ARGUMENTS[type].includes(CALLER) ? event.caller?.coordinates : undefined
+  const coordinates = encodeCoordinates.bind(undefined, place, node?.coordinates, seed, maxBytes)
+  const isLazy = attemptBytes !== undefined && hasStandardShape(place) && hasStandardShape(node?.coordinates)
   return {
     code,
     hash,
     type,
-    frame,
-    coordinates,
-    rows,
+    frame: isLazy ? messages : concatenated(messages, coordinates()),
+    coordinates: isLazy ? coordinates : undefined,
+    rows: invocation.rows && rowChannel(invocation.rows),
     time,
-    seed: seedOf(event.seed),
+    seed: seedOf(seed),
     limits,
     chain,
     address: event.caller?.address,
@@ -103,61 +114,69 @@ export function requestOf(
   }
 }
 
-function encodeInvocation(
-  invocation: Invocation,
-  { stateBytes }: Limits,
-  attemptBytes: number | undefined
-): Pick<MachineRequest, 'frame' | 'coordinates'> {
-  const isAttempt = attemptBytes !== undefined
-  const maxBytes = Math.min(attemptBytes ?? stateBytes, stateBytes)
-  // What an object has stored may be above the current limit, which may have been lowered since.
-  const stored = attemptBytes ?? MAXIMAL_LIMITS.stateBytes
-  const { event, state, local = EMPTY, withholdLocal = false, key, node } = invocation
+interface Input {
+  readonly invocation: Invocation
+  readonly stateMessage: Uint8Array | undefined
+  /** The most that a part may take, and one that the object has stored. */
+  readonly maxBytes: number
+  readonly storedBytes: number
+}
+
+function writeInvocation(
+  messages: Messages,
+  { invocation, stateMessage, maxBytes, storedBytes }: Input
+): void {
+  const { event, local = EMPTY, withholdLocal = false, key, node } = invocation
+  const { type } = event
+  const state = stateMessage === undefined ? invocation.state : undefined
   if (state !== undefined && !isPlainObject(state)) throw new ValueError('the state', 'is not a plain object')
   if (!isPlainObject(local)) throw new ValueError('local', 'is not a plain object')
   // The time travels outside the frame, so that the frame does not vary with it.
   if (!Number.isFinite(event.time)) throw new ValueError('the time', `is ${event.time}`)
-  const overlaid = CREATING_EVENTS.has(event.type)
-  const both = argumentsOf(event)
-  const first = both[0]
-  const second = both[1]
-  const passesCaller = first.name === CALLER || second.name === CALLER
-  const firstBytes = 10 * (event.type === 'merge' || event.type === 'upgrade' ? stored : maxBytes)
-  const frame = encode((messages) => {
-    messages.begin(3)
-    messages.part('the state', state ?? (overlaid ? undefined : EMPTY), stored)
-    messages.part("the node's id", node?.id ?? '', maxBytes)
-    messages.part("the node's address", node?.address ?? '', maxBytes)
-    messages.end()
-    messages.begin(7)
-    messages.part('local', withholdLocal ? EMPTY : local, stored)
-    messages.part(first.name, first.value, firstBytes, first.without, first.wrapping)
-    messages.part(second.name, second.value, maxBytes, second.without, second.wrapping)
-    messages.part('pure', PURE_EVENTS.has(event.type), maxBytes)
-    messages.part("the caller's index", first.name === CALLER ? 1 : 2, maxBytes)
-    messages.part('withheld', withholdLocal, maxBytes)
-    messages.part('the key', key ?? '', maxBytes)
-    messages.end()
-  })
-  // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
-  const places = [passesCaller ? event.caller?.coordinates : undefined, node?.coordinates]
-  if (isAttempt && places.every(hasStandardShape))
-    return { frame, coordinates: () => encodeCoordinates(places, event.seed, maxBytes) }
-  const coordinates = encodeCoordinates(places, event.seed, maxBytes)
-  const whole = allocate(frame.length + coordinates.length)
-  whole.set(frame)
-  whole.set(coordinates, frame.length)
-  return { frame: whole }
+  messages.begin(3)
+  if (stateMessage === undefined)
+    messages.part('the state', state ?? (CREATING_EVENTS.has(type) ? undefined : EMPTY), storedBytes)
+  messages.part("the node's id", node?.id ?? '', maxBytes)
+  messages.part("the node's address", node?.address ?? '', maxBytes)
+  if (stateMessage === undefined) messages.end()
+  else messages.endAfter(stateMessage)
+  const [first, second] = ARGUMENTS[type]
+  messages.begin(7)
+  messages.part('local', withholdLocal ? EMPTY : local, storedBytes)
+  writeArgument(
+    messages,
+    first,
+    event,
+    10 * (type === 'merge' || type === 'upgrade' ? storedBytes : maxBytes)
+  )
+  writeArgument(messages, second, event, maxBytes)
+  messages.part('pure', PURE_EVENTS.has(type), maxBytes)
+  messages.part("the caller's index", first === CALLER ? 1 : 2, maxBytes)
+  messages.part('withheld', withholdLocal, maxBytes)
+  messages.part('the key', key ?? '', maxBytes)
+  messages.end()
+}
+
+function writeArgument(messages: Messages, argument: Argument, event: SandboxEvent, maxBytes: number): void {
+  const { name, field, without, wrapping } = argument
+  messages.part(name, field && event[field], maxBytes, without, wrapping)
+}
+
+function concatenated(first: Uint8Array, second: Uint8Array): Uint8Array {
+  const whole = allocate(first.length + second.length)
+  whole.set(first)
+  whole.set(second, first.length)
+  return whole
 }
 
 const EMPTY = Object.freeze({})
 
 function encodeCoordinates(
-  places: readonly (Coordinates | undefined)[],
+  caller: Coordinates | undefined,
+  node: Coordinates | undefined,
   seed: string,
   maxBytes: number
 ): Uint8Array {
-  const [caller, node] = places
   return encodeParts([
     { name: "the caller's coordinates", value: caller, maxBytes },
     { name: "the node's coordinates", value: node, maxBytes },
@@ -168,7 +187,8 @@ function encodeCoordinates(
 /** Whether the coordinates have the standard shape, which always encodes successfully. */
 function hasStandardShape(place: Coordinates | undefined): boolean {
   if (place === undefined) return true
-  if (!isPlainObject(place) || Object.keys(place).length !== 3) return false
+  if (!isPlainObject(place)) return false
+  for (const name in place) if (name !== 'vector' && name !== 'height' && name !== 'error') return false
   const { vector, height, error } = place
   return (
     Array.isArray(vector) &&
@@ -181,31 +201,26 @@ function hasStandardShape(place: Coordinates | undefined): boolean {
 
 const MAX_AXES = 16
 
-type Argument = Omit<Part, 'maxBytes'>
+/** An argument of a handler, and the field of the event that has it. */
+interface Argument extends Omit<Part, 'value' | 'maxBytes'> {
+  readonly field?: keyof SandboxEvent
+}
 
-const CALLER = 'the caller'
-const NONE: Argument = { name: 'an argument', value: undefined }
+const CALLER: Argument = { name: 'the caller', field: 'caller', without: 'coordinates', wrapping: 1 }
+const INCOMING: Argument = { name: 'the incoming value', field: 'incoming' }
+const NONE: Argument = { name: 'an argument' }
 
-function argumentsOf(event: SandboxEvent): readonly [Argument, Argument] {
-  const caller = { name: CALLER, value: event.caller, without: 'coordinates', wrapping: 1 }
-  switch (event.type) {
-    case 'update':
-    case 'upgrade':
-    case 'message':
-      return [{ name: 'the incoming value', value: event.incoming }, caller]
-    case 'answer':
-      return [{ name: 'the answer', value: event.incoming, wrapping: 2 }, NONE]
-    case 'validate':
-      return [{ name: 'the entry', value: event.incoming, wrapping: 1 }, NONE]
-    case 'timer':
-      return [{ name: 'the timer', value: event.timer }, NONE]
-    case 'merge':
-      return [{ name: 'the siblings', value: event.siblings, wrapping: 2 }, NONE]
-    case 'select':
-      return [{ name: 'the neighbors', value: event.neighbors }, NONE]
-    case 'load':
-      return [NONE, NONE]
-    default:
-      return [caller, NONE]
-  }
+const ARGUMENTS: Readonly<Record<SandboxEvent['type'], readonly [Argument, Argument]>> = {
+  get: [CALLER, NONE],
+  put: [CALLER, NONE],
+  delete: [CALLER, NONE],
+  update: [INCOMING, CALLER],
+  upgrade: [INCOMING, CALLER],
+  message: [INCOMING, CALLER],
+  answer: [{ name: 'the answer', field: 'incoming', wrapping: 2 }, NONE],
+  validate: [{ name: 'the entry', field: 'incoming', wrapping: 1 }, NONE],
+  timer: [{ name: 'the timer', field: 'timer' }, NONE],
+  merge: [{ name: 'the siblings', field: 'siblings', wrapping: 2 }, NONE],
+  select: [{ name: 'the neighbors', field: 'neighbors' }, NONE],
+  load: [NONE, NONE]
 }

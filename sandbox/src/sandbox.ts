@@ -142,8 +142,9 @@ class MeteredSandbox implements Sandbox, BatchParts {
 
   run(batch: Batch): undefined | Promise<void> {
     const limits = this.#limits.of(batch.limits, batch.isDeployed)
-    const [ready, parts] = batch.cache && batch.isDeployed ? this.#caches.prepare(batch, this) : [batch, this]
-    return new BatchRun(ready, parts, this.#hashes.of(batch.code), limits).run()
+    const hash = this.#hashes.of(batch.code)
+    if (!(batch.cache && batch.isDeployed)) return new BatchRun(batch, this, hash, limits).run()
+    return new BatchRun(...this.#caches.prepare(batch, this), hash, limits).run()
   }
 
   resume(name: string, results: readonly CallResult[]): Promise<Outcome> {

@@ -4,9 +4,10 @@
 // The client shares this file, because users sign the marked arguments.
 
 /** Marks the undefined arguments. */
-export function markUndefined<T>(args: readonly (T | undefined)[]): (T | Mark)[] {
-  // Spreading turns the holes of a sparse array into `undefined`.
-  return [...args].map((arg) =>
+export function markUndefined<T>(args: readonly (T | undefined)[]): readonly (T | Mark)[] {
+  // Unlike most methods of arrays, these two take the holes of a sparse array for `undefined`.
+  if (!args.includes(undefined) && !hasMarks(args)) return args as readonly T[]
+  return Array.from(args, (arg) =>
     arg === undefined ? { $undefined: true } : isMark(arg) ? { $undefined: arg } : arg
   )
 }
@@ -25,6 +26,11 @@ type Mark = { readonly $undefined: true | Mark }
 
 /** No value is nested this deeply, and an argument may contain itself. */
 const LEVELS = 100
+
+export function hasMarks(args: readonly unknown[]): boolean {
+  for (const arg of args) if (isMark(arg)) return true
+  return false
+}
 
 function isMark(arg: unknown, level = 0): arg is Mark {
   if (typeof arg !== 'object' || arg === null || !Object.hasOwn(arg, '$undefined') || level > LEVELS)

@@ -34,8 +34,10 @@ export const NO_ATTACHMENTS: Attachments = { get: () => undefined, scan: () => [
 
 /** The UTF-8 bytes of a text, as a part of a name. */
 export function textKey(text: string): string {
-  return /^\p{ASCII}*$/u.test(text) ? text : Buffer.from(text).toString('latin1')
+  return ASCII.test(text) ? text : Buffer.from(text).toString('latin1')
 }
+
+const ASCII = /^\p{ASCII}*$/u
 
 export function keyText(key: string): string {
   return Buffer.from(key, 'latin1').toString()
@@ -67,8 +69,9 @@ export function resized(totals: Totals, name: string, from?: number, to?: number
 /** Changes that are not stored yet, in the order of their names. */
 export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
   readonly #items = new Map<string, Item>()
-  #sorted: string[] = []
-  /** Names that are not in `#sorted` yet. Most changes are never scanned, so they are sorted in on demand. */
+  /** Undefined until the first scan. Most changes are never scanned. */
+  #sorted: string[] | undefined
+  /** Names that are not in `#sorted` yet. */
   #added: string[] = []
 
   get(name: string): Item | undefined {
@@ -76,7 +79,7 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
   }
 
   set(name: string, item: Item): void {
-    if (!this.#items.has(name)) this.#added.push(name)
+    if (this.#sorted !== undefined && !this.#items.has(name)) this.#added.push(name)
     this.#items.set(name, item)
   }
 
@@ -85,16 +88,16 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
   }
 
   drop(isDone: (item: Item) => boolean): void {
-    for (const [name, item] of this.#items) if (isDone(item)) this.#items.delete(name)
-    this.#sorted = this.#sorted.filter((name) => this.#items.has(name))
-    this.#added = this.#added.filter((name) => this.#items.has(name))
+    this.#items.forEach((item, name, items) => void (isDone(item) && items.delete(name)))
+    const isLeft = (name: string): boolean => this.#items.has(name)
+    this.#sorted = this.#sorted?.filter(isLeft)
+    this.#added = this.#added.filter(isLeft)
   }
 
   /** A scan of the stored pairs in the span, with the changes applied. */
   *over(stored: Iterable<Attachment>, { after, before, reverse }: Span): Iterable<Attachment> {
-    if (this.#added.length > MAX_INSERTED) this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
-    for (const name of this.#added.splice(0)) this.#sorted.splice(this.#countBelow(name), 0, name)
-    const changedNames = this.#sorted.slice(this.#countBelow(`${after}\0`), this.#countBelow(before))
+    const sorted = this.#sort()
+    const changedNames = sorted.slice(countBelow(sorted, `${after}\0`), countBelow(sorted, before))
     if (reverse) changedNames.reverse()
     const precedesOrEquals = (name: string | undefined, next: string): boolean =>
       name !== undefined && (reverse ? name >= next : name <= next)
@@ -112,15 +115,22 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
     return value ? [[name, value]] : []
   }
 
-  #countBelow(name: string): number {
-    let [low, high] = [0, this.#sorted.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if ((this.#sorted[middle] as string) < name) low = middle + 1
-      else high = middle
-    }
-    return low
+  #sort(): readonly string[] {
+    this.#sorted ??= [...this.#items.keys()].sort()
+    if (this.#added.length > MAX_INSERTED) this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
+    for (const name of this.#added.splice(0)) this.#sorted.splice(countBelow(this.#sorted, name), 0, name)
+    return this.#sorted
   }
+}
+
+function countBelow(sorted: readonly string[], name: string): number {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if ((sorted[middle] as string) < name) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
 /** Up to this many names are inserted one by one. Sorting is faster for more. */

@@ -34,8 +34,10 @@ export const CLASS_BYTES = 1024 * 1024
 /** The same in a private cluster. */
 export const DEPLOYED_CLASS_BYTES = 4 * CLASS_BYTES
 
+const CLASS_NAME = /^[a-z][\w-]{0,63}$/i
+
 export function isClassName(name: unknown): name is string {
-  return typeof name === 'string' && /^[a-z][\w-]{0,63}$/i.test(name)
+  return typeof name === 'string' && CLASS_NAME.test(name)
 }
 
 /** @throws ModelError REQUEST_INVALID */

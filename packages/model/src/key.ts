@@ -5,6 +5,9 @@ import { KEY_BYTES } from './limits.ts'
 
 export type Key = string
 
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
+const CONTROL = /[\u0000-\u001f\u007f]/
+
 /**
  * Checks a key.
  * @throws ModelError KEY_INVALID for an empty or over-long key, or one with a control character or a lone surrogate
@@ -17,8 +20,7 @@ export function parseKey(text: unknown): Key {
       `the key has ${keyBytes(text.slice(0, 4 * KEY_BYTES)).length} bytes; at most ${KEY_BYTES} are allowed`
     )
   }
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-  if (/[\u0000-\u001f\u007f]/.test(text)) throw invalid('a key has no control characters')
+  if (CONTROL.test(text)) throw invalid('a key has no control characters')
   if (!text.isWellFormed()) throw invalid('a key is well-formed Unicode (no lone surrogates)')
   return text
 }

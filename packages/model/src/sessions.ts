@@ -5,7 +5,9 @@
 //
 //   5e551015-SESSION-NUMBER-DISTANCE      32 random digits, and two numbers; all in hex. The mark is NUMBER minus DISTANCE
 
-const ID = /^5e551015-([0-9a-f]{32})-([0-9a-f]{1,12})-([0-9a-f]{1,12})$/
+const PREFIX = '5e551015-'
+const SESSION_END = PREFIX.length + 32
+const ID = /^5e551015-[0-9a-f]{32}-[0-9a-f]{1,12}-[0-9a-f]{1,12}$/
 
 export interface Numbered {
   readonly session: string
@@ -15,10 +17,23 @@ export interface Numbered {
 
 /** Undefined for an ordinary id. */
 export function parseNumbered(id: string): Numbered | undefined {
-  const parts = ID.exec(id)
-  if (parts === null) return undefined
-  const number = Number.parseInt(parts[2] as string, 16)
-  return { session: parts[1] as string, number, mark: number - Number.parseInt(parts[3] as string, 16) }
+  if (!ID.test(id)) return undefined
+  const dash = id.indexOf('-', SESSION_END + 1)
+  const number = hexIn(id, SESSION_END + 1, dash)
+  return {
+    session: id.slice(PREFIX.length, SESSION_END),
+    number,
+    mark: number - hexIn(id, dash + 1, id.length)
+  }
+}
+
+function hexIn(text: string, start: number, end: number): number {
+  let number = 0
+  for (let at = start; at < end; at++) {
+    const code = text.charCodeAt(at)
+    number = 16 * number + code - (code < 0x61 ? 0x30 : 0x57)
+  }
+  return number
 }
 
 export class Numbering {
@@ -30,7 +45,7 @@ export class Numbering {
 
   /** @param session 32 hex digits that nobody else can guess */
   constructor(session: string) {
-    this.#prefix = `5e551015-${session}-`
+    this.#prefix = `${PREFIX}${session}-`
   }
 
   /** `finish` has to be called with the number once the sender waits for no attempt, and will make no further one. */
@@ -43,6 +58,6 @@ export class Numbering {
     if (number > this.#mark) this.#finished.add(number)
     if (number !== this.#mark) return
     do this.#mark++
-    while (this.#finished.delete(this.#mark))
+    while (this.#finished.size > 0 && this.#finished.delete(this.#mark))
   }
 }

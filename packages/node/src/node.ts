@@ -263,9 +263,7 @@ export class Node {
     const bothOrigins = {
       start: (id: number, request: ClientRequest, caller: Caller) =>
         isOwned(request.key) && request.op !== 'inspect'
-          ? this.#replication
-              .owned(this.#now)
-              .start(request, caller.address, (response) => this.#answered(id, response))
+          ? this.#startOwned(id, request, caller)
           : (isOrdered(request.key) ? ordered : origin).start(id, request, caller),
       abandon: (id: number) => {
         origin.abandon(id)
@@ -565,6 +563,10 @@ export class Node {
     if (!('code' in caller)) return this.#watchers.watch(id, request, caller, seen, this.#now)
     const response = { ok: false, failure: caller } as const
     this.#emit({ type: 'client.changed', id, seen: { context: {}, response, isRefused: true } })
+  }
+
+  #startOwned(id: number, request: Exclude<ClientRequest, { op: 'inspect' }>, { address }: Caller): void {
+    this.#replication.owned(this.#now).start(request, address, (response) => this.#answered(id, response))
   }
 
   /** The origin has the response to a request of a handler, a watcher or a client. */

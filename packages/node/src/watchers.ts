@@ -226,7 +226,11 @@ export class Watchers {
     if (get === undefined) return false
     this.#now = now
     this.#gets.delete(id)
-    const { watched, watcher, order, known } = get
+    this.#take(get, response, now)
+    return true
+  }
+
+  #take({ watched, watcher, order, known }: Get, response: ClientResponse, now: Millis): void {
     const isOutage = !response.ok && isTemporary(response.failure.code)
     const ranNoHandler = response.ok && response.usage.instructions === 0
     watched.gets--
@@ -250,7 +254,6 @@ export class Watchers {
     }
     this.#lingerIfIdle(watched)
     this.#advance(watched)
-    return true
   }
 
   deadline(): Deadline | undefined {

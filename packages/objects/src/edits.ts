@@ -50,7 +50,8 @@ export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded)
 
 /** A copy of the version without its dot and its timers. A rest element would say the same, but V8 has no fast path for it. */
 function contentOf(version: Sibling): Mutable<Content> {
-  const content: Record<string, unknown> = {}
+  const { kind, born, writtenAt, state } = version
+  const content: Record<string, unknown> = { kind, born, writtenAt, state }
   for (const name in version)
     if (name !== 'dot' && name !== 'timers') content[name] = version[name as keyof Sibling]
   return content as unknown as Content
@@ -117,8 +118,13 @@ export function contextAfter(
   dots: readonly Dot[]
 ): VersionVector {
   const context = dots.reduce(withDot, known)
-  const unseen = record.siblings.some(
-    ({ dot }) => covers(context, dot) && !covers(known, dot) && !dots.some((made) => sameDot(made, dot))
-  )
-  return receiptsIn(record.context).reduce(withDot, unseen ? known : context)
+  let hasUnseen = false
+  for (const { dot } of record.siblings)
+    hasUnseen ||= covers(context, dot) && !covers(known, dot) && !includesDot(dots, dot)
+  return receiptsIn(record.context).reduce(withDot, hasUnseen ? known : context)
+}
+
+export function includesDot(dots: readonly Dot[], dot: Dot): boolean {
+  for (const one of dots) if (sameDot(one, dot)) return true
+  return false
 }

@@ -27,6 +27,7 @@ import {
   isOrdered,
   isRead,
   type Key,
+  listWithRoom,
   type Millis,
   type Mutable,
   mergeToFit,
@@ -168,10 +169,10 @@ export class Objects {
       isWritingCall,
       seenChanges,
       predecessor,
-      successors: [],
+      successors: request.op === 'call' && isOrdered(request.key) ? undefined : [],
       phase: 'reading',
       askedEveryone: false,
-      outcomes: [],
+      outcomes: listWithRoom(1),
       measured: 0,
       readAt: now,
       batch: undefined,
@@ -281,8 +282,11 @@ export class Objects {
    */
   behind(id: number): readonly LaterInvocation[] | undefined {
     const first = this.#turns.get(id)
-    const queue = first === undefined ? [] : this.#mailboxes.queue(first.request.key)
-    if (first?.phase !== 'deciding' || queue.length === 0) return undefined
+    const queue = first === undefined ? NO_ITEMS : this.#mailboxes.queue(first.request.key)
+    return first?.phase === 'deciding' && queue.length > 0 ? this.#batchBehind(first, queue) : undefined
+  }
+
+  #batchBehind(first: Turn, queue: readonly number[]): readonly LaterInvocation[] | undefined {
     const turns = queue.values().map((waiting) => this.#turns.get(waiting) as Turn)
     return Batch.of(first, turns, { seeds: this.#seeds, counts: this.counts })?.behind
   }
@@ -512,7 +516,9 @@ export class Objects {
   #refusal(request: TurnRequest, caller: Caller, isWritingCall: boolean, now: Millis): Failure | undefined {
     if (request.op === 'put' && isEmpty(request))
       return { code: 'REQUEST_INVALID', message: 'a put needs code, or a value, or both' }
-    const cached = this.#refusals.cached({ request, caller, isWritingCall, options: this.#init.options }, now)
+    const cached = this.#refusals.isEmpty
+      ? undefined
+      : this.#refusals.cached({ request, caller, isWritingCall, options: this.#init.options }, now)
     if (cached !== undefined) {
       this.counts.add('refusedUnread')
       return cached
@@ -647,7 +653,7 @@ export class Objects {
     const broadcasts = broadcastsBy(turn.ctx as EventContext, step)
     if (edits.length === 0 && (local ?? sending ?? broadcasts) === undefined) {
       this.#cacheStamps.read(turn)
-      this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
+      this.#end(turn, responseOf(turn, answer(record, NO_ITEMS), record, this.#init.self), false)
       return
     }
     turn.answer = answer

@@ -10,10 +10,10 @@ import {
   SIBLINGS,
   SIBLINGS_BYTES,
   type Sibling,
-  sameDot,
   siblingBytes,
   VALUE_BYTES
 } from '@halley/model'
+import { includesDot } from './edits.ts'
 
 /** A failure if the value is too large for an object with code. */
 export function tooLargeForHandlers(
@@ -33,11 +33,7 @@ export function tooLargeForHandlers(
 export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Failure | undefined {
   if (edits.length === 0) return undefined
   const before = record.siblings
-  // The usual case: one version replaces all others.
-  const [edit] = edits
-  const isReplaced = ({ dot }: Sibling): boolean =>
-    edit?.supersedes.some((gone) => sameDot(gone, dot)) === true
-  if (edits.length === 1 && before.every(isReplaced)) return undefined
+  if (edits.length === 1 && replacesAll(edits[0] as Edit, before)) return undefined
   const after = applyEdits(record, TRIAL_ACTOR, edits).siblings
   if (after.length > SIBLINGS && after.length >= before.length) {
     const message = `the object would have ${after.length} concurrent versions, ${SIBLINGS} are allowed; ${adviceFor(before)}`
@@ -50,6 +46,12 @@ export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Fail
     return { code: 'SIBLINGS_FULL', message, details: { used: bytes, allowed } }
   }
   return undefined
+}
+
+/** The usual case. */
+function replacesAll({ supersedes }: Edit, siblings: readonly Sibling[]): boolean {
+  for (const { dot } of siblings) if (!includesDot(supersedes, dot)) return false
+  return true
 }
 
 /** Putting a value over versions with code would remove the code. */

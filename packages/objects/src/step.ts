@@ -150,7 +150,7 @@ export function invoke(
     event,
     caller: isForWatcher(request) ? { ...caller, watching: true } : caller,
     time: now,
-    seed: () => invocationSeed(seed(), invocationNumber)
+    seed: seedOfInvocation.bind(undefined, seed, invocationNumber)
   }
   if (signature !== undefined) invocation.signature = signature
   if (isDeployed) invocation.isDeployed = true
@@ -160,6 +160,10 @@ export function invoke(
   if (isDirect && request.alone) invocation.onCopyAlone = true
   Object.assign(invocation, parts)
   return { do: 'invoke', invocation }
+}
+
+function seedOfInvocation(ofEvent: () => string, invocationNumber: number): string {
+  return invocationSeed(ofEvent(), invocationNumber)
 }
 
 export function invocationSeed(ofEvent: string, invocationNumber: number): string {
@@ -197,10 +201,13 @@ function localAfter({ local, outcomes }: EventContext): EncodedValue | null {
 
 /** For a commit step: `{ local }` if an invocation changed it, otherwise `{}`. */
 export function localChange(ctx: EventContext): { local?: EncodedValue } {
-  const changed = ctx.outcomes.some((outcome) => outcome.ok && outcome.localChanged)
   const local = localAfter(ctx)
-  return changed && local !== null ? { local } : {}
+  for (const outcome of ctx.outcomes)
+    if (outcome.ok && outcome.localChanged && local !== null) return { local }
+  return NO_CHANGE
 }
+
+const NO_CHANGE = Object.freeze({})
 
 /** The step that fails a request because the handler has refused it. */
 export function refused(handler: string, details: Failure['details'] = {}): Step {

@@ -150,8 +150,7 @@ export function eventContextOf(
 ): EventContext {
   const { request, caller, options, outcomes, target, isWritingCall } = turn
   const alive = correctForClockRollback(liveSiblings(record, now), now)
-  const live =
-    alive.length < 2 ? alive : distinctSiblings(alive).map((sibling) => withTimersOfEquals(sibling, alive))
+  const live = alive.length < 2 ? alive : distinctVersions(alive)
   const incarnations = local === null ? NO_ITEMS : live.map(({ born }) => born)
   return {
     request,
@@ -170,9 +169,13 @@ export function eventContextOf(
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
     now,
-    seed: () => seeds.of(turn.id),
+    seed: seeds.of.bind(seeds, turn.id),
     outcomes
   }
+}
+
+function distinctVersions(alive: readonly Sibling[]): Sibling[] {
+  return distinctSiblings(alive).map((sibling) => withTimersOfEquals(sibling, alive))
 }
 
 // Equal versions may have different timers, because each coordinator sets them by its own clock.
@@ -186,7 +189,7 @@ function withTimersOfEquals(sibling: Sibling, alive: readonly Sibling[]): Siblin
 /** Who pays for a handler: the object, and the caller that put the code of its latest version. */
 export function spenderOf(ctx: EventContext, invocation: Invocation): Spender {
   const { live, caller, request } = ctx
-  return ownedBy({ siblings: bringsCode(invocation) ? [] : live }, { caller, request })
+  return { key: request.key, owner: ownerOf(bringsCode(invocation) ? NO_ITEMS : live) ?? caller.id }
 }
 
 /** The object of a request, and the caller that put the code of its latest version. Without code the current caller pays. */
@@ -194,8 +197,12 @@ export function ownedBy(
   { siblings }: Pick<ObjectRecord, 'siblings'>,
   { caller, request }: Pick<Turn, 'caller' | 'request'>
 ): Spender {
-  const latest = siblings.at(-1)
-  return { key: request.key, owner: (latest?.code === undefined ? undefined : latest.owner) ?? caller.id }
+  return { key: request.key, owner: ownerOf(siblings) ?? caller.id }
+}
+
+function ownerOf(versions: readonly Sibling[]): NodeId | undefined {
+  const latest = versions.at(-1)
+  return latest?.code === undefined ? undefined : latest.owner
 }
 
 /** What the budgets need to know about an event that runs this code. */
@@ -222,7 +229,7 @@ function isOwnerWrite(ctx: EventContext): boolean {
 /** The client's response; undefined for an event without a client. */
 export function responseOf(
   { request, outcomes, ctx }: Turn,
-  { context, replies = [], dots = [], signed, value }: AnswerParts,
+  { context, replies = NO_ITEMS, dots = NO_ITEMS, signed, value }: AnswerParts,
   record: ObjectRecord,
   coordinator: NodeId
 ): ClientResponse | undefined {

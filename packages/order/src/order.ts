@@ -31,6 +31,7 @@ import {
   LruMap,
   type Message,
   type Millis,
+  type Mutable,
   type NodeId,
   OUTCOME_UNKNOWN,
   sha256
@@ -58,7 +59,7 @@ import { Watches } from './origin/watchers.ts'
 import type { DeadKind } from './outbox/dead-letters.ts'
 import type { Backlog } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
-import { type AnswerTo, declarationOf, type Query, type Question, type Result } from './questions.ts'
+import { type AnswerTo, declarationOf, type Question, type Result } from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { RecentQueries } from './recent-queries.ts'
 import { decodePacket, encodePackets, whyUnreadable } from './wire/group-messages.ts'
@@ -154,7 +155,7 @@ export class Order {
     this.transport = new NodeTransport(this.#router, init.emit)
     this.#statusPoll = new StatusPoll({ router: this.#router, groupSet, now: init.now })
     this.watches = new Watches({
-      ask: (key, query, done) => this.#askAbout(key, query, done),
+      ask: (key, query, done) => this.#router.ask(query, key, done),
       actor: () => this.#groupSet?.id,
       onChange: init.onChange
     })
@@ -203,34 +204,32 @@ export class Order {
 
   /** A request of this node's client. Returns a function that cancels it. */
   request(request: ClientRequest, caller: Caller, done: (response: ClientResponse) => void): () => void {
-    const { self, wall } = this.#init
     // An emitted call is never retried, so it needs no id.
-    if (caller.connection?.event === 'emit')
-      return this.#askAbout(request.key, { kind: 'request', request, caller }, (outcome) =>
-        done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
-      )
-    const own = caller.attempt === undefined ? this.#ownId(request.key) : undefined
+    const isEmit = caller.connection?.event === 'emit'
+    const own = caller.attempt === undefined && !isEmit ? this.#ownId(request.key) : undefined
+    const query = {
+      kind: 'request',
+      request,
+      caller: isEmit ? caller : this.#withAttempt(request, caller, own)
+    } as const
+    return this.#router.ask(query, request.key, this.#respond.bind(this, done, isEmit), own)
+  }
+
+  #withAttempt(request: ClientRequest, caller: Caller, own: OwnId | undefined): Caller {
+    const { self, wall } = this.#init
     const expiresAt = request.op === 'put' ? request.expiresAt : undefined
     const given = caller.attempt ?? { id: (own as OwnId).id, scope: self, elapsedMs: 0 }
     const attempt =
       expiresAt === undefined ? given : { ttlMs: Math.max(1, Math.round(expiresAt - wall())), ...given }
-    const cancel = this.#askAbout(
-      request.key,
-      {
-        kind: 'request',
-        request,
-        caller: attempt === caller.attempt ? caller : Object.assign({}, caller, { attempt })
-      },
-      (outcome) => {
-        own?.finish()
-        if ('code' in outcome) this.counts.add('orderedRefusals')
-        done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
-      }
-    )
-    return () => {
-      cancel()
-      own?.finish()
-    }
+    if (attempt === caller.attempt) return caller
+    const attempting: Mutable<Caller> = Object.assign({}, caller)
+    attempting.attempt = attempt
+    return attempting
+  }
+
+  #respond(done: (response: ClientResponse) => void, isEmit: boolean, outcome: Outcome): void {
+    if ('code' in outcome && !isEmit) this.counts.add('orderedRefusals')
+    done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
   }
 
   #ownId(key: Key): OwnId {
@@ -248,10 +247,8 @@ export class Order {
     // Any member may lead the group, or pass the question on. One that cannot read it would drop the whole packet.
     if (since !== undefined && this.#init.placement.versions.readByAll() < since) return done(TOO_NEW)
     if (question.kind === 'index') return this.#askAboutIndex(question.question, done)
-    this.#router.ask(
-      question,
-      (groups) => ('key' in question ? groupOf(question.key, groups) : question.group % groups),
-      (outcome) => done('kind' in outcome && outcome.kind === result ? outcome : failureOf(outcome))
+    this.#router.ask(question, 'key' in question ? question.key : question.group, (outcome) =>
+      done('kind' in outcome && outcome.kind === result ? outcome : failureOf(outcome))
     )
   }
 
@@ -447,8 +444,7 @@ export class Order {
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
     const { self, prove } = this.#init
     const { group: index, epoch, origin, id, query } = message
-    const reply = (result: Result): void =>
-      this.#send(from, { type: 'answer', group: index, epoch, origin, id, result })
+    const reply = this.#reply.bind(this, from, message)
     const group = this.#members?.groupAt(index, epoch)
     group?.raft.unquiesce()
     const leader = group?.raft.leaderId
@@ -457,10 +453,10 @@ export class Order {
       else this.#send(nodeOf(leader), message)
       return
     }
-    if (declarationOf(query.kind).isExport && !this.#mayList(index, from, origin))
+    if (declarationOf(query.kind).isExport && !this.#mayList(from, origin, index))
       return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
     if (query.kind === 'index')
-      return this.#indexServer.ask(from, query, (other) => this.#mayList(other, from, origin), reply)
+      return this.#indexServer.ask(from, query, this.#mayList.bind(this, from, origin), reply)
     // A gateway speaks only for its own connections.
     if (
       'gateway' in query &&
@@ -478,7 +474,11 @@ export class Order {
     else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply)
   }
 
-  #mayList(group: number, from: NodeId, origin: NodeId): boolean {
+  #reply(to: NodeId, { group, epoch, origin, id }: GroupMessageOf<'ask'>, result: Result): void {
+    this.#send(to, { type: 'answer', group, epoch, origin, id, result })
+  }
+
+  #mayList(from: NodeId, origin: NodeId, group: number): boolean {
     const { self, mayExport = () => true } = this.#init
     if (from === self || (from === origin && mayExport(from))) return true
     const isMember = (node: NodeId): boolean =>
@@ -490,10 +490,6 @@ export class Order {
     if (message.origin === this.#init.self) return this.#router.answered(from, message)
     const leader = this.#members?.groupAt(message.group, message.epoch)?.raft.leaderId
     if (leader !== undefined && nodeOf(leader) === from) this.#send(message.origin, message)
-  }
-
-  #askAbout(key: Key, query: Query, done: (outcome: Outcome) => void): () => void {
-    return this.#router.ask(query, (groups) => groupOf(key, groups), done)
   }
 
   // ── the group set ──

@@ -12,7 +12,8 @@ it('stay far below the highest counter of a version, and keep growing, through m
   let positions = new Positions(disk, epoch, last)
   positions.raise(last, 2 ** 36)
   for (let recovery = 0; recovery < 100; recovery++) {
-    disk.apply(positions.changes(++last))
+    const anchor = positions.change(++last)
+    if (anchor !== undefined) disk.apply([anchor])
     const before = positions.of(last)
     epoch = epochAfter(epoch, recovery % 2 === 0 ? 'ffff' : '0000')
     positions = new Positions(disk, epoch, last)

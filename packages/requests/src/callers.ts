@@ -1,5 +1,5 @@
 // Makes the caller of a request from its options, for requests to objects (client.ts) and for query functions (queries/queries.ts).
-import { type Caller, loginOf, type Mutable, PROOF_CHARACTERS } from '@halley/model'
+import { type Caller, type Login, loginOf, type Mutable, PROOF_CHARACTERS } from '@halley/model'
 import { checked, HalleyError } from './errors.ts'
 import type { WatchOptions } from './options.ts'
 
@@ -10,10 +10,12 @@ export function callerOf(id: string, { address, proof, jwt, actAs }: WatchOption
       'REQUEST_INVALID',
       'a request has one user: give a proof, a JWT, or a user to act as'
     )
-  const caller: Mutable<Caller> = { id }
+  // An empty literal has room for four properties.
+  const caller = {} as Mutable<Caller>
+  caller.id = id
   if (address !== undefined) caller.address = address
   if (proof !== undefined) caller.proof = checkedProof(proof)
-  if (actAs !== undefined) caller.login = checked(() => loginOf(actAs.user, actAs.claims))
+  if (actAs !== undefined) caller.login = checkedLogin(actAs)
   return caller
 }
 
@@ -22,6 +24,10 @@ export const NO_PROVIDER = { verify: refuseJwt, follow: refuseJwt }
 async function refuseJwt(): Promise<never> {
   const message = 'this node has no identity provider, so it cannot verify a JWT; start it with --jwt-keys'
   throw new HalleyError('SIGN_IN_UNSUPPORTED', message)
+}
+
+function checkedLogin({ user, claims }: NonNullable<WatchOptions['actAs']>): Login {
+  return checked(() => loginOf(user, claims))
 }
 
 function checkedProof(proof: string): string {

@@ -58,7 +58,7 @@ import { callerOf, NO_PROVIDER } from './callers.ts'
 import type { CallOptions, CallResult } from './calls/options.ts'
 import { isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
 import type { Counters } from './counters.ts'
-import { checked, errorOf, HalleyError } from './errors.ts'
+import { checked, errorOf, HalleyError, publicError } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
 import { checkGuards } from './guards.ts'
 import type {
@@ -217,21 +217,25 @@ export class Client {
     return toWriteResult(request.key, await this.#send(request, options))
   }
 
-  /** Calls a method of an instance. calls/calls.ts finds the class for it. */
-  async call(
+  /** Calls a method of an instance. calls/calls.ts finds the class for it. Not `async`, which would allocate three times as much. */
+  call(
     key: string,
     { payload, instance, connection }: MethodCall,
     options: CallOptions = {}
   ): Promise<CallResult> {
     this.#counters.add('methodCalls')
-    checkGuards(options)
-    const request = { op: 'call' as const, key: checked(() => this.#key(key)), payload, instance }
-    const { wait } = options
-    const waitMs = wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
-    const response = await this.#ask(request, options, waitMs, connection)
-    if (!response.ok) throw this.#errorOf(request, options, response)
-    if (response.op !== 'get') throw wrongResponse(response)
-    return resultOf(response, isOrdered(request.key), decoderOf(options))
+    try {
+      checkGuards(options)
+      const request = { op: 'call' as const, key: this.#key(key), payload, instance }
+      const waitMs = options.wait === undefined ? undefined : checkedWaitMs(options.wait)
+      return this.#ask(request, options, waitMs, connection).then((response) => {
+        if (!response.ok) throw this.#errorOf(request, options, response)
+        if (response.op !== 'get') throw wrongResponse(response)
+        return resultOf(response, isOrdered(request.key), decoderOf(options))
+      })
+    } catch (error) {
+      return Promise.reject(publicError(error))
+    }
   }
 
   /** @param instance has the get upgrade or remove an instance of a class. It is not among the options, so that only classes/ can pass it */
@@ -436,10 +440,20 @@ export class Client {
       throw new HalleyError('REQUEST_INVALID', 'a call that follows another one needs an idempotency key')
     const caller = callerOf(this.#self, options)
     if (connection !== undefined) caller.connection = connection
-    if (jwt === undefined) return this.#askAs(caller, request, options, waitMs)
-    return this.#signIn
-      .verify(jwt)
-      .then(({ login }) => this.#askAs({ ...caller, login }, request, options, waitMs))
+    return jwt === undefined
+      ? this.#askAs(caller, request, options, waitMs)
+      : this.#askSignedIn(jwt, caller, request, options, waitMs)
+  }
+
+  async #askSignedIn(
+    jwt: string,
+    caller: Caller,
+    request: ClientRequest,
+    options: SendOptions,
+    waitMs: number | undefined
+  ): Promise<ClientResponse> {
+    const { login } = await this.#signIn.verify(jwt)
+    return this.#askAs({ ...caller, login }, request, options, waitMs)
   }
 
   #askAs(
@@ -498,12 +512,15 @@ function attemptOf(
   return attempt
 }
 
+const PRINTABLE = /^[ -~]*$/
+const VISIBLE = /^[!-~]+$/
+
 function isShortAscii(text: unknown): boolean {
-  return typeof text === 'string' && text.length <= IDEMPOTENCY_KEY_CHARACTERS && /^[ -~]*$/.test(text)
+  return typeof text === 'string' && text.length <= IDEMPOTENCY_KEY_CHARACTERS && PRINTABLE.test(text)
 }
 
 function checkedId(id: string): string {
-  if (/^[!-~]+$/.test(id) && id.length <= REQUEST_ID_CHARACTERS) return id
+  if (VISIBLE.test(id) && id.length <= REQUEST_ID_CHARACTERS) return id
   const message = `a requestId has 1 to ${REQUEST_ID_CHARACTERS} printable ASCII characters, without spaces`
   throw new HalleyError('REQUEST_INVALID', message)
 }

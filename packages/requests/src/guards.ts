@@ -34,8 +34,8 @@ const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]
  * @throws HalleyError REQUEST_INVALID
  */
 export function checkGuards(options: object, ...lacking: string[]): void {
-  for (const name of Object.keys(options)) {
-    if (HARMLESS.has(name)) continue
+  for (const name in options) {
+    if (HARMLESS.has(name) || !Object.hasOwn(options, name)) continue
     const guard = BY_LOWER_CASE.get(name.toLowerCase().replace(/[-_]/g, '')) ?? conditionLike(name)
     const value = (options as Record<string, unknown>)[name]
     if (guard === undefined || value === undefined || value === false) continue

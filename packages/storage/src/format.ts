@@ -18,7 +18,8 @@ const MARKS = [
 ]
 
 export function isMark({ space, key }: Change): boolean {
-  return space === 'meta' && MARKS.some((mark) => areSameBytes(key, mark.key))
+  if (space === 'meta') for (const mark of MARKS) if (areSameBytes(key, mark.key)) return true
+  return false
 }
 
 /**

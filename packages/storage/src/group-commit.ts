@@ -73,7 +73,7 @@ export function createGroupCommit(engine: Engine): GroupCommit {
   }
 
   async function commitGroup(group: readonly Waiting[]): Promise<void> {
-    const failure = await attempt(group.flatMap((member) => member.changes))
+    const failure = await attempt(([] as Change[]).concat(...group.map(({ changes }) => changes)))
     if (failure === undefined) for (const member of group) member.resolve()
     else if (failure.code === 'DISK_FULL' && group.length > 1)
       for (const member of group) await commitGroup([member])

@@ -11,6 +11,7 @@
 //               [copy…]
 //   resumption  [ids]
 //               [result…]
+import { TAG, VERSION } from '../values/format.ts'
 import { bodyStart } from '../values/outline.ts'
 import { allocate } from '../values/sink.ts'
 
@@ -44,8 +45,10 @@ export function endOfMessage(frame: Uint8Array, at: number): number {
   return at + 4 + frame[at]! + frame[at + 1]! * 0x100 + frame[at + 2]! * 0x10000 + frame[at + 3]! * 0x1000000
 }
 
-/** How an object's message begins if its state is undefined: the version, no names, an array, its length, and that tag. */
-const STATELESS_BYTES = 5
+/** The message `[undefined]`, which leaves the place of the state empty. */
+export const NO_STATE = Uint8Array.of(VERSION, 0, TAG.array, 1, TAG.undefined)
+
+const STATELESS_BYTES = NO_STATE.length
 
 /**
  * Puts a state into the frame of a request whose state is undefined.

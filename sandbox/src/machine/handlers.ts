@@ -65,7 +65,6 @@ export function interpretResult(
   answer: Pointer
 ): HandlerResult {
   const { undefinedValue, nullValue, falseValue } = interpreter
-  const is = (pointer: Pointer) => same(interpreter, answer, pointer)
   const { self, first } = given
   const nothing = undefinedValue
   switch (type) {
@@ -75,18 +74,35 @@ export function interpretResult(
       return { decision: 'keep', state: self, reply: answer }
     case 'select':
       // A value passed to `comet.answer` is only a reply, never a decision.
-      return { decision: 'keep', state: self, reply: is(undefinedValue) ? nullValue : answer }
+      return {
+        decision: 'keep',
+        state: self,
+        reply: same(interpreter, answer, undefinedValue) ? nullValue : answer
+      }
     case 'timer':
     case 'answer':
       return { decision: 'keep', state: self, reply: nothing }
     case 'delete':
-      return { decision: is(falseValue) ? 'refuse' : 'accept', state: self, reply: nothing }
+      return {
+        decision: same(interpreter, answer, falseValue) ? 'refuse' : 'accept',
+        state: self,
+        reply: nothing
+      }
     case 'update':
-      if (is(nullValue)) return { decision: 'refuse', state: self, reply: nothing }
-      if (is(first)) return { decision: 'accept', state: first, reply: nothing }
-      return { decision: 'keep', state: is(undefinedValue) ? self : answer, reply: nothing }
+      if (same(interpreter, answer, nullValue)) return { decision: 'refuse', state: self, reply: nothing }
+      if (same(interpreter, answer, first)) return { decision: 'accept', state: first, reply: nothing }
+      return {
+        decision: 'keep',
+        state: same(interpreter, answer, undefinedValue) ? self : answer,
+        reply: nothing
+      }
     default:
-      if (is(nullValue) && type !== 'merge') return { decision: 'refuse', state: self, reply: nothing }
-      return { decision: 'accept', state: is(undefinedValue) ? self : answer, reply: nothing }
+      if (same(interpreter, answer, nullValue) && type !== 'merge')
+        return { decision: 'refuse', state: self, reply: nothing }
+      return {
+        decision: 'accept',
+        state: same(interpreter, answer, undefinedValue) ? self : answer,
+        reply: nothing
+      }
   }
 }

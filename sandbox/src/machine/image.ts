@@ -24,7 +24,7 @@ export interface HeapImage {
   /** The start and end offset of each piece of the diff. */
   readonly places: Uint32Array
   /** The pieces' bytes, concatenated. */
-  readonly pieces: Uint8Array
+  readonly pieces: Buffer
   /** Bytes that the allocator holds. */
   readonly memory: number
   readonly heapTop: number
@@ -102,7 +102,7 @@ export class Images {
     this.base = {
       parent: undefined,
       places: new Uint32Array(),
-      pieces: new Uint8Array(),
+      pieces: Buffer.alloc(0),
       memory: meters.memory.value,
       heapTop,
       bytes: written.reduce((sum, { length }) => sum + length, 0)
@@ -306,7 +306,7 @@ export class Images {
     for (let index = 0, at = 0; index < places.length; index += 2) {
       const start = places[index]!
       const length = places[index + 1]! - start
-      this.#active.set(pieces.subarray(at, at + length), start)
+      pieces.copy(this.#active, start, at, at + length)
       markWritten(this.#instance.memory, start, length)
       at += length
     }
@@ -329,12 +329,12 @@ export class Images {
     return found
   }
 
-  #cut(places: Uint32Array): Uint8Array {
+  #cut(places: Uint32Array): Buffer {
     const parts: Uint8Array[] = []
     for (let index = 0; index < places.length; index += 2)
       parts.push(this.#instance.memory.subarray(places[index]!, places[index + 1]!))
     // A buffer of its own, not a part of the shared pool.
-    return new Uint8Array(Buffer.concat(parts))
+    return Buffer.from(new Uint8Array(Buffer.concat(parts)).buffer)
   }
 }
 

@@ -201,6 +201,13 @@ export function call(
   return instance.native.call(context, target, self, operands.length, argumentsAt)
 }
 
+/** Calls a function of the bootstrap with one argument. */
+export function callOwn(interpreter: Interpreter, target: Pointer, operand: Pointer): Pointer {
+  const { instance, context, argumentsAt, undefinedValue } = interpreter
+  instance.setWord(argumentsAt, operand)
+  return instance.native.call(context, target, undefinedValue, 1, argumentsAt)
+}
+
 /** Copies bytes into the heap, zero-terminated. They do not count against the object's memory. */
 function writeBytes(instance: Instance, bytes: Uint8Array): number {
   const at = instance.native.malloc(bytes.length + 1)

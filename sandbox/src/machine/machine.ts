@@ -36,13 +36,10 @@ import { type InvocationError, InvocationFailure, type MachineReply, type Machin
 import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
-import { requests, results } from './results.ts'
+import { NO_USAGE, type Part, partOf, requests, results } from './results.ts'
 import { RowAccess } from './rows.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
-
-/** The result of running a handler until it finishes or is suspended. */
-type Part = Omit<MachineReply & { ok: true }, 'ok' | 'handlers' | 'usage'>
 
 export interface Attempted {
   readonly reply?: MachineReply
@@ -180,21 +177,9 @@ export class Machine {
 
   #ended({ handlers }: Program, part: Part, meter: InvocationMeter, started: number): MachineReply {
     if (this.#keeper === undefined) this.#images.ended()
-    const { decision, frame, stateChanged, stored, localChanged, repeatable, hasReadClock, rows } = part
-    const usage = meter.usage(started)
-    return {
-      ok: true,
-      decision,
-      frame,
-      stateChanged,
-      stored,
-      localChanged,
-      repeatable,
-      hasReadClock,
-      rows,
-      handlers,
-      usage
-    }
+    part.handlers = handlers
+    part.usage = meter.usage(started)
+    return part
   }
 
   #stopped(stopped: unknown, handler: string, meter: InvocationMeter, started: number): MachineReply {
@@ -220,25 +205,22 @@ export class Machine {
     const initial = CREATING_EVENTS.has(type)
     const object = initial ? overlay(program, first, request) : first
     const method = type === 'load' ? undefined : program.methods.get(HANDLERS[type])
-    if (method !== undefined)
-      return this.#handle(program, request, { object, event, coordinates }, method, meter)
-    return {
-      decision: WITHOUT_HANDLER[type],
-      frame: initial ? joinMessages(encodeState(object), encodeEmptyOutput(event), NO_BYTES) : undefined,
-      stateChanged: initial || type === 'update',
-      localChanged: false,
-      repeatable: true
-    }
+    if (method !== undefined) return this.#handle(program, request, object, event, coordinates, method, meter)
+    const output = initial ? joinMessages(encodeState(object), encodeEmptyOutput(event), NO_BYTES) : undefined
+    const part = partOf(WITHOUT_HANDLER[type], output, initial || type === 'update')
+    part.repeatable = true
+    return part
   }
 
   #handle(
     program: Program,
     request: Running['request'],
-    messages: Pick<Running, 'object' | 'event' | 'coordinates'>,
+    object: Uint8Array,
+    event: Uint8Array,
+    coordinates: Uint8Array,
     method: Pointer,
     meter: InvocationMeter
   ): Part {
-    const { object, event, coordinates } = messages
     const rows = new RowAccess(request.rows, request.boxesKeys)
     const journal = new Journal()
     if (request.cache) this.#keeper ??= new Keeper(this.#interpreter, this.#images)
@@ -325,8 +307,10 @@ export class Machine {
     const repeatable =
       asked === 0 && !request.cache && !running.rows.isUsed && isRepeatable(interpreter, request)
     const hasReadClock = asked > 0 && (running.hasReadClock || this.#instance.host.clockRead)
-    const output = results(interpreter, meter, verdict, running, untouched)
-    const part = Object.assign(output, { repeatable, hasReadClock, rows: running.rows.last })
+    const part = results(interpreter, meter, verdict, running, untouched)
+    part.repeatable = repeatable
+    part.hasReadClock = hasReadClock
+    part.rows = running.rows.last
     if (part.stateChanged && request.isStored) this.#states.replaced()
     if (request.cache) this.#keepHeap(running.program, request.cache)
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
@@ -348,7 +332,7 @@ export class Machine {
   // budget, or the object could never be loaded again. Decoding costs about as much as building did, so it is only tested if building was
   // expensive.
   #checkReadable({ program, request, object, event }: Running, part: Part, meter: InvocationMeter): void {
-    const built = meter.loading + meter.used.steps
+    const built = meter.loading + meter.handlerSteps
     if (built <= INPUT.steps / 4) return
     const { first, second } = splitMessages(part.frame!)
     const changed = [
@@ -403,7 +387,7 @@ export class Machine {
       image: this.#images.capture(program.image),
       used: meter.used
     })
-    return { decision: 'wait', frame, stateChanged: false, localChanged: false, repeatable: false }
+    return partOf('wait', frame, false)
   }
 
   // Sets the time, the coordinates and the rows that the handler can ask for, and its journal.
@@ -440,7 +424,6 @@ function isEvent(request: MachineRequest): request is Running['request'] {
 
 const NONE: ReadonlySet<number> = new Set()
 const NO_BYTES = new Uint8Array()
-const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
 
 /** The object's message, with its state merged over the initial data in the code. @throws InvocationFailure if that data is too large */
 function overlay(program: Program, message: Uint8Array, { limits }: MachineRequest): Uint8Array {

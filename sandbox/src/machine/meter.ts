@@ -140,7 +140,7 @@ export class InvocationMeter implements JournalMeter {
   #exempted = 0
   #saved: Exemption | undefined
   // What the loads of caches have taken.
-  readonly #loads = { instructions: 0, steps: 0 }
+  #loads: Pick<Used, 'instructions' | 'steps'> = NOTHING
   #room = NO_ROOM
 
   /** @param before the usage before the handler was suspended; one budget covers all its resumptions */
@@ -288,10 +288,9 @@ export class InvocationMeter implements JournalMeter {
     const taken = saved.allowed.steps + more - meters.steps.value
     const instructions = saved.allowed.instructions - meters.instructions.value
     this.#exempted += Math.max(taken - more, instructions)
-    if (saved.isLoad) {
-      this.#loads.instructions += instructions
-      this.#loads.steps += taken - more
-    }
+    const loads = this.#loads
+    if (saved.isLoad)
+      this.#loads = { instructions: loads.instructions + instructions, steps: loads.steps + taken - more }
     this.#saved = undefined
     meters.instructions.value = saved.instructions
     meters.steps.value = saved.steps + more - taken
@@ -394,6 +393,11 @@ export class InvocationMeter implements JournalMeter {
         : steps - Math.max(0, meters.steps.value),
       memory: Math.max(this.#peak, meters.memoryPeak.value - this.#floor)
     }
+  }
+
+  /** Native steps of the handler, once it has ended. */
+  get handlerSteps(): number {
+    return this.#used.steps
   }
 
   /** What the chain has used so far. */

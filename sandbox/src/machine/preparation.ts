@@ -11,7 +11,7 @@ import { openMessage, ValueReader } from '../values/decode.ts'
 import { sameValue } from '../values/value.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
-import { call, deserialise, type Interpreter, type Pointer } from './interpreter.ts'
+import { callOwn, deserialise, type Interpreter, type Pointer } from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
 import type { MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
@@ -54,7 +54,7 @@ export class Preparation {
     held?: number
   ): Ready {
     const interpreter = this.#interpreter
-    const { bootstrap, context, undefinedValue, instance } = interpreter
+    const { bootstrap, context, instance } = interpreter
     const { native } = instance
     const base = held ?? program.image.memory
     const { state: kept, repeated } = held === undefined ? this.#states.find(program, object) : UNKNOWN
@@ -67,14 +67,14 @@ export class Preparation {
       if (held === undefined) this.#images.restore(program.image)
       meter.beginInput(base, object)
       const received = deserialise(interpreter, object)
-      self = call(interpreter, bootstrap.receive, undefinedValue, [received])
+      self = callOwn(interpreter, bootstrap.receive, received)
       this.#images.clearStack()
       if (repeated && instance.meters.memory.value - base <= HEAPS.imaged)
         this.#keep(program, object, self, meter.loading)
     }
     meter.beginInput(base, event)
     const prepared = deserialise(interpreter, event)
-    call(interpreter, bootstrap.prepare, undefinedValue, [prepared])
+    callOwn(interpreter, bootstrap.prepare, prepared)
     seedStream(interpreter, request)
     return {
       self,

@@ -3,20 +3,21 @@
 //
 // The interpreter serialises them natively, and the host checks the bytes in one pass. None of the object's code runs: neither collecting
 // nor serialising calls anything that the object could have replaced.
+import { type Mutable, NO_ITEMS } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
-import { bodyStart, type Outline, outline } from '../values/outline.ts'
+import { bodyStart, endOfNames, type Outline, outline } from '../values/outline.ts'
 import { SizeError, sameValue } from '../values/value.ts'
 import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
 import { invalidValue, notPlain, valueFailure } from './failures.ts'
 import { joinMessages } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
-import { call, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
+import { call, callOwn, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
 import { type Item, lossIn, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
-import { InvocationFailure } from './outcome.ts'
+import { InvocationFailure, type MachineReply } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
 import { examined, problemIn } from './problems.ts'
 
@@ -30,8 +31,8 @@ export function results(
   { decision, state, reply }: HandlerResult,
   running: Running,
   untouched: boolean
-) {
-  const { bootstrap, undefinedValue } = interpreter
+): Part {
+  const { bootstrap } = interpreter
   const { request, object, event, journal } = running
   const refused = decision === 'refuse'
   const writer = new Writer(interpreter, meter, running)
@@ -40,16 +41,42 @@ export function results(
   const changed =
     refused || untouched
       ? NOTHING
-      : writer.state(call(interpreter, bootstrap.wrap, undefinedValue, [state]), object, replaced)
-  const rest = writer.rest(call(interpreter, bootstrap.collect, undefinedValue, [reply]))
-  return {
+      : writer.state(callOwn(interpreter, bootstrap.wrap, state), object, replaced)
+  const rest = writer.rest(callOwn(interpreter, bootstrap.collect, reply))
+  const part = partOf(
     decision,
-    frame: joinMessages(changed, rest.bytes, journal.takeCopies('actions')),
-    stateChanged: changed.length > 0,
-    stored: writer.stored,
-    localChanged: !refused && !hasSameFirstItem(event, rest)
+    joinMessages(changed, rest.bytes, journal.takeCopies('actions')),
+    changed.length > 0
+  )
+  part.stored = writer.stored
+  part.localChanged = !refused && !hasSameFirstItem(event, rest)
+  return part
+}
+
+/** The reply for a handler that has finished or is suspended, while the machine completes it. */
+export type Part = Mutable<MachineReply & { ok: true }>
+
+export function partOf(
+  decision: Part['decision'],
+  frame: Uint8Array | undefined,
+  stateChanged: boolean
+): Part {
+  return {
+    ok: true,
+    decision,
+    frame,
+    stateChanged,
+    stored: undefined,
+    localChanged: false,
+    repeatable: false,
+    hasReadClock: undefined,
+    rows: undefined,
+    handlers: NO_ITEMS,
+    usage: NO_USAGE
   }
 }
+
+export const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
 
 /** Encodes the host calls that the handler has made since this was last called. @throws InvocationFailure */
 export function requests(interpreter: Interpreter, meter: InvocationMeter, running: Running): Uint8Array {
@@ -86,11 +113,13 @@ class Writer {
   readonly #interpreter: Interpreter
   readonly #meter: InvocationMeter
   readonly #running: Running
+  readonly #strictness: Strictness
 
   constructor(interpreter: Interpreter, meter: InvocationMeter, running: Running) {
     this.#interpreter = interpreter
     this.#meter = meter
     this.#running = running
+    this.#strictness = strictnessOf(running)
   }
 
   /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
@@ -133,7 +162,7 @@ class Writer {
 
   #checked(items: Pointer, bytes: Uint8Array, names: readonly string[], ofAnyKind = false): Outline {
     const found = outline(bytes) ?? this.#refuse(items, bytes, names)
-    const first = found.items[0]
+    const { first } = found
     if (!ofAnyKind && first !== undefined && first.tag !== TAG.object)
       throw new InvocationFailure(notPlain(names[0]!))
     refuseOversize(found, names, this.#running.request.limits, this.#interpreter.instance)
@@ -146,7 +175,7 @@ class Writer {
   }
 
   #refuseLosses(array: Pointer, items: readonly Item[]): void {
-    const loss = lossIn(this.#interpreter, array, items, strictnessOf(this.#running))
+    const loss = lossIn(this.#interpreter, array, items, this.#strictness)
     if (loss !== undefined) throw new InvocationFailure(invalidValue(loss))
   }
 }
@@ -162,10 +191,10 @@ export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array
     // In both messages, all names belong to the first item.
     return same(before, 0, body, bytes, 0) && same(bytes, body + HEAD, bytes.length, before, body + HEAD)
   }
-  const { names, start, end } = after.items[0]!
-  const nameStart = after.nameEnds[0]!
-  const nameEnd = after.nameEnds[names]!
-  const head = headLength(before)
+  const { names, start, end } = after.first!
+  const nameStart = endOfNames(bytes, 0)
+  const nameEnd = endOfNames(bytes, names)
+  const head = endOfNames(before, 0)
   return (
     nameEnd - nameStart <= body - head &&
     same(bytes, nameStart, nameEnd, before, head) &&
@@ -195,13 +224,6 @@ function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
     if (error instanceof SizeError) return true
     throw error
   }
-}
-
-// The length of the header: the version and the number of names.
-function headLength(message: Uint8Array): number {
-  let length = 2
-  while (message[length - 1]! >= 0x80) length++
-  return length
 }
 
 // Whether `a[start..end]` equals the bytes of `b` starting at `at`.

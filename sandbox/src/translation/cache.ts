@@ -24,9 +24,13 @@ export class TranslationCache {
     })
   }
 
+  keeps(cbor: Uint8Array): boolean {
+    return cbor.length >= SMALL_BYTES
+  }
+
   /** The message `[state]`, or undefined for an unusual state. */
   messageOf(object: string, cbor: Uint8Array): Uint8Array | undefined {
-    if (cbor.length < SMALL_BYTES) return fromCbor(cbor)
+    if (!this.keeps(cbor)) return fromCbor(cbor)
     const known = this.#states.get(object)
     if (known !== undefined && Buffer.compare(known.cbor, cbor) === 0) return known.message
     const message = fromCbor(cbor)
@@ -36,7 +40,7 @@ export class TranslationCache {
 
   /** Keeps copies, because the bytes may be part of a buffer that is large, or is reused. */
   keep(object: string, { cbor, message }: Translated): void {
-    if (cbor.length < SMALL_BYTES) return
+    if (!this.keeps(cbor)) return
     const both = Buffer.allocUnsafeSlow(cbor.length + message.length)
     both.set(cbor)
     both.set(message, cbor.length)

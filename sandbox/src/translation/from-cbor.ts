@@ -37,6 +37,7 @@ const names = new Sink()
 const body = new Sink()
 const head = new Sink()
 const float = new DataView(new ArrayBuffer(8))
+const fewSlots = new Array<Name | undefined>(16)
 
 /** A name is looked for in at most this many slots, so that names which were chosen to collide cannot take quadratic time. */
 const MAX_PROBES = 64
@@ -65,7 +66,7 @@ class Translation {
   readonly #cbor: Uint8Array
   #at = 0
   /** A hash table with linear probing, which is at most a quarter full. */
-  #slots: (Name | undefined)[] = new Array(16)
+  #slots = fewSlots.fill(undefined)
   #names = 0
   #objects = 0
 

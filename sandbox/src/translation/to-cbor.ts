@@ -71,6 +71,7 @@ const out = new Sink()
 const nameEnds = [0]
 /** A stack with two numbers for each property of the open objects: its rank, and where it starts in the output. */
 const properties: number[] = []
+const starts: number[] = []
 const float = new DataView(new ArrayBuffer(4))
 
 /** JavaScript lists the properties that are indices first, in ascending order. So the rank of such a property is its index, and any other has this rank. */
@@ -89,7 +90,7 @@ class Translation {
   #room: number
   #names = 0
   /** Where each object starts, by the number that references use. */
-  #starts: number[] = []
+  #starts = starts
   /** The number of the next object. */
   #next = 0
   /** The height of `properties`. */
@@ -110,12 +111,12 @@ class Translation {
     return cbor
   }
 
-  item({ at, starts, next }: Position): [Uint8Array, Position] {
+  item({ at, starts: earlier, next }: Position): [Uint8Array, Position] {
     this.#begin()
     this.#at = at
-    this.#starts = starts
+    this.#starts = earlier
     this.#next = next
-    return [this.#translated(), { at: this.#at, starts, next: this.#next }]
+    return [this.#translated(), { at: this.#at, starts: earlier, next: this.#next }]
   }
 
   #begin(): void {

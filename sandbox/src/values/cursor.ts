@@ -34,6 +34,12 @@ export class Cursor {
     }
   }
 
+  /** In zigzag form. */
+  integer(): number {
+    const zigzag = this.unsigned()
+    return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
+  }
+
   take(count: number): number {
     const start = this.at
     if (start + count > this.bytes.length) throw new ValueError('the message', 'ends early')

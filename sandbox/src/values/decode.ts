@@ -66,7 +66,7 @@ export class ValueReader {
   #max = 0
   #limit = 0
   #allowed: (() => number) | undefined
-  #path: Path = []
+  readonly #path: Path = ['']
 
   /** @param boxesKeys see `Batch` */
   constructor(message: Message, boxesKeys = false) {
@@ -109,7 +109,9 @@ export class ValueReader {
     this.#max = maxBytes
     this.#limit = maxBytes
     this.#allowed = allowed
-    this.#path = [path]
+    // Only a failure leaves further steps behind.
+    if (this.#path.length > 1) this.#path.length = 1
+    this.#path[0] = path
     return this.#value(0)
   }
 
@@ -149,10 +151,8 @@ export class ValueReader {
         return false
       case TAG.true:
         return true
-      case TAG.integer: {
-        const zigzag = cursor.unsigned()
-        return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
-      }
+      case TAG.integer:
+        return cursor.integer()
       case TAG.float:
         return this.#finite(cursor.buffer.readDoubleLE(cursor.take(8)))
       case TAG.text: {

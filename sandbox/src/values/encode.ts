@@ -3,6 +3,7 @@
 
 import { types } from 'node:util'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
+import { bodyStart } from './outline.ts'
 import { type Path, showPath } from './path.ts'
 import { allocate, Sink } from './sink.ts'
 import {
@@ -34,22 +35,28 @@ export interface Part {
  * @throws ValueError, and SizeError when a part is larger than it may be
  */
 export function encodeParts(parts: readonly Part[]): { readonly bytes: Uint8Array<ArrayBuffer> } {
-  const bytes = encode(() => {
-    MESSAGES.begin(parts.length)
-    for (const { name, value, maxBytes, without, wrapping } of parts)
-      MESSAGES.part(name, value, maxBytes, without, wrapping)
-    appendMessage()
-  })
-  return { bytes }
+  return { bytes: encode(writeParts, parts) }
 }
+
+function writeParts(messages: Messages, parts: readonly Part[]): void {
+  messages.begin(parts.length)
+  for (const { name, value, maxBytes, without, wrapping } of parts)
+    messages.part(name, value, maxBytes, without, wrapping)
+  appendMessage()
+}
+
+export type Messages = typeof MESSAGES
 
 /** Writes such arrays part by part, without an object for each. Each gets its length in front, as in a frame (machine/frame.ts). */
 const MESSAGES = {
   begin(parts: number): void {
+    if (lastName > KEPT_NAMES || names.length > KEPT_NAME_BYTES) {
+      numbers.clear()
+      lastName = 0
+    }
+    earlierNames = lastName
     body.length = 0
     names.length = 0
-    // Clearing allocates, even if the map is empty.
-    if (indices.size > 0) indices.clear()
     body.byte(TAG.array)
     body.unsigned(parts)
   },
@@ -70,17 +77,30 @@ const MESSAGES = {
     frame.word(0)
     appendMessage()
     frame.bytes.writeUInt32LE(frame.length - start - 4, start)
+  },
+
+  /** Ends a message whose first part is that of another one. Its other parts must have no properties. @param first `[part]` */
+  endAfter(first: Uint8Array): void {
+    // The tag and the length of the array.
+    const head = 2
+    frame.word(first.length + body.length - head)
+    frame.raw(first)
+    frame.bytes[frame.length - first.length + bodyStart(first) + 1] = body.bytes[1] as number
+    frame.append(body, head)
   }
 }
 
 /** Returns the messages that `writeAll` writes. @throws ValueError, SizeError */
-export function encode(writeAll: (messages: typeof MESSAGES) => void): Uint8Array<ArrayBuffer> {
+export function encode<Given>(
+  writeAll: (messages: Messages, given: Given) => void,
+  given: Given
+): Uint8Array<ArrayBuffer> {
   // Only a getter on an array element can re-enter the encoder.
   if (encoding) throw new ValueError('a value', 'was encoded in the middle of another')
   encoding = true
   try {
     frame.length = 0
-    writeAll(MESSAGES)
+    writeAll(MESSAGES, given)
     const bytes = allocate(frame.length)
     frame.bytes.copy(bytes, 0, 0, frame.length)
     return bytes
@@ -94,7 +114,7 @@ export function encode(writeAll: (messages: typeof MESSAGES) => void): Uint8Arra
 
 function appendMessage(): void {
   frame.byte(VERSION)
-  frame.unsigned(indices.size)
+  frame.unsigned(lastName - earlierNames)
   frame.append(names)
   frame.append(body)
 }
@@ -104,7 +124,12 @@ let encoding = false
 const frame = new Sink()
 const names = new Sink()
 const body = new Sink()
-const indices = new Map<string, number>()
+/** Numbers the names of the last few messages, because clearing a Map allocates. Those above `earlierNames` are in the current one. */
+const numbers = new Map<string, number>()
+let lastName = 0
+let earlierNames = 0
+const KEPT_NAMES = 512
+const KEPT_NAME_BYTES = 1_024
 let spent = 0
 const current = { name: '', maxBytes: 0, without: undefined as string | undefined, wrapping: 0 }
 /** The step that has led to each depth. */
@@ -200,7 +225,7 @@ function writeObject(value: object, depth: number): void {
   if (types.isProxy(value)) throw invalid(depth, 'is a Proxy, which is not a value')
   if (value instanceof Uint8Array) writeBytes(value)
   else if (Array.isArray(value)) writeArray(value, depth)
-  else if (hasPlainPrototype(value)) writeProperties(value, depth)
+  else if (hasPlainPrototype(value)) writeProperties(value as Record<string, unknown>, depth)
   else if (value instanceof Date) writeDate(value, depth)
   else if (isCollection(value)) writeCollection(value, depth)
   else throw invalid(depth, `is a ${constructorNameOf(value)}, which is not a value`)
@@ -262,22 +287,30 @@ function writeArray(value: readonly unknown[], depth: number): void {
   }
 }
 
-function writeProperties(value: object, depth: number): void {
+// Unlike a descriptor, they allocate nothing.
+const { __lookupGetter__: getterOf, __lookupSetter__: setterOf } = Object.prototype as Record<
+  '__lookupGetter__' | '__lookupSetter__',
+  (this: object, key: string) => unknown
+>
+
+function writeProperties(value: Record<string, unknown>, depth: number): void {
   const keys = Object.keys(value)
   const without = depth === 0 ? current.without : undefined
   let count = 0
   for (const key of keys) {
-    const descriptor = Object.getOwnPropertyDescriptor(value, key)
-    if (descriptor === undefined || !('value' in descriptor)) {
+    if (
+      getterOf.call(value, key) !== undefined ||
+      (value[key] === undefined && setterOf.call(value, key) !== undefined)
+    ) {
       steps[depth] = key
       throw invalid(depth + 1, 'is an accessor, which is not a value')
     }
-    if (descriptor.value !== undefined && key !== without) count++
+    if (value[key] !== undefined && key !== without) count++
   }
   body.byte(TAG.object)
   body.unsigned(count)
   for (const key of keys) {
-    const item = (value as Record<string, unknown>)[key]
+    const item = value[key]
     if (item === undefined || key === without) continue
     count--
     spend(key.length)
@@ -295,18 +328,18 @@ function nameIndex(key: string): number {
     const number = Number(key)
     if (number <= 0x3fffffff) return number * 2 + 1
   }
-  let index = indices.get(key)
-  if (index === undefined) {
-    index = indices.size + 1
+  let number = numbers.get(key) ?? 0
+  if (number <= earlierNames) {
     if (!key.isWellFormed())
       throw new ValueError(
         `the property name ${JSON.stringify(key)}`,
         'has half a surrogate pair, which no value may'
       )
-    indices.set(key, index)
+    number = ++lastName
+    numbers.set(key, number)
     names.text(key)
   }
-  return index * 2
+  return (number - earlierNames) * 2
 }
 
 const INTEGER_NAME = /^(?:0|[1-9]\d{0,9})$/

@@ -19,8 +19,8 @@ export interface Item {
 
 export interface Outline {
   readonly bytes: Uint8Array
-  /** Where the property names start, and where each of them ends. */
-  readonly nameEnds: readonly number[]
+  /** Few callers need more than the first item, so the others are found on demand. */
+  readonly first: Item | undefined
   readonly items: readonly Item[]
   readonly hasSharedParts: boolean
 }
@@ -28,39 +28,49 @@ export interface Outline {
 /** Outlines a message that holds an array. Returns undefined if any part is not a value. */
 export function outline(bytes: Uint8Array): Outline | undefined {
   const walk = new Walk(bytes)
-  walk.at = 1
-  const count = walk.unsigned()
-  const nameEnds = [walk.at]
-  for (let index = 0; index < count && walk.at < bytes.length; index++) {
-    walk.text()
-    nameEnds.push(walk.at)
-  }
-  if (bytes[walk.at++] !== TAG.array) return undefined
-  const items: Item[] = []
-  for (let length = walk.unsigned(); length > 0; length--) {
-    const start = walk.at
-    if (!walk.value() || walk.names > count) return undefined
-    items.push({ tag: bytes[start]!, start, end: walk.at, names: walk.names })
-  }
-  return walk.at === bytes.length
-    ? { bytes, nameEnds, items, hasSharedParts: walk.hasSharedParts }
-    : undefined
+  return walk.message() ? walk : undefined
 }
 
 /** Where a message's property names end and its array starts. */
 export function bodyStart(bytes: Uint8Array): number {
-  const walk = new Walk(bytes)
-  walk.at = 1
-  for (let left = walk.unsigned(); left > 0 && walk.at < bytes.length; left--) walk.text()
-  return walk.at
+  return endOfNames(bytes, Number.POSITIVE_INFINITY)
+}
+
+/** Where the first so many property names of a message end. */
+export function endOfNames(bytes: Uint8Array, count: number): number {
+  let at = endOfUnsigned(bytes, 1)
+  for (let left = Math.min(count, unsignedAt(bytes, 1)); left > 0 && at < bytes.length; left--)
+    at = endOfText(bytes, at)
+  return at
+}
+
+function unsignedAt(bytes: Uint8Array, start: number): number {
+  let value = 0
+  for (let at = start, scale = 1; ; scale *= 128) {
+    const byte = bytes[at++] ?? 0
+    value += (byte & 0x7f) * scale
+    if (byte < 0x80) return value
+  }
+}
+
+function endOfUnsigned(bytes: Uint8Array, start: number): number {
+  let at = start
+  while ((bytes[at] ?? 0) >= 0x80) at++
+  return at + 1
+}
+
+function endOfText(bytes: Uint8Array, start: number): number {
+  const head = unsignedAt(bytes, start)
+  return endOfUnsigned(bytes, start) + (head % 2 === 1 ? head - 1 : head / 2)
 }
 
 // How many values are left at each level that is open, and whether each of them has a name. Walks are synchronous, so they share these.
 const left = new Float64Array(VALUE_DEPTH + 1)
 const keyed = new Uint8Array(VALUE_DEPTH + 1)
 
-class Walk {
+class Walk implements Outline {
   readonly bytes: Uint8Array
+  first: Item | undefined
   at = 0
   names = 0
   hasSharedParts = false
@@ -70,20 +80,33 @@ class Walk {
     this.bytes = bytes
   }
 
-  unsigned(): number {
-    let value = 0
-    let scale = 1
-    for (;;) {
-      const byte = this.bytes[this.at++] ?? 0
-      value += (byte & 0x7f) * scale
-      if (byte < 0x80) return value
-      scale *= 128
-    }
+  get items(): Item[] {
+    const items: Item[] = []
+    new Walk(this.bytes).message(items)
+    return items
   }
 
-  text(): void {
-    const head = this.unsigned()
-    this.at += head % 2 === 1 ? head - 1 : head / 2
+  /** Walks the whole message, and returns whether it is valid. @param items gets them all */
+  message(items?: Item[]): boolean {
+    const { bytes } = this
+    const count = unsignedAt(bytes, 1)
+    this.at = bodyStart(bytes)
+    if (bytes[this.at++] !== TAG.array) return false
+    for (let length = this.unsigned(); length > 0; length--) {
+      const start = this.at
+      if (!this.value() || this.names > count) return false
+      if (this.first !== undefined && items === undefined) continue
+      const item = { tag: bytes[start]!, start, end: this.at, names: this.names }
+      this.first ??= item
+      items?.push(item)
+    }
+    return this.at === bytes.length
+  }
+
+  unsigned(): number {
+    const start = this.at
+    this.at = endOfUnsigned(this.bytes, start)
+    return unsignedAt(this.bytes, start)
   }
 
   /** Skips one value. Returns false if it is invalid. */
@@ -130,7 +153,7 @@ class Walk {
         return this.#finite()
       case TAG.text: {
         const start = this.at
-        this.text()
+        this.at = endOfText(this.bytes, start)
         return this.#wellFormed(start)
       }
       case TAG.bigint: {
@@ -171,7 +194,7 @@ class Walk {
     const { bytes, at } = this
     if (at > bytes.length) return false
     return Buffer.from(bytes.buffer, bytes.byteOffset + start, at - start)
-      .subarray(lengthOfHead(bytes, start))
+      .subarray(endOfUnsigned(bytes, start) - start)
       .toString('utf16le')
       .isWellFormed()
   }
@@ -192,10 +215,4 @@ class Walk {
     this.at += length
     return fixed
   }
-}
-
-function lengthOfHead(bytes: Uint8Array, start: number): number {
-  let length = 1
-  while (bytes[start + length - 1]! >= 0x80) length++
-  return length
 }

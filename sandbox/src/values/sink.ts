@@ -48,11 +48,12 @@ export class Sink {
     this.length = this.bytes.writeUInt32LE(value, this.length)
   }
 
-  append(other: Sink): void {
-    this.reserve(other.length)
-    if (other.length >= SHORT_TEXT) other.bytes.copy(this.bytes, this.length, 0, other.length)
-    else for (let at = 0; at < other.length; at++) this.bytes[this.length + at] = other.bytes[at]!
-    this.length += other.length
+  append(other: Sink, from = 0): void {
+    const length = other.length - from
+    this.reserve(length)
+    if (length >= SHORT_TEXT) other.bytes.copy(this.bytes, this.length, from, other.length)
+    else for (let at = 0; at < length; at++) this.bytes[this.length + at] = other.bytes[from + at]!
+    this.length += length
   }
 
   text(text: string): void {

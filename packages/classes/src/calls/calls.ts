@@ -17,6 +17,7 @@ import {
   instanceKey,
   LruMap,
   markUndefined,
+  NO_ITEMS,
   type Rate,
   type Source,
   sourceOf,
@@ -32,7 +33,8 @@ import {
   isOutOfTurn,
   type MethodCall,
   type MethodChange,
-  methodError
+  methodError,
+  publicError
 } from '@halley/requests'
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import type { Catalog, Records } from '../classes/catalog.ts'
@@ -53,6 +55,14 @@ const NO_RESULT = encodeValue(null)
 
 type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
 
+/** A call whose class has yet to be found. */
+interface Asked extends Omit<MethodCall, 'instance'> {
+  readonly name: string
+  readonly method: string
+  readonly key: string
+  readonly options: CallOptions
+}
+
 type Seen = Partial<Pick<MethodChange, 'value' | 'revision' | 'error' | 'reads' | 'usage'>>
 
 export class Calls {
@@ -67,58 +77,67 @@ export class Calls {
     this.reads = new InstanceReads(parts, catalog, (key) => receiverOf(catalog, key))
   }
 
-  /** @param connection only ../rooms passes it */
-  readonly call = async (
+  /** Not `async`, which would allocate three times as much. @param connection only ../rooms passes it */
+  readonly call = (
     name: string,
     id: string,
     method: string,
-    args: readonly (Value | undefined)[] = [],
+    args: readonly (Value | undefined)[] = NO_ITEMS,
     options: CallOptions = {},
     connection?: ConnectionTerms
   ): Promise<CallResult> => {
-    // The caller may change the arguments while the call waits for the catalog.
-    const payload = this.#payloadOf(method, args)
-    const key = checked(() => instanceKey(name, id))
-    const found = this.#catalog.find(name)
-    const record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
-    const { version, hash } = targetOf(record, key)
-    const { steady, tally } = this.#parts
-    const since = steady()
-    let hasFailed = false
-    let isCounted = true
-    const mode = options.isVisitor ? 'call-existing' : 'call'
-    const call: MethodCall = { payload, instance: { version, hash, mode }, connection }
     try {
-      return await (options.isVisitor
-        ? this.#visit(record, key, call, options)
-        : clientOf(this.#parts, record).call(key, call, options))
+      // The caller may change the arguments while the call waits for the catalog.
+      const payload = this.#payloadOf(method, args)
+      const call = { name, method, key: instanceKey(name, id), payload, options, connection }
+      const found = this.#catalog.find(name)
+      return found instanceof Promise ? found.then(this.#send.bind(this, call)) : this.#send(call, found)
     } catch (error) {
-      hasFailed = true
-      isCounted = !(error instanceof HalleyError && isOutOfTurn(error, options.after))
-      throw error instanceof HalleyError ? methodError(error, method) : error
-    } finally {
-      if (isCounted) tally?.called(name, record.methods, method, steady() - since, hasFailed)
+      return Promise.reject(publicError(error))
     }
   }
 
-  /** Only the instance knows whether a visitor's call would create it. So the call is first made without the right to. */
-  async #visit(
-    record: ClassRecord,
-    key: string,
-    call: MethodCall,
-    options: CallOptions
+  #send(
+    { name, method, key, payload, options, connection }: Asked,
+    found: ClassRecord | undefined
   ): Promise<CallResult> {
+    const record = usable(name, found, this.#catalog.records)
+    const { version, hash } = targetOf(record, key)
+    const since = this.#parts.steady()
+    const mode = options.isVisitor ? 'call-existing' : 'call'
+    const call: MethodCall = { payload, instance: { version, hash, mode }, connection }
+    const result = options.isVisitor
+      ? this.#visit(record, key, call, options)
+      : clientOf(this.#parts, record).call(key, call, options)
+    return result.then(
+      (answer) => {
+        this.#count(name, record, method, since, false)
+        return answer
+      },
+      (error) => {
+        const isOwn = error instanceof HalleyError
+        if (!(isOwn && isOutOfTurn(error, options.after))) this.#count(name, record, method, since, true)
+        throw isOwn ? methodError(error, method) : error
+      }
+    )
+  }
+
+  #count(name: string, { methods }: ClassRecord, method: string, since: number, hasFailed: boolean): void {
+    const { steady, tally } = this.#parts
+    tally?.called(name, methods, method, steady() - since, hasFailed)
+  }
+
+  /** Only the instance knows whether a visitor's call would create it. So the call is first made without the right to. */
+  #visit(record: ClassRecord, key: string, call: MethodCall, options: CallOptions): Promise<CallResult> {
     const client = clientOf(this.#parts, record)
-    try {
-      return await client.call(key, call, options)
-    } catch (error) {
+    return client.call(key, call, options).catch(async (error) => {
       if (!(error instanceof HalleyError) || error.code !== 'TOO_MANY_INSTANCES') throw error
       // A user with a key of its own counts as its address, because keys cost nothing.
       const { jwt, address } = options
       this.#chargeCreation(error, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
       const mode = record.isWorkflow ? 'visit' : 'call'
       return client.call(key, { ...call, instance: { ...call.instance, mode } }, options)
-    }
+    })
   }
 
   readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {

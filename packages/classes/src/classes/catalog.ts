@@ -69,8 +69,14 @@ export class Catalog {
   /** The record for a call, as of the last deploy that was answered. Returns synchronously while the lease holds. */
   find(name: string): ClassRecord | undefined | Promise<ClassRecord | undefined> {
     const record = this.#records.get(name)
-    if (!takesCalls(record)) return this.read().then(({ records }) => records.get(name))
-    return this.#lease.wait(record.ordered)?.then(() => this.#records.get(name)) ?? record
+    if (!takesCalls(record)) return this.#findAfter(this.read(), name)
+    const renewal = this.#lease.wait(record.ordered)
+    return renewal === undefined ? record : this.#findAfter(renewal, name)
+  }
+
+  async #findAfter(wait: Promise<unknown>, name: string): Promise<ClassRecord | undefined> {
+    await wait
+    return this.#records.get(name)
   }
 
   /** The version that an instance under this key should have, by this node's copy. Undefined if no class has the key. */

@@ -48,7 +48,12 @@ export class Sources {
     if (stub === undefined) return invocation
     const { hash } = stub
     const found = this.#catalog.isBehind(invocation.key, stub) ? this.#getAhead(hash) : this.get(hash)
-    if (typeof found === 'string') return this.#withSource(invocation, hash, found)
+    return typeof found === 'string'
+      ? this.#withSource(invocation, hash, found)
+      : this.#whenFound(invocation, hash, found)
+  }
+
+  #whenFound(invocation: Invocation, hash: string, found: Promise<string>): Promise<Invocation | Failed> {
     return found
       .then(
         (source) => this.#withSource(invocation, hash, source),

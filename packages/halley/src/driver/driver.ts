@@ -35,6 +35,7 @@ import {
   undeliverable,
   type WatchCursor
 } from '@halley/node'
+import type { Failed, Invocation } from '@halley/objects'
 import type { RequestName } from '@halley/requests'
 import { STOPPED_MIDWAY, STOPPING } from '@halley/requests'
 import type { Storage } from '@halley/storage'
@@ -73,15 +74,25 @@ export interface DriverInit extends HandlerParts {
   readonly refusals?: Refusals
 }
 
+/** A request of this node's own program or gateway, which has no response yet. */
+interface WaitingClient {
+  readonly request: ClientRequest
+  readonly name: RequestName | undefined
+  readonly isTraced: boolean
+  readonly since: number
+  /** Is called when it begins to wait for a later reply. */
+  readonly onWaiting: (() => void) | undefined
+  readonly stopListening: (() => void) | undefined
+  readonly resolve: (response: ClientResponse) => void
+}
+
 export class Driver {
   readonly #init: DriverInit
   #network: Network | undefined
   readonly #inputs = new InputQueue()
   /** The calls and the messages of Raft groups that this turn of the event loop has brought. They enter the cores together at its end. */
   #gathered: Input[] = []
-  readonly #clients = new IdMap<(response?: ClientResponse) => void>()
-  /** What to call when a client begins to wait for a later reply. */
-  readonly #waiters = new TransitMap<number, () => void>()
+  readonly #clients = new IdMap<WaitingClient>()
   readonly #watchers = new TransitMap<number, (seen?: WatchCursor) => void>()
   #nextClient = 1
   #stepping = false
@@ -170,24 +181,26 @@ export class Driver {
     onWaiting?: () => void
   ): Promise<ClientResponse> {
     if (this.#stopped) return Promise.resolve(STOPPING)
-    const since = steadyNow()
+    const { promise, resolve } = Promise.withResolvers<ClientResponse>()
+    const id = this.#nextClient++
     const isTraced = name !== undefined && this.#tracer.begins(name)
-    return new Promise((resolve) => {
-      const id = this.#nextClient++
-      const stopListening = signal && this.#followClient(id, signal)
-      if (waitMs !== undefined && onWaiting !== undefined) this.#waiters.set(id, onWaiting)
-      this.#clients.set(id, (response = mayTakeEffect(request) ? STOPPED_MIDWAY : STOPPING) => {
-        if (waitMs !== undefined) this.#waiters.delete(id)
-        stopListening?.()
-        if (name !== undefined) this.#tracer.ended(name, isTraced, request, response, since)
-        resolve(response)
-      })
-      const input: ClientInput = { type: 'client.request', id, request, caller, waitMs }
-      // Other requests for ordered objects take the same way as calls, and keep their place among them.
-      if ((request.op === 'call' || isOrdered(request.key)) && !isTraced) return this.#gather(input)
-      if (isTraced) this.#feedGathered()
-      this.feed(input, isTraced ? name.id : undefined)
-    })
+    const stopListening = signal && this.#followClient(id, signal)
+    this.#clients.set(id, { request, name, isTraced, since: steadyNow(), onWaiting, stopListening, resolve })
+    const input: ClientInput = { type: 'client.request', id, request, caller, waitMs }
+    if (isTraced) this.#feedGathered()
+    // Other requests for ordered objects take the same way as calls, and keep their place among them.
+    if ((request.op === 'call' || isOrdered(request.key)) && !isTraced) this.#gather(input)
+    else this.feed(input, isTraced ? name.id : undefined)
+    return promise
+  }
+
+  #answer(
+    { request, name, isTraced, since, stopListening, resolve }: WaitingClient,
+    response: ClientResponse
+  ): void {
+    stopListening?.()
+    if (name !== undefined) this.#tracer.ended(name, isTraced, request, response, since)
+    resolve(response)
   }
 
   /** Tells the node if the client stops waiting. Returns a function that ends this. */
@@ -256,7 +269,8 @@ export class Driver {
     this.#alarm.stop()
     this.#pauseDetector.stop()
     this.#stopWatchingClock()
-    for (const resolve of this.#clients.values()) resolve()
+    for (const client of this.#clients.values())
+      this.#answer(client, mayTakeEffect(client.request) ? STOPPED_MIDWAY : STOPPING)
     this.#clients.clear()
     for (const resolve of [...this.#watchers.values()]) resolve()
     this.#init.requests.stop()
@@ -335,11 +349,10 @@ export class Driver {
    * message to each node and a sync of the disk. Nothing waits for more than the turn has brought.
    */
   #endTurn(): void {
-    const network = this.#network
-    if (network === undefined) return
+    if (this.#network === undefined) return
     do {
       this.#feedGathered()
-      while (this.#queuedHandlers.length > 0) this.#runHandlers(network)
+      while (this.#queuedHandlers.length > 0) this.#runHandlers()
       this.feed(END_OF_TURN)
     } while (this.#gathered.length > 0 || (this.#isMidTurn && this.#mayStep))
   }
@@ -376,17 +389,35 @@ export class Driver {
 
   /** @param request the traced request that the effect belongs to */
   #execute(effect: Effect, network: Network, request: string | undefined): void {
-    const { storage, sandbox } = this.#init
     switch (effect.type) {
       case 'client.respond':
         return this.#respond(effect.id, effect.response)
-      case 'client.waits':
-        // The program's function must not run, or throw, in the middle of the node's step.
-        return queueMicrotask(() => this.#waiters.get(effect.id)?.())
-      case 'client.changed':
-        return this.#watchers.get(effect.id)?.(effect.seen)
       case 'message.send':
         return this.#send(effect.to, effect.message, network, request)
+      case 'sandbox.invoke':
+      case 'sandbox.resume':
+        if (this.#queuedHandlers.push({ effect, request }) === 1) queueMicrotask(this.#runHandlers)
+        return
+      case 'sandbox.taken':
+        return taken(this.#init, effect, network.self)
+      default:
+        return this.#executeOther(effect, network, request)
+    }
+  }
+
+  // A function with closures allocates their context at each call, so the effects of every request are kept out of this one.
+  #executeOther(
+    effect: Exclude<Effect, { type: UsualEffect }>,
+    network: Network,
+    request: string | undefined
+  ): void {
+    const { storage, sandbox } = this.#init
+    switch (effect.type) {
+      case 'client.waits':
+        // The program's function must not run, or throw, in the middle of the node's step.
+        return queueMicrotask(() => this.#clients.get(effect.id)?.onWaiting?.())
+      case 'client.changed':
+        return this.#watchers.get(effect.id)?.(effect.seen)
       case 'placement.find':
         return this.#feedWhenDone(closest(network, effect.key), request)
       case 'storage.store':
@@ -446,13 +477,6 @@ export class Driver {
         return this.#logRefusal(effect)
       case 'peer.addresses':
         return network.learn(effect.peer, effect.addresses)
-      case 'sandbox.invoke':
-      case 'sandbox.resume':
-        if (this.#queuedHandlers.push({ effect, request }) === 1)
-          queueMicrotask(() => this.#runHandlers(network))
-        return
-      case 'sandbox.taken':
-        return taken(this.#init, effect, network.self)
       case 'sandbox.drop':
         return sandbox.drop(effect.chain)
       case 'sandbox.rejected':
@@ -464,17 +488,18 @@ export class Driver {
   #respond(id: number, response: ClientResponse): void {
     const client = this.#clients.get(id)
     this.#clients.delete(id)
-    if (this.#alarm.isLate) setImmediate(() => client?.(response))
-    else client?.(response)
+    if (client === undefined) return
+    if (this.#alarm.isLate) setImmediate(this.#answer.bind(this, client, response))
+    else this.#answer(client, response)
   }
 
   // Runs the handlers of all inputs that arrived together as one job. The interpreter then stays in the CPU caches, so each handler is
   // faster.
-  #runHandlers(network: Network): void {
+  readonly #runHandlers = (): void => {
     const queued = this.#queuedHandlers
     if (queued.length === 0) return
     this.#queuedHandlers = []
-    const job = new Job(this.#init, network)
+    const job = new Job(this.#init, this.#network as Network)
     const answers = queued.map(({ effect }) => this.#runHandler(effect, job))
     const inputs = answers.filter((answer, at): answer is FinishedInput => {
       const request = queued[at]?.request
@@ -488,12 +513,7 @@ export class Driver {
   #runHandler(effect: RunEffect, job: Job): FinishedInput | Promise<FinishedInput> {
     if (effect.type === 'sandbox.resume') return job.run(effect, effect.resumption)
     const resolved = this.#init.classes?.().sources.resolve(effect.invocation) ?? effect.invocation
-    if (!(resolved instanceof Promise)) return job.run(effect, resolved)
-    return resolved.then((found) =>
-      'failure' in found
-        ? { type: 'sandbox.finished', turn: effect.turn, outcome: found }
-        : job.run(effect, found)
-    )
+    return resolved instanceof Promise ? runWhenResolved(job, effect, resolved) : job.run(effect, resolved)
   }
 
   #read(effect: Read, storage: Storage, request: string | undefined): void {
@@ -536,6 +556,8 @@ export class Driver {
   }
 }
 
+type UsualEffect = 'client.respond' | 'message.send' | 'sandbox.invoke' | 'sandbox.resume' | 'sandbox.taken'
+
 type RunEffect = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
 
 const END_OF_TURN: Input = { type: 'batch', inputs: [] }
@@ -550,6 +572,17 @@ const MAX_TRACKED_RPCS = 10_000
 
 /** A few iterations of the event loop, in which Node.js notices closed connections. */
 const HELD_MS = 20
+
+async function runWhenResolved(
+  job: Job,
+  effect: RunEffect,
+  resolved: Promise<Invocation | Failed>
+): Promise<FinishedInput> {
+  const found = await resolved
+  return 'failure' in found
+    ? { type: 'sandbox.finished', turn: effect.turn, outcome: found }
+    : job.run(effect, found)
+}
 
 async function closest(network: Network, key: Key): Promise<Input> {
   return { type: 'placement.found', key, list: await network.closest(key, REPLICAS) }

@@ -1,10 +1,10 @@
 // A map from the ids that this node counts up, such as those of its requests in flight. Like a TransitMap, it is for entries that live only
-// briefly, but it never rebuilds its table while they come and go. A Map does that in the old generation, which causes full collections.
+// briefly, but it allocates nothing while they come and go. A Map rebuilds its table in the old generation, which causes full collections.
 //
 // An id is its own hash. So keys that a peer may choose do not belong here: it could make them all collide.
 
 interface Entry<V> {
-  readonly id: number
+  id: number
   value: V | undefined
   next: Entry<V> | undefined
 }
@@ -13,6 +13,8 @@ export class IdMap<V> {
   /** Their number is a power of two, and at least that of the entries. */
   #buckets = bucketsOf<V>(16)
   #size = 0
+  /** Deleted entries, which are used again. */
+  #spare: Entry<V> | undefined
 
   get size(): number {
     return this.#size
@@ -37,7 +39,11 @@ export class IdMap<V> {
       this.#buckets = bucketsOf(2 * this.#buckets.length)
       for (const entry of entries) this.#link(entry)
     }
-    this.#link({ id, value, next: undefined })
+    const entry = this.#spare ?? { id, value, next: undefined }
+    this.#spare = entry.next
+    entry.id = id
+    entry.value = value
+    this.#link(entry)
   }
 
   /** Returns whether there was such an id. */
@@ -49,8 +55,9 @@ export class IdMap<V> {
     if (entry === undefined) return false
     if (before === undefined) this.#buckets[at] = entry.next
     else before.next = entry.next
-    // A dead entry in the old generation would keep these alive.
-    entry.value = entry.next = undefined
+    entry.value = undefined
+    entry.next = this.#spare
+    this.#spare = entry
     this.#size--
     return true
   }

@@ -185,10 +185,11 @@ export function ownQuorum({ siblings }: ObjectRecord): Quorum | undefined {
 
 /** The versions that a reader sees at `now`: without tombstones and expired versions. */
 export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  return keeping(
-    record.siblings,
-    (sibling) => sibling.kind === 'value' && !(sibling.expiresAt !== undefined && sibling.expiresAt <= now)
-  )
+  return keeping(record.siblings, isLiveAt, now)
+}
+
+function isLiveAt({ kind, expiresAt }: Sibling, now: number): boolean {
+  return kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
 }
 
 /**
@@ -219,7 +220,15 @@ export function distinctSiblings(siblings: readonly Sibling[]): readonly Sibling
 
 /** The dots of all siblings with the same content as `sibling`, its own dot included. */
 export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): readonly Dot[] {
-  return keeping(siblings, (other) => other === sibling || sameContent(sibling, other)).map(({ dot }) => dot)
+  return keeping(siblings, isEqualTo, sibling).map(dotOf)
+}
+
+function isEqualTo(other: Sibling, sibling: Sibling): boolean {
+  return other === sibling || sameContent(sibling, other)
+}
+
+function dotOf({ dot }: Sibling): Dot {
+  return dot
 }
 
 /**
@@ -277,6 +286,9 @@ function dotKey(dot: Dot): string {
 
 /** The version that the content becomes with this dot. */
 export function versionOf(content: Content, dot: Dot): Sibling {
-  // With the dot first, all versions have the shape that the reader gives them.
-  return Object.assign({ dot }, content, { dot })
+  // All versions get the shape that the reader gives them.
+  const { kind, born, writtenAt, state } = content
+  const version = Object.assign({ dot, kind, born, writtenAt, state }, content)
+  version.dot = dot
+  return version
 }

@@ -41,6 +41,7 @@ const MAY_LOSE_PRECISION = /[\d.]{16}|\d[eE]/
 // The text is valid JSON, so only strings, brackets and numbers need to be checked.
 function checkLosses(text: string, what: string, fractions: Fractions): void {
   const mayLosePrecision = MAY_LOSE_PRECISION.test(text)
+  if (!mayLosePrecision && !text.includes('{')) return
   const levels: Level[] = []
   for (let at = 0; at < text.length; at++) {
     const top = levels.at(-1)

@@ -150,13 +150,17 @@ const READERS: ReadonlyMap<string, Reader> = new Map<string, Reader>([
 
 function read(json: unknown, depth: number, build: CollectionBuilder): Value {
   if (depth > 1_000) throw new ModelError('VALUE_INVALID', 'the JSON is nested deeper than 1,000 levels')
-  if (Array.isArray(json)) return json.map((part) => read(part, depth + 1, build))
+  if (Array.isArray(json)) return items(json, depth, build)
   if (!isPlainObject(json)) return json as Value
   const names = Object.keys(json)
   const reader = names.length === 1 ? READERS.get(names[0] as string) : undefined
   return reader === undefined
     ? properties(json, depth, build)
     : reader(json[names[0] as string], depth + 1, build)
+}
+
+function items(json: readonly unknown[], depth: number, build: CollectionBuilder): Value {
+  return json.map((part) => read(part, depth + 1, build))
 }
 
 function properties(json: unknown, depth: number, build: CollectionBuilder): Value {

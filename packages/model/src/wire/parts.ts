@@ -138,9 +138,9 @@ export function writeCoordinate(to: Writer, { vector, height, error }: Coordinat
 }
 
 export function readCoordinate(from: Reader): Coordinate {
-  const vector: number[] = []
-  for (let left = COORDINATE_DIMENSIONS; left > 0; left--)
-    vector.push(within(from.float32(), 'a number of the vector', -COORDINATE_MS, COORDINATE_MS))
+  const vector = new Array<number>(COORDINATE_DIMENSIONS)
+  for (let axis = 0; axis < vector.length; axis++)
+    vector[axis] = within(from.float32(), 'a number of the vector', -COORDINATE_MS, COORDINATE_MS)
   return {
     vector,
     height: within(from.float32(), 'the height', 0, COORDINATE_MS),

@@ -1,5 +1,6 @@
 // Reads the primitives of the wire format: numbers, texts and bytes (docs/internals/wire.md). The input is untrusted, so each length
 // is compared with its limit, and with the number of bytes that are left, before memory is allocated.
+import { listWithRoom } from '../collections/lists.ts'
 import { copyBytes, copyOf, transientBytes } from './bytes.ts'
 import { cachedActor, TextCache } from './text-cache.ts'
 
@@ -133,8 +134,9 @@ export class Reader {
 
   /** A list, prefixed with the number of its items. */
   list<T>(name: string, max: number, item: (from: Reader) => T): T[] {
-    const items: T[] = []
-    for (let left = this.varint(name, 0, max); left > 0; left--) items.push(item(this))
+    const count = this.varint(name, 0, max)
+    const items = listWithRoom<T>(count)
+    while (items.length < count) items.push(item(this))
     return items
   }
 

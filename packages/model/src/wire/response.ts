@@ -144,12 +144,14 @@ function writeReplies(to: Writer, replies: GetResponse['replies']): void {
 }
 
 function readReplies(from: Reader): Reply[] {
-  return from.list('replies', RECORD_SIBLINGS, () => {
-    const flags = from.flags('the reply', SILENT)
-    const reply: Mutable<Reply> = { dot: readDot(from), value: from.bytes('the value', PLAIN_VALUE_BYTES) }
-    if (flags & SILENT) reply.silent = true
-    return reply
-  })
+  return from.list('replies', RECORD_SIBLINGS, readReply)
+}
+
+function readReply(from: Reader): Reply {
+  const flags = from.flags('the reply', SILENT)
+  const reply: Mutable<Reply> = { dot: readDot(from), value: from.bytes('the value', PLAIN_VALUE_BYTES) }
+  if (flags & SILENT) reply.silent = true
+  return reply
 }
 
 const WRITTEN = { signed: 1, unsigned: 2, value: 4, code: 8, codeKept: 16, concurrent: 32 }

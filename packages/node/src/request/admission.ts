@@ -154,7 +154,7 @@ export class Admission {
 
 /** 0 if there are no times. */
 function medianOf(times: readonly Millis[]): Millis {
-  return [...times].sort((a, b) => a - b)[times.length >> 1] ?? 0
+  return Float64Array.from(times).sort()[times.length >> 1] ?? 0
 }
 
 export function isBusy(response: ClientResponse): boolean {

@@ -15,6 +15,7 @@ import {
   IdMap,
   type Key,
   type Millis,
+  type PutRequest,
   sourceOf
 } from '@halley/model'
 import { ADMISSION_COUNTS, REPLY_COUNTS } from '../counts.ts'
@@ -66,7 +67,11 @@ export class Intake {
     this.#unanswered.set(id, this.#admissions.get(group) as Admission)
     const caller = this.#init.proofs.prove(request, claimed)
     if ('code' in caller) return this.#answer(id, { ok: false, failure: caller })
-    if (request.op !== 'put') return this.#admit(id, request, caller, waitMs)
+    if (request.op === 'put') this.#queue(id, request, caller, waitMs)
+    else this.#admit(id, request, caller, waitMs)
+  }
+
+  #queue(id: number, request: PutRequest, caller: Caller, waitMs: Millis | undefined): void {
     const { now } = this.#init
     const queuedAt = now()
     this.#largeWrites.enter(id, request, () =>

@@ -6,7 +6,7 @@
 // The prices are rounded from `usage.microseconds` (best of 25 runs, Node 24). Loops, arithmetic, properties and calls took 4 to 7 ns per
 // instruction, and regular expressions 1.3 ns per step. So computation is charged about twice its real cost, and backtracking three times.
 // Splitting a text until the memory is full is charged two thirds.
-import { type EncodedValue, NO_USAGE } from '@halley/model'
+import { type EncodedValue, NO_ITEMS, NO_USAGE, type RowUsage } from '@halley/model'
 import type { Call } from '../calls.ts'
 import type { Invocation, Outcome } from '../invocation.ts'
 
@@ -66,7 +66,7 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
     return { micros: MAX_MICROS, bytes: 0, shareMicros: Math.max(MAX_MICROS, measured) }
   const { instructions, steps } = outcome.usage
   const bytes = repliedBytes(outcome)
-  const { reads = 0, rows = 0, bytes: rowBytes = 0 } = outcome.rows ?? {}
+  const { reads, rows, bytes: rowBytes } = outcome.rows ?? NO_ROWS
   const transferredBytes = bytesIn(invocation) + bytes + changedBytes(outcome) + rowBytes
   const newSourceBytes = bringsCode(invocation) ? invocation.source.length : 0
   const charged =
@@ -93,20 +93,22 @@ export function bytesOf(calls: readonly Call[]): number {
   return calls.reduce((sum, { payload, value }) => sum + lengthOf(payload) + lengthOf(value), 0)
 }
 
+const NO_ROWS: RowUsage = { reads: 0, rows: 0, bytes: 0 }
+
 const FREE: Price = { micros: 0, bytes: 0, shareMicros: 0 }
 
 /** Failures of invocations that never ran. */
 const NEVER_RAN: ReadonlySet<string> = new Set(['BUSY', 'CLOSED', 'CLASS_UNAVAILABLE'])
 
-function bytesIn({ state, local, payload, incoming, siblings = [] }: Invocation): number {
+function bytesIn({ state, local, payload, incoming, siblings = NO_ITEMS }: Invocation): number {
   const versions = siblings.reduce((sum, version) => sum + version.state.length, 0)
   return lengthOf(state) + lengthOf(local) + lengthOf(payload) + lengthOf(incoming) + versions
 }
 
 function repliedBytes(outcome: Outcome): number {
   if (!outcome.ok) return 0
-  const late = (outcome.replies ?? []).reduce((sum, { data }) => sum + data.length, 0)
-  const sent = (outcome.sends ?? []).reduce(
+  const late = (outcome.replies ?? NO_ITEMS).reduce((sum, { data }) => sum + data.length, 0)
+  const sent = (outcome.sends ?? NO_ITEMS).reduce(
     (sum, { content, context }) => sum + content.length + lengthOf(context),
     0
   )

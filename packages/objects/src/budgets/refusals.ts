@@ -31,10 +31,14 @@ export class Refusals {
     for (const op of ['get', 'call', 'put', 'delete'] as const) this.#recent.delete(nameOf(op, key))
   }
 
+  get isEmpty(): boolean {
+    return this.#recent.size === 0
+  }
+
   /** The cached failure, if there is one for the event. The owner's writes bypass the cache, because it may repair the object. */
   cached(event: Event, now: Millis): Failure | undefined {
     const { request } = event
-    if (this.#recent.size === 0 || (request.op === 'get' && request.source)) return undefined
+    if (request.op === 'get' && request.source) return undefined
     const refusal = this.#recent.get(nameOf(kindOf(event), request.key))
     if (refusal === undefined || (!isGetOrCall(request) && actsAsOwner(event, refusal.owner)))
       return undefined

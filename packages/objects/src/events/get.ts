@@ -4,6 +4,7 @@
 // If onGet changed the state, or onMerge merged several versions, the result is written through the write quorum before the reply is sent.
 // A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.
 import {
+  type Dot,
   type Edit,
   encodeValue,
   type FailedResponse,
@@ -13,17 +14,21 @@ import {
   HEDGE_DECLINED,
   keeping,
   LARGE_RECORD_BYTES,
+  listWithRoom,
   NO_ITEMS,
+  type ObjectRecord,
   PLAIN_VALUE_BYTES,
   RECORD_BYTES,
   type Reply,
   type Sibling,
-  VALUE_BYTES
+  VALUE_BYTES,
+  type VersionVector
 } from '@halley/model'
 import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
 import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
+  type AnswerParts,
   type EventContext,
   handles,
   invoke,
@@ -39,10 +44,8 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
   const { request, live, outcomes } = ctx
   // A message from another object, or the answer to one, runs as a get.
   if (request.op === 'get' && request.mail !== undefined) return mailStep(ctx, request.mail)
-  const failed = outcomes.find((outcome) => !outcome.ok)
-  if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
-
-  const withOnGet = keeping(live, (sibling) => handles(sibling, 'onGet'))
+  for (const outcome of outcomes) if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
+  const withOnGet = keeping(live, handles, 'onGet')
   const next = withOnGet[outcomes.length]
   if (next?.code !== undefined) {
     const { state } = next
@@ -59,38 +62,53 @@ function answerStep(ctx: EventContext<GetOrCall>, withOnGet: readonly Sibling[])
   const { request, live, outcomes } = ctx
   // If the get changed several versions, only the latest one is rewritten, as in put.ts.
   let edits: readonly Edit[] = NO_ITEMS
-  let rewritten: Reply | undefined
-  const replies = live.map((sibling) => {
+  let rewritten = -1
+  const replies = listWithRoom<Reply>(live.length)
+  for (const sibling of live) {
     const outcome = outcomes[withOnGet.indexOf(sibling)]
     const ran = outcome?.ok === true ? outcome : undefined
     const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
     // If the handler returned nothing, a client with a reply token (capability) waits for a later event to call `comet.reply`.
     const silent = ran !== undefined && ran.reply === undefined && ctx.caller.capability !== undefined
-    const reply: Reply = silent ? { value, dot: sibling.dot, silent } : { value, dot: sibling.dot }
+    replies.push(silent ? { value, dot: sibling.dot, silent } : { value, dot: sibling.dot })
     // What the handler has changed. A version without onGet is still written if onMerge has just made it.
     const edit = ran === undefined ? mergeEdit(ctx, sibling) : ownEdit(ctx, sibling, ran)
     if (edit !== undefined && !request.alone && !isForWatcher(request)) {
       edits = [edit]
-      rewritten = reply
+      rewritten = replies.length - 1
     }
-    return reply
-  })
+  }
   const full = siblingsFull(ctx.record, edits)
   const failure = full ?? repliesTooLarge(replies)
   if (failure !== undefined) return { do: 'fail', failure }
-  const answer: Answer = (record, dots) => ({
-    context: contextAfter(ctx.record.context, record, dots),
-    replies: replies.map((reply) => (reply === rewritten ? { ...reply, dot: dots[0] ?? reply.dot } : reply))
-  })
+  const answer: Answer = answerParts.bind(undefined, ctx.record.context, replies, rewritten)
   const local = isForWatcher(request) ? undefined : localChange(ctx).local
   const step = { do: 'commit', edits, quorum: ctx.quorum, answer } as const
   return local === undefined ? step : { ...step, local }
 }
 
+/** @param rewritten the index of the reply whose version the event has replaced */
+function answerParts(
+  known: VersionVector,
+  replies: readonly Reply[],
+  rewritten: number,
+  record: ObjectRecord,
+  dots: readonly Dot[]
+): AnswerParts {
+  const context = contextAfter(known, record, dots)
+  const dot = dots[0]
+  if (rewritten < 0 || dot === undefined) return { context, replies }
+  return { context, replies: replies.with(rewritten, { ...(replies[rewritten] as Reply), dot }) }
+}
+
 // The replies of all versions have to fit into one message. As for a record, more is allowed if one of the values is large.
 function repliesTooLarge(replies: readonly Reply[]): Failure | undefined {
-  const used = replies.reduce((sum, { value }) => sum + value.length + REPLY_OVERHEAD, 0)
-  const allowed = replies.some(({ value }) => value.length > VALUE_BYTES) ? LARGE_RECORD_BYTES : RECORD_BYTES
+  let used = 0
+  let allowed: number = RECORD_BYTES
+  for (const { value } of replies) {
+    used += value.length + REPLY_OVERHEAD
+    if (value.length > VALUE_BYTES) allowed = LARGE_RECORD_BYTES
+  }
   if (used <= allowed) return undefined
   const message = `the replies of ${replies.length} concurrent versions take ${used} bytes together; at most ${allowed} are allowed`
   return { code: 'VALUE_TOO_LARGE', message, details: { used, allowed } }

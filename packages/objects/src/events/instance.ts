@@ -40,7 +40,8 @@ export function isInstance({ code }: Sibling): boolean {
 
 /** Whether the event may have to create or upgrade the instance. */
 export function isBehind(live: readonly Sibling[], terms: ClassVersion): boolean {
-  return live.length === 0 || live.some((version) => isOlder(version, terms))
+  for (const version of live) if (isOlder(version, terms)) return true
+  return live.length === 0
 }
 
 function isOlder({ code }: Sibling, { version }: ClassVersion): boolean {
@@ -54,7 +55,10 @@ export function instanceStep(original: Context, terms: InstanceTerms): Step {
     : { ...original, live: original.live.filter(isInstance) }
   if (ctx.live.length === 0 && original.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
   if (terms.mode === 'remove') return removeStep(ctx, terms)
-  if (!isBehind(ctx.live, terms)) return methodStep(ctx, terms)
+  return isBehind(ctx.live, terms) ? catchUpStep(ctx, terms) : methodStep(ctx, terms)
+}
+
+function catchUpStep(ctx: Context, terms: InstanceTerms): Step {
   if (ctx.live.length > 0)
     return upgradeStep(ctx, terms, (upgraded) => methodStep(upgraded, terms), terms.mode === 'upgrade')
   return terms.mode === 'upgrade' ? storeMergedStep(ctx) : createStep(ctx, terms)
@@ -164,16 +168,17 @@ function nextStage<C extends EventContext>(ctx: C, invocationCount: number, even
 }
 
 function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
-  const merged = mergeStep(ctx)
-  if ('next' in merged) return merged.next
-  const { outcomes, request } = merged.ctx
+  const merged = ctx.live.length > 1 ? mergeStep(ctx) : undefined
+  if (merged !== undefined && 'next' in merged) return merged.next
+  const rest = merged?.ctx ?? ctx
+  const { outcomes, request } = rest
   if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts))) {
     const failure = isRead(request, ctx.caller) ? READ_WRITES : METHOD_WRITES
     return { do: 'fail', failure, violation: failure }
   }
   if (ctx.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one)))
     return { do: 'fail', failure: EMIT_WRITES, violation: EMIT_WRITES }
-  return mode === 'upgrade' ? storeMergedStep(merged.ctx) : getStep(merged.ctx)
+  return mode === 'upgrade' ? storeMergedStep(rest) : getStep(rest)
 }
 
 /** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */

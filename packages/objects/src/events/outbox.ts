@@ -26,7 +26,7 @@ import {
   VALUE_DEPTH
 } from '@halley/model'
 import { ownEdit } from '../edits.ts'
-import type { Invocation, Outcome } from '../invocation.ts'
+import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { type EventContext, handles, invoke, type Step } from '../step.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { callOf } from './runs.ts'
@@ -103,26 +103,33 @@ function noReceiver(key: string, exists: boolean): Failure {
 
 /** The outcome, or a failure if its handler may not send what it has sent. */
 export function checkSends(
-  { request, outcomes }: Pick<EventContext, 'request' | 'outcomes'>,
-  { key, source }: Invocation,
+  event: Pick<EventContext, 'request' | 'outcomes'>,
+  invocation: Invocation,
   outcome: Outcome,
   destinations: DestinationUsers | undefined
 ): Outcome {
   if (!outcome.ok || outcome.sends === undefined) return outcome
-  const sender = classOfSender(bareKey(key), parseStub(source) !== undefined)
-  const forbidden = outcome.sends.find(
-    ({ kind, to }) => kind === 'webhook' && !mayUse(destinations, to, sender)
-  )
-  const isRun = sender !== undefined && hasRunHandlers(outcome.handlers)
-  if (!isRun && outcome.sends.some(({ method }) => method.startsWith(RUN_CALL)))
-    return { ok: false, failure: ONLY_RUNS, usage: outcome.usage }
-  const failure = !isOrdered(key)
-    ? ONLY_ORDERED
-    : forbidden === undefined
-      ? (allowanceFailure(sendsOf([...outcomes, outcome]).length, allowanceOf(request, isRun)) ??
-        outcome.sends.map(nestingFailure).find(Boolean))
-      : noDestination(forbidden.to, sender)
+  const failure = sendsFailure(event, invocation, outcome, outcome.sends, destinations)
   return failure === undefined ? outcome : { ok: false, failure, usage: outcome.usage }
+}
+
+function sendsFailure(
+  { request, outcomes }: Pick<EventContext, 'request' | 'outcomes'>,
+  { key, source }: Invocation,
+  outcome: Succeeded,
+  sends: readonly Send[],
+  destinations: DestinationUsers | undefined
+): Failure | undefined {
+  const sender = classOfSender(bareKey(key), parseStub(source) !== undefined)
+  const forbidden = sends.find(({ kind, to }) => kind === 'webhook' && !mayUse(destinations, to, sender))
+  const isRun = sender !== undefined && hasRunHandlers(outcome.handlers)
+  if (!isRun && sends.some(({ method }) => method.startsWith(RUN_CALL))) return ONLY_RUNS
+  if (!isOrdered(key)) return ONLY_ORDERED
+  if (forbidden !== undefined) return noDestination(forbidden.to, sender)
+  return (
+    allowanceFailure(sendsOf([...outcomes, outcome]).length, allowanceOf(request, isRun)) ??
+    sends.map(nestingFailure).find(Boolean)
+  )
 }
 
 /** onMessage and onAnswer get the list of arguments as a field, so it is nested one level deeper there. Each level takes a byte at least. */

@@ -36,7 +36,10 @@ export function withOwnReplication(
   step: Commit,
   ctx: EventContext
 ): Commit | { do: 'fail'; failure: Failure } {
-  if (ctx.request.op !== 'put' && !step.edits.some(mayChoose)) return step
+  return ctx.request.op === 'put' || step.edits.some(mayChoose) ? withChoices(step, ctx) : step
+}
+
+function withChoices(step: Commit, ctx: EventContext): ReturnType<typeof withOwnReplication> {
   try {
     const edits = step.edits.map((edit) => editWithReplication(edit, ctx))
     if (edits.every((edit, at) => edit === step.edits[at])) return step

@@ -48,7 +48,7 @@ export function askAllGroups(
     urgent += Number(isUrgent)
     const cancel = router.ask(
       { kind: 'index', groups, terms: server.termsOf(groups), question: own, resume, types, spans },
-      () => groups[0] as number,
+      groups[0] as number,
       (outcome) => {
         cancels.delete(cancel)
         urgent -= Number(isUrgent)

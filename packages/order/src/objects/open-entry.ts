@@ -9,7 +9,7 @@
 //   calls      A    A    A B C
 //
 // All answers wait for the last entry. If only empty ones are committed, nothing has happened, and some revisions stay unused.
-import type { Key, Sibling } from '@halley/model'
+import { type Key, listWithRoom, type Sibling } from '@halley/model'
 import { type Change, changeBytes } from '../disk/journal.ts'
 import type { EntrySize } from '../raft/entry-size.ts'
 
@@ -30,7 +30,7 @@ export class OpenEntry {
   /** Of other keys than the instances. */
   changes: Map<string, Uint8Array | null> | undefined
   /** What releases the answers, once the entry is committed. */
-  readonly held: (() => void)[] = []
+  readonly held = listWithRoom<() => void>(4)
   #bytes = 0
   #changes = 0
 

@@ -19,6 +19,7 @@ import {
   idReused,
   isTemporary,
   type Millis,
+  memoize,
   NOT_THE_HANDLERS_FAULT,
   type Numbered,
   nameOfPredecessor,
@@ -81,9 +82,15 @@ export function identify(request: ClientRequest, caller: Caller, attempt: Attemp
 function numberedOf({ id: origin, user = '' }: Caller, scope: string, id: string): Numbered | undefined {
   const numbered = parseNumbered(id)
   if (numbered === undefined) return undefined
-  const session = `${numbered.session}\n${scope}\n${scope === origin ? '' : user}`
-  return { session, number: numbered.number, mark: numbered.mark }
+  const owner = scope === origin ? '' : user
+  const last = lastOwner(numbered.session)
+  if (last.name === '' || last.scope !== scope || last.user !== owner)
+    Object.assign(last, { scope, user: owner, name: `${numbered.session}\n${scope}\n${owner}` })
+  return { session: last.name, number: numbered.number, mark: numbered.mark }
 }
+
+/** The name that a session had last. The same string for each request is quick to look up. */
+const lastOwner = memoize(4_096, (_session: string) => ({ scope: '', user: '', name: '' }))
 
 const UNKNOWN: ClientResponse = { ok: false, failure: OUTCOME_UNKNOWN }
 

@@ -56,15 +56,15 @@ export class Positions {
   }
 
   /** What the entry has to record. */
-  changes(index: number): Change[] {
+  change(index: number): Change | undefined {
     const anchor = this.#anchor
     if (
       anchor === undefined
         ? this.#offset === 0
         : anchor.epoch === this.#epoch && index - anchor.index < RENEWAL
     )
-      return []
+      return undefined
     this.#anchor = { epoch: this.#epoch, index, position: this.of(index) }
-    return [[KEYS.anchor, ANCHOR.encode(this.#anchor)]]
+    return [KEYS.anchor, ANCHOR.encode(this.#anchor)]
   }
 }

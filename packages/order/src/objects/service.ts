@@ -23,11 +23,13 @@ import {
   type Key,
   type Millis,
   mayTakeEffect,
+  NO_ITEMS,
   type NodeId,
   type ObjectRecord,
   OUT_OF_TURN,
   OUTCOME_UNKNOWN,
   type ReadObject,
+  type Sending,
   type Sibling,
   TransitMap
 } from '@halley/model'
@@ -60,7 +62,7 @@ import {
   type RunSteps,
   type Written
 } from './run.ts'
-import { Store, type StoreInit } from './store.ts'
+import { type Draft, Store, type StoreInit } from './store.ts'
 import { Timers } from './timers.ts'
 
 export interface ServiceInit
@@ -242,18 +244,22 @@ export class Service {
     if (!this.isServing) return reply({ kind: 'elsewhere', mayHaveRun: false })
     const requester = { id: this.#asked++ % 2 ** 30, reply, isLogged: false }
     this.#askers.set(requester.id, requester)
-    if (query.kind !== 'request') this.#store.seal()
+    if (query.kind !== 'request') return this.#askOther(requester, query)
+    if (!this.#hasRoom) return this.#answer(requester, failed(BUSY))
+    const { request, caller } = query
+    if (caller.connection?.event === 'join') this.rooms.joining(request.key, caller.connection.id)
+    this.#admit(requester, request, caller)
+  }
+
+  #askOther(requester: Requester, query: Exclude<Query, Query<'index' | 'request'>>): void {
+    this.#store.seal()
     if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
     else if (isRoomQuery(query))
       this.rooms.ask(query, (result) => this.#answer(requester, 'code' in result ? failed(result) : result))
     // A message that left before the pause of an import may be one that the import is about to take back.
     else if (!this.#hasRoom || (query.kind === 'deliver' && this.#cuts.isImporting))
       this.#answer(requester, failed(BUSY))
-    else if (query.kind === 'request') {
-      const { request, caller } = query
-      if (caller.connection?.event === 'join') this.rooms.joining(request.key, caller.connection.id)
-      this.#admit(requester, request, caller)
-    } else if (query.kind === 'deliver')
+    else if (query.kind === 'deliver')
       this.#inbox.receive(query, (delivered) => this.#confirm(requester, { kind: 'delivered', ...delivered }))
     else this.#serveOperator(requester, query)
   }
@@ -326,19 +332,13 @@ export class Service {
     if (identified === undefined) return this.#begin(run)
     let earlier: Run | undefined
     for (const name of identified.names) earlier ??= this.#byName.get(name)
-    if (earlier !== undefined) {
-      if (earlier.waiting.length >= WAITING_ATTEMPTS) this.#answer(requester, failed(REPEATED))
-      else
-        earlier.waiting.push(() => {
-          // If this attempt waited for the claim as well, its client would time out without learning that nothing was done.
-          if (earlier.claim?.failure?.code === 'BUSY') this.#fail(requester, earlier.claim.failure)
-          else this.#admit(requester, request, caller)
-        })
-      return
+    if (earlier !== undefined) return this.#admitAfter(earlier, requester, request, caller)
+    let response: ClientResponse | undefined
+    try {
+      response = this.#receipts.find(identified)
+    } catch (error) {
+      return this.#fail(requester, this.#retireFor(error))
     }
-    const found = this.#readOrRetire(() => ({ response: this.#receipts.find(identified) }))
-    if ('code' in found) return this.#fail(requester, found)
-    const { response } = found
     if (response !== undefined && isNotKept(response)) run.isRerun = true
     else if (response !== undefined) return this.#repeat(requester, identified, response)
     const predecessor = identified.after === undefined ? undefined : this.#byName.get(identified.after)
@@ -346,7 +346,17 @@ export class Service {
       return this.#answer(requester, failed(REPEATED))
     for (const name of identified.names) this.#byName.set(name, run)
     if (predecessor === undefined || isAheadOf(predecessor, request)) this.#beginIdentified(run, identified)
-    else predecessor.waiting.push(() => this.#beginIdentified(run, identified))
+    else predecessor.waiting.push(this.#beginIdentified.bind(this, run, identified))
+  }
+
+  /** An earlier attempt at the request is in progress. */
+  #admitAfter(earlier: Run, requester: Requester, request: ClientRequest, caller: Caller): void {
+    if (earlier.waiting.length >= WAITING_ATTEMPTS) return this.#answer(requester, failed(REPEATED))
+    earlier.waiting.push(() => {
+      // If this attempt waited for the claim as well, its client would time out without learning that nothing was done.
+      if (earlier.claim?.failure?.code === 'BUSY') this.#fail(requester, earlier.claim.failure)
+      else this.#admit(requester, request, caller)
+    })
   }
 
   /**
@@ -383,19 +393,23 @@ export class Service {
   /** The predecessor need not be committed: its changes come first in the log. */
   #turnFailure({ identified }: Run): Failure | undefined {
     if (identified?.after === undefined || this.#isOver) return undefined
-    return this.#readOrRetire(() => (this.#receipts.isInTurn(identified) ? undefined : OUT_OF_TURN))
+    try {
+      return this.#receipts.isInTurn(identified) ? undefined : OUT_OF_TURN
+    } catch (error) {
+      return this.#retireFor(error)
+    }
   }
 
-  #load(request: EventRequest): { readonly version: Sibling | undefined } | Failure {
+  #load(request: EventRequest): Sibling | undefined | Failure {
     if (this.#isOver) return ELSEWHERE
     try {
-      return { version: this.#store.load(request.key) }
+      return this.#store.load(request.key)
     } catch (error) {
       const failure = this.#retireFor(error)
       // An import is the way to bring back an object of which no member has a copy.
       if (failure !== DAMAGED || !('restored' in request)) return failure
       this.indexes.replacing(request.key)
-      return { version: undefined }
+      return undefined
     }
   }
 
@@ -405,9 +419,8 @@ export class Service {
     if (run.refusal !== undefined) return run.refusal
     // Loading decides whether the object has expired, so the event's time must not be later.
     const at = this.#store.time
-    const found = this.#load(request)
-    if ('code' in found) return found
-    const { version } = found
+    const version = this.#load(request)
+    if (isFailure(version)) return version
     const { quorum, list } = this.#voters
     const record = this.#store.recordOf(version)
     const answers = request.op === 'inspect' ? this.#copiesOf(version, record) : NO_COPIES
@@ -448,7 +461,9 @@ export class Service {
   }
 
   #commitWithRoom(run: Run, commit: Commit): Written {
-    const written = this.#commitWithSends(run, commit)
+    const { sending } = commit
+    const written =
+      sending === undefined ? this.#commit(run, commit) : this.#commitWithSends(run, commit, sending)
     if (commit.broadcasts === undefined || !('record' in written)) return written
     const { key, base, attached = [], broadcasts } = commit
     const born = (run.draft?.after ?? base.siblings[0])?.born
@@ -457,9 +472,8 @@ export class Service {
     return written
   }
 
-  #commitWithSends(run: Run, commit: Commit): Written {
-    const { key, base, sending } = commit
-    if (sending === undefined) return this.#commit(run, commit)
+  #commitWithSends(run: Run, commit: Commit, sending: Sending): Written {
+    const { key, base } = commit
     const bornBefore = base.siblings[0]?.born ?? ''
     const failure =
       this.#outbox.pending.roomFailure(key, bornBefore, sending, run.outboxEvent !== undefined) ??
@@ -506,15 +520,14 @@ export class Service {
 
   #commit(run: Run, { key, base, edits, attached, visitor, upgradedState, sending }: Commit): Written {
     const { request } = run
-    const found = this.#load(request)
-    if ('code' in found) return found
-    const before = found.version
+    const before = this.#load(request)
+    if (isFailure(before)) return before
     // The object has expired while the handler ran, and a reader may have seen that.
     if (before?.dot.counter !== base.siblings[0]?.dot.counter) return ELSEWHERE
     const content = edits.at(-1)?.content
     if (content === undefined) return { record: base, dots: [] }
     const restored = 'restored' in request ? request.restored?.siblings[0] : undefined
-    const staged = restored && this.#readOrRetire(() => stagedFor(this.#store, key, restored))
+    const staged = restored && this.#stagedFor(key, restored)
     if (staged !== undefined && 'code' in staged) return staged
     this.indexes.follow()
     const life = staged && { born: staged.version.born }
@@ -530,11 +543,23 @@ export class Service {
     const { growth, newKeys } = checked
     const obstacle = newKeys.length === 0 ? undefined : this.#claim(run, newKeys)
     if (obstacle !== undefined) return obstacle
-    const failure = this.#readOrRetire(() => this.#store.roomFailure(draft, visitor, undefined, growth))
+    const failure = this.#roomFailure(draft, visitor, growth)
     if (failure !== undefined) return failure
     run.draft = draft
     run.indexed = checked.size
     return { record: this.#store.recordOf(version), dots: [version.dot] }
+  }
+
+  #stagedFor(key: Key, restored: Sibling): Draft['staged'] | Failure {
+    return this.#readOrRetire(() => stagedFor(this.#store, key, restored))
+  }
+
+  #roomFailure(draft: Draft, visitor: Commit['visitor'], indexBytes: number): Failure | undefined {
+    try {
+      return this.#store.roomFailure(draft, visitor, undefined, indexBytes)
+    } catch (error) {
+      return this.#retireFor(error)
+    }
   }
 
   /** Undefined if the event may take these unique keys. */
@@ -555,7 +580,7 @@ export class Service {
     if (this.#isOver) return
     const { request, requester, identified, draft, waiting } = run
     if (!this.#mayJoin(run)) this.#store.seal()
-    for (const name of identified?.names ?? []) this.#byName.delete(name)
+    for (const name of identified?.names ?? NO_ITEMS) this.#byName.delete(name)
     const isDiscarded = response?.ok === false && response.failure === ELSEWHERE
     const failure = isDiscarded
       ? ELSEWHERE
@@ -590,7 +615,7 @@ export class Service {
     }
     const { leader, counts, log } = this.#init
     const { room } = run
-    if (room !== undefined) actions.push(() => this.rooms.committed(room))
+    if (room !== undefined) actions.push(this.rooms.committed.bind(this.rooms, room))
     const hasEffect = draft !== undefined || sent !== undefined || actions.length > 0
     if (isRerun && hasEffect) return this.#fail(requester, OUTCOME_UNKNOWN)
     const isRecorded =
@@ -601,12 +626,7 @@ export class Service {
     }
     const added = sent && this.#outbox.add(sent.key, sent.born, sent.sending, log.last.index + 1)
     if (added !== undefined) actions.push(added.committed)
-    const release = (): void => {
-      if (draft !== undefined) counts.add('orderedChanges')
-      for (const action of actions) action()
-      if (requester && response)
-        this.#answer(requester, { kind: 'response', response, isRecorded: isRerun || isRecorded })
-    }
+    const release = this.#release.bind(this, run, response, isRerun || isRecorded)
     if (this.#mayJoin(run) && (draft !== undefined || this.#store.isOpen)) {
       if (requester !== undefined) requester.isLogged = draft !== undefined || isRecorded
       return this.#store.join(draft, release, isRecorded ? bytesOf(response) : 0, run.indexed)
@@ -626,6 +646,17 @@ export class Service {
     if (draft !== undefined && 'restored' in request && this.#cuts.isImporting)
       this.#outbox.replaced(request.key)
     leader.afterCommit(release)
+  }
+
+  /** The event is committed, or confirmed. */
+  #release(
+    { draft, actions, requester }: Run,
+    response: ClientResponse | undefined,
+    isRecorded: boolean
+  ): void {
+    if (draft !== undefined) this.#init.counts.add('orderedChanges')
+    for (const action of actions) action()
+    if (requester && response) this.#answer(requester, { kind: 'response', response, isRecorded })
   }
 
   #serveOperator(requester: Requester, query: Query<OperatorKind>): void {
@@ -684,7 +715,7 @@ export class Service {
 
   #changed(key: Key, dueAt: Millis | undefined): void {
     if (dueAt !== undefined) this.#timers.expect(dueAt)
-    this.#notify(key)
+    if (this.#polls.size > 0) this.#notify(key)
   }
 
   #notify(key: Key): void {
@@ -726,6 +757,10 @@ function keepsCode(before: Sibling | undefined, after: Content | undefined): boo
 /** About what the response takes in a receipt. */
 function bytesOf(response: ClientResponse | undefined): number {
   return response?.ok && response.op === 'get' ? 128 + (response.replies[0]?.value.length ?? 0) : 4_096
+}
+
+function isFailure(loaded: Sibling | undefined | Failure): loaded is Failure {
+  return loaded !== undefined && 'message' in loaded
 }
 
 function failed(failure: Failure): Result {

@@ -11,7 +11,15 @@
 // belong to a generation, and expire with it like receipts.
 //
 // A session that outgrows its slots continues with ordinary receipts. A page without answers records that, and is never replaced.
-import { type Caller, LruMap, type Numbered, type Source, sourceOf } from '@halley/model'
+import {
+  type Caller,
+  LruMap,
+  listWithRoom,
+  NO_ITEMS,
+  type Numbered,
+  type Source,
+  sourceOf
+} from '@halley/model'
 import { type Change, numberKey } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
 import { hashedName, KEYS, PAGE } from './format.ts'
@@ -36,7 +44,7 @@ interface Page {
   readonly key: string
   /** Whether its slot is of the current generation. */
   readonly isReusable: boolean
-  numbers: number[]
+  readonly numbers: number[]
   highest: number
   bytes: number
   /** Who has been charged for the bytes. Empty for a page of an earlier leader. */
@@ -85,7 +93,8 @@ class Session {
     const page = this.#pageOf.get(number)
     if (page === undefined) return undefined
     const { answers } = page === this.#open?.page ? this.#open : PAGE.decode(this.#view.read(page.key))
-    return answers.find(([one]) => one === number)?.[1]
+    for (const [one, answer] of answers) if (one === number) return answer
+    return undefined
   }
 
   /** Adds an answer to the page of the next entry. */
@@ -108,8 +117,8 @@ class Session {
       if (replaced === undefined) this.#slots++
       else room.release((this.#free.pop() as Page).bytes, replaced.charges)
       this.#open = {
-        page: { key, isReusable: true, numbers: [], highest: 0, bytes: 0, charges: [] },
-        answers: []
+        page: { key, isReusable: true, numbers: listWithRoom(4), highest: 0, bytes: 0, charges: NO_ITEMS },
+        answers: listWithRoom(4)
       }
     }
     const { page, answers } = this.#open
@@ -119,7 +128,7 @@ class Session {
     page.bytes += bytes
     const last = page.charges.at(-1)
     if (last?.[0] === source) last[1] += bytes
-    else page.charges = [...page.charges, [source, bytes]]
+    else page.charges = last === undefined ? [[source, bytes]] : [...page.charges, [source, bytes]]
     answers.push([number, answer])
     this.#index(page, number)
     return 'added'
@@ -146,7 +155,7 @@ class Session {
     while ((this.#needed[0]?.highest ?? Number.POSITIVE_INFINITY) < this.mark) {
       const page = this.#needed.shift() as Page
       for (const number of page.numbers) this.#pageOf.delete(number)
-      page.numbers = []
+      page.numbers.length = 0
       if (page.isReusable) this.#free.push(page)
     }
   }
@@ -197,15 +206,22 @@ class Session {
   }
 }
 
+interface Cached {
+  readonly session: Session
+  /** As they were last counted. */
+  items: number
+  isChanging: boolean
+}
+
 /** The sessions that a leader has met lately. */
 export class Sessions {
   readonly #view: Readable
-  #cached = new LruMap<string, { readonly session: Session; items: number }>(Number.POSITIVE_INFINITY)
+  #cached = new LruMap<string, Cached>(Number.POSITIVE_INFINITY)
   #items = 0
   readonly #maxItems: number
   #generation: number
-  /** The names of the sessions with changes for the next entry. Until then, only memory has these. */
-  readonly #changing = new Set<string>()
+  /** The sessions with changes for the next entry. Until then, only memory has these. */
+  readonly #changing: Cached[] = []
 
   constructor(view: Readable, groups: number, generation: number) {
     this.#view = view
@@ -218,18 +234,20 @@ export class Sessions {
     if (known !== undefined) return known.session
     if (!this.isChanging) this.#evict()
     const session = new Session(this.#view, name, this.#generation)
-    this.#cached.set(name, { session, items: session.items })
+    this.#cached.set(name, { session, items: session.items, isChanging: false })
     this.#items += session.items
     return session
   }
 
   get isChanging(): boolean {
-    return this.#changing.size > 0
+    return this.#changing.length > 0
   }
 
   /** The next entry changes the session that `get` has just returned. */
   changed(name: string): void {
-    this.#changing.add(name)
+    const cached = this.#cached.peek(name) as Cached
+    if (!cached.isChanging) this.#changing.push(cached)
+    cached.isChanging = true
   }
 
   /** Later pages belong to this generation. No session may have changes for the next entry. */
@@ -242,13 +260,12 @@ export class Sessions {
 
   /** Adds the pages of the next entry to its changes. */
   close(changes: Change[]): void {
-    for (const name of this.#changing) {
-      const cached = this.#cached.peek(name) as { readonly session: Session; items: number }
+    for (let cached = this.#changing.shift(); cached !== undefined; cached = this.#changing.shift()) {
       const change = cached.session.close()
       if (change !== undefined) changes.push(change)
       this.#items += cached.session.items - cached.items
       cached.items = cached.session.items
-      this.#changing.delete(name)
+      cached.isChanging = false
     }
     this.#evict()
   }

@@ -227,10 +227,9 @@ export class Store {
    */
   #append(changes: Change[], objects: readonly Draft[], draft?: Draft): void {
     const { leader, log, index, preserve, changing, changed } = this.#init
-    changes.unshift(
-      [KEYS.clocks, CLOCKS.encode({ time: this.time, age: this.age })],
-      ...this.#positions.changes(log.last.index + 1)
-    )
+    changes.unshift([KEYS.clocks, CLOCKS.encode({ time: this.time, age: this.age })])
+    const anchor = this.#positions.change(log.last.index + 1)
+    if (anchor !== undefined) changes.splice(1, 0, anchor)
     for (const object of objects) index(changes, object)
     if (this.#uncounted !== 0) {
       const growth = this.#uncounted + ((draft && this.#growthOf(draft).get(KEYS.usage)) ?? 0)
@@ -286,7 +285,7 @@ export class Store {
     this.#open = undefined
     for (let empty = 1; empty < open.length; empty++) leader.append(NO_ITEMS)
     const changes = recorded()
-    open.changes?.forEach((value, key) => void changes.push([key, value]))
+    for (const change of open.changes ?? NO_ITEMS) changes.push(change)
     const instances = [...open.instances.values()]
     for (const { key, after } of instances) changes.push(this.#objectChange(key, after))
     this.#append(changes, instances)
@@ -473,7 +472,12 @@ export class Store {
   /** By how many bytes the draft changes each counter of usage. */
   #growthOf(draft: Draft): ReadonlyMap<string, number> {
     const { before, after, attached, staged } = draft
-    if (before && after && (attached ?? staged) === undefined && isSameSize(before, after)) return NO_GROWTH
+    const isSame = before && after && (attached ?? staged) === undefined && isSameSize(before, after)
+    return isSame ? NO_GROWTH : this.#measure(draft)
+  }
+
+  #measure(draft: Draft): ReadonlyMap<string, number> {
+    const { before, after } = draft
     const growth = new Map<string, number>()
     // Attachments that stay with their owner cancel out, and need not be looked up.
     const isMoved = before?.born !== after?.born || before?.owner !== after?.owner

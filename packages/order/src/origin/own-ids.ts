@@ -2,10 +2,21 @@
 // this (objects/sessions.ts). A single session would let a group without a leader hold back the mark in all others.
 import { Numbering, sha256 } from '@halley/model'
 
-export interface OwnId {
+export class OwnId {
   readonly id: string
+  readonly #session: Numbering | undefined
+  readonly #number: number
+
+  constructor(id: string, session?: Numbering, number = 0) {
+    this.id = id
+    this.#session = session
+    this.#number = number
+  }
+
   /** To be called when the router has ended the request. */
-  readonly finish: () => void
+  finish(): void {
+    this.#session?.finish(this.#number)
+  }
 }
 
 export class OwnIds {
@@ -22,10 +33,10 @@ export class OwnIds {
 
   /** @param group undefined for an ordinary id: the groups are unknown, or a node runs a version without sessions */
   next(group: number | undefined): OwnId {
-    if (group === undefined) return { id: `${this.#boot} ${this.#count++}`, finish: () => {} }
+    if (group === undefined) return new OwnId(`${this.#boot} ${this.#count++}`)
     const session = this.#sessions.get(group) ?? this.#open(group)
     const { id, number } = session.begin()
-    return { id, finish: () => session.finish(number) }
+    return new OwnId(id, session, number)
   }
 
   #open(group: number): Numbering {

@@ -10,6 +10,7 @@
 import {
   type Failure,
   IdMap,
+  type Key,
   type Millis,
   mayTakeEffect,
   NO_ITEMS,
@@ -19,6 +20,7 @@ import {
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, Send } from '../group-messages.ts'
 import type { CreationFacts } from '../groups/creation.ts'
+import { groupOf } from '../groups/group-of.ts'
 import type { Placement } from '../groups/reconfiguration.ts'
 import { POLL_MS } from '../objects/service.ts'
 import type { OrderOptions } from '../options.ts'
@@ -33,6 +35,7 @@ import {
   nodeOf
 } from '../raft/members.ts'
 import { LISTEN_MS } from '../rooms/messages.ts'
+import type { OwnId } from './own-ids.ts'
 
 export interface RouterInit {
   readonly self: NodeId
@@ -54,10 +57,12 @@ export type Outcome = Exclude<Result, { readonly kind: 'elsewhere' }> | Failure
 interface Pending {
   readonly number: number
   readonly query: Query
-  /** The group, given their number. */
-  readonly groupOf: (groups: number) => number
+  /** The key of an object in the group, or the group's number. */
+  readonly where: Key | number
   readonly since: Millis
   readonly done: (outcome: Outcome) => void
+  /** The id that this node has given the request, if any. */
+  readonly own: OwnId | undefined
   route: Route
   /** Each sending has an id of its own. */
   ids: readonly number[]
@@ -131,16 +136,17 @@ export class Router {
   }
 
   /** Returns a function that cancels the query. `done` is not called then. */
-  ask(query: Query, groupOf: Pending['groupOf'], done: Pending['done']): () => void {
+  ask(query: Query, where: Pending['where'], done: Pending['done'], own?: OwnId): () => void {
     const { groupSet, now } = this.#init
     // Until the group set is known, all queries wait at the first group.
-    const route = this.#route(groupOf(groupSet()?.groups ?? 1))
+    const route = this.#route(groupAt(where, groupSet()?.groups ?? 1))
     const pending: Pending = {
       number: this.#asked++ % 2 ** 30,
       query,
-      groupOf,
+      where,
       since: now(),
       done,
+      own,
       route,
       ids: NO_ITEMS,
       inDoubt: 0,
@@ -150,7 +156,7 @@ export class Router {
     route.pending.set(pending.number, pending)
     this.#send(pending)
     this.#checkBy(route.via === undefined ? route.findAt : now() + (isLongPoll(query) ? IDLE_MS : SILENCE_MS))
-    return () => this.#remove(pending)
+    return this.#remove.bind(this, pending)
   }
 
   /** The group set is known now. */
@@ -158,7 +164,7 @@ export class Router {
     const { pending: waiting } = this.#route(0)
     for (const pending of waiting.values()) {
       waiting.delete(pending.number)
-      pending.route = this.#route(pending.groupOf(groups))
+      pending.route = this.#route(groupAt(pending.where, groups))
       pending.route.pending.set(pending.number, pending)
       pending.route.findAt = 0
       this.#checkBy(0)
@@ -461,6 +467,7 @@ export class Router {
 
   #remove(pending: Pending): void {
     pending.route.pending.delete(pending.number)
+    pending.own?.finish()
     for (const id of pending.ids) this.#byId.delete(id)
   }
 
@@ -529,6 +536,10 @@ function late(group: number, allowed: number, isInDoubt: boolean): Failure {
 
 function withOutcome(failure: Failure, isInDoubt: boolean): Failure {
   return isInDoubt ? { ...failure, details: { ...failure.details, outcome: 'unknown' } } : failure
+}
+
+function groupAt(where: Key | number, groups: number): number {
+  return typeof where === 'number' ? where % groups : groupOf(where, groups)
 }
 
 function isLongPoll(query: Query): boolean {

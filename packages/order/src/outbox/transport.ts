@@ -1,7 +1,6 @@
 // Connects the outboxes and inboxes of this node's groups with the world: other groups through the router, and everything else through
 // effects, whose answers come back as inputs.
 import { type Failure, type Key, TransitMap } from '@halley/model'
-import { groupOf } from '../groups/group-of.ts'
 import type { Router } from '../origin/router.ts'
 import type { Delivered, Delivery } from './format.ts'
 import type {
@@ -44,17 +43,11 @@ export class NodeTransport implements OutboxTransport {
   }
 
   deliver(delivery: Delivery, done: (delivered: Delivered | Failure) => void): void {
-    this.#router.ask(
-      { kind: 'deliver', ...delivery },
-      (groups) => groupOf(delivery.key, groups),
-      (outcome) => {
-        if ('code' in outcome || outcome.kind === 'delivered') done(outcome)
-        else
-          done(
-            outcome.kind === 'response' && !outcome.response.ok ? outcome.response.failure : { answers: [] }
-          )
-      }
-    )
+    this.#router.ask({ kind: 'deliver', ...delivery }, delivery.key, (outcome) => {
+      if ('code' in outcome || outcome.kind === 'delivered') done(outcome)
+      else
+        done(outcome.kind === 'response' && !outcome.response.ok ? outcome.response.failure : { answers: [] })
+    })
   }
 
   post(webhook: Webhook, done: (result: WebhookResult) => void): () => void {

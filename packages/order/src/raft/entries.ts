@@ -87,29 +87,35 @@ export function emptyEntry(term: number): Entry {
   return lastEmpty
 }
 
+/** For each change of the entry that is being read: its key, the length of its value, and where that ends. */
+const places: (string | number)[] = []
+const KEPT_PLACES = 1_024
+
 export const LOG_ENTRY: Codec<Entry> = {
   write: (to, entry) => to.raw(entryBytes(entry)),
   /** The values are views of one copy of the entry's bytes. */
   read(from) {
     const start = from.at
     const term = COUNTER.read(from, 'term')
-    // For each change: its key, the length of its value, and where that ends.
-    const places: (string | number)[] = []
+    let found = 0
     for (let left = from.varint('changes', 0, READ_CHANGES); left > 0; left--) {
       const key = STATE_KEY.read(from, 'the key')
       const length = from.varint('the value', 0, LARGE_RECORD_BYTES)
       from.skip(length)
-      places.push(key, length, from.at - start)
+      places[found++] = key
+      places[found++] = length
+      places[found++] = from.at - start
     }
     const members = NEW_MEMBERS.read(from, 'members')
-    if (places.length === 0 && members === undefined) return emptyEntry(term)
+    if (found === 0 && members === undefined) return emptyEntry(term)
     const bytes = from.copySince(start)
-    const changes = new Array<Change>(places.length / 3)
-    for (let at = 0; at < places.length; at += 3) {
+    const changes = new Array<Change>(found / 3)
+    for (let at = 0; at < found; at += 3) {
       const length = places[at + 1] as number
       const end = places[at + 2] as number
       changes[at / 3] = [places[at] as string, length === 0 ? null : bytes.subarray(end - length, end)]
     }
+    if (found > KEPT_PLACES) places.length = 0
     return withBytes(members === undefined ? { term, changes } : { term, changes, members }, bytes)
   }
 }

@@ -14,7 +14,7 @@
 //
 // A group in which nothing has happened for `restMs` quiesces: its heartbeats are that far apart, and its followers wait that much longer
 // (as in CockroachDB). It quiesces once all followers have answered a heartbeat that says so. Any request unquiesces it.
-import { keeping, type Millis } from '@halley/model'
+import { listWithRoom, type Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
 import { type Entry, emptyEntry } from './entries.ts'
 import type { Log } from './log.ts'
@@ -51,6 +51,7 @@ export interface LeaderInit {
 
 /** What the leader knows of another member. */
 export interface Follower {
+  readonly member: MemberId
   /** It has the log up to here, durably. */
   match: number
   /** The next entry to send. */
@@ -88,6 +89,10 @@ interface Held {
   readonly index: number
   readonly round: number
   readonly release: () => void
+}
+
+function isDue({ index, round }: Held, commit: number, confirmed: number): boolean {
+  return index <= commit && round <= confirmed
 }
 
 /** Bytes in flight to one follower. Larger messages take another lane of the connection, where later ones would overtake them. */
@@ -186,20 +191,25 @@ export class Leader {
 
   /** No follower needs the log up to here. */
   get shared(): number {
-    const isFull = this.#init.journal.isFull
-    // A full follower cannot get past the entries that grow the data. A snapshot brings it the deletions that followed them.
-    const isStuck = (follower: Follower): boolean =>
-      follower.match < this.#log.checkpoint.index &&
-      (hasFullDisk(follower) || (isFull && this.#isSilent(follower.heardAt)))
-    return this.#reached((follower) => !follower.isLost && !isStuck(follower))
+    return this.#reached(this.#needsLog)
+  }
+
+  /** A full follower cannot get past the entries that grow the data. A snapshot brings it the deletions that followed them. */
+  readonly #needsLog = (follower: Follower): boolean => {
+    if (follower.isLost) return false
+    if (follower.match >= this.#log.checkpoint.index) return true
+    return !hasFullDisk(follower) && !(this.#init.journal.isFull && this.#isSilent(follower.heardAt))
   }
 
   /** Whether this member, and enough others for a majority, have room for these changes. */
   hasRoomFor(changes: readonly Change[]): boolean {
-    const { journal, member: own } = this.#init
+    const { journal } = this.#init
     if (journal.isFull || !journal.fits(changes)) return false
-    if (this.#all(hasFreeDisk)) return true
-    return isMajority(this.members, (member) => member === own || this.#hasRoom(member))
+    return this.#all(hasFreeDisk) || this.#hasMajorityWithRoom
+  }
+
+  get #hasMajorityWithRoom(): boolean {
+    return isMajority(this.members, (member) => member === this.#init.member || this.#hasRoom(member))
   }
 
   /** Hands over if the other members have room, and a majority without this one. Returns whether it does. */
@@ -281,6 +291,7 @@ export class Leader {
     if (member === this.#init.member || this.followers.has(member)) return
     this.unquiesce()
     const follower: Follower = {
+      member,
       match: 0,
       next: this.#log.last.index + 1,
       mode: 'probing',
@@ -315,7 +326,7 @@ export class Leader {
    * runs in parallel with the followers' (section 10.2.1).
    */
   flush(): void {
-    const { journal, isCurrent, now } = this.#init
+    const { journal, now } = this.#init
     if (!journal.isWriting || this.isHandingOver) this.seal()
     const isNewRound = this.#isRoundWanted && this.#round - this.#confirmed < ROUNDS
     if (isNewRound) {
@@ -323,10 +334,12 @@ export class Leader {
       this.#isRoundWanted = false
     }
     const { index } = this.#log.last
-    const isDue = now() >= this.deadline || (index > this.#awaited && now() >= this.#broadcast.at + SPARE_MS)
-    if (isDue) this.#broadcast = { at: now(), index }
+    const isForAll =
+      now() >= this.deadline || (index > this.#awaited && now() >= this.#broadcast.at + SPARE_MS)
+    if (isForAll) this.#broadcast = { at: now(), index }
     this.#isDeferring = false
-    for (const [member, follower] of this.followers) {
+    for (const follower of this.followers.values()) {
+      const { member } = follower
       const isDeferred = follower.isSpare === true && follower.next > this.#broadcast.index
       this.#isDeferring ||= isDeferred && follower.next <= index
       const isSent = !journal.isWriting && !isDeferred && this.#stream(member, follower)
@@ -334,12 +347,14 @@ export class Leader {
     }
     if (index > this.#awaited) {
       this.#awaited = index
-      journal.after(this.#log.ticket, () => {
-        this.#durable = index
-        if (isCurrent()) this.#advance()
-      })
+      journal.after(this.#log.ticket, this.#stored.bind(this, index))
     }
     if (isNewRound) this.#release()
+  }
+
+  #stored(index: number): void {
+    this.#durable = index
+    if (this.#init.isCurrent()) this.#advance()
   }
 
   /** @param mayRest nothing else in the group needs frequent heartbeats */
@@ -399,9 +414,10 @@ export class Leader {
   }
 
   #quiesceIfAgreed(): void {
-    if (this.#quiesceRound === this.#round)
-      this.#isQuiescent = this.#all(({ round }) => round === this.#round)
+    if (this.#quiesceRound === this.#round) this.#isQuiescent = this.#all(this.#hasAnswered)
   }
+
+  readonly #hasAnswered = ({ round }: Follower): boolean => round === this.#round
 
   /** The followers have owed no answer while the group was quiescent, so their silence counts from now. */
   #resume(): void {
@@ -529,10 +545,8 @@ export class Leader {
   // ── commitment ──
 
   #advance(): void {
-    const { member: own, committed, touched } = this.#init
-    const index = reachedByMajority(this.members, (member) =>
-      member === own ? this.#durable : this.#of(member).match
-    )
+    const { committed, touched } = this.#init
+    const index = reachedByMajority(this.members, this.#matchOf)
     if (index > this.#commit && index >= this.#first) {
       if (this.#log.termAt(index) !== this.term)
         return this.#init.broken(`commit entry ${index} of another term by counting its copies`)
@@ -546,20 +560,24 @@ export class Leader {
     this.#urge()
   }
 
+  readonly #matchOf = (member: MemberId): number =>
+    member === this.#init.member ? this.#durable : this.#of(member).match
+
+  readonly #roundOf = (member: MemberId): number =>
+    member === this.#init.member ? this.#round : this.#of(member).round
+
   get #confirmed(): number {
-    return reachedByMajority(this.members, (member) =>
-      member === this.#init.member ? this.#round : this.#of(member).round
-    )
+    return reachedByMajority(this.members, this.#roundOf)
   }
 
   #release(): void {
-    if (this.#held.length === 0) return
-    const confirmed = this.#confirmed
-    const isDue = ({ index, round }: Held): boolean => index <= this.#commit && round <= confirmed
-    if (!this.#held.some(isDue)) return
-    const due = keeping(this.#held, isDue)
-    this.#held = due === this.#held ? [] : this.#held.filter((held) => !isDue(held))
-    for (const { release } of due) release()
+    const held = this.#held
+    // The indexes rise along the list.
+    if (held.length === 0 || (held[0] as Held).index > this.#commit) return
+    const [commit, confirmed] = [this.#commit, this.#confirmed]
+    this.#held = listWithRoom(4)
+    for (const one of held) if (!isDue(one, commit, confirmed)) this.#held.push(one)
+    for (const one of held) if (isDue(one, commit, confirmed)) one.release()
   }
 
   #finishChange(): void {
@@ -569,9 +587,12 @@ export class Leader {
       const { outgoing: _, ...incoming } = members
       return void this.append([], incoming)
     }
-    if (isVoter(members, this.#init.member)) return
-    // This member has removed itself (section 4.2.2).
-    const [successor] = members.voters.toSorted((a, b) => this.#of(b).match - this.#of(a).match)
+    if (!isVoter(members, this.#init.member)) this.#leave(members)
+  }
+
+  /** This member has removed itself (section 4.2.2). */
+  #leave({ voters }: Members): void {
+    const [successor] = voters.toSorted((a, b) => this.#of(b).match - this.#of(a).match)
     if (successor !== undefined) this.#init.send(successor, { type: 'campaign', term: this.term })
     this.#init.stepDown()
   }

@@ -184,7 +184,8 @@ export class Raft {
     const isFromLeader = message.type === 'append' || message.type === 'snapshot'
     if (message.term < this.#term) {
       // The answer's term deposes the sender.
-      if (isFromLeader) this.#answer(from, { type: 'mismatch', previous: 0, hint: 0, round: 0 })
+      if (isFromLeader)
+        this.#answer(from, { type: 'mismatch', term: this.#term, previous: 0, hint: 0, round: 0 })
     } else if (isFromLeader) this.#follow(from, message)
     else if (message.type !== 'campaign') this.#leader?.receive(from, message)
     else if (from === this.#leaderId && this.#leader === undefined) this.#campaign('transfer')
@@ -339,14 +340,14 @@ export class Raft {
     const { log } = this
     if (!this.#has(previous)) {
       const hint = previous.index > log.last.index ? log.last.index : this.#commit
-      return this.#answer(from, { type: 'mismatch', previous: previous.index, hint, round })
+      return this.#answer(from, { type: 'mismatch', term: this.#term, previous: previous.index, hint, round })
     }
     if (entries.length > 0) this.#incoming = undefined
     let { index } = previous
     for (const entry of entries) {
       if (!this.#has({ index: index + 1, term: entry.term })) {
         if (!this.#mayTruncate(index)) return
-        log.truncate(index)
+        if (index < log.last.index) log.truncate(index)
         if (this.#isOverfull || !this.#hasRoomFor(entry.changes)) break
         log.append(entry)
       }
@@ -355,7 +356,7 @@ export class Raft {
     this.#shared = shared
     const committed = Math.min(commit, index)
     if (committed > this.#commit) this.#committed(committed)
-    this.#answer(from, { type: 'appended', index, round }, pace === 'idle')
+    this.#answer(from, { type: 'appended', term: this.#term, index, round }, pace === 'idle')
   }
 
   #mayTruncate(after: number): boolean {
@@ -384,7 +385,7 @@ export class Raft {
   #install(from: MemberId, { term, checkpoint, after, pairs, isLast, round }: MessageOf<'snapshot'>): void {
     const { log } = this
     const { index } = checkpoint
-    if (this.#has(checkpoint)) return this.#answer(from, { type: 'appended', index, round })
+    if (this.#has(checkpoint)) return this.#answer(from, { type: 'appended', term: this.#term, index, round })
     if (this.#incoming?.term !== term || this.#incoming.index !== index)
       this.#incoming = { term, index, upTo: '' }
     const incoming = this.#incoming
@@ -404,16 +405,15 @@ export class Raft {
         log.restart(checkpoint)
         this.#committed(index)
         this.#incoming = undefined
-        return this.#answer(from, { type: 'appended', index, round })
+        return this.#answer(from, { type: 'appended', term: this.#term, index, round })
       }
       incoming.upTo = upTo
     }
-    this.#answer(from, { type: 'installed', index, upTo: incoming.upTo, round })
+    this.#answer(from, { type: 'installed', term: this.#term, index, upTo: incoming.upTo, round })
   }
 
   #answer(to: MemberId, answer: Answer, mayWait = false): void {
-    const message = Object.assign(answer, { term: this.#term })
-    this.whenDurable(() => this.#init.send(to, message, mayWait))
+    this.whenDurable(this.#init.send.bind(undefined, to, answer, mayWait))
   }
 
   // ── applying ──
@@ -442,8 +442,7 @@ export class Raft {
   }
 }
 
-type WithoutTerm<Message> = Message extends unknown ? Omit<Message, 'term'> : never
-type Answer = WithoutTerm<Extract<RaftMessage, { readonly round: number }>>
+type Answer = Extract<RaftMessage, { readonly round: number }>
 
 /** Whether one log is less up to date than another (section 3.6.1). */
 export function isBehind(one: Position, other: Position): boolean {

@@ -1,7 +1,16 @@
 // Packs the messages about Raft groups (../group-messages.ts) into packets, which travel in the body of the message `ordered`.
 //
 // ../order.ts defines member, group set and epoch.
-import { LARGE_RECORD_BYTES, ModelError, Reader, WireError, Writer } from '@halley/model'
+import {
+  LARGE_RECORD_BYTES,
+  ModelError,
+  PAYLOAD_BYTES,
+  Reader,
+  type Reply,
+  readsOf,
+  WireError,
+  Writer
+} from '@halley/model'
 import { toLegacyRaftMessage } from '../disk/downgrade.ts'
 import { GROUP, GROUP_SET, type GroupSet } from '../disk/layout.ts'
 import { GROUP_MESSAGES, type GroupMessage } from '../group-messages.ts'
@@ -72,6 +81,7 @@ export function decodePacket(bytes: Uint8Array): Packet | undefined {
 
 /** Why another node could not read the message, if so. It would drop the whole packet, with the messages of other groups. */
 export function whyUnreadable(message: GroupMessage): string | undefined {
+  if (isPlainCall(message)) return undefined
   writeGroupMessage(writer.begin(), message)
   const bytes = writer.shared()
   if (bytes.length > LARGE_RECORD_BYTES)
@@ -83,6 +93,19 @@ export function whyUnreadable(message: GroupMessage): string | undefined {
     if (error instanceof WireError || error instanceof ModelError) return error.message
     throw error
   }
+}
+
+/** A small call or its result, in which the node has made or checked every part. Most queries and answers are such. */
+function isPlainCall(message: GroupMessage): boolean {
+  if (message.type === 'ask' && message.query.kind === 'request') {
+    const { request, caller } = message.query
+    const hasMore = (caller.login ?? caller.proof ?? caller.connection ?? caller.object) !== undefined
+    return request.op === 'call' && request.payload.length <= PAYLOAD_BYTES && !hasMore
+  }
+  if (message.type !== 'answer' || message.result.kind !== 'response') return false
+  const { response } = message.result
+  if (!response.ok || response.op !== 'get' || readsOf(response) !== undefined) return false
+  return response.replies.length === 1 && (response.replies[0] as Reply).value.length <= PAYLOAD_BYTES
 }
 
 const TYPES = Object.keys(GROUP_MESSAGES) as GroupMessage['type'][]
@@ -99,5 +122,24 @@ function readGroupMessage(from: Reader): GroupMessage {
   const type = from.oneOf('type', TYPES)
   const group = GROUP.read(from, 'group')
   const epoch = COUNTER.read(from, 'epoch')
-  return Object.assign({ type, group, epoch }, GROUP_MESSAGES[type].read(from, type)) as GroupMessage
+  // The usual messages are built in one piece, and in the shape that their senders give them.
+  if (type === 'raft') {
+    const { from: sender, to, rpc } = GROUP_MESSAGES.raft.fields
+    return {
+      type,
+      group,
+      epoch,
+      from: sender.read(from, 'from'),
+      to: to.read(from, 'to'),
+      rpc: rpc.read(from, 'rpc')
+    }
+  }
+  if (type !== 'ask' && type !== 'answer')
+    return Object.assign({ type, group, epoch }, GROUP_MESSAGES[type].read(from, type)) as GroupMessage
+  const { ask, answer } = GROUP_MESSAGES
+  const origin = ask.fields.origin.read(from, 'origin')
+  const id = ask.fields.id.read(from, 'id')
+  return type === 'ask'
+    ? { type, group, epoch, origin, id, query: ask.fields.query.read(from, 'query') }
+    : { type, group, epoch, origin, id, result: answer.fields.result.read(from, 'result') }
 }

@@ -4,6 +4,7 @@ import { type Reader, WireError } from '@halley/model'
 import { CUT, declarationOf, PREFIXES, QUESTIONS, type Query, type QuestionKind } from '../questions.ts'
 import { CONNECTION_TERMS } from '../rooms/messages.ts'
 import type { Codec } from './codec.ts'
+import { REQUEST } from './requests.ts'
 
 const KINDS = new Map<number, QuestionKind>(
   Object.entries(QUESTIONS).map(([kind, { tag }]) => [tag, kind as QuestionKind])
@@ -33,7 +34,9 @@ export const QUERY: Codec<Query> = {
 function readFields(from: Reader, tag: number): Query {
   const kind = KINDS.get(tag)
   if (kind === undefined) throw new WireError(`no question has the tag ${tag}`)
-  return { kind, ...declarationOf(kind).fields.read(from, kind) } as Query
+  if (kind !== 'request') return { kind, ...declarationOf(kind).fields.read(from, kind) } as Query
+  const { request, caller } = REQUEST.read(from, kind)
+  return { kind, request, caller }
 }
 
 function readAtCut(from: Reader): Query {

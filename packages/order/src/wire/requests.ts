@@ -20,7 +20,7 @@ export const REQUEST: Codec<{ readonly request: ClientRequest; readonly caller: 
   },
   read(from) {
     const { request, caller } = readRequest(from)
-    return { request: { ...request, key: orderedKey(request.key) }, caller }
+    return { request: Object.assign(request, { key: orderedKey(request.key) }), caller }
   }
 }
 

@@ -10,7 +10,7 @@ import {
   type ResultDecoder,
   type Value
 } from '@halley/model'
-import { checked, HalleyError } from '../errors.ts'
+import { HalleyError, publicError } from '../errors.ts'
 import type { CallResult } from './options.ts'
 
 /** What `Client.call` asks of an instance. */
@@ -24,15 +24,20 @@ export interface MethodCall {
 
 /** `[method, ...arguments]`, encoded. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
 export function encodeCall(method: string, args: readonly Value[], limit = PAYLOAD_BYTES): EncodedValue {
-  return checked(() => {
-    try {
-      return encodeValue([method, ...args], 'the call', limit)
-    } catch (error) {
-      // This names a wrong argument by its own index.
-      encodeValue(args, 'the arguments', Infinity)
-      throw error
-    }
-  })
+  try {
+    return encodeValue(([method] as Value[]).concat(args), 'the call', limit)
+  } catch (error) {
+    throw publicError(argumentError(args) ?? error)
+  }
+}
+
+/** Names a wrong argument by its own index. */
+function argumentError(args: readonly Value[]): unknown {
+  try {
+    return void encodeValue(args, 'the arguments', Infinity)
+  } catch (error) {
+    return error
+  }
 }
 
 /** @param isOrdered whether the instance has a revision, which is the only entry of its context */
@@ -43,8 +48,9 @@ export function resultOf(
 ): CallResult {
   const reply = replies.at(-1)
   const value = reply === undefined ? null : decode(reply.value, 'the result')
-  const revision = isOrdered ? Object.values(context)[0] : undefined
-  return revision === undefined ? { value, usage, coordinator } : { value, revision, usage, coordinator }
+  if (isOrdered)
+    for (const actor in context) return { value, revision: context[actor] as number, usage, coordinator }
+  return { value, usage, coordinator }
 }
 
 /** Whether a call was refused because it was ahead of its predecessor. The client sends it again, so the call has not failed. */

@@ -14,15 +14,18 @@ import {
   decodeBoxed,
   EXCHANGE_BYTES,
   type Failure,
+  hasMarks,
   hasRunHandlers,
   isEarlierClass,
   isOrdered,
   isPlainObject,
   isWorkflow,
+  listWithRoom,
   loweredSandboxLimits,
   type Mutable,
   markUndefined,
   memoize,
+  NO_ITEMS,
   NO_USAGE,
   PLAIN_VALUE_BYTES,
   RowTransaction,
@@ -52,7 +55,6 @@ import type {
   Action,
   Batch,
   CallResult,
-  Failed,
   Finished,
   Sandbox,
   SandboxEvent,
@@ -145,11 +147,11 @@ export class Job {
     const later = effect.type === 'sandbox.invoke' ? effect.behind : undefined
     const found = evaluateJob(this.#parts.sandbox, asked, later, this.#facts)
     return found instanceof Promise
-      ? found.then((outcomes) => this.#finished(effect, invocation, outcomes, since))
-      : this.#finished(effect, invocation, found, since)
+      ? found.then(this.#finished.bind(this, effect, invocation, since))
+      : this.#finished(effect, invocation, since, found)
   }
 
-  #finished(effect: RunEffect, invocation: Invocation, outcomes: JobOutcomes, since: number): FinishedInput {
+  #finished(effect: RunEffect, invocation: Invocation, since: number, outcomes: JobOutcomes): FinishedInput {
     const outcome = outcomes[0]
     const event = invocation.isCall ? 'call' : invocation.event
     this.#parts.counters.timings.add(
@@ -225,12 +227,16 @@ export function evaluateJob(
 ): JobOutcomes | Promise<JobOutcomes> {
   if ('chain' in asked) return resume(sandbox, asked, node).then((outcome) => [outcome])
   const outcomes = isWorkflow(asked.source)
-    ? evaluateRun(asked, node.readByAll?.() ?? Infinity, (one) => {
-        const dropsCache = node.dropsCache && !isRunBehind(one) ? node.dropsCache : undefined
-        return evaluateBatch(sandbox, [one], { ...node, recollections: undefined, dropsCache })
-      })
+    ? evaluateWorkflow(sandbox, asked, node)
     : evaluateBatch(sandbox, behind === undefined ? [asked] : batchOf(asked, behind), node)
   return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
+}
+
+function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFacts) {
+  return evaluateRun(invocation, node.readByAll?.() ?? Infinity, (one) => {
+    const dropsCache = node.dropsCache && !isRunBehind(one) ? node.dropsCache : undefined
+    return evaluateBatch(sandbox, [one], { ...node, recollections: undefined, dropsCache })
+  })
 }
 
 /**
@@ -245,62 +251,104 @@ export function evaluateBatch(
   invocations: readonly Invocation[],
   node: NodeFacts
 ): (Outcome | Waiting)[] | Promise<(Outcome | Waiting)[]> {
-  const first = invocations[0] as Invocation
-  const outcomes: (Outcome | Waiting)[] = []
+  const outcomes = listWithRoom<Outcome | Waiting>(invocations.length)
   for (const invocation of invocations) {
     const cached = node.recollections?.of(invocation, node)
     if (cached === undefined) break
     outcomes.push(cached)
   }
-  if (outcomes.length > 0) return outcomes
-  const held = invocations.length > 1 && node.logs !== undefined ? new HeldLog(node.logs) : undefined
-  const later = held === undefined ? node : { ...node, logs: held }
-  const transactions: RowTransaction[] = []
-  let { state, local, attachments } = first
-  let changed: ChangedAttachments | undefined
-  const openRows = (index: number) => (): RowTransaction => {
-    transactions[index] = new RowTransaction(
-      changed ?? (attachments as Attachments),
-      first.isDeployed && isWorkflow(first.source) ? RUN_ROW_BYTES.read : undefined
-    )
-    return transactions[index]
+  return outcomes.length > 0 ? outcomes : new Evaluation(sandbox, invocations, node, outcomes).run()
+}
+
+/** One batch of the sandbox, and the outcomes that it has given so far. */
+class Evaluation {
+  readonly #sandbox: Sandbox
+  readonly #invocations: readonly Invocation[]
+  readonly #first: Invocation
+  readonly #node: NodeFacts
+  readonly #outcomes: (Outcome | Waiting)[]
+  /** The lines of all but the first invocation. */
+  readonly #held: HeldLog | undefined
+  readonly #later: OutcomeFacts
+  /** By the index of the invocation. */
+  #transactions: RowTransaction[] | undefined
+  /** As the last successful invocation has left them. */
+  #state: Invocation['state']
+  #local: Invocation['local']
+  #changed: ChangedAttachments | undefined
+
+  constructor(
+    sandbox: Sandbox,
+    invocations: readonly Invocation[],
+    node: NodeFacts,
+    outcomes: (Outcome | Waiting)[]
+  ) {
+    this.#sandbox = sandbox
+    this.#invocations = invocations
+    this.#first = invocations[0] as Invocation
+    this.#node = node
+    this.#outcomes = outcomes
+    this.#held = invocations.length > 1 && node.logs !== undefined ? new HeldLog(node.logs) : undefined
+    this.#later = this.#held === undefined ? node : { ...node, logs: this.#held }
+    this.#state = this.#first.state
+    this.#local = this.#first.local
   }
-  const take = (found: StoredOutcome, index: number): boolean => {
-    const asked = invocations[index] as Invocation
+
+  run(): (Outcome | Waiting)[] | Promise<(Outcome | Waiting)[]> {
+    const first = this.#first
+    const events = listWithRoom<Batch['events'][number]>(this.#invocations.length)
+    let batch: Batch | undefined
+    try {
+      batch = batchFor(first, this.#node, events, this.#take.bind(this))
+      for (const invocation of this.#invocations) {
+        const rows = first.attachments && this.#openRows.bind(this, events.length)
+        events.push({ event: eventOf(invocation, this.#node), rows })
+      }
+    } catch (error) {
+      // The batch ends before an event that cannot be decoded, which then fails as the first of the next.
+      if (events.length === 0) return [logRefusal(first, this.#node, refused(error, NO_USAGE))]
+    }
+    const running = this.#sandbox.run(batch as Batch)
+    return running === undefined ? this.#outcomes : this.#after(running)
+  }
+
+  #after(running: Promise<void>): Promise<(Outcome | Waiting)[]> {
+    return running.then(() => this.#outcomes)
+  }
+
+  #openRows(index: number): RowTransaction {
+    const { attachments, isDeployed, source } = this.#first
+    const readBytes = isDeployed && isWorkflow(source) ? RUN_ROW_BYTES.read : undefined
+    this.#transactions ??= []
+    this.#transactions[index] = new RowTransaction(this.#changed ?? (attachments as Attachments), readBytes)
+    return this.#transactions[index]
+  }
+
+  #take(found: StoredOutcome, index: number): boolean {
+    const { attachments } = this.#first
+    const asked = this.#invocations[index] as Invocation
     const invocation: Mutable<Invocation> = index === 0 ? asked : { ...asked }
-    if (index > 0 && state) invocation.state = state
-    if (index > 0 && local) invocation.local = local
-    const outcome = translateOutcome(
-      sandbox,
-      invocation,
-      index === 0 ? node : later,
-      found,
-      transactions[index]
-    )
-    // A worker may repeat a suspended handler from its start, which opens its rows again.
+    if (index > 0 && this.#state) invocation.state = this.#state
+    if (index > 0 && this.#local) invocation.local = this.#local
+    const facts = index === 0 ? this.#node : this.#later
+    const outcome = translateOutcome(this.#sandbox, invocation, facts, found, this.#transactions?.[index])
     if ('chain' in outcome && attachments)
-      outcomes.push({ ...outcome, begun: { invocation, rows: () => transactions[index] } satisfies Begun })
-    else outcomes.push(held?.attachTo(outcome) ?? outcome)
+      this.#outcomes.push({ ...outcome, begun: this.#begun(invocation, index) })
+    else this.#outcomes.push(this.#held?.attachTo(outcome) ?? outcome)
     if (!outcome.ok || 'chain' in outcome) return false
-    state = outcome.state
-    if (outcome.localChanged) local = outcome.local
-    for (const [name, value] of outcome.attached ?? []) {
-      changed ??= new ChangedAttachments(attachments as Attachments)
-      changed.set(name, value)
+    this.#state = outcome.state
+    if (outcome.localChanged) this.#local = outcome.local
+    for (const [name, value] of outcome.attached ?? NO_ITEMS) {
+      this.#changed ??= new ChangedAttachments(attachments as Attachments)
+      this.#changed.set(name, value)
     }
     return true
   }
-  const events: Batch['events'][number][] = []
-  let batch: Batch | undefined
-  try {
-    batch = batchFor(first, node, events, take)
-    for (const invocation of invocations)
-      events.push({ event: eventOf(invocation, node), rows: attachments && openRows(events.length) })
-  } catch (error) {
-    // The batch ends before an event that cannot be decoded, which then fails as the first of the next.
-    if (events.length === 0) return [logRefusal(first, node, refused(error, NO_USAGE))]
+
+  /** A worker may repeat a suspended handler from its start, which opens its rows again. */
+  #begun(invocation: Invocation, index: number): Begun {
+    return { invocation, rows: () => this.#transactions?.[index] }
   }
-  return sandbox.run(batch as Batch)?.then(() => outcomes) ?? outcomes
 }
 
 function batchFor(
@@ -367,7 +415,13 @@ function translateOutcome(
     sandbox.drop(outcome.chain)
     return logRefusal(invocation, node, suspended)
   }
-  const translated = withRows(outcomeOf(withMarks(outcome, invocation), invocation), rows)
+  const translated = withRows(
+    outcomeOf(
+      outcome.ok && outcome.actions.length > 0 ? withMarks(outcome, invocation) : outcome,
+      invocation
+    ),
+    rows
+  )
   if (willBeRerun(invocation, translated) || invocation.isTrial) return translated
   // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
@@ -384,8 +438,8 @@ function translateOutcome(
 }
 
 /** Marks the undefined arguments of messages. */
-function withMarks(outcome: Finished | Stored | Failed, { source }: Invocation): Finished | Stored | Failed {
-  if (!outcome.ok || !outcome.actions.some(({ type }) => type === 'send')) return outcome
+function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished | Stored {
+  if (!outcome.actions.some(({ type }) => type === 'send')) return outcome
   const marked = (action: Action): Action => {
     if (action.type !== 'send') return action
     const absent = action.undefinedAt?.length && isEarlierClass(source) ? [] : action.undefinedAt
@@ -452,7 +506,9 @@ function shownOf(caller: Caller): Mutable<NonNullable<SandboxEvent['caller']>> {
 /** The payload of an instance is `[method, ...arguments]`. */
 function payloadOf(payload: Uint8Array, source: string): Value {
   const value = decodeBoxed(payload, 'the payload', EXCHANGE_BYTES)
-  return Array.isArray(value) && classNameOf(source) !== undefined ? argumentsOf(value, source) : value
+  return Array.isArray(value) && hasMarks(value) && classNameOf(source) !== undefined
+    ? argumentsOf(value, source)
+    : value
 }
 
 function argumentsOf(marked: readonly Value[], source: string): Value[] {

@@ -81,7 +81,7 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
       ? encodeValue(outcome.local, 'the local state', PLAIN_VALUE_BYTES)
       : (given.local ?? EMPTY_LOCAL),
     localChanged,
-    deleteSelf: actions.some(({ type }) => type === 'deleteSelf'),
+    deleteSelf: actions.length > 0 && actions.some(({ type }) => type === 'deleteSelf'),
     handlers,
     usage
   }
