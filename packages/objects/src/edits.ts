@@ -7,13 +7,13 @@ import {
   dotsOfEquals,
   type Edit,
   type EncodedValue,
+  includesDot,
   type Millis,
   type Mutable,
   type ObjectRecord,
   packLocal,
   receiptsIn,
   type Sibling,
-  sameDot,
   type Ticks,
   type VersionVector,
   withDot
@@ -122,9 +122,4 @@ export function contextAfter(
   for (const { dot } of record.siblings)
     hasUnseen ||= covers(context, dot) && !covers(known, dot) && !includesDot(dots, dot)
   return receiptsIn(record.context).reduce(withDot, hasUnseen ? known : context)
-}
-
-export function includesDot(dots: readonly Dot[], dot: Dot): boolean {
-  for (const one of dots) if (sameDot(one, dot)) return true
-  return false
 }

@@ -8,11 +8,11 @@ import {
   EMPTY_VECTOR,
   type Failure,
   fingerprintOf,
+  includesDot,
   isOrdered,
   isRetry,
   nextReceipt,
-  type ObjectRecord,
-  sameDot
+  type ObjectRecord
 } from '@halley/model'
 import { conditionsOf, pinMismatch, preconditionFailure, withImpliedContext } from './events/conditions.ts'
 import { deleteStep } from './events/delete.ts'
@@ -61,9 +61,7 @@ export function needsPermission(
   const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
   const values = record.siblings.filter(({ kind }) => kind === 'value')
   const unseen = values.filter(({ dot }) => !covers(context, dot))
-  return unseen.some(({ dot }) =>
-    edits.some(({ supersedes }) => supersedes.some((superseded) => sameDot(superseded, dot)))
-  )
+  return unseen.some(({ dot }) => edits.some(({ supersedes }) => includesDot(supersedes, dot)))
 }
 
 /** The next step of an event at its object. */

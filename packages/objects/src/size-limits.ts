@@ -5,6 +5,7 @@ import {
   type EncodedValue,
   type Failure,
   hasLargeValue,
+  includesDot,
   LARGE_SIBLINGS_BYTES,
   type ObjectRecord,
   SIBLINGS,
@@ -13,7 +14,6 @@ import {
   siblingBytes,
   VALUE_BYTES
 } from '@halley/model'
-import { includesDot } from './edits.ts'
 
 /** A failure if the value is too large for an object with code. */
 export function tooLargeForHandlers(

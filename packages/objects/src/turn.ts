@@ -10,6 +10,7 @@ import {
   type Dot,
   distinctSiblings,
   dotsOfEquals,
+  includesDot,
   isGetOrCall,
   liveSiblings,
   type Millis,
@@ -24,7 +25,6 @@ import {
   type ReadScope,
   type SeenRead,
   type Sibling,
-  sameDot,
   type Usage,
   unpackLocal,
   unpackTicks,
@@ -182,7 +182,7 @@ function distinctVersions(alive: readonly Sibling[]): Sibling[] {
 function withTimersOfEquals(sibling: Sibling, alive: readonly Sibling[]): Sibling {
   const dots = dotsOfEquals(alive, sibling)
   if (dots.length < 2) return sibling
-  const timers = mergeTimers(alive.filter(({ dot }) => dots.some((equal) => sameDot(equal, dot))))
+  const timers = mergeTimers(alive.filter(({ dot }) => includesDot(dots, dot)))
   return timers.length === 0 ? sibling : { ...sibling, timers }
 }
 

@@ -101,6 +101,11 @@ export function sameDot(a: Dot, b: Dot): boolean {
   return a.counter === b.counter && a.actor === b.actor
 }
 
+export function includesDot(dots: readonly Dot[], dot: Dot): boolean {
+  for (const one of dots) if (sameDot(one, dot)) return true
+  return false
+}
+
 /** An order of all dots, to sort siblings and to choose one of several equal ones. It says nothing about time. */
 export function compareDots(a: Dot, b: Dot): number {
   if (a.counter !== b.counter) return a.counter - b.counter

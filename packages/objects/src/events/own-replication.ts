@@ -15,6 +15,7 @@ import {
   type Edit,
   type Failure,
   includesBytes,
+  includesDot,
   isPlainObject,
   ModelError,
   PLAIN_VALUE_BYTES,
@@ -22,7 +23,6 @@ import {
   parseQuorum,
   type Quorum,
   type Sibling,
-  sameDot,
   type Value
 } from '@halley/model'
 import type { EventContext, ReplicationBounds, Step } from '../step.ts'
@@ -65,7 +65,7 @@ function editWithReplication(edit: Edit, ctx: EventContext): Edit {
   if (request.op === 'put') checkN(content.quorum, options)
   if (content.code === undefined || isMerged(content, ctx)) return edit
   if (request.op === 'put' && request.restored !== undefined) return edit
-  const before = ctx.live.findLast(({ dot }) => edit.supersedes.some((gone) => sameDot(gone, dot)))
+  const before = ctx.live.findLast(({ dot }) => includesDot(edit.supersedes, dot))
   if (before !== undefined && Buffer.compare(before.state, content.state) === 0) return edit
   const choice = choiceOf(content)
   if (choice === undefined) return edit

@@ -10,11 +10,11 @@
 import {
   covers,
   type Dot,
+  includesDot,
   type Key,
   type Millis,
   type NodeId,
   type ObjectRecord,
-  sameDot,
   type VersionVector
 } from '@halley/model'
 import type { Rpcs } from '../rpc.ts'
@@ -90,7 +90,7 @@ function wasSuperseded(
   { context, dots }: { context: VersionVector; dots: readonly Dot[] },
   dot: Dot
 ): boolean {
-  return covers(context, dot) && !dots.some((held) => sameDot(held, dot))
+  return covers(context, dot) && !includesDot(dots, dot)
 }
 
 /** A copy without versions counts as known: there is nothing in it that could come back. */
