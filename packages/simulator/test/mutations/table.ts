@@ -373,8 +373,8 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'answers a context that covers what the client has not seen',
     file: 'objects/src/edits.ts',
-    find: 'unseen ? known : context',
-    replace: 'unseen ? context : context'
+    find: 'hasUnseen ? known : context',
+    replace: 'context'
   },
   {
     what: 'deletes more than the context covers',
@@ -424,8 +424,8 @@ const MODEL: readonly Mutation[] = [
   {
     what: 'shows values that have expired',
     file: 'model/src/record/record.ts',
-    find: 'sibling.expiresAt <= now',
-    replace: 'sibling.expiresAt < 0'
+    find: 'expiresAt <= now',
+    replace: 'expiresAt < 0'
   }
 ]
 
@@ -795,8 +795,8 @@ export const RAFT: readonly Mutation[] = [
   {
     what: 'acknowledges entries before they are durable',
     file: 'order/src/raft/raft.ts',
-    find: 'this.whenDurable(() => this.#init.send(to, message, mayWait))',
-    replace: 'this.#init.send(to, message, mayWait)'
+    find: 'this.whenDurable(this.#init.send.bind(undefined, to, answer, mayWait))',
+    replace: 'this.#init.send(to, answer, mayWait)'
   },
   {
     what: 'commits beyond the matched index',
