@@ -1,20 +1,24 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
+import { Agent, get as getSecurely } from 'node:https'
 import { type AddressInfo, connect } from 'node:net'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import test, { type TestContext } from 'node:test'
 import { Quota } from '@halley/model'
 import { fastify } from 'fastify'
 import { type GetResult, HalleyError } from 'halley'
+import { certify, NO_OPENSSL } from '../../../test/support/certificate.ts'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { until } from '../../../test/support/wait.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import { serveFastPath } from '../src/adapters/fast-path.ts'
 import { Connections } from '../src/connections/connections.ts'
 import { Incidents } from '../src/connections/incidents.ts'
 import { objectRoutes } from '../src/routes/objects.ts'
 import { RouteTable } from '../src/routes/table.ts'
-import { ABSENT, FakeNode, GOT } from './fake-node.ts'
+import { ABSENT, FakeNode, GOT, WRITTEN } from './fake-node.ts'
 import { connected as connectedRaw, served } from './served.ts'
 
 /** Sends a get over the connection, and resolves to the bytes of the answer. */
@@ -148,14 +152,14 @@ test('a connection that may get may not do so with another token, host or page',
 
 /** A connection whose next put may take the fast path, and the bytes of that put. */
 async function afterPut(t: TestContext) {
-  const { node, gateway } = await served(t)
+  const { node, gateway, ask } = await served(t)
   const client = await connectedRaw(gateway.url)
   const put =
     'PUT /v1/objects/k HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: 11\r\n\r\n{"value":1}'
   const answers = () => client.got.text.split(/(?=HTTP\/1.1 )/).filter(isWhole)
   client.socket.write(put)
   await until(() => answers().length === 1)
-  return { node, put, answers, ...client }
+  return { node, gateway, ask, put, answers, ...client }
 }
 
 test('puts get the same answer if they are pipelined, or if their body is late', async (t) => {
@@ -173,4 +177,50 @@ test('the fast path drops a put whose client is gone', async (t) => {
   socket.end(put)
   await closed
   assert.equal(node.asked.length, 1)
+})
+
+/** Holds the next put at the node. @returns what lets it end */
+async function putInFlight({ node, put, socket }: Awaited<ReturnType<typeof afterPut>>) {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  node.putting = () => promise.then(() => WRITTEN)
+  socket.write(put)
+  await until(() => node.asked.length === 2)
+  return resolve
+}
+
+test('a request waits for the one that the fast path serves', async (t) => {
+  const client = await afterPut(t)
+  const end = await putInFlight(client)
+  client.socket.write('GET /v1/objects/k HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n')
+  await client.ask('GET', '/healthz')
+  assert.equal(client.node.asked.length, 2)
+  end()
+  await until(() => client.answers().length === 3)
+  assert.deepEqual(
+    client.answers().map((answer) => answer.includes('hello')),
+    [false, false, true]
+  )
+})
+
+test('a gateway that stops answers the request on the fast path, and then closes its connection', async (t) => {
+  const client = await afterPut(t)
+  const end = await putInFlight(client)
+  const stopped = client.gateway.stop()
+  await eventually(() => assert.rejects(client.ask('GET', '/healthz')))
+  end()
+  await Promise.all([stopped, client.closed])
+  assert.match(client.answers()[1] as string, /^HTTP\/1.1 200 .*connection: close/s)
+})
+
+test('the fast path sends a large answer whole, also over TLS', { skip: NO_OPENSSL }, async (t) => {
+  const { cert, key } = certify(t)
+  const { node, gateway } = await served(t, {}, { tls: { cert, key } })
+  const value = 'é'.repeat(400_000)
+  node.getting = async () => ({ ...GOT, value })
+  const agent = new Agent({ ca: readFileSync(cert), keepAlive: true, maxSockets: 1 })
+  t.after(() => agent.destroy())
+  for (const _ of [1, 2, 3]) {
+    const [response] = await once(getSecurely(`${gateway.url}/v1/objects/k`, { agent }), 'response')
+    assert.equal(((await json(response)) as GetResult).value, value)
+  }
 })

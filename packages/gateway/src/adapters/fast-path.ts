@@ -121,12 +121,20 @@ class FastPath implements Taker {
   take(bytes: Buffer): boolean {
     const { connections, nextId } = this.#endpoint
     const { connection, socket, signal } = this.#shortcut
-    const { route, pattern, address, source, isVisitor, requireRight } = this.#template
-    if (!connections.isTrusted(connection) || !this.#isAdmitted()) return false
+    const { route, pattern, credential, address, source, isVisitor, requireRight } = this.#template
+    const { params, headers } = pattern
+    if (!connections.isTrusted(connection)) return false
+    let body: Call['body']
+    try {
+      admit(this.#endpoint, needOf(route.about, '', params), credential)
+      if (bytes.length > this.#headLength) body = bodyOf(headers, bytes.subarray(this.#headLength))
+    } catch {
+      // The request now goes to fastify, where it is refused again and gets its error.
+      return false
+    }
     connections.move(connection, source)
     this.#startMs = steadyMs()
     this.#id = nextId()
-    const { params, headers } = pattern
     try {
       const answer = route.answer({
         id: this.#id,
@@ -135,8 +143,7 @@ class FastPath implements Taker {
         params,
         query: '',
         headers,
-        body:
-          bytes.length === this.#headLength ? undefined : bodyOf(headers, bytes.subarray(this.#headLength)),
+        body,
         address,
         connection: socket,
         isVisitor,
@@ -148,17 +155,6 @@ class FastPath implements Taker {
       this.#fail(error)
     }
     return true
-  }
-
-  #isAdmitted(): boolean {
-    const { route, pattern, credential } = this.#template
-    try {
-      admit(this.#endpoint, needOf(route.about, '', pattern.params), credential)
-      return true
-    } catch {
-      // The request now goes to fastify, where it is refused again and gets its error.
-      return false
-    }
   }
 
   readonly #send = (answer: Answer): void => {
