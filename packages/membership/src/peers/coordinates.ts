@@ -53,6 +53,8 @@ export class Coordinates {
   #height = MIN_HEIGHT
   #error = 1
   #samples = 0
+  /** Every request carries it, and only a sample changes it. */
+  #rounded: Coordinate | undefined
   /** How hard the last samples pulled, in milliseconds. */
   readonly #pulls: number[] = []
 
@@ -62,7 +64,8 @@ export class Coordinates {
 
   /** The coordinate as it is sent to other nodes. */
   get own(): Coordinate {
-    return roundCoordinate({ vector: this.#vector, height: this.#height, error: this.#error })
+    this.#rounded ??= roundCoordinate({ vector: this.#vector, height: this.#height, error: this.#error })
+    return this.#rounded
   }
 
   /** Samples taken so far. Before the first one, the coordinate is the origin, where all nodes begin. */
@@ -74,6 +77,7 @@ export class Coordinates {
   sample(peer: Coordinate, rttMs: number): void {
     if (!(rttMs >= 0 && rttMs <= COORDINATE_MS)) return
     this.#samples++
+    this.#rounded = undefined
     const rtt = Math.max(rttMs, MIN_SAMPLE)
     const away = this.#vector.map((own, at) => own - (peer.vector[at] as number))
     const flat = Math.sqrt(away.reduce((sum, part) => sum + part * part, 0))
