@@ -65,6 +65,8 @@ export function interpretResult(
   answer: Pointer
 ): HandlerResult {
   const { undefinedValue, nullValue, falseValue } = interpreter
+  const isUndefined = same(interpreter, answer, undefinedValue)
+  const isNull = same(interpreter, answer, nullValue)
   const { self, first } = given
   const nothing = undefinedValue
   switch (type) {
@@ -74,11 +76,7 @@ export function interpretResult(
       return { decision: 'keep', state: self, reply: answer }
     case 'select':
       // A value passed to `comet.answer` is only a reply, never a decision.
-      return {
-        decision: 'keep',
-        state: self,
-        reply: same(interpreter, answer, undefinedValue) ? nullValue : answer
-      }
+      return { decision: 'keep', state: self, reply: isUndefined ? nullValue : answer }
     case 'timer':
     case 'answer':
       return { decision: 'keep', state: self, reply: nothing }
@@ -89,20 +87,11 @@ export function interpretResult(
         reply: nothing
       }
     case 'update':
-      if (same(interpreter, answer, nullValue)) return { decision: 'refuse', state: self, reply: nothing }
+      if (isNull) return { decision: 'refuse', state: self, reply: nothing }
       if (same(interpreter, answer, first)) return { decision: 'accept', state: first, reply: nothing }
-      return {
-        decision: 'keep',
-        state: same(interpreter, answer, undefinedValue) ? self : answer,
-        reply: nothing
-      }
+      return { decision: 'keep', state: isUndefined ? self : answer, reply: nothing }
     default:
-      if (same(interpreter, answer, nullValue) && type !== 'merge')
-        return { decision: 'refuse', state: self, reply: nothing }
-      return {
-        decision: 'accept',
-        state: same(interpreter, answer, undefinedValue) ? self : answer,
-        reply: nothing
-      }
+      if (isNull && type !== 'merge') return { decision: 'refuse', state: self, reply: nothing }
+      return { decision: 'accept', state: isUndefined ? self : answer, reply: nothing }
   }
 }
