@@ -76,12 +76,28 @@ test('clients beyond the limit are told so, and monitors are served', async (t) 
 
 const GET = 'GET /v1/objects/k HTTP/1.1\r\nHost: localhost\r\n\r\n'
 
-test('an upgrade behind a request without an answer ends only its connection', async (t) => {
-  const { raw, ask, notices, faults } = await served(t)
-  assert.doesNotMatch(await raw(GET + UPGRADE), /101/)
-  assert.match((await ask('GET', '/metrics')).text, /^halley_http_connection_errors_total 1$/m)
-  assert.match(notices.join(), /^a connection from 127\.0\.0\.1 ended with an error/)
-  assert.deepEqual(faults, [])
+function statusesIn(text: string): string[] {
+  return [...text.matchAll(/HTTP\/1\.1 (\d{3}) /g)].map(([, status]) => status as string)
+}
+
+test('an upgrade waits for the answers to earlier requests', async (t) => {
+  const { gateway, notices, faults } = await served(t)
+  const { socket, got } = await connected(gateway.url)
+  socket.write(GET + GET + UPGRADE)
+  await until(() => statusesIn(got.text).length === 3)
+  assert.deepEqual([statusesIn(got.text), notices, faults], [['200', '200', '101'], [], []])
+})
+
+test('the error for bytes that are not HTTP does not take the place of an earlier answer', async (t) => {
+  const { node, raw } = await served(t)
+  const head = 'PUT /v1/objects/k HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n'
+  const put = (more = '') => `${head}${more}Content-Length: 11\r\n\r\n{"value":1}`
+  const broken = `${head}Transfer-Encoding: chunked\r\n\r\nz\r\n`
+  assert.deepEqual(statusesIn(await raw(`${put()}${put()}junk\r\n\r\n`)), ['200', '200', '400'])
+  assert.deepEqual(statusesIn(await raw(put() + broken)), ['200', '400'])
+  assert.deepEqual(statusesIn(await raw(broken)), ['400'])
+  assert.deepEqual(statusesIn(await raw(put('Connection: close\r\n') + put())), ['200'])
+  assert.equal(node.asked.length, 4)
 })
 
 test('connections that fail at any point are counted, share one log line, and leave nothing behind', async (t) => {

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { Agent, request } from 'node:http'
 import test from 'node:test'
+import { until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { startGateway } from '../src/start.ts'
 import { FakeNode, GOT } from './fake-node.ts'
-import { ask, served } from './served.ts'
+import { ask, connected, served } from './served.ts'
 
 test('a stop lets open requests finish and then closes their connections', async (t) => {
   const { node, gateway } = await served(t)
@@ -38,6 +40,27 @@ test('a stop lets open requests finish and then closes their connections', async
   await stopped
   await gateway.stop()
 })
+
+for (const earlier of [0, 1])
+  test(`a stop does not cut off an answer that is being read, after ${earlier} others`, async (t) => {
+    const { node, gateway } = await served(t)
+    const { socket, got, closed } = await connected(gateway.url)
+    const get = 'GET /v1/objects/k HTTP/1.1\r\nHost: localhost\r\n\r\n'
+    if (earlier > 0) socket.write(get)
+    await until(() => earlier === 0 || got.text.endsWith('}'))
+    // More than the kernel's buffers take.
+    node.getting = async () => ({ ...GOT, value: '\x01'.repeat(2_000_000) })
+    socket.write(get)
+    await once(socket, 'data')
+    socket.pause()
+    const stopped = gateway.stop()
+    await assert.rejects(ask(gateway.url, 'GET', '/healthz'))
+    const before = performance.now()
+    socket.resume()
+    assert.ok((await closed).endsWith('}'), `only ${got.text.length} bytes have arrived`)
+    await stopped
+    assert.ok(performance.now() - before < GATEWAY_LIMITS.graceMs - 1_000, 'the stop has waited in vain')
+  })
 
 test('an idle connection does not hold up a stop', async (t) => {
   const { gateway } = await served(t)

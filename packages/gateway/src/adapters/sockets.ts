@@ -7,6 +7,7 @@ import { steadyMs } from '@halley/clock'
 import type { FastifyReply } from 'fastify'
 import { type ServerOptions, type WebSocket, WebSocketServer } from 'ws'
 import type { Call } from '../call.ts'
+import { afterAnswers } from '../connections/pipelining.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { offersTypes } from '../routes/json-forms.ts'
@@ -41,17 +42,18 @@ export class Sockets {
     this.#endpoint = endpoint
     server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
       const connection = connections.of(socket)
-      try {
-        this.#heads.set(request, head)
-        const response = new ServerResponse(request)
-        // This throws if an earlier request on the connection is still being answered.
-        response.assignSocket(socket)
-        // Node.js no longer reads from the socket, so it is useless after an HTTP answer.
-        response.once('finish', () => socket.destroySoon())
-        serveHttp(request, response)
-      } catch (error) {
-        connections.fail(connection, error)
-      }
+      this.#heads.set(request, head)
+      afterAnswers(connection, () => {
+        try {
+          const response = new ServerResponse(request)
+          response.assignSocket(socket)
+          // Node.js no longer reads from the socket, so it is useless after an HTTP answer.
+          response.once('finish', () => socket.destroySoon())
+          serveHttp(request, response)
+        } catch (error) {
+          connections.fail(connection, error)
+        }
+      })
     })
     this.#checking = setInterval(() => {
       for (const session of this.#sessions) session.check(steadyMs())

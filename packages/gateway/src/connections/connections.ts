@@ -11,8 +11,8 @@
 //
 // Memory. Requests and unread answers are charged to their source. Near the limit, further requests from that source are refused. Above
 // the limit, the source that holds the most loses its largest connection.
-import type { ServerResponse } from 'node:http'
-import type { Server, Socket } from 'node:net'
+import type { Server, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import { steadyMs } from '@halley/clock'
 import { type Quota, type Source, sourceOf } from '@halley/model'
@@ -59,6 +59,8 @@ export interface Connection extends Stranger {
   recheck?: (() => void) | undefined
 }
 
+const STOP_POLL_MS = 20
+
 export class Connections {
   readonly #options: ConnectionOptions
   readonly #all = new Set<Connection>()
@@ -76,6 +78,13 @@ export class Connections {
     server.on(isSecure ? 'secureConnection' : 'connection', (socket: Socket) =>
       this.#strangers.listen(this.of(socket), socket)
     )
+    // A server that stops closes its idle connections. Node.js counts among them one whose answer is still being sent, and one that the
+    // fast path serves.
+    const closeIdle = server.closeIdleConnections.bind(server)
+    server.closeIdleConnections = () => {
+      if (this.#all.values().every(({ requests }) => requests === 0)) closeIdle()
+      else setTimeout(server.closeIdleConnections, STOP_POLL_MS)
+    }
   }
 
   /** @param socket of a request */

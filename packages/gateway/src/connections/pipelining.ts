@@ -9,6 +9,16 @@ import type { Connection, Connections } from './connections.ts'
 /** The memory that Node.js uses for a queued request, in addition to its headers. */
 const REQUEST_BYTES = 4_096
 
+/** The responses of each connection that have not been sent in full, in their order. */
+const unsent = new WeakMap<Connection, Set<ServerResponse>>()
+
+/** For what has to follow the answers to all requests that have arrived whole. It is dropped if the connection ends with one of them. */
+export function afterAnswers(connection: Connection, then: () => void): void {
+  const last = [...(unsent.get(connection) ?? [])].findLast(({ req }) => req.complete)
+  if (last === undefined) then()
+  else last.once('close', () => last.req.socket.writable && then())
+}
+
 export function serveInOrder(app: FastifyInstance, connections: Connections): void {
   const begin = (connection: Connection, request: IncomingMessage, response: ServerResponse) => {
     try {
@@ -20,8 +30,11 @@ export function serveInOrder(app: FastifyInstance, connections: Connections): vo
   app.server.off('request', app.routing)
   app.server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     const connection = connections.of(request.socket)
+    const responses = unsent.get(connection) ?? new Set()
+    unsent.set(connection, responses.add(response))
     connection.requests++
     response.on('close', () => {
+      responses.delete(response)
       connection.requests--
       connection.lastMs = steadyMs()
     })

@@ -11,6 +11,7 @@ import { GatewayError } from '../errors/errors.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
 import { drained } from './early-answers.ts'
+import { afterAnswers } from './pipelining.ts'
 import { Upgradable } from './upgrades.ts'
 
 export interface Address {
@@ -101,13 +102,18 @@ export function answerClientErrors(
     } else if (fromParser && socket.writable) {
       connections.report(connection, error)
       connection.isDraining = true
-      answerOnSocket(error, socket, onFault)
+      const draining = drained(socket, socket)
+      // The client would take the error for the answer to an earlier request, which may have taken effect.
+      afterAnswers(connection, () => {
+        socket.end(answerTo(error, onFault))
+        void draining.then(() => socket.destroySoon())
+      })
     } else connections.fail(connection, error)
   })
 }
 
 // Without a request there is no reply object, so the answer is written to the socket.
-function answerOnSocket(error: Error, socket: Socket, onFault: (fault: unknown) => void): void {
+function answerTo(error: Error, onFault: (fault: unknown) => void): string {
   const { status, body } = errorAnswer(error, onFault)
   const text = JSON.stringify(body)
   const head = [
@@ -116,6 +122,5 @@ function answerOnSocket(error: Error, socket: Socket, onFault: (fault: unknown) 
     `Content-Length: ${Buffer.byteLength(text)}`,
     'Connection: close'
   ]
-  socket.end(`${head.join('\r\n')}\r\n\r\n${text}`)
-  void drained(socket, socket).then(() => socket.destroySoon())
+  return `${head.join('\r\n')}\r\n\r\n${text}`
 }

@@ -27,27 +27,16 @@ export interface Taker {
 
 export class Shortcuts {
   readonly #bySocket = new WeakMap<Socket, Shortcut>()
-  readonly #open = new Set<Shortcut>()
 
   constructor(server: Server, connections: Connections) {
     server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
       const connection: Connection | undefined = connections.of(socket)
-      if (connection === undefined) return
-      const shortcut = new Shortcut(socket, connection, connections)
-      this.#bySocket.set(socket, shortcut)
-      this.#open.add(shortcut)
-      socket.once('close', () => this.#open.delete(shortcut))
+      if (connection !== undefined) this.#bySocket.set(socket, new Shortcut(socket, connection, connections))
     })
     server.prependListener('request', (request) => this.of(request.socket)?.parsed(request))
     server.prependListener('upgrade', (request) => this.of(request.socket)?.detach())
     // Node takes a connection for idle while the fast path serves it.
     server.on('timeout', (socket: Socket) => this.of(socket)?.isServing || socket.destroy())
-    const closeIdle = server.closeIdleConnections.bind(server)
-    server.closeIdleConnections = () => {
-      const answers = [...this.#open].flatMap((shortcut) => shortcut.answered() ?? [])
-      if (answers.length === 0) closeIdle()
-      else void Promise.all(answers).then(closeIdle)
-    }
   }
 
   of(socket: Socket): Shortcut | undefined {
@@ -72,7 +61,6 @@ export class Shortcut {
   #heldLength = 0
   #isServing = false
   #gone: AbortController | undefined
-  #answered: PromiseWithResolvers<void> | undefined
 
   constructor(socket: Socket, connection: Connection, connections: Connections) {
     this.socket = socket
@@ -129,12 +117,6 @@ export class Shortcut {
     })
   }
 
-  /** Resolves when the request that is being served has ended. Undefined if there is none. */
-  answered(): Promise<void> | undefined {
-    if (this.#isServing) this.#answered ??= Promise.withResolvers()
-    return this.#answered?.promise
-  }
-
   readonly #read = (bytes: Buffer): void => {
     const { socket, connection, taker } = this
     if (this.#isServing) return void socket.pause().unshift(bytes)
@@ -183,8 +165,6 @@ export class Shortcut {
     this.#gone = undefined
     this.connection.requests--
     this.connection.lastMs = steadyMs()
-    this.#answered?.resolve()
-    this.#answered = undefined
     if (this.socket.isPaused()) this.socket.resume()
   }
 
