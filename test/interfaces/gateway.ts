@@ -61,6 +61,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
   // Set, so that the metric has its commit label.
   process.env.HALLEY_COMMIT ??= 'commit'
   const node = Object.assign(new FakeNode(), { ringing: () => RING, getting: async () => ANSWER })
+  node.ordered.getting = node.getting
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 }).finally(() =>
     unsubscribe('fastify.initialization', watch)
   )
