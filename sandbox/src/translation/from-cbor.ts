@@ -37,6 +37,7 @@ const names = new Sink()
 const body = new Sink()
 const head = new Sink()
 const float = new DataView(new ArrayBuffer(8))
+/** The table of names with which each translation begins. Translations never overlap, so they share it. */
 const fewSlots = new Array<Name | undefined>(16)
 
 /** A name is looked for in at most this many slots, so that names which were chosen to collide cannot take quadratic time. */

@@ -71,6 +71,7 @@ const out = new Sink()
 const nameEnds = [0]
 /** A stack with two numbers for each property of the open objects: its rank, and where it starts in the output. */
 const properties: number[] = []
+/** Translations never overlap, so they share this list. */
 const starts: number[] = []
 const float = new DataView(new ArrayBuffer(4))
 

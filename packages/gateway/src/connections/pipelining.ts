@@ -12,7 +12,7 @@ const REQUEST_BYTES = 4_096
 /** The responses of each connection that have not been sent in full, in their order. */
 const unsent = new WeakMap<Connection, Set<ServerResponse>>()
 
-/** For what has to follow the answers to all requests that have arrived whole. It is dropped if the connection ends with one of them. */
+/** Calls `then` once all complete requests of the connection are answered, unless the connection has ended by then. */
 export function afterAnswers(connection: Connection, then: () => void): void {
   const last = [...(unsent.get(connection) ?? [])].findLast(({ req }) => req.complete)
   if (last === undefined) then()
