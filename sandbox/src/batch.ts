@@ -17,12 +17,14 @@ import type {
   Waiting
 } from './contract.ts'
 import { BATCH, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
+import type { Bounds } from './machine/bounds.ts'
 import type { Running } from './machine/chains.ts'
 import { messageAt, NO_STATE } from './machine/frame.ts'
 import { workOf } from './machine/in-turn.ts'
 import type { Decision, MachineReply, MachineRequest } from './machine/outcome.ts'
 import type { Attempts } from './pool/attempts.ts'
 import type { Executor, WorkerId } from './pool/job.ts'
+import type { PlannedJob } from './pool/thread-choice.ts'
 import { effectsOf, failure, lastRows, rejected, stateOf, undecodable } from './reply.ts'
 import { requestOf } from './request.ts'
 import type { RowChannel } from './rows.ts'
@@ -53,12 +55,12 @@ export interface BatchParts {
   giveUp(handler: SuspendedHandler): void
 }
 
-export class BatchRun {
+export class BatchRun implements PlannedJob {
   readonly #batch: Batch
   readonly #parts: BatchParts
-  readonly #hash: string
-  readonly #limits: RunLimits
-  readonly #object: string
+  readonly hash: string
+  readonly limits: RunLimits
+  readonly object: string
   #state: Uint8Array | undefined
   /** The state as the message `[state]`. Undefined if there is none, or if it is unusual or not translated yet. */
   #message: Uint8Array | undefined
@@ -74,26 +76,29 @@ export class BatchRun {
   constructor(batch: Batch, parts: BatchParts, hash: string, limits: RunLimits) {
     this.#batch = batch
     this.#parts = parts
-    this.#hash = hash
-    this.#limits = limits
-    this.#object = batch.fairness ?? batch.key ?? hash
+    this.hash = hash
+    this.limits = limits
+    this.object = batch.fairness ?? batch.key ?? hash
     this.#state = batch.state
     this.#local = batch.local
   }
 
+  get code(): string {
+    return this.#batch.code
+  }
+
+  get events(): number {
+    return this.#batch.events.length
+  }
+
+  get stateBytes(): number {
+    return this.#batch.state?.length ?? 0
+  }
+
   run(): undefined | Promise<void> {
     const { attempts } = this.#parts
-    const { code, events, state } = this.#batch
-    const job = {
-      hash: this.#hash,
-      code,
-      object: this.#object,
-      limits: this.#limits,
-      events: events.length,
-      stateBytes: state?.length ?? 0
-    }
-    if (attempts?.takes(job) === true)
-      while (this.#hasNext && this.#attempt(attempts)) if (!attempts.continues(job)) break
+    if (attempts?.takes(this) === true)
+      while (this.#hasNext && this.#attempt(attempts)) if (!attempts.continues(this)) break
     if (this.#hasNext) return this.#onWorkers()
     this.#keepState()
     return undefined
@@ -104,14 +109,14 @@ export class BatchRun {
   }
 
   #attempt(attempts: Attempts): boolean {
-    const bounds = attempts.boundsOf(this.#limits)
+    const bounds = attempts.boundsOf(this.limits)
     if ((this.#state?.length ?? 0) > bounds.limits.stateBytes) return false
-    const request = this.#first(bounds.limits.stateBytes)
+    const request = this.#first(bounds)
     if ('error' in request) return false
-    const mayWait = this.#batch.resumesInline && this.#limits.isDeployed && !request.cache
-    const reply = attempts.run(request, bounds, this.#object, mayWait === true)
+    const mayWait = this.#batch.resumesInline && this.limits.isDeployed && !request.cache
+    const reply = attempts.run(request, bounds, this.object, mayWait === true)
     if (reply?.ok && reply.decision === 'wait')
-      this.#waits(reply, { ...request, frame: request.frame.slice() }, undefined, true)
+      this.#waits(reply, { ...request, limits: this.limits, frame: request.frame.slice() }, undefined, true)
     else if (reply !== undefined) this.#take(reply, request, request)
     return reply !== undefined
   }
@@ -130,7 +135,7 @@ export class BatchRun {
     const rows: RowChannel | undefined = first.rows && ((asked) => requests[asked.event ?? 0]!.rows!(asked))
     const job = following.length === 0 ? first : { ...first, rows, following }
     return new Promise((resolve, reject) => {
-      this.#parts.executor.run(job, this.#batch.fairness ?? this.#hash, (reply, workerId) => {
+      this.#parts.executor.run(job, this.#batch.fairness ?? this.hash, (reply, workerId) => {
         try {
           resolve(this.#takeAll(reply, requests, workerId!))
         } catch (error) {
@@ -174,13 +179,13 @@ export class BatchRun {
     workerId: WorkerId | undefined,
     isInStep: boolean
   ): void {
-    const fairness = this.#batch.fairness ?? this.#hash
+    const fairness = this.#batch.fairness ?? this.hash
     const handler = {
       invocation: this.#invocation(),
       request,
       fairness,
       workerId,
-      ...(this.#batch.resumesInline && { inline: { object: this.#object, results: [] } })
+      ...(this.#batch.resumesInline && { inline: { object: this.object, results: [] } })
     }
     if (this.#index === 0) this.#batch.take(this.#parts.suspend(reply, handler), 0)
     else this.#parts.giveUp(handler)
@@ -194,7 +199,7 @@ export class BatchRun {
   #take(reply: MachineReply, request: EventRequest, sized: EventRequest): boolean {
     const work = workOf(reply.usage, sized.frame.length)
     this.#work += work
-    if (this.#limits.isDeployed) this.#parts.attempts?.measured(this.#object, work)
+    if (this.limits.isDeployed) this.#parts.attempts?.measured(this.object, work)
     const outcome = this.#outcome(reply, request)
     if (!this.#give(outcome) || !outcome.ok || !reply.ok) return false
     if (outcome.stored !== this.#state) {
@@ -222,8 +227,8 @@ export class BatchRun {
       if (fault !== undefined) return fault
       const stored =
         (reply.stateChanged ? reply.stored : this.#state) ??
-        encodeValue(stateOf(done, invocation, this.#limits), 'the state', PLAIN_VALUE_BYTES)
-      const outcome = effectsOf(done, invocation, this.#limits, true) as Stored & { stored: Uint8Array }
+        encodeValue(stateOf(done, invocation, this.limits), 'the state', PLAIN_VALUE_BYTES)
+      const outcome = effectsOf(done, invocation, this.limits, true) as Stored & { stored: Uint8Array }
       outcome.stored = stored
       return outcome
     } catch (error) {
@@ -236,13 +241,13 @@ export class BatchRun {
     return this.#next
   }
 
-  /** The request of the next event, with the state. @param attemptBytes see `requestOf` */
-  #first(attemptBytes?: number): EventRequest | Failed {
+  /** The request of the next event, with the state. @param bounds if it is an attempt */
+  #first(bounds?: Bounds): EventRequest | Failed {
     const state = this.#state
     if (state !== undefined && state.length <= MAXIMAL_LIMITS.stateBytes)
-      this.#message ??= this.#parts.translations.messageOf(this.#object, state)
+      this.#message ??= this.#parts.translations.messageOf(this.object, state)
     try {
-      return this.#request(this.#invocation(), this.#message, attemptBytes)
+      return this.#request(this.#invocation(), this.#message, bounds)
     } catch (error) {
       return rejected(error)
     }
@@ -272,13 +277,13 @@ export class BatchRun {
     return requests
   }
 
-  #request(invocation: Invocation, message: Uint8Array | undefined, attemptBytes?: number): EventRequest {
+  #request(invocation: Invocation, message: Uint8Array | undefined, bounds?: Bounds): EventRequest {
     const request = requestOf(
       invocation,
-      this.#hash,
-      this.#limits,
+      this.hash,
+      bounds?.lower(this.limits) ?? this.limits,
       this.#parts.nextChain(),
-      attemptBytes,
+      bounds?.limits.stateBytes,
       message
     )
     request.isStored = true
@@ -290,7 +295,7 @@ export class BatchRun {
     const cbor = this.#state
     const message = this.#message
     if (cbor !== this.#batch.state && cbor !== undefined && message !== undefined)
-      this.#parts.translations.keep(this.#object, { cbor, message })
+      this.#parts.translations.keep(this.object, { cbor, message })
   }
 }
 

@@ -62,7 +62,7 @@ export function effectsOf(done: Done, invocation: Asked, limits: Limits, isStore
     ok: true,
     decision,
     stateChanged,
-    local: (invocation.local ?? {}) as PlainObject,
+    local: (invocation.local ?? NO_LOCAL) as PlainObject,
     localChanged,
     reply: undefined,
     actions: NO_ITEMS,
@@ -85,6 +85,8 @@ export function effectsOf(done: Done, invocation: Asked, limits: Limits, isStore
 }
 
 type Effects = Mutable<Omit<Finished, 'state'>>
+
+const NO_LOCAL = Object.freeze({})
 
 const NOT_SCALAR = Symbol('not scalar')
 

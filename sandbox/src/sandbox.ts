@@ -88,6 +88,9 @@ export async function createSandbox(options: SandboxOptions = {}): Promise<Sandb
 
 type EventRequest = Running['request']
 
+/** All sandboxes of a thread count together, so that the chain of a closed one is not mistaken for one of its successor. */
+let lastChain = 0
+
 class MeteredSandbox implements Sandbox, BatchParts {
   readonly translations = new TranslationCache()
   readonly executor: Executor
@@ -96,7 +99,6 @@ class MeteredSandbox implements Sandbox, BatchParts {
   readonly #caches = new Caches()
   readonly #chains = new OpenChains<SuspendedHandler>(SANDBOX_LIMITS.chainMs, (begun) => this.giveUp(begun))
   attempts: Attempts | undefined
-  #next = 1
 
   constructor(executor: Executor, limits: LimitSets, attempts?: Attempts) {
     this.executor = executor
@@ -212,7 +214,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
   }
 
   nextChain(): number {
-    return this.#next++
+    return ++lastChain
   }
 
   suspend(reply: MachineReply, handler: SuspendedHandler): Waiting | Failed {

@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
-import type { Invocation, Outcome, Sandbox, StoredOutcome } from '@halley/sandbox'
+import {
+  createSandbox,
+  type Invocation,
+  type Outcome,
+  type Sandbox,
+  type StoredOutcome
+} from '@halley/sandbox'
 import { SANDBOX_IDLE_MS, SandboxOnDemand } from '../src/driver/handlers/sandbox-on-demand.ts'
 
 const USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
-const WAITS: Outcome = { ok: true, chain: '1', actions: [], usage: USAGE }
 const FAILS: Outcome = { ok: false, error: { code: 'HANDLER_THREW', message: 'thrown' }, usage: USAGE }
 const INVOCATION: Invocation = { code: 'export default {}', event: { type: 'get', time: 0, seed: '' } }
 
@@ -93,21 +98,29 @@ test('it does not end while something is not answered', async (t) => {
 })
 
 test('chains continue in the sandbox that holds them, and are lost with it', async (t) => {
-  const parts = played(t)
-  const { late, asked } = parts
-  parts.answer = async () => WAITS
-  const waiting = await late.invoke(INVOCATION)
-  assert(waiting.ok && waiting.chain !== undefined)
-  const { chain } = waiting
-  assert.deepEqual(await late.resume(chain, []), waiting)
-  late.drop(chain)
-  assert.deepEqual(asked, ['1 invoke', '1 resume 1', '1 drop 1'])
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const late = new SandboxOnDemand(() => createSandbox({ workers: 0 }))
+  t.after(() => late.close())
+  const wait = async (): Promise<string> => {
+    const code = 'export default { async onGet() { return await comet.get("other") } }'
+    const outcome = await late.invoke({ ...INVOCATION, code })
+    assert(outcome.ok && outcome.chain !== undefined)
+    return outcome.chain
+  }
+  const resume = async (chain: string) => {
+    const outcome = await late.resume(chain, [{ id: 1, ok: true, value: 7 }])
+    return outcome.ok ? 'reply' in outcome && outcome.reply : outcome.error.code
+  }
+  const old = await wait()
   t.mock.timers.tick(2 * SANDBOX_IDLE_MS)
-  await late.invoke(INVOCATION)
-  const lost = await late.resume(chain, [])
-  assert.equal(lost.ok === false && lost.error.code, 'CHAIN_LOST')
-  late.drop(chain)
-  assert.deepEqual(asked.slice(3), ['1 close', '2 invoke'])
+  assert.equal(await resume(old), 'CHAIN_LOST')
+  const [kept, dropped] = [await wait(), await wait()]
+  late.drop(old)
+  late.drop(dropped)
+  assert.deepEqual(
+    [await resume(old), await resume(dropped), await resume(kept)],
+    ['CHAIN_LOST', 'CHAIN_LOST', 7]
+  )
 })
 
 test('one that cannot begin fails what waited for it, and is tried again', async (t) => {

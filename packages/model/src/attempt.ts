@@ -5,7 +5,7 @@ import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
 import { toLegacyRequest } from './legacy/conditions.ts'
 import { FINGERPRINT_DIGITS } from './record/receipts.ts'
-import type { Attempt, Caller, ClientRequest, ClientResponse } from './request.ts'
+import type { Attempt, Caller, ClientRequest, ClientResponse, Reply } from './request.ts'
 import { encodeMessage } from './wire/codec.ts'
 
 export function mayTakeEffect(request: ClientRequest): boolean {
@@ -75,11 +75,12 @@ export function idReused({ request }: Caller): ClientResponse {
 /** Whether the object's handler returned nothing, to a client that can be answered later. */
 export function awaitsLateReply(response: ClientResponse): boolean {
   return (
-    response.ok &&
-    response.op === 'get' &&
-    response.replies.length > 0 &&
-    response.replies.every(({ silent }) => silent)
+    response.ok && response.op === 'get' && response.replies.length > 0 && response.replies.every(isSilent)
   )
+}
+
+function isSilent({ silent }: Reply): boolean {
+  return silent === true
 }
 
 /**

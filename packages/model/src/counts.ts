@@ -18,6 +18,11 @@ export class Counts<Name extends string> {
     this.#counts[name] += by
   }
 
+  /** @param sums has all names of the table */
+  addTo(sums: Record<Name, number>): void {
+    for (const name in this.#counts) sums[name] += this.#counts[name]
+  }
+
   /** The counters since the start, one for each name of the table. */
   all(): Readonly<Record<Name, number>> {
     return { ...this.#counts }

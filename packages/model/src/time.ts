@@ -37,10 +37,19 @@ export interface Deadline {
 /** The earliest of several deadlines; undefined if there is none. */
 export function earliest(...deadlines: readonly (Deadline | undefined)[]): Deadline | undefined {
   let first: Deadline | undefined
-  for (const deadline of deadlines) {
-    if (deadline !== undefined && (first === undefined || deadline.at < first.at)) first = deadline
-  }
+  for (const deadline of deadlines) first = earlier(first, deadline)
   return first
+}
+
+/** The earliest deadline of these parts of a core. It is looked up in each turn of the event loop, and needs no list of deadlines. */
+export function earliestOf(parts: readonly { deadline(): Deadline | undefined }[]): Deadline | undefined {
+  let first: Deadline | undefined
+  for (let at = 0; at < parts.length; at++) first = earlier(first, parts[at]?.deadline())
+  return first
+}
+
+function earlier(a: Deadline | undefined, b: Deadline | undefined): Deadline | undefined {
+  return a === undefined || (b !== undefined && b.at < a.at) ? b : a
 }
 
 /** For each name of a unit, in lower case: its length in milliseconds. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { gathered, keeping, listWithRoom } from '../src/collections/lists.ts'
+import { keeping, listWithRoom } from '../src/collections/lists.ts'
 
 const RUNS = { numRuns: 200, seed: 1 }
 
@@ -20,18 +20,6 @@ test('keeping is filter, and copies only if it drops an item', () => {
         items.filter((item) => item < limit)
       )
       assert.equal(kept === items, kept.length === items.length)
-    }),
-    RUNS
-  )
-})
-
-test('gathered is flatMap', () => {
-  fc.assert(
-    fc.property(fc.array(fc.option(fc.array(fc.nat()).map(Object.freeze), { nil: undefined })), (parts) => {
-      assert.deepEqual(
-        gathered(parts, (part) => part as number[] | undefined),
-        parts.flatMap((part) => part ?? [])
-      )
     }),
     RUNS
   )

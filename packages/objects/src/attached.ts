@@ -1,18 +1,13 @@
 // Which changes of an ordered object's attachments (model/attachments.ts) an event commits. A handler's changes share the fate of its
 // changes to `this`, and each handler of an event sees those of the earlier ones.
-import {
-  type AttachmentChange,
-  type Attachments,
-  type Broadcast,
-  ChangedAttachments,
-  gathered
-} from '@halley/model'
+import { type AttachmentChange, type Attachments, type Broadcast, ChangedAttachments } from '@halley/model'
 import type { Invocation, Outcome } from './invocation.ts'
+import { allOf } from './invocation.ts'
 import type { EventContext, Step } from './step.ts'
 import { deploys, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 export function attachmentsAfter({ attachments, outcomes }: EventContext): Attachments | undefined {
-  const earlier = changesOf(outcomes)
+  const earlier = allOf(outcomes, 'attached')
   return attachments === undefined || earlier.length === 0
     ? attachments
     : new ChangedAttachments(attachments, earlier)
@@ -34,7 +29,7 @@ export function attachedBy(
   { outcomes }: EventContext,
   { edits, violation }: Step & { do: 'commit' }
 ): readonly AttachmentChange[] {
-  return edits.length === 0 || violation !== undefined ? [] : changesOf(outcomes)
+  return edits.length === 0 || violation !== undefined ? [] : allOf(outcomes, 'attached')
 }
 
 /** The broadcasts that leave when a step is committed. Undefined if its handlers have done nothing to their room. */
@@ -48,8 +43,4 @@ export function broadcastsBy(
   return all === undefined || violation !== undefined || isForWatcher(request) || isDryRun(request)
     ? undefined
     : all
-}
-
-function changesOf(outcomes: readonly Outcome[]): readonly AttachmentChange[] {
-  return gathered(outcomes, (outcome) => (outcome.ok ? outcome.attached : undefined))
 }

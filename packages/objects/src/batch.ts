@@ -15,7 +15,7 @@ import type { ObjectsCounts } from './counts.ts'
 import { isBehind } from './events/instance.ts'
 import type { Invocation, LaterInvocation, LaterOutcome } from './invocation.ts'
 import type { Seeds } from './seeds.ts'
-import { type EventContext, invocationSeed } from './step.ts'
+import type { EventContext } from './step.ts'
 import type { Turn, TurnBatch } from './turn.ts'
 
 /** The most turns in a batch. The sandbox also limits the work of a job. */
@@ -71,7 +71,7 @@ export class Batch implements TurnBatch {
       caller: turn.caller,
       payload: (turn.request as GetOrCall).payload,
       time: this.#time,
-      seed: () => invocationSeed(seeds.of(turn.id), 0)
+      seed: seeds.of.bind(seeds, turn.id)
     }))
   }
 

@@ -29,8 +29,9 @@ export const CLOCK_UNCHECKED: Failure = {
 
 /** Like `clockFailure`, for an event in which the object gets a lifetime or a timer from its code. */
 export function lifetimeFailure(aheadMs: Millis, edits: readonly Edit[]): Failure | undefined {
+  if (aheadMs === 0) return undefined
   const isTimed = edits.some(({ content }) => content !== undefined && dependsOnTime(content))
-  return aheadMs === 0 || !isTimed ? undefined : failure(aheadMs)
+  return isTimed ? failure(aheadMs) : undefined
 }
 
 function dependsOnTime({ expiresAt, timers }: Content): boolean {

@@ -44,7 +44,7 @@ export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded)
   content.state = outcome.state
   content.writtenAt = ctx.now
   if ((timers ?? outcome.timers) !== undefined)
-    Object.assign(content, applyTimerActions(timers, outcome.timers, ctx.timerContext))
+    Object.assign(content, applyTimerActions(timers, outcome.timers, ctx))
   return { supersedes, content }
 }
 

@@ -9,11 +9,11 @@ import {
   type Caller,
   type EncodedValue,
   type Failure,
-  gathered,
   isOrdered,
   type Key,
   type Mail,
   type Millis,
+  NO_ITEMS,
   type NodeId,
   type RemovedFields,
   type RowUsage,
@@ -221,7 +221,14 @@ export function willBeRerun(
   return caller.watching !== true && hasSideEffects(outcome)
 }
 
-/** Replies of the invocations to earlier callers. */
-export function repliesOf(outcomes: readonly Outcome[]): readonly LateReply[] {
-  return gathered(outcomes, (outcome) => (outcome.ok ? outcome.replies : undefined))
+type Parts = { readonly [Name in 'replies' | 'attached' | 'sends']: NonNullable<Succeeded[Name]> }
+
+/** The replies to earlier callers, the changes of attachments, or the sends of all successful invocations. */
+export function allOf<Name extends keyof Parts>(outcomes: readonly Outcome[], name: Name): Parts[Name] {
+  let all: readonly unknown[] = NO_ITEMS
+  for (const outcome of outcomes) {
+    const parts = outcome.ok ? outcome[name] : undefined
+    if (parts !== undefined) all = all.length === 0 ? parts : all.concat(parts)
+  }
+  return all as Parts[Name]
 }

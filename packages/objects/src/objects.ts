@@ -45,7 +45,7 @@ import { Batch } from './batch.ts'
 import type { Debt } from './budgets/debts.ts'
 import { bytesOf, priceOf } from './budgets/price.ts'
 import { Refusals } from './budgets/refusals.ts'
-import { BUDGET_EXCEEDED, Spending } from './budgets/spending.ts'
+import { BUDGET_EXCEEDED, Spending, type Trigger } from './budgets/spending.ts'
 import { Visitors } from './budgets/visitors.ts'
 import { WritingMethods } from './budgets/writing-methods.ts'
 import { CacheStamps } from './cache-stamps.ts'
@@ -67,7 +67,7 @@ import { checkTick, countTick } from './events/tick.ts'
 import { checkTimers, type TimersOptions } from './events/timers.ts'
 import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
 import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from './invocation.ts'
-import { hasSideEffects, repliesOf } from './invocation.ts'
+import { allOf, hasSideEffects } from './invocation.ts'
 import { Mailboxes, SHARED } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
@@ -181,6 +181,7 @@ export class Objects {
       read: undefined,
       ctx: undefined,
       invocation: undefined,
+      trigger: undefined,
       afterwards: undefined,
       answer: undefined,
       commit: undefined,
@@ -321,7 +322,7 @@ export class Objects {
     const now = this.#now
     if (invocation === undefined || ctx === undefined) throw new Error(`turn ${id} decides without a handler`)
     const spender = spenderOf(ctx, invocation)
-    const trigger = triggerOf(ctx, invocation.source)
+    const trigger = turn.trigger as Trigger
     turn.measured += result.micros ?? 0
     // A result with a `chain` is from a handler that has not ended, but waits for its network calls.
     if ('chain' in result) {
@@ -574,7 +575,7 @@ export class Objects {
   }
 
   #advance(turn: Turn): void {
-    const step = this.#nextStep(turn.ctx as EventContext)
+    const step = this.#nextStep(turn)
     if (step.do !== 'invoke' && step.violation !== undefined && turn.invocation !== undefined)
       this.#emit(violationEffect(turn.id, turn.invocation, step.violation))
     switch (step.do) {
@@ -597,7 +598,7 @@ export class Objects {
       const attachments = attachmentsAfter(turn.ctx as EventContext)
       if (attachments !== undefined) invocation.attachments = attachments
       turn.invocation = this.#cacheStamps.attach(turn, invocation)
-      this.spending.begun(id, triggerOf(turn.ctx as EventContext, invocation.source))
+      this.spending.begun(id, turn.trigger as Trigger)
       return this.#emit({ type: 'sandbox.invoke', turn: id, invocation: turn.invocation })
     }
     turn.invocation = invocation
@@ -608,13 +609,16 @@ export class Objects {
   }
 
   // Budgets are checked before the event's first handler. Once an event has begun, it may overdraw them; the next event waits for that.
-  #nextStep(ctx: EventContext): Step {
+  #nextStep(turn: Turn): Step {
+    const ctx = turn.ctx as EventContext
     const step = nextStep(ctx)
     const { request, outcomes } = ctx
     if (step.do === 'commit' && isBackground(request)) this.#chargeCopies(ctx, step)
-    if (step.do !== 'invoke' || outcomes.length > 0) return step
+    if (step.do !== 'invoke') return step
+    turn.trigger = triggerOf(ctx, step.invocation.source)
+    if (outcomes.length > 0) return step
     const spender = spenderOf(ctx, step.invocation)
-    const failure = this.spending.refusal(spender, triggerOf(ctx, step.invocation.source), this.#now)
+    const failure = this.spending.refusal(spender, turn.trigger, this.#now)
     if (failure === undefined) return step
     if (failure.code === BUDGET_EXCEEDED) this.#refusals.note(ctx, spender.owner, failure, this.#now)
     return { do: 'fail', failure }
@@ -798,7 +802,7 @@ export class Objects {
   #release({ id, request, outcomes, copies, afterwards }: Turn): void {
     if (isForWatcher(request) || isDryRun(request)) return
     const { key } = request
-    const replies = repliesOf(outcomes)
+    const replies = allOf(outcomes, 'replies')
     const chosen = afterwards?.chosen
     const places = chosen !== undefined && this.#chains.affords(key, chosen.length, this.#now)
     if (replies.length > 0) this.#emit({ type: 'reply', turn: id, key, replies })

@@ -16,6 +16,7 @@ import {
   isGetOrCall,
   isOrdered,
   isPlainObject,
+  type Key,
   type Millis,
   ModelError,
   type Mutable,
@@ -39,6 +40,8 @@ import { isForWatcher, type TurnRequest } from './turn-request.ts'
 /** Everything that the next step depends on. */
 export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly request: Request
+  /** That of the request. */
+  readonly key: Key
   readonly caller: Caller
   /** The object, reconciled from a quorum. */
   readonly record: ObjectRecord
@@ -54,15 +57,14 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly term?: number | undefined
   /** The last tick that this replica has run of each timer with on: 'replica'. */
   readonly ticks: Ticks
-  /** What the due time of a new timer depends on. */
-  readonly timerContext: TimerContext
   /** The node's options that events depend on. options.ts explains them. */
-  readonly options: ReplicationBounds & {
-    readonly limits: ObjectLimits
-    readonly deployedLimits?: ObjectLimits
-    readonly isClosed?: boolean
-    readonly isPrivate?: boolean
-  }
+  readonly options: ReplicationBounds &
+    TimerContext['options'] & {
+      readonly limits: ObjectLimits
+      readonly deployedLimits?: ObjectLimits
+      readonly isClosed?: boolean
+      readonly isPrivate?: boolean
+    }
   /**
    * If the key belongs to a class, the version that this node's catalog names for it. Absent in the call of a method, which names the
    * version itself.
@@ -138,7 +140,6 @@ export function invoke(
   const failure = putTooLarge(ctx, source, event, parts, isDeployed)
   if (failure !== undefined) return { do: 'fail', failure }
   const { request, caller, now, seed, outcomes } = ctx
-  const invocationNumber = outcomes.length
   // A merge must be the same at all replicas, so it gets no `local`. A direct get (events/direct.ts) gets none either: `local` may limit
   // the rate of gets, for example, so only the coordinator's copy of it is valid.
   const isDirect = isGetOrCall(request) && request.restriction === 'no-side-effects'
@@ -150,7 +151,7 @@ export function invoke(
     event,
     caller: isForWatcher(request) ? { ...caller, watching: true } : caller,
     time: now,
-    seed: seedOfInvocation.bind(undefined, seed, invocationNumber)
+    seed: outcomes.length === 0 ? seed : laterSeed.bind(undefined, seed, outcomes.length)
   }
   if (signature !== undefined) invocation.signature = signature
   if (isDeployed) invocation.isDeployed = true
@@ -162,12 +163,9 @@ export function invoke(
   return { do: 'invoke', invocation }
 }
 
-function seedOfInvocation(ofEvent: () => string, invocationNumber: number): string {
-  return invocationSeed(ofEvent(), invocationNumber)
-}
-
-export function invocationSeed(ofEvent: string, invocationNumber: number): string {
-  return `${ofEvent}/${invocationNumber}`
+/** The first invocation has the seed of its event. */
+function laterSeed(ofEvent: () => string, invocationNumber: number): string {
+  return `${ofEvent()}/${invocationNumber}`
 }
 
 /**

@@ -35,7 +35,6 @@ import type { Spender, Trigger } from './budgets/spending.ts'
 import { isTrusted } from './budgets/trust.ts'
 import { conditionsOf } from './events/conditions.ts'
 import { mailOf } from './events/outbox.ts'
-import type { TimersOptions } from './events/timers.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
 import type { Seeds } from './seeds.ts'
 import type { Answer, AnswerParts, EventContext, Step } from './step.ts'
@@ -88,7 +87,7 @@ export interface Turn {
   /** Who is charged for the storage that the event adds, if it is a visitor's call. */
   readonly visitor?: string | undefined
   readonly startedAt: Millis
-  readonly options: TimersOptions & EventContext['options']
+  readonly options: EventContext['options']
   /** Looked up once, so that all steps see the same. */
   readonly target: EventContext['target']
   readonly isWritingCall: boolean
@@ -117,8 +116,9 @@ export interface Turn {
   readonly outcomes: Outcome[]
   /** Measured microseconds of the invocation so far. A handler that waits for the network runs in several parts. */
   measured: number
-  /** The latest invocation. */
+  /** The latest invocation, and what the budgets know of it. */
   invocation?: Invocation | undefined
+  trigger?: Trigger | undefined
   /** Whether the request's origin has granted permission. From then on it asks no other coordinator. */
   permitted?: boolean | undefined
   /** How often the process had been paused when permission to write came. */
@@ -154,6 +154,7 @@ export function eventContextOf(
   const incarnations = local === null ? NO_ITEMS : live.map(({ born }) => born)
   return {
     request,
+    key: request.key,
     caller,
     record,
     live,
@@ -162,7 +163,6 @@ export function eventContextOf(
     attachments,
     term,
     ticks: unpackTicks(incarnations, local),
-    timerContext: { key: request.key, now, options },
     options,
     target,
     isWritingCall,
@@ -282,8 +282,11 @@ export function isSingleReplica(request: TurnRequest): boolean {
 /** The quorum of a request that uses only this replica's copy. */
 export const SINGLE_REPLICA = { n: 1, r: 1, w: 1 }
 
+const SCOPE_OF_CALLS: ReadScope = { everyone: false, maybeNew: false, narrow: true }
+
 /** How many replicas the request has to read. */
 export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
+  if (request.op === 'call' && !everyone && !isForWatcher(request)) return SCOPE_OF_CALLS
   const maybeNew = request.op === 'put' && request.update !== true && conditionsOf(request) === undefined
   if (request.op === 'put' && request.quorum !== undefined)
     return { everyone, maybeNew, quorum: request.quorum }

@@ -4,6 +4,6 @@ import { OBJECTS_DEFAULTS } from '../src/options.ts'
 /** No tick was done, and timers that are set begin at 100. */
 export const timeless = {
   ticks: new Map<string, number>(),
-  timerContext: { key: 'k', now: 100, options: OBJECTS_DEFAULTS },
+  key: 'k',
   options: OBJECTS_DEFAULTS
 }

@@ -10,7 +10,7 @@
 import {
   createPrng,
   type Deadline,
-  earliest,
+  earliestOf,
   type IndexEntry,
   type Key,
   type Message,
@@ -121,6 +121,7 @@ export class Background {
   readonly #vigil: Vigil
   #ranges: Ranges | undefined
   #isVacating = false
+  readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
   constructor(init: BackgroundInit) {
     const { self, options, rpcs, emit } = init
@@ -194,6 +195,19 @@ export class Background {
       vouching
     })
     this.#recordCheck = new RecordCheck({ ...parts, prng: prng.fork('record check') })
+    this.#withDeadlines = [
+      this.handoff,
+      this.#exchanges,
+      this.#leftovers,
+      this.#recordCheck,
+      this.merges,
+      this.#absence,
+      this.#homeRanges,
+      this.#vigil,
+      this.timers,
+      this.#throttle,
+      this.#serving.queue
+    ]
   }
 
   // ── inputs ──
@@ -299,19 +313,7 @@ export class Background {
   // ── time ──
 
   deadline(): Deadline | undefined {
-    return earliest(
-      this.handoff.deadline(),
-      this.#exchanges.deadline(),
-      this.#leftovers.deadline(),
-      this.#recordCheck.deadline(),
-      this.merges.deadline(),
-      this.#absence.deadline(),
-      this.#homeRanges.deadline(),
-      this.#vigil.deadline(),
-      this.timers.deadline(),
-      this.#throttle.deadline(),
-      this.#serving.queue.deadline()
-    )
+    return earliestOf(this.#withDeadlines)
   }
 
   tick(now: Millis): void {

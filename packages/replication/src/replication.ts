@@ -21,7 +21,7 @@ import {
   type Commit,
   Counts,
   type Deadline,
-  earliest,
+  earliestOf,
   type Failure,
   type Key,
   type Message,
@@ -102,6 +102,7 @@ export class Replication {
   readonly #subscribers: Subscribers
   readonly #watchedKeys: WatchedKeys
   #now: Millis = 0
+  readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
   constructor({
     self,
@@ -228,6 +229,7 @@ export class Replication {
       handoff: this.#background.handoff,
       stored: (key, record) => this.#extraCopies.stored(key, record)
     })
+    this.#withDeadlines = [this.#rpcs, this.#reads, this.#writes, this.#background, this.#watchedKeys]
   }
 
   // ── from this node's clients and objects ──
@@ -411,13 +413,7 @@ export class Replication {
   // ── time ──
 
   deadline(): Deadline | undefined {
-    return earliest(
-      this.#rpcs.deadline(),
-      this.#reads.deadline(),
-      this.#writes.deadline(),
-      this.#background.deadline(),
-      this.#watchedKeys.deadline()
-    )
+    return earliestOf(this.#withDeadlines)
   }
 
   /** Fails the RPCs that have timed out. */

@@ -24,7 +24,7 @@ export class Bounds {
     const lower = { ...limits }
     for (const name of Object.keys(this.limits) as (keyof AttemptLimits)[])
       lower[name] = Math.min(this.limits[name], limits[name])
-    this.#lowered.set(limits, lower)
+    this.#lowered.set(limits, lower).set(lower, lower)
     return lower
   }
 }

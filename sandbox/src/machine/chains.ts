@@ -11,7 +11,6 @@ import type { Journal } from './journal.ts'
 import type { Spent } from './meter.ts'
 import { type EventType, InvocationFailure, type MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
-import type { RowAccess } from './rows.ts'
 
 /** An invocation whose handler has started. */
 export interface Running {
@@ -33,7 +32,6 @@ export interface Running {
   readonly asked: number
   /** Whether the handler read the clock before it was last suspended. */
   readonly hasReadClock?: boolean
-  readonly rows: RowAccess
   readonly journal: Journal
 }
 

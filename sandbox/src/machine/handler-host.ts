@@ -4,9 +4,11 @@ import type { Running } from './chains.ts'
 import type { HandlerHost } from './instance.ts'
 import type { Interpreter } from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
+import { Rejections } from './rejections.ts'
 import { strictnessOf } from './results.ts'
+import { RowAccess } from './rows.ts'
 
-export type Hosted = Pick<Running, 'program' | 'request' | 'coordinates' | 'self' | 'rows' | 'journal'>
+export type Hosted = Pick<Running, 'program' | 'request' | 'coordinates' | 'self' | 'journal'>
 
 export class RunningHost implements HandlerHost {
   readonly run: HandlerHost['run']
@@ -15,20 +17,24 @@ export class RunningHost implements HandlerHost {
   readonly #running: Hosted
 
   constructor(interpreter: Interpreter, meter: InvocationMeter, running: Hosted) {
-    const { program, request, rows } = running
+    const { program } = running
     this.#interpreter = interpreter
     this.#meter = meter
     this.#running = running
     this.run = program.code === undefined ? undefined : { code: program.code, meter }
-    if (program.isRun && request.limits.isDeployed) rows.maxBytes = RUN_ROW_BYTES.written
   }
 
   rows(operands: number): number {
-    return this.#running.rows.call(this.#interpreter, this.#meter, operands, strictnessOf(this.#running))
+    const { program, request, journal } = this.#running
+    const maxBytes = program.isRun && request.limits.isDeployed ? RUN_ROW_BYTES.written : undefined
+    journal.rows ??= new RowAccess(request.rows, request.boxesKeys, maxBytes)
+    return journal.rows.call(this.#interpreter, this.#meter, operands, strictnessOf(this.#running))
   }
 
   log(line: number): void {
-    this.#running.journal.lines.push(this.#interpreter.heap.textAt(line)!)
+    const { journal } = this.#running
+    journal.lines ??= []
+    journal.lines.push(this.#interpreter.heap.textAt(line)!)
   }
 
   copy(operands: number): number {
@@ -43,10 +49,12 @@ export class RunningHost implements HandlerHost {
 
   rejected(promise: bigint, isHandled: boolean): void {
     const { program, journal } = this.#running
-    if (program.isClass || program.isRun) journal.rejections.track(this.#interpreter, promise, isHandled)
+    if (!program.isClass && !program.isRun) return
+    journal.rejections ??= new Rejections()
+    journal.rejections.track(this.#interpreter, promise, isHandled)
   }
 
   takeRejections(): string[] {
-    return this.#running.journal.rejections.take(this.#interpreter)
+    return this.#running.journal.rejections?.take(this.#interpreter) ?? []
   }
 }

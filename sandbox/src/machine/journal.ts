@@ -17,7 +17,8 @@ import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
 import { examined, problemIn } from './problems.ts'
-import { Rejections } from './rejections.ts'
+import type { Rejections } from './rejections.ts'
+import type { RowAccess } from './rows.ts'
 
 /** Copies whose fixed cost is refunded: those of all actions. `comet.answer` may be called more often. */
 const FREE_COPIES = 128
@@ -28,18 +29,19 @@ const ACTION_BYTES = 2_000_000
 const NOTHING = new Uint8Array()
 
 export class Journal {
-  readonly lines: string[] = []
   /** What the handler has done that is often a mistake. They follow its log lines if it succeeds. */
   readonly warnings: string[] = []
-  readonly rejections = new Rejections()
-  /** Most handlers make none. */
+  // Most handlers need none of these.
+  lines: string[] | undefined
+  rejections: Rejections | undefined
+  rows: RowAccess | undefined
   #copies: { readonly actions: Uint8Array[]; readonly calls: Uint8Array[] } | undefined
   #count = 0
 
   /** The memory that the journal takes. */
   get bytes(): number {
     const { actions = [], calls = [] } = this.#copies ?? {}
-    return [...actions, ...calls, ...this.lines].reduce((sum, { length }) => sum + length, 0)
+    return [...actions, ...calls, ...(this.lines ?? [])].reduce((sum, { length }) => sum + length, 0)
   }
 
   /**

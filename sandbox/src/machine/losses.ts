@@ -46,7 +46,7 @@ export function lossIn(
   for (let index = 0; index < items.length; index++) {
     const { name, isStored } = items[index]!
     const object = heap.objectAt(heap.part(heap.objectAt(array), index))
-    if (object === 0) continue
+    if (object === 0 || isFlat(interpreter, object, strictness)) continue
     walk ??= new Walk(interpreter, strictness)
     let loss = walk.lossOf(object, isStored, 0)
     if (loss?.isFatal === false) {
@@ -57,6 +57,15 @@ export function lossIn(
     if (loss !== undefined) return describe(name, loss)
   }
   return undefined
+}
+
+/** Most states and replies are plain, and have no objects inside. That is seen without a walk. */
+function isFlat({ heap, ordinaryPrototypes }: Interpreter, object: number, { self }: Strictness): boolean {
+  if (!heap.isContainer(object)) return false
+  if (object !== heap.objectAt(self) && !ordinaryPrototypes.includes(heap.prototypeOf(object))) return false
+  for (let left = heap.countParts(object); left > 0; left--)
+    if (heap.objectAt(heap.part(object, left - 1)) !== 0) return false
+  return true
 }
 
 function describe(name: string, { path, why }: Loss): string {

@@ -37,7 +37,6 @@ import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
 import { NO_USAGE, type Part, partOf, requests, results } from './results.ts'
-import { RowAccess } from './rows.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
 
@@ -127,8 +126,8 @@ export class Machine {
    * `run`, usage counts included.
    */
   attempt(request: Running['request'], bounds = STRANGERS_BOUNDS, mayWait = false): Attempted {
-    const short = { ...request, limits: bounds.lower(request.limits) }
-    return this.#attempt(short, bounds, mayWait)
+    const limits = bounds.lower(request.limits)
+    return this.#attempt(limits === request.limits ? request : { ...request, limits }, bounds, mayWait)
   }
 
   /** Resumes an attempt that has waited. The bounds cover all its parts together. Without a reply, the chain is gone. */
@@ -221,8 +220,6 @@ export class Machine {
     method: Pointer,
     meter: InvocationMeter
   ): Part {
-    const rows = new RowAccess(request.rows, request.boxesKeys)
-    const journal = new Journal()
     if (request.cache) this.#keeper ??= new Keeper(this.#interpreter, this.#images)
     const held = request.cache && this.#keeper?.begin(program, request.cache)
     meter.moduleBytes = program.used.memory + (held === undefined ? 0 : held - program.image.memory)
@@ -246,8 +243,7 @@ export class Machine {
       words,
       outstanding: NONE,
       asked: 0,
-      rows,
-      journal
+      journal: new Journal()
     }
     this.#arm(running, meter)
     this.#instance.host.asked = 0
@@ -292,8 +288,8 @@ export class Machine {
     const { asked } = this.#instance.host
     if (running.outstanding.size > 0 || asked > running.asked) return this.#suspend(running, asked, meter)
     // Only now is it certain that nothing will handle it.
-    const { rejections, warnings } = running.journal
-    const unhandled = rejections.fatalReason(interpreter, running.program.isStrict, warnings)
+    const { rejections, warnings, rows } = running.journal
+    const unhandled = rejections?.fatalReason(interpreter, running.program.isStrict, warnings)
     if (unhandled !== undefined)
       throw new InvocationFailure(thrownError(interpreter, meter, handlerName(type), unhandled, UNAWAITED))
     if (settled.state === 'pending') throw new InvocationFailure(pending(handlerName(type)))
@@ -304,13 +300,12 @@ export class Machine {
       !CREATING_EVENTS.has(type) &&
       verdict.state === self &&
       this.#images.unchanged(words)
-    const repeatable =
-      asked === 0 && !request.cache && !running.rows.isUsed && isRepeatable(interpreter, request)
+    const repeatable = asked === 0 && !request.cache && !rows?.isUsed && isRepeatable(interpreter, request)
     const hasReadClock = asked > 0 && (running.hasReadClock || this.#instance.host.clockRead)
     const part = results(interpreter, meter, verdict, running, untouched)
     part.repeatable = repeatable
     part.hasReadClock = hasReadClock
-    part.rows = running.rows.last
+    part.rows = rows?.last
     if (part.stateChanged && request.isStored) this.#states.replaced()
     if (request.cache) this.#keepHeap(running.program, request.cache)
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)

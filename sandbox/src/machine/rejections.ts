@@ -13,13 +13,12 @@ const TAKEN = 8
 
 export class Rejections {
   /** A reference to each promise, by its address, the oldest first. It keeps the reason alive, and the address from being used again. */
-  #unhandled: Map<number, Pointer> | undefined
+  readonly #unhandled = new Map<number, Pointer>()
 
   /** @param promise a JavaScript value, whose lower half is the address */
   track(interpreter: Interpreter, promise: bigint, isHandled: boolean): void {
     const { instance, context, argumentsAt } = interpreter
     const address = Number(BigInt.asUintN(32, promise))
-    this.#unhandled ??= new Map()
     if (isHandled) {
       // The promise may have been rejected while the module was loaded.
       const held = this.#unhandled.get(address)
@@ -36,7 +35,6 @@ export class Rejections {
   take(interpreter: Interpreter): string[] {
     const { instance, context } = interpreter
     const messages: string[] = []
-    if (this.#unhandled === undefined) return messages
     for (const promise of this.#unhandled.values()) {
       const reason = instance.native.promiseResult(context, promise)
       const { message = 'an error', code } = textsOf(interpreter, reason)
@@ -51,7 +49,6 @@ export class Rejections {
 
   /** The reason of the first unhandled rejection that fails the event. If there is none, adds a warning of the first that does not. */
   fatalReason(interpreter: Interpreter, isStrict: boolean, warnings: string[]): Pointer | undefined {
-    if (this.#unhandled === undefined) return undefined
     const { instance, context } = interpreter
     let warning: string | undefined
     for (const promise of this.#unhandled.values()) {

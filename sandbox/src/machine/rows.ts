@@ -40,8 +40,7 @@ class RowError extends Error {
 /** The use of rows by one run of a handler. */
 export class RowAccess {
   isUsed = false
-  /** What the handler may write. */
-  maxBytes: number = ROW_LIMITS.writtenBytes
+  readonly #maxBytes: number
   readonly #channel: RowChannel | undefined
   readonly #boxesKeys: boolean
   #unsent: RowWrite[] = []
@@ -50,7 +49,13 @@ export class RowAccess {
   #isOfRoom = false
   readonly #written = { rows: 0, bytes: 0 }
 
-  constructor(channel: RowChannel | undefined, boxesKeys = false) {
+  /** @param maxBytes what the handler may write */
+  constructor(
+    channel: RowChannel | undefined,
+    boxesKeys = false,
+    maxBytes: number = ROW_LIMITS.writtenBytes
+  ) {
+    this.#maxBytes = maxBytes
     this.#channel = channel
     this.#boxesKeys = boxesKeys
   }
@@ -144,9 +149,9 @@ export class RowAccess {
     if (size > ROW_LIMITS.rowBytes) throw tooLarge('the row', formatNumber(size))
     const written = this.#written
     const bytes = written.bytes + Buffer.byteLength(key) + size
-    if (written.rows === ROW_LIMITS.writtenRows || bytes > this.maxBytes)
+    if (written.rows === ROW_LIMITS.writtenRows || bytes > this.#maxBytes)
       throw new RowError(
-        `a handler may put or delete ${formatNumber(ROW_LIMITS.writtenRows)} rows, with ${formatNumber(this.maxBytes)} bytes in all; leave the rest to another event`,
+        `a handler may put or delete ${formatNumber(ROW_LIMITS.writtenRows)} rows, with ${formatNumber(this.#maxBytes)} bytes in all; leave the rest to another event`,
         'ROWS_EXCEEDED'
       )
     written.rows++

@@ -293,11 +293,14 @@ const { __lookupGetter__: getterOf, __lookupSetter__: setterOf } = Object.protot
   (this: object, key: string) => unknown
 >
 
+// V8 optimizes this within `for … in`, which needs no list of the names.
+const isOwn = Object.prototype.hasOwnProperty
+
 function writeProperties(value: Record<string, unknown>, depth: number): void {
-  const keys = Object.keys(value)
   const without = depth === 0 ? current.without : undefined
   let count = 0
-  for (const key of keys) {
+  for (const key in value) {
+    if (!isOwn.call(value, key)) continue
     if (
       getterOf.call(value, key) !== undefined ||
       (value[key] === undefined && setterOf.call(value, key) !== undefined)
@@ -309,8 +312,8 @@ function writeProperties(value: Record<string, unknown>, depth: number): void {
   }
   body.byte(TAG.object)
   body.unsigned(count)
-  for (const key of keys) {
-    const item = value[key]
+  for (const key in value) {
+    const item = isOwn.call(value, key) ? value[key] : undefined
     if (item === undefined || key === without) continue
     count--
     spend(key.length)

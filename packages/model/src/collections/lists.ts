@@ -1,5 +1,5 @@
-// Lists that are usually empty or stay as they are. V8 gives an array room for 17 items as soon as it gets one, and `filter` and `flatMap`
-// always make an array, so these helpers allocate only when there is something new.
+// Lists that are usually empty or stay as they are. V8 gives an array room for 17 items as soon as it gets one, and `filter`
+// always makes an array, so these helpers allocate only when there is something new.
 
 export const NO_ITEMS: readonly never[] = []
 
@@ -7,9 +7,13 @@ export const NO_ITEMS: readonly never[] = []
 export function listWithRoom<T>(items: number): T[] {
   if (items === 0 || items > FIRST_GROWTH) return []
   const list = new Array<T>(items)
-  // Unlike setting the length to 0, this keeps the room.
-  while (list.length > 0) list.pop()
+  empty(list)
   return list
+}
+
+/** Unlike setting the length to 0, this keeps the room of a short list. */
+export function empty(list: unknown[]): void {
+  while (list.length > 0) list.pop()
 }
 
 const FIRST_GROWTH = 16
@@ -26,17 +30,4 @@ export function keeping<T, Given>(
     else kept ??= items.slice(0, at)
   }
   return kept ?? items
-}
-
-/** Like `flatMap`, for parts that are usually missing. */
-export function gathered<T, Part>(
-  items: readonly T[],
-  partsOf: (item: T) => readonly Part[] | undefined
-): readonly Part[] {
-  let all: readonly Part[] = NO_ITEMS
-  for (let at = 0; at < items.length; at++) {
-    const parts = partsOf(items[at] as T)
-    if (parts !== undefined) all = all.length === 0 ? parts : all.concat(parts)
-  }
-  return all
 }

@@ -50,3 +50,9 @@ export function transientBytes(length: number): Uint8Array {
   used += length
   return new Uint8Array(slab, used - length, length)
 }
+
+export function transientCopyOf(from: Uint8Array, start: number, end: number): Uint8Array {
+  const copy = transientBytes(end - start)
+  copyBytes(from, start, end, copy, 0)
+  return copy
+}

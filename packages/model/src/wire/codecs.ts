@@ -104,7 +104,7 @@ export function list<T>(item: Codec<T>, max: number): Codec<readonly T[]> {
   return {
     write(to, items) {
       to.varint(items.length)
-      for (const one of items) item.write(to, one)
+      for (let at = 0; at < items.length; at++) item.write(to, items[at] as T)
     },
     read: (from, name) => from.list(name, max, () => item.read(from, name))
   }

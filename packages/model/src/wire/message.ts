@@ -113,7 +113,7 @@ export function readMessage(from: Reader, record = readRecord): Message {
     case TYPES.failed:
       return { type: 'failed', id, failure: readFailure(from) }
     case TYPES.ordered:
-      return { type: 'ordered', id, body: from.bytes('the body', FRAME_BYTES) }
+      return { type: 'ordered', id, body: from.view('the body', FRAME_BYTES) }
     default:
       return readRare(from, type, id)
   }

@@ -132,7 +132,7 @@ function readTimer(from: Reader): Timer {
 
 /** the COORDINATE_DIMENSIONS numbers of the vector · height · error. Each is a float32, which holds them exactly; see `roundCoordinate`. */
 export function writeCoordinate(to: Writer, { vector, height, error }: Coordinate): void {
-  for (const number of vector) to.float32(number)
+  for (let axis = 0; axis < vector.length; axis++) to.float32(vector[axis] as number)
   to.float32(height)
   to.float32(error)
 }

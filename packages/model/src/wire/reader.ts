@@ -1,7 +1,7 @@
 // Reads the primitives of the wire format: numbers, texts and bytes (docs/internals/wire.md). The input is untrusted, so each length
 // is compared with its limit, and with the number of bytes that are left, before memory is allocated.
 import { listWithRoom } from '../collections/lists.ts'
-import { copyBytes, copyOf, transientBytes } from './bytes.ts'
+import { copyOf, transientCopyOf } from './bytes.ts'
 import { cachedActor, TextCache } from './text-cache.ts'
 
 /** Why the bytes are malformed. The codec converts it to a ModelError. */
@@ -66,9 +66,14 @@ export class Reader {
 
   /** A copy of the bytes that were read since this position, for use within seconds. */
   copySince(at: number): Uint8Array {
-    const copy = transientBytes(this.#at - at)
-    copyBytes(this.#bytes, at, this.#at, copy, 0)
-    return copy
+    return transientCopyOf(this.#bytes, at, this.#at)
+  }
+
+  /** Length-prefixed bytes. Returns a copy, for use within seconds. */
+  transient(name: string, max: number): Uint8Array {
+    const length = this.varint(name, 0, max)
+    this.skip(length)
+    return this.copySince(this.#at - length)
   }
 
   /** Length-prefixed bytes. Returns a copy. */
@@ -80,7 +85,8 @@ export class Reader {
   view(name: string, max: number): Uint8Array {
     const length = this.#require(this.varint(name, 0, max))
     this.#at += length
-    return this.#bytes.subarray(this.#at - length, this.#at)
+    const { buffer, byteOffset } = this.#bytes
+    return new Uint8Array(buffer, byteOffset + this.#at - length, length)
   }
 
   /** Text of at most this many characters. */

@@ -48,7 +48,8 @@ function decoded(bytes: Uint8Array, from: number, length: number): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset + from, length).toString()
 }
 
-const ACTORS = 256
+/** The members of groups have such names too, and two that share a slot would evict each other with every message. */
+const ACTORS = 8_192
 const highs = new Int32Array(ACTORS)
 const lows = new Int32Array(ACTORS)
 const actors: string[] = Array(ACTORS).fill('0'.repeat(16))

@@ -101,18 +101,17 @@ const FREE: Price = { micros: 0, bytes: 0, shareMicros: 0 }
 const NEVER_RAN: ReadonlySet<string> = new Set(['BUSY', 'CLOSED', 'CLASS_UNAVAILABLE'])
 
 function bytesIn({ state, local, payload, incoming, siblings = NO_ITEMS }: Invocation): number {
-  const versions = siblings.reduce((sum, version) => sum + version.state.length, 0)
-  return lengthOf(state) + lengthOf(local) + lengthOf(payload) + lengthOf(incoming) + versions
+  let bytes = lengthOf(state) + lengthOf(local) + lengthOf(payload) + lengthOf(incoming)
+  for (const version of siblings) bytes += version.state.length
+  return bytes
 }
 
 function repliedBytes(outcome: Outcome): number {
   if (!outcome.ok) return 0
-  const late = (outcome.replies ?? NO_ITEMS).reduce((sum, { data }) => sum + data.length, 0)
-  const sent = (outcome.sends ?? NO_ITEMS).reduce(
-    (sum, { content, context }) => sum + content.length + lengthOf(context),
-    0
-  )
-  return lengthOf(outcome.reply) + late + sent
+  let bytes = lengthOf(outcome.reply)
+  for (const { data } of outcome.replies ?? NO_ITEMS) bytes += data.length
+  for (const { content, context } of outcome.sends ?? NO_ITEMS) bytes += content.length + lengthOf(context)
+  return bytes
 }
 
 function changedBytes(outcome: Outcome): number {

@@ -189,7 +189,7 @@ export class Spending {
       this.#expectedAt = now
     }
     this.chargeBytes(spender, trigger, bytes, now)
-    this.debts.charged(now)
+    if (!trigger.isTrusted) this.debts.charged(now)
   }
 
   /** @param spender without an owner, only the object pays */

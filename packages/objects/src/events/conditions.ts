@@ -24,8 +24,12 @@ export function conditionsOf(request: TurnRequest): Conditions | undefined {
 }
 
 /** The condition that does not hold, if any, and what was found. */
-export function preconditionFailure({ request, record, live }: EventContext): Failure | undefined {
-  const { match, noneMatch } = conditionsOf(request) ?? {}
+export function preconditionFailure(ctx: EventContext): Failure | undefined {
+  const conditions = conditionsOf(ctx.request)
+  return conditions && unmet(conditions, ctx)
+}
+
+function unmet({ match, noneMatch }: Conditions, { record, live }: EventContext): Failure | undefined {
   const exists = live.length > 0
   const matches = (contexts: '*' | readonly VersionVector[]): boolean =>
     exists && (contexts === '*' || contexts.some((context) => isCurrent(record, context)))
@@ -45,8 +49,9 @@ export function preconditionFailure({ request, record, live }: EventContext): Fa
 
 /** Whether a condition names versions that the record lacks. Other replicas may have them. */
 export function namesUnknownVersions(request: TurnRequest, record: ObjectRecord): boolean {
-  const { match = '*' } = conditionsOf(request) ?? {}
-  return match !== '*' && match.some((context) => !descends(record.context, context))
+  const match = conditionsOf(request)?.match ?? '*'
+  if (match !== '*') for (const context of match) if (!descends(record.context, context)) return true
+  return false
 }
 
 /** The request with the context that its condition implies: if `match` holds, the client has seen all versions, and supersedes them. */

@@ -115,14 +115,14 @@ function contentOf(
   { dot: _, timers, ...version }: Sibling,
   outcome: Succeeded
 ): Content {
-  const { request, caller, now, timerContext } = ctx
+  const { request, caller, now } = ctx
   const { handlers, state } = outcome
   const code = codeOf(request, request.code ?? '')
   // The same code with a new signature does not upgrade the object.
   const removed = code.hash === version.code?.hash ? version.code.removed : outcome.removed
   return {
     ...version,
-    ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, timerContext),
+    ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, ctx),
     code: { ...code, handlers, ...trustOf(ctx, handlers), ...(removed && { removed }) },
     state,
     owner: caller.id,

@@ -15,6 +15,7 @@ import {
   keeping,
   LARGE_RECORD_BYTES,
   listWithRoom,
+  type Mutable,
   NO_ITEMS,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
@@ -63,7 +64,7 @@ function answerStep(ctx: EventContext<GetOrCall>, withOnGet: readonly Sibling[])
   // If the get changed several versions, only the latest one is rewritten, as in put.ts.
   let edits: readonly Edit[] = NO_ITEMS
   let rewritten = -1
-  const replies = listWithRoom<Reply>(live.length)
+  const replies = listWithRoom<Mutable<Reply>>(live.length)
   for (const sibling of live) {
     const outcome = outcomes[withOnGet.indexOf(sibling)]
     const ran = outcome?.ok === true ? outcome : undefined
@@ -90,15 +91,14 @@ function answerStep(ctx: EventContext<GetOrCall>, withOnGet: readonly Sibling[])
 /** @param rewritten the index of the reply whose version the event has replaced */
 function answerParts(
   known: VersionVector,
-  replies: readonly Reply[],
+  replies: readonly Mutable<Reply>[],
   rewritten: number,
   record: ObjectRecord,
   dots: readonly Dot[]
 ): AnswerParts {
-  const context = contextAfter(known, record, dots)
   const dot = dots[0]
-  if (rewritten < 0 || dot === undefined) return { context, replies }
-  return { context, replies: replies.with(rewritten, { ...(replies[rewritten] as Reply), dot }) }
+  if (rewritten >= 0 && dot !== undefined) (replies[rewritten] as Mutable<Reply>).dot = dot
+  return { context: contextAfter(known, record, dots), replies }
 }
 
 // The replies of all versions have to fit into one message. As for a record, more is allowed if one of the values is large.

@@ -87,7 +87,7 @@ function mayUpgrade(request: TurnRequest): boolean {
 }
 
 function createStep(ctx: Context, terms: InstanceTerms): Step {
-  const { record, caller, now, timerContext } = ctx
+  const { record, caller, now } = ctx
   const [created, called] = ctx.outcomes
   const code = codeOf(terms)
   if (created === undefined) return invoke(ctx, code, 'put', {})
@@ -99,7 +99,7 @@ function createStep(ctx: Context, terms: InstanceTerms): Step {
     kind: 'value',
     code: { ...code, handlers },
     // Unlike a single object, an instance does not get the default timer `tick`.
-    ...firstTimers({ handlers, timers }, [], timerContext),
+    ...firstTimers({ handlers, timers }, [], ctx),
     state: stateWith(created, terms),
     born: newIncarnation(ctx),
     owner: caller.id,
@@ -142,7 +142,7 @@ function upgradeStep<C extends EventContext>(
 }
 
 function upgradedVersion(
-  { now, timerContext }: EventContext,
+  ctx: EventContext,
   { timers, ...version }: Sibling,
   outcome: Succeeded,
   terms: ClassVersion
@@ -155,7 +155,7 @@ function upgradedVersion(
     isInstance: true as const
   }
   const code = { ...codeOf(terms), handlers, ...(removed && { removed }) }
-  return { ...version, ...upgradedTimers(outcome, former, timerContext), code, state, writtenAt: now }
+  return { ...version, ...upgradedTimers(outcome, former, ctx), code, state, writtenAt: ctx.now }
 }
 
 /** The rest of the event, on the versions that its first `ran` invocations have made. */

@@ -52,7 +52,7 @@ export function replicaRefusal(
 ): Failure | undefined {
   if (handlers.includes(SELECT_HANDLER))
     return unsupported(`cannot choose its copies: its group holds them. Remove ${SELECT_HANDLER}`)
-  if (timers.some(({ on }) => on === 'replica'))
+  if (timers.length > 0 && timers.some(({ on }) => on === 'replica'))
     return unsupported(
       "has no timers at each replica. Leave out on: 'replica', so that the timer runs once for the object"
     )

@@ -11,7 +11,6 @@ import {
   encodeValue,
   type Failure,
   type GetOrCall,
-  gathered,
   hasRunHandlers,
   isOrdered,
   type Mail,
@@ -27,6 +26,7 @@ import {
 } from '@halley/model'
 import { ownEdit } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
+import { allOf } from '../invocation.ts'
 import { type EventContext, handles, invoke, type Step } from '../step.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { callOf } from './runs.ts'
@@ -127,7 +127,7 @@ function sendsFailure(
   if (!isOrdered(key)) return ONLY_ORDERED
   if (forbidden !== undefined) return noDestination(forbidden.to, sender)
   return (
-    allowanceFailure(sendsOf([...outcomes, outcome]).length, allowanceOf(request, isRun)) ??
+    allowanceFailure(allOf([...outcomes, outcome], 'sends').length, allowanceOf(request, isRun)) ??
     sends.map(nestingFailure).find(Boolean)
   )
 }
@@ -171,7 +171,7 @@ export function sendingOf(
   const { request, outcomes, live } = ctx
   if (violation !== undefined || isForWatcher(request) || isDryRun(request)) return undefined
   // Without an edit, an instance that onPut has prepared is dropped.
-  const sends = sendsOf(edits.length === 0 && live.length === 0 ? [] : outcomes)
+  const sends = allOf(edits.length === 0 && live.length === 0 ? [] : outcomes, 'sends')
   if (sends.length === 0) return undefined
   const code = edits.at(-1)?.content?.code ?? live.at(-1)?.code
   const isInstance = parseStub(last?.source) !== undefined
@@ -187,8 +187,4 @@ export function sendingOf(
 /** How many sends the event may still cause, directly or through further events. This ends loops of messages. A run is bounded by its journal instead. */
 function allowanceOf(request: TurnRequest, isRun: boolean): number {
   return (isRun ? undefined : mailOf(request)?.allowance) ?? SEND_ALLOWANCE
-}
-
-function sendsOf(outcomes: readonly Outcome[]): readonly Send[] {
-  return gathered(outcomes, (outcome) => (outcome.ok ? outcome.sends : undefined))
 }

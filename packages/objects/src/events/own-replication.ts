@@ -136,11 +136,7 @@ function interval({ every }: Choice, { code, timers }: Content, ctx: EventContex
   if (every === undefined || !code?.handlers.includes(SELECT_HANDLER)) return {}
   const ms = durationBetween('every', every, ctx.options.selectLeastMs, Number.POSITIVE_INFINITY)
   if (timers?.find(({ name }) => name === SELECT_TIMER)?.every === ms) return {}
-  return applyTimerActions(
-    timers,
-    [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }],
-    ctx.timerContext
-  )
+  return applyTimerActions(timers, [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }], ctx)
 }
 
 function durationBetween(name: string, value: Value, min: number, max: number): number {

@@ -184,7 +184,7 @@ function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Su
       ? {}
       : {
           code: { ...codeOf(request, request.code), handlers: code.handlers, ...trustOf(ctx, code.handlers) },
-          ...firstTimers(code, live, ctx.timerContext)
+          ...firstTimers(code, live, ctx)
         }),
     state,
     ...(quorum === undefined ? {} : { quorum }),

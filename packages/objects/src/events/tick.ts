@@ -107,16 +107,14 @@ function contentAfter(
     return { content: { ...content, ...sorted(left) }, violation: isGivenUp ? givenUp(tick) : violation }
   }
   if (!outcome.ok) return failed()
-  const { timerContext } = ctx
   // With a second between its steps, a migration of many rows would take hours.
   const isMigrating = tick.name === MIGRATION_TIMER && isInstance(version)
   const actions = outcome.timers ?? []
   const hurried = actions.filter(({ name }) => isMigrating && name === tick.name)
-  const after = applyTimerActions(
-    applyTimerActions(advance(timers, tick), actions, timerContext).timers,
-    hurried,
-    { ...timerContext, options: { ...timerContext.options, timerLeastMs: 0 } }
-  )
+  const after = applyTimerActions(applyTimerActions(advance(timers, tick), actions, ctx).timers, hurried, {
+    ...ctx,
+    options: { ...ctx.options, timerLeastMs: 0 }
+  })
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
   const violation = timersFull(after.timers)
   return violation === undefined ? { content: { ...content, ...after, ...state } } : failed(violation)

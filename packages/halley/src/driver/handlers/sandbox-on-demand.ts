@@ -3,24 +3,17 @@
 //
 //   none ──invoke──▶ starting ──▶ ready ──idle for SANDBOX_IDLE_MS──▶ none
 //
-// If creating it fails, all handlers that wait for it fail with SANDBOX_FAULT, and the next handler tries again. The name of a chain (a
-// suspended handler) contains the number of its sandbox. So a chain of a closed sandbox is reported as lost, and not mistaken for one of
-// the next sandbox.
-import type { Batch, CallResult, Failed, Invocation, Outcome, Sandbox, StoredOutcome } from '@halley/sandbox'
+// If creating it fails, all handlers that wait for it fail with SANDBOX_FAULT, and the next handler tries again. A chain (a
+// suspended handler) is lost with its sandbox.
+import type { Batch, CallResult, Failed, Invocation, Outcome, Sandbox } from '@halley/sandbox'
 
 /** A sandbox is closed after it has been idle for between one and two times this many milliseconds. */
 export const SANDBOX_IDLE_MS = 300_000
 
-interface Instance {
-  readonly sandbox: Sandbox
-  readonly number: number
-}
-
 export class SandboxOnDemand implements Sandbox {
   readonly #create: () => Promise<Sandbox>
-  #instance: Instance | undefined
-  #starting: Promise<Instance> | undefined
-  #number = 0
+  #sandbox: Sandbox | undefined
+  #starting: Promise<Sandbox> | undefined
   /** Invocations and resumptions in progress. */
   #inFlight = 0
   /** Whether the sandbox was used since the last check. */
@@ -35,7 +28,7 @@ export class SandboxOnDemand implements Sandbox {
 
   /** Creates the sandbox ahead of the first handler. If that fails, the handler tries again and reports it. */
   warmUp(): void {
-    if (!this.#closed && this.#instance === undefined) void this.#start()
+    if (!this.#closed && this.#sandbox === undefined) void this.#start()
   }
 
   async invoke(invocation: Invocation): Promise<Outcome> {
@@ -43,12 +36,12 @@ export class SandboxOnDemand implements Sandbox {
     this.#wasUsed = true
     this.#inFlight++
     try {
-      const wasRunning = this.#instance !== undefined
-      const instance = this.#instance ?? (await this.#start())
-      if ('ok' in instance) return instance
+      const wasRunning = this.#sandbox !== undefined
+      const sandbox = this.#sandbox ?? (await this.#start())
+      if ('ok' in sandbox) return sandbox
       // If the sandbox already existed, the caller has attempted the invocation already.
-      const attempted = wasRunning ? undefined : instance.sandbox.attempt(invocation)
-      return attempted ?? withChainPrefix(await instance.sandbox.invoke(invocation), instance)
+      const attempted = wasRunning ? undefined : sandbox.attempt(invocation)
+      return attempted ?? (await sandbox.invoke(invocation))
     } finally {
       this.#inFlight--
     }
@@ -56,13 +49,13 @@ export class SandboxOnDemand implements Sandbox {
 
   attempt(invocation: Invocation): Outcome | undefined {
     this.#wasUsed = true
-    return this.#instance?.sandbox.attempt(invocation)
+    return this.#sandbox?.attempt(invocation)
   }
 
   run(batch: Batch): undefined | Promise<void> {
     this.#wasUsed = true
-    const instance = this.#instance
-    const running = instance === undefined ? this.#startFor(batch) : runIn(instance, batch)
+    const sandbox = this.#sandbox
+    const running = sandbox === undefined ? this.#startFor(batch) : sandbox.run(batch)
     if (running === undefined) return undefined
     this.#inFlight++
     return running.finally(() => {
@@ -71,19 +64,19 @@ export class SandboxOnDemand implements Sandbox {
   }
 
   async resume(chain: string, results: readonly CallResult[]): Promise<Outcome> {
-    const instance = this.#holderOf(chain)
-    if (instance === undefined) return failed('CHAIN_LOST', 'the sandbox that held the chain has ended')
+    const sandbox = this.#sandbox
+    if (sandbox === undefined) return failed('CHAIN_LOST', 'the sandbox that held the chain has ended')
     this.#wasUsed = true
     this.#inFlight++
     try {
-      return withChainPrefix(await instance.sandbox.resume(chainInSandbox(chain), results), instance)
+      return await sandbox.resume(chain, results)
     } finally {
       this.#inFlight--
     }
   }
 
   drop(chain: string): void {
-    this.#holderOf(chain)?.sandbox.drop(chainInSandbox(chain))
+    this.#sandbox?.drop(chain)
   }
 
   async close(): Promise<void> {
@@ -93,14 +86,14 @@ export class SandboxOnDemand implements Sandbox {
   }
 
   async #startFor(batch: Batch): Promise<void> {
-    const instance = this.#closed ? failed('CLOSED', 'the sandbox is closed') : await this.#start()
-    if ('ok' in instance) batch.take(instance, 0)
-    else await runIn(instance, batch)
+    const sandbox = this.#closed ? failed('CLOSED', 'the sandbox is closed') : await this.#start()
+    if ('ok' in sandbox) batch.take(sandbox, 0)
+    else await sandbox.run(batch)
   }
 
   /** The sandbox, once it is created, or a failure. */
-  async #start(): Promise<Instance | Failed> {
-    this.#starting ??= this.#createInstance().finally(() => {
+  async #start(): Promise<Sandbox | Failed> {
+    this.#starting ??= this.#createSandbox().finally(() => {
       this.#starting = undefined
     })
     try {
@@ -110,11 +103,10 @@ export class SandboxOnDemand implements Sandbox {
     }
   }
 
-  async #createInstance(): Promise<Instance> {
-    const sandbox = await this.#create()
-    this.#instance = { sandbox, number: ++this.#number }
+  async #createSandbox(): Promise<Sandbox> {
+    this.#sandbox = await this.#create()
     this.#idleTimer = setInterval(() => this.#closeIfIdle(), SANDBOX_IDLE_MS).unref()
-    return this.#instance
+    return this.#sandbox
   }
 
   #closeIfIdle(): void {
@@ -124,32 +116,10 @@ export class SandboxOnDemand implements Sandbox {
 
   async #end(): Promise<void> {
     clearInterval(this.#idleTimer)
-    const ended = this.#instance
-    this.#instance = undefined
-    await ended?.sandbox.close()
+    const ended = this.#sandbox
+    this.#sandbox = undefined
+    await ended?.close()
   }
-
-  #holderOf(chain: string): Instance | undefined {
-    return this.#instance?.number === Number(chain.split(':', 1)[0]) ? this.#instance : undefined
-  }
-}
-
-function runIn(instance: Instance, batch: Batch): undefined | Promise<void> {
-  return instance.sandbox.run({
-    ...batch,
-    take: (outcome, index) => batch.take(withChainPrefix(outcome, instance), index)
-  })
-}
-
-/** `3:17`: chain 17 of the third sandbox. */
-function withChainPrefix<T extends Outcome | StoredOutcome>(outcome: T, { number }: Instance): T {
-  return outcome.ok && outcome.chain !== undefined
-    ? { ...outcome, chain: `${number}:${outcome.chain}` }
-    : outcome
-}
-
-function chainInSandbox(chain: string): string {
-  return chain.slice(chain.indexOf(':') + 1)
 }
 
 function failed(code: Failed['error']['code'], message: string): Failed {
