@@ -19,6 +19,7 @@ import { messageOf, StorageError } from './errors.ts'
 import { PRIVATE_FILE, removeFile, removeHidden, renameFile } from './folder/files.ts'
 import { isCopied, stampFile } from './folder/stamp.ts'
 import { noteFormat } from './format.ts'
+import { toText } from './keys.ts'
 import {
   CHECKPOINT_BYTES,
   CHECKPOINT_CHANGES,
@@ -30,7 +31,6 @@ import { checkInBackground } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
 import { closeLog } from './log/recovery.ts'
 import { type Change, SPACES } from './port.ts'
-import { toText } from './sorted-map.ts'
 
 /** At most this many changed keys are left for step 3, in which commits wait. */
 const FINAL_KEYS = 1_000

@@ -1,6 +1,6 @@
 // The format number of a database, which keeps an older version of Halley from opening data that it cannot read. The number is raised only
 // once the database uses the newer feature, so a downgrade stays possible until then.
-import { areSameBytes } from '@halley/model'
+import { toText } from './keys.ts'
 import type { LmdbEngine } from './lmdb/engine.ts'
 import { type Change, FIELDS_MARK, SHARED_CODE_MARK } from './port.ts'
 
@@ -17,9 +17,10 @@ const MARKS = [
   { key: FIELDS_MARK, format: LATEST_FORMAT }
 ]
 
+const MARK_TEXTS = MARKS.map(({ key }) => toText(key))
+
 export function isMark({ space, key }: Change): boolean {
-  if (space === 'meta') for (const mark of MARKS) if (areSameBytes(key, mark.key)) return true
-  return false
+  return space === 'meta' && MARK_TEXTS.includes(toText(key))
 }
 
 /**
@@ -29,7 +30,7 @@ export function isMark({ space, key }: Change): boolean {
 export async function noteFormat(engine: LmdbEngine, coming: readonly Change[] = []): Promise<void> {
   const added = coming.filter((change) => isMark(change) && change.value !== null)
   const marks = MARKS.filter(
-    ({ key }) => engine.has('meta', key) || added.some((change) => Buffer.compare(change.key, key) === 0)
+    ({ key }) => engine.has('meta', key) || added.some((change) => toText(change.key) === toText(key))
   )
   const format = String(Math.max(FORMAT, ...marks.map((mark) => mark.format)))
   if (engine.notes.get('format') !== format) await engine.notes.set('format', format)

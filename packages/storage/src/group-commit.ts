@@ -39,10 +39,16 @@ export interface GroupCommit {
 const GATHER_ITERATIONS = 4
 const GATHER_MS = 2
 
-async function gather(): Promise<void> {
-  const since = steadyMs()
-  for (let iterations = 0; iterations < GATHER_ITERATIONS && steadyMs() - since < GATHER_MS; iterations++)
-    await new Promise((resolve) => setImmediate(resolve))
+function gather(): Promise<void> {
+  return new Promise((resolve) => {
+    const until = steadyMs() + GATHER_MS
+    let iterations = 0
+    const next = (): void => {
+      if (iterations++ < GATHER_ITERATIONS && steadyMs() < until) setImmediate(next)
+      else resolve()
+    }
+    next()
+  })
 }
 
 export function createGroupCommit(engine: Engine): GroupCommit {
@@ -73,22 +79,16 @@ export function createGroupCommit(engine: Engine): GroupCommit {
   }
 
   async function commitGroup(group: readonly Waiting[]): Promise<void> {
-    const failure = await attempt(([] as Change[]).concat(...group.map(({ changes }) => changes)))
-    if (failure === undefined) for (const member of group) member.resolve()
-    else if (failure.code === 'DISK_FULL' && group.length > 1)
-      for (const member of group) await commitGroup([member])
-    else for (const member of group) member.reject(failure)
-  }
-
-  async function attempt(changes: readonly Change[]): Promise<StorageError | undefined> {
-    if (broken !== undefined) return broken
     try {
-      await engine.commit(changes)
-      return undefined
+      if (broken !== undefined) throw broken
+      await engine.commit(group.length === 1 ? group[0]!.changes : group.flatMap(({ changes }) => changes))
+      for (const member of group) member.resolve()
     } catch (error) {
       const failure = failureOf(error)
       if (failure.code !== 'DISK_FULL') broken = failure
-      return failure
+      if (failure.code === 'DISK_FULL' && group.length > 1)
+        for (const member of group) await commitGroup([member])
+      else for (const member of group) member.reject(failure)
     }
   }
 

@@ -120,7 +120,7 @@ export function checkBatch(changes: readonly Change[]): number {
 }
 
 /** Throws KEY_EMPTY or KEY_TOO_LONG. */
-export function checkKey(key: Uint8Array): void {
+export function checkKey(key: Change['key']): void {
   if (key.length === 0) throw new StorageError('KEY_EMPTY', 'a key needs at least one byte')
   if (key.length <= KEY_MAX_BYTES) return
   const message = `a key has ${key.length} bytes; at most ${KEY_MAX_BYTES} are allowed`

@@ -9,8 +9,9 @@
 import { createHash } from 'node:crypto'
 import type { Engine, Span } from './engine.ts'
 import { StorageError } from './errors.ts'
+import { toText } from './keys.ts'
 import { type Change, type Entry, SPACES, type Space, type Storage } from './port.ts'
-import { SortedMap, toText } from './sorted-map.ts'
+import { SortedMap } from './sorted-map.ts'
 import { createStorage } from './storage.ts'
 
 /** What survives a crash. */

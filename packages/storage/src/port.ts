@@ -28,7 +28,8 @@ export const FIELDS_MARK: Uint8Array = new TextEncoder().encode('tagged-fields')
 /** One change of a batch. The value `null` removes the key. It is not an error if the key does not exist. */
 export interface Change {
   readonly space: Space
-  readonly key: Uint8Array
+  /** The bytes, or text with one character for each (Latin-1). */
+  readonly key: Uint8Array | string
   readonly value: Uint8Array | null
   /** The change may use the reserve of a full disk. Its writer has to watch `Storage.room`, so that the reserve lasts. */
   readonly usesReserve?: boolean | undefined

@@ -1,15 +1,9 @@
 // A map ordered by byte keys, as in a database. It holds the data of the in-memory storage, and the log's changes that are not in the
 // database yet.
 import type { Span } from './engine.ts'
+import { toText } from './keys.ts'
 
-/** A key as text with one character for each byte. The order of such texts is the order of the bytes. */
-export function toText(key: Uint8Array): string {
-  return (key instanceof Buffer ? key : Buffer.from(key.buffer, key.byteOffset, key.length)).toString(
-    'latin1'
-  )
-}
-
-/** The keys are given as text; see `toText`. */
+/** The keys are given as text; see keys.ts. */
 export class SortedMap<V> {
   readonly #values = new Map<string, V>()
   /** The keys in order, without those in `#added`. Undefined until the order is needed. */

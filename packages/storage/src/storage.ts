@@ -5,6 +5,7 @@ import { packCopy } from './copy.ts'
 import { type Engine, type Span, spanBeyond } from './engine.ts'
 import { StorageError } from './errors.ts'
 import { createGroupCommit } from './group-commit.ts'
+import { borrowBytes, toText } from './keys.ts'
 import { checkBatch, checkKey, SCAN_CHUNK_BYTES, SCAN_CHUNK_ENTRIES, SEAL_BYTES } from './limits.ts'
 import type { Change, Entry, ScanOptions, Space, Storage } from './port.ts'
 
@@ -106,8 +107,7 @@ export function createStorage(engine: Engine, actor: string, release?: () => voi
 // does not protect against an attacker who can write to the disk: such an attacker controls the node anyway.
 
 function sealChange({ space, key, value, usesReserve, isNew }: Change): Change {
-  const copy = Buffer.from(key)
-  return { space, key: copy, value: value === null ? null : seal(copy, value), usesReserve, isNew }
+  return { space, key: toText(key), value: value && seal(borrowBytes(key), value), usesReserve, isNew }
 }
 
 /** A copy of the value with its checksum in front. */

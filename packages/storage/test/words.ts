@@ -8,8 +8,8 @@ export function bytes(word: string): Uint8Array {
   return new TextEncoder().encode(word)
 }
 
-export function text(value: Uint8Array | undefined): string | undefined {
-  return value && Buffer.from(value).toString()
+export function text(value: Uint8Array | string | undefined): string | undefined {
+  return value === undefined || typeof value === 'string' ? value : Buffer.from(value).toString()
 }
 
 export function put(key: string, value: string, space: Space = 'record'): Change {

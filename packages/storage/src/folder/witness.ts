@@ -51,12 +51,13 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
   let current = isOlder || isCopy ? undefined : found.pop()
   for (const { path } of found) await removeFile(path)
 
+  const prefix = join(folder, 'halley.witness-')
   let countedAt = Number.NEGATIVE_INFINITY
   let isFailing = false
   const advance = (to: number): void => {
     try {
       current ??= create(folder)
-      const path = join(folder, `halley.witness-${to}-${current.born}`)
+      const path = `${prefix}${to}-${current.born}`
       renameSync(current.path, path)
       current = { ...current, path }
       isFailing = false
@@ -67,17 +68,19 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
       isFailing = true
     }
   }
+  const writeWithCount = async (changes: readonly Change[]): Promise<void> => {
+    if (!hasRoomForCount(changes)) return storage.write(changes)
+    countedAt = steadyMs()
+    const next = ++count
+    // A batch may use the reserve of a full disk only if all its changes may.
+    const value = Buffer.from(String(next))
+    await storage.write(changes.concat({ space: 'meta', key: KEY, value, usesReserve: true }))
+    advance(next)
+  }
   return {
     ...storage,
-    async write(changes) {
-      if (steadyMs() - countedAt < INTERVAL_MS || !hasRoomForCount(changes)) return storage.write(changes)
-      countedAt = steadyMs()
-      const next = ++count
-      // A batch may use the reserve of a full disk only if all its changes may.
-      const value = Buffer.from(String(next))
-      await storage.write([...changes, { space: 'meta', key: KEY, value, usesReserve: true }])
-      advance(next)
-    }
+    write: (changes) =>
+      steadyMs() - countedAt < INTERVAL_MS ? storage.write(changes) : writeWithCount(changes)
   }
 }
 

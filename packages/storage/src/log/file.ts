@@ -37,11 +37,12 @@ export async function createLogFile(file: string): Promise<Buffer> {
   try {
     // Linux caches a file in pieces as large as the writes that made it, and a later write dirties and accounts for a whole piece.
     const [head, zeros] = [writeHead(salt), new Uint8Array(LOG_BLOCK_BYTES)]
-    await Promise.all(
-      Array.from({ length: LOG_FILE_BYTES / LOG_BLOCK_BYTES }, (_, block) =>
-        writeFully(handle, block === 0 ? head : zeros, block * LOG_BLOCK_BYTES)
-      )
+    const writes = Array.from({ length: LOG_FILE_BYTES / LOG_BLOCK_BYTES }, (_, block) =>
+      writeFully(handle, block === 0 ? head : zeros, block * LOG_BLOCK_BYTES)
     )
+    // The descriptor must stay open until the last write has ended, even if the first one fails.
+    await Promise.allSettled(writes)
+    await Promise.all(writes)
     await handle.sync()
   } catch (error) {
     await handle.close()
@@ -70,7 +71,7 @@ export async function openLogFile(file: string): Promise<LogFile> {
       const [isSmall, since] = [bytes.length <= LOG_BLOCKING_BYTES, steadyMs()]
       const mayBlock = isSynced && isSmall && writeMs < LOG_BLOCKING_MS
       const done = mayBlock ? fs.writeSync(handle.fd, bytes, 0, bytes.length, at) : 0
-      if (done < bytes.length) await writeFully(handle, bytes.subarray(done), at + done)
+      if (done < bytes.length) await writeFully(handle, bytes, at, done)
       if (!isSynced) await handle.datasync()
       if (isSmall) writeMs += (steadyMs() - since - writeMs) / 8
     },
@@ -111,9 +112,19 @@ function writeHead(salt: Uint8Array): Buffer {
   return head
 }
 
-/** Writes all bytes. On a full disk the first write may store a part of them; the next one then fails and gives the reason. */
-async function writeFully(handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
-  let done = 0
-  while (done < bytes.length)
-    done += (await handle.write(bytes, done, bytes.length - done, at + done)).bytesWritten
+/**
+ * Writes all bytes. On a full disk the first write may store a part of them; the next one then fails and gives the reason. The handle's own
+ * method would allocate three times as much.
+ */
+function writeFully({ fd }: FileHandle, bytes: Uint8Array, at: number, written = 0): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let done = written
+    const next = (error: Error | null, taken: number): void => {
+      if (error !== null) return reject(error)
+      done += taken
+      if (done < bytes.length) fs.write(fd, bytes, done, bytes.length - done, at + done, next)
+      else resolve()
+    }
+    next(null, 0)
+  })
 }

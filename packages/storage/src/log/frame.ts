@@ -6,6 +6,7 @@
 // All numbers are little endian. The salt is a random number that belongs to the log and is never revealed. So nobody can store a
 // value that looks like a frame.
 import { crc32 } from 'node:zlib'
+import { borrowBytes } from '../keys.ts'
 import { KEY_MAX_BYTES, SEAL_BYTES, VALUE_MAX_BYTES } from '../limits.ts'
 import { type Change, SPACES } from '../port.ts'
 
@@ -53,7 +54,7 @@ export function writeFrame(
     into[at] = SPACES.indexOf(space)
     into.writeUInt16LE(key.length, at + 1)
     into.writeUInt32LE(value === null ? 0 : value.length + 1, at + 3)
-    into.set(key, at + CHANGE_HEAD_BYTES)
+    into.set(borrowBytes(key), at + CHANGE_HEAD_BYTES)
     at += CHANGE_HEAD_BYTES + key.length
     if (value === null) continue
     into.set(value, at)

@@ -25,6 +25,7 @@ import type { Engine, RunExclusive, Span } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
 import { removeFile, renameFile, syncFolder } from '../folder/files.ts'
 import { isMark, noteFormat } from '../format.ts'
+import { toBytes } from '../keys.ts'
 import {
   LOG_FIRST_COMMIT,
   LOG_FRAME_MAX_BYTES,
@@ -342,7 +343,7 @@ class LoggedEngine implements Engine {
     let count = this.#base.count(space)
     if (!this.#pending.has(space)) return count
     for (const { key, value } of this.#pending.within(space))
-      count += Number(value !== null) - Number(this.#base.has(space, key))
+      count += Number(value !== null) - Number(this.#base.has(space, toBytes(key)))
     return count
   }
 

@@ -5,9 +5,10 @@
 // newer one. It is harmless that the database already has a part of the older generation: the pending changes hide it.
 import assert from 'node:assert/strict'
 import { type Span, spanBeyond } from '../engine.ts'
+import { borrowBytes, toText } from '../keys.ts'
 import { addWriteSize, emptyWriteSize, type WriteSize } from '../lmdb/room.ts'
 import { type Change, type Entry, SPACES, type Space } from '../port.ts'
-import { SortedMap, toText } from '../sorted-map.ts'
+import { SortedMap } from '../sorted-map.ts'
 
 const EVERYTHING: Span = { after: undefined, before: undefined }
 
@@ -187,7 +188,11 @@ function merge(
   while (found.length < entries && left > 0 && (entryAt < stored.length || changeAt < changes.length)) {
     const [entry, change] = [stored[entryAt], changes[changeAt]]
     const order =
-      entry === undefined ? 1 : change === undefined ? -1 : direction * Buffer.compare(entry.key, change.key)
+      entry === undefined
+        ? 1
+        : change === undefined
+          ? -1
+          : direction * Buffer.compare(entry.key, borrowBytes(change.key))
     if (order <= 0) entryAt++
     if (order >= 0) changeAt++
     const next = order < 0 ? entry : entryOf(change!)
@@ -200,5 +205,5 @@ function merge(
 
 /** A copy of the entry that the change makes; undefined if it removes one. */
 function entryOf({ key, value }: Change): Entry | undefined {
-  return value === null ? undefined : { key: new Uint8Array(key), value: new Uint8Array(value) }
+  return value === null ? undefined : { key: new Uint8Array(borrowBytes(key)), value: new Uint8Array(value) }
 }
