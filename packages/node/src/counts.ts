@@ -62,10 +62,11 @@ export type NodeCount = keyof typeof NODE_COUNTS
 
 /** The counters of all parts, added up. Those of a part that this node does not have are 0. */
 export function countsOf(
-  ...parts: readonly ({ readonly counts: { all(): Readonly<Record<string, number>> } } | undefined)[]
+  ...parts: readonly ({ readonly counts: Pick<Counts<string>, 'addTo'> } | undefined)[]
 ): Readonly<Record<NodeCount, number>> {
-  const sums = new Counts(NODE_COUNTS)
-  for (const part of parts)
-    for (const [name, count] of Object.entries(part?.counts.all() ?? {})) sums.add(name as NodeCount, count)
-  return sums.all()
+  const sums = { ...ZEROS }
+  for (const part of parts) part?.counts.addTo(sums)
+  return sums
 }
+
+const ZEROS = new Counts(NODE_COUNTS).all()

@@ -28,7 +28,8 @@ export class InputQueue {
 
   /** Removes the next input. */
   take(): Input | undefined {
-    return this.#inputs.shift()
+    // `shift` would give up the list's room with its last item.
+    return this.#inputs.length > 1 ? this.#inputs.shift() : this.#inputs.pop()
   }
 }
 

@@ -28,7 +28,7 @@ import {
   Counts,
   createPrng,
   type Deadline,
-  earliest,
+  earliestOf,
   type Failure,
   isOrdered,
   isOwned,
@@ -354,7 +354,7 @@ export class Node {
 
   /** When the input `time.reached` is due, and why. */
   deadline(): Deadline | undefined {
-    return earliest(...this.#coresWithDeadlines.map((core) => core.deadline()))
+    return earliestOf(this.#coresWithDeadlines)
   }
 
   /** Whether this node considers the other one down. */
@@ -389,6 +389,14 @@ export class Node {
   /** The storage, the members and the timers of this node's groups, for metrics. */
   get groupsCondition(): Ordered['order']['condition'] {
     return this.#ordered.order.condition
+  }
+
+  /** The used share of the storage limit, of always-writable or of ordered objects, whichever is higher. */
+  storageUsed(now: Millis): number {
+    return Math.max(
+      this.#replication.background(now).storage.state.storageUsed,
+      this.#ordered.order.storageUsed
+    )
   }
 
   /** The number of groups of ordered objects, if this node knows that they were created. */

@@ -82,8 +82,7 @@ export class Ordered {
   readonly #events = new IdMap<OrderedEvent>()
   /** The turns of ticks that have committed nothing so far. */
   readonly #uncommittedTicks = new Set<number>()
-  /** For each request that waits, the function that cancels it. */
-  readonly #requests = new IdMap<() => void>()
+  readonly #requests = new IdMap<ReturnType<Order['request']>>()
 
   constructor(init: OrderedInit) {
     const { objects, replication, membership, standings, proofs, versions, now, nextTurn } = init
@@ -145,20 +144,19 @@ export class Ordered {
 
   /** Starts a request from one of this node's clients or watchers. */
   start(id: number, request: ClientRequest, caller: Caller): void {
-    const { answer } = this.#init
-    const cancel = this.order.request(request, caller, (response) => {
-      this.#requests.delete(id)
-      answer(id, response)
-    })
-    this.#requests.set(id, cancel)
+    this.#requests.set(id, this.order.request(request, caller, this.#answer, id))
+  }
+
+  readonly #answer = (response: ClientResponse, id: number): void => {
+    this.#requests.delete(id)
+    this.#init.answer(id, response)
   }
 
   abandon(id: number): void {
-    const cancel = this.#requests.get(id)
-    if (cancel === undefined) return
-    this.#requests.delete(id)
-    cancel()
-    this.#init.answer(id, ABANDONED)
+    const started = this.#requests.get(id)
+    if (started === undefined) return
+    started.cancel()
+    this.#answer(ABANDONED, id)
   }
 
   take(input: Extract<Input, { readonly type: `order.${string}` }>): void {

@@ -58,6 +58,12 @@ export function conditionOf(groups: readonly Group[], options: OrderOptions, wal
   }
 }
 
+/** `storedBytes` alone, which takes no scan. */
+export function storedBytesOf(group: Group): number {
+  const known = quiescent.get(group)
+  return known?.index === group.raft.log.last.index ? known.storedBytes : bytesOf(group.read(KEYS.usage))
+}
+
 function readingOf(group: Group): Reading {
   const { log, isQuiescent } = group.raft
   const known = quiescent.get(group)

@@ -20,7 +20,6 @@
 import {
   type Caller,
   type ClientRequest,
-  type ClientResponse,
   type ClusterClocks,
   Counts,
   createPrng,
@@ -31,19 +30,18 @@ import {
   LruMap,
   type Message,
   type Millis,
-  type Mutable,
   type NodeId,
   OUTCOME_UNKNOWN,
   sha256
 } from '@halley/model'
-import { type Condition, conditionOf } from './condition.ts'
+import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
 import type { GroupSet } from './disk/layout.ts'
 import type { GroupMessage, GroupMessageOf } from './group-messages.ts'
 import { Creation, type CreationFacts } from './groups/creation.ts'
 import type { Electorate } from './groups/electorate.ts'
 import { epochAfter } from './groups/epoch.ts'
-import { groupOf } from './groups/group-of.ts'
+import type { Group } from './groups/group.ts'
 import { LocalGroups, membersOn } from './groups/local-groups.ts'
 import type { Placement } from './groups/reconfiguration.ts'
 import { Background } from './indexes/background.ts'
@@ -52,8 +50,8 @@ import type { AnyIndexQuestion, IndexAnswer, IndexCatalog } from './indexes/form
 import { IndexServer } from './indexes/server.ts'
 import type { OrderedEvent } from './objects/run.ts'
 import { ORDER_COUNTS, type OrderOptions } from './options.ts'
-import { type OwnId, OwnIds } from './origin/own-ids.ts'
-import { type Outcome, Router } from './origin/router.ts'
+import { type Cancellable, ClientRequests, type Done } from './origin/client-requests.ts'
+import { failureOf, Router } from './origin/router.ts'
 import { type GroupView, StatusPoll } from './origin/status-poll.ts'
 import { Watches } from './origin/watchers.ts'
 import type { DeadKind } from './outbox/dead-letters.ts'
@@ -62,6 +60,7 @@ import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
 import { type AnswerTo, declarationOf, type Question, type Result } from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { RecentQueries } from './recent-queries.ts'
+import { Unsent } from './unsent.ts'
 import { decodePacket, encodePackets, whyUnreadable } from './wire/group-messages.ts'
 
 export type OrderEffect =
@@ -110,7 +109,7 @@ export class Order {
   readonly transport: NodeTransport
   readonly #init: OrderInit
   readonly #router: Router
-  readonly #ownIds: OwnIds
+  readonly #requests: ClientRequests
   readonly #statusPoll: StatusPoll
   readonly #creation: Creation
   readonly #indexServer: IndexServer
@@ -120,9 +119,7 @@ export class Order {
   #reopenAt: Millis = Number.POSITIVE_INFINITY
   #groupSet: GroupSet | undefined
   #creationFacts: CreationFacts = { isAlone: false }
-  readonly #outbox = new Map<NodeId, GroupMessage[]>()
-  /** Nodes whose messages must not wait. */
-  readonly #urgent = new Set<NodeId>()
+  readonly #unsent = new Unsent()
   #ownMessages: GroupMessage[] = []
   readonly #queries = new RecentQueries()
   readonly #foreigners = new LruMap<NodeId, true>(100)
@@ -133,13 +130,18 @@ export class Order {
     const groupSet = (): GroupSet | undefined => this.#groupSet
     const creationFacts = (): CreationFacts => this.#creationFacts
     this.#init = init
-    this.#ownIds = new OwnIds(init.boot, init.secret)
     this.#router = new Router({
       ...init,
       groupSet,
       creationFacts,
       missing: () => this.#creation.missing,
       send: this.#send
+    })
+    this.#requests = new ClientRequests({
+      ...init,
+      router: this.#router,
+      counts: this.counts,
+      groups: () => this.groups
     })
     this.#creation = new Creation({
       ...init,
@@ -178,10 +180,7 @@ export class Order {
 
   /** The messages and webhooks that wait in the groups which this node leads, and the failed ones that these keep. */
   get backlog(): Omit<Backlog, 'oldest'> & { readonly failed: Record<DeadKind, number> } {
-    const services = Array.from(
-      { length: this.groups ?? 0 },
-      (_, group) => this.#members?.groupOf(group)?.service ?? []
-    ).flat()
+    const services = this.#localGroups.flatMap(({ service }) => service ?? [])
     const all = services.flatMap(({ backlog }) => backlog ?? [])
     const kept = (kind: DeadKind): number => services.reduce((sum, one) => sum + one.deadLetters[kind], 0)
     return {
@@ -192,8 +191,19 @@ export class Order {
   }
 
   get condition(): Condition {
-    const groups = Array.from({ length: this.groups ?? 0 }, (_, group) => this.#members?.groupOf(group) ?? [])
-    return conditionOf(groups.flat(), this.#init.options, this.#init.wall())
+    return conditionOf(this.#localGroups, this.#init.options, this.#init.wall())
+  }
+
+  /** As in `condition`, but cheap enough to ask every second. */
+  get storageUsed(): number {
+    return (
+      this.#localGroups.reduce((sum, group) => sum + storedBytesOf(group), 0) /
+      this.#init.options.storageBytes
+    )
+  }
+
+  get #localGroups(): Group[] {
+    return Array.from({ length: this.groups ?? 0 }, (_, group) => this.#members?.groupOf(group) ?? []).flat()
   }
 
   set creationFacts(creationFacts: CreationFacts) {
@@ -202,39 +212,14 @@ export class Order {
 
   // ── clients and operators ──
 
-  /** A request of this node's client. Returns a function that cancels it. */
-  request(request: ClientRequest, caller: Caller, done: (response: ClientResponse) => void): () => void {
-    // An emitted call is never retried, so it needs no id.
-    const isEmit = caller.connection?.event === 'emit'
-    const own = caller.attempt === undefined && !isEmit ? this.#ownId(request.key) : undefined
-    const query = {
-      kind: 'request',
-      request,
-      caller: isEmit ? caller : this.#withAttempt(request, caller, own)
-    } as const
-    return this.#router.ask(query, request.key, this.#respond.bind(this, done, isEmit), own)
-  }
-
-  #withAttempt(request: ClientRequest, caller: Caller, own: OwnId | undefined): Caller {
-    const { self, wall } = this.#init
-    const expiresAt = request.op === 'put' ? request.expiresAt : undefined
-    const given = caller.attempt ?? { id: (own as OwnId).id, scope: self, elapsedMs: 0 }
-    const attempt =
-      expiresAt === undefined ? given : { ttlMs: Math.max(1, Math.round(expiresAt - wall())), ...given }
-    if (attempt === caller.attempt) return caller
-    const attempting: Mutable<Caller> = Object.assign({}, caller)
-    attempting.attempt = attempt
-    return attempting
-  }
-
-  #respond(done: (response: ClientResponse) => void, isEmit: boolean, outcome: Outcome): void {
-    if ('code' in outcome && !isEmit) this.counts.add('orderedRefusals')
-    done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
-  }
-
-  #ownId(key: Key): OwnId {
-    const { groups } = this
-    return this.#ownIds.next(groups === undefined ? undefined : groupOf(key, groups))
+  /** A request of this node's client. @param client is passed to `done`, which spares the caller a closure */
+  request<Client = void>(
+    request: ClientRequest,
+    caller: Caller,
+    done: Done<Client>,
+    client?: Client
+  ): Cancellable {
+    return this.#requests.start(request, caller, done, client as Client)
   }
 
   /** Asks the leader of a group a question (questions.ts), or the leaders of all groups about an index. */
@@ -353,7 +338,7 @@ export class Order {
   tick(now: Millis): void {
     this.#tickedAt = now
     if (this.#members === undefined && now >= this.#reopenAt) this.#open()
-    if (this.#members?.tick()) for (const node of this.#outbox.keys()) this.#urgent.add(node)
+    if (this.#members?.tick()) this.#unsent.urgeAll()
     this.#router.tick()
     this.#statusPoll.tick()
     this.#indexServer.tick()
@@ -379,14 +364,7 @@ export class Order {
       this.#indexServer.flush()
       this.#members?.flush()
     } while (this.#ownMessages.length > 0)
-    for (const to of this.#urgent) {
-      const packet = { groupSet: this.#groupSet, messages: this.#outbox.get(to) ?? [] }
-      for (const body of encodePackets(packet, !this.#init.placement.versions.reads(to, FORMS.fields)))
-        emit({ type: 'message.send', to, message: { type: 'ordered', id: 0, body } })
-      this.#outbox.delete(to)
-    }
-    // Clearing allocates, even if the set is empty.
-    if (this.#urgent.size > 0) this.#urgent.clear()
+    this.#unsent.takeUrgent(this.#sendPackets)
     const changes = this.#members?.journal.take()
     if (changes !== undefined) emit({ type: 'order.write', changes })
   }
@@ -396,10 +374,14 @@ export class Order {
   readonly #send = (to: NodeId, message: GroupMessage, mayWait = false): void => {
     if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message)) return
     if (to === this.#init.self) return void this.#ownMessages.push(message)
-    const messages = this.#outbox.get(to)
-    if (messages === undefined) this.#outbox.set(to, [message])
-    else messages.push(message)
-    if (!mayWait || (messages?.length ?? 0) >= WAITING_MESSAGES) this.#urgent.add(to)
+    this.#unsent.add(to, message, mayWait)
+  }
+
+  readonly #sendPackets = (to: NodeId, messages: readonly GroupMessage[]): void => {
+    const { emit, placement } = this.#init
+    const isLegacy = !placement.versions.reads(to, FORMS.fields)
+    for (const body of encodePackets({ groupSet: this.#groupSet, messages }, isLegacy))
+      emit({ type: 'message.send', to, message: { type: 'ordered', id: 0, body } })
   }
 
   /**
@@ -543,9 +525,6 @@ export class Order {
   }
 }
 
-/** Answers to heartbeats that may wait for one node: those of all groups, twice. */
-const WAITING_MESSAGES = 128
-
 /** It only carries the group set, as every packet does. No member has this name, so its receiver ignores the message itself. */
 const GREETING: GroupMessage = {
   type: 'dismiss',
@@ -562,12 +541,6 @@ function isAboutCreation(message: GroupMessage): message is GroupMessageOf<'clai
 /** Whether the message says only that its sender knows nothing of a group. */
 function isBlank(message: GroupMessage): boolean {
   return message.type === 'found' && message.status === undefined && message.epoch === 0
-}
-
-function failureOf(outcome: Outcome): Failure {
-  if ('code' in outcome) return outcome
-  if (outcome.kind === 'response' && !outcome.response.ok) return outcome.response.failure
-  return { code: 'TIMEOUT', message: `the leader gave the answer to another question (${outcome.kind})` }
 }
 
 const NO_CATALOG: IndexCatalog = { revision: 0, indexes: new Map() }

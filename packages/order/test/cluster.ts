@@ -1,5 +1,6 @@
 // Three cores in memory, with perfect links and disks, for tests that need to reach between them. Faults and timing are the simulator's
 // subject. A stand-in for the objects core stores each put as it is, and counts messages.
+
 import assert from 'node:assert/strict'
 import {
   type ClientRequest,
@@ -23,6 +24,7 @@ import type { OrderedEvent } from '../src/objects/run.ts'
 import { ORDER_DEFAULTS, type OrderOptions } from '../src/options.ts'
 import { Order } from '../src/order.ts'
 import { decodePacket, encodePackets } from '../src/wire/group-messages.ts'
+import { plainMessage } from './plain-entries.ts'
 
 /** The limits of packages/storage, which this package may not import. A key needs room for the node's prefix. */
 const STORAGE = { changes: 10_000, keyBytes: 1_500, valueBytes: 9 * 1024 * 1024 }
@@ -237,7 +239,7 @@ export class Cluster {
       decodePacket(body) ??
       assert.fail(`${from} has sent what cannot be read: ${Buffer.from(body).toString('hex', 0, 200)}`)
     this.groupSet ??= groupSet
-    for (const message of messages) this.sent.push({ from, to, message })
+    for (const message of messages) this.sent.push({ from, to, message: plainMessage(message) })
     if (!this.isCut(from, to, messages)) this.#later(to, (core) => core.receive(from, body))
   }
 

@@ -1,4 +1,5 @@
 // One Raft member for tests. The test plays all other members, moves the clock, and decides when the journal reaches the disk.
+
 import assert from 'node:assert/strict'
 import { createPrng } from '@halley/model'
 import { Journal } from '../src/disk/journal.ts'
@@ -11,6 +12,7 @@ import type { MemberId } from '../src/raft/members.ts'
 import type { MessageOf, RaftMessage } from '../src/raft/messages.ts'
 import { Raft } from '../src/raft/raft.ts'
 import { MapDisk } from './cluster.ts'
+import { plainRpc } from './plain-entries.ts'
 
 const member = (node: string): MemberId => '0'.repeat(16) + node
 
@@ -140,7 +142,7 @@ export class Member {
       times: ORDER_DEFAULTS,
       prng: createPrng('member'),
       now: () => this.now,
-      send: (to, message) => this.#sent.push({ ...message, to }),
+      send: (to, message) => this.#sent.push({ ...plainRpc(message), to }),
       touched: () => {},
       leaderChanged: () => {},
       applied: () => {},

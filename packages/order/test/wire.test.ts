@@ -1,10 +1,12 @@
 // Messages as bytes: what is written is read back, and no bytes make the reader throw.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/model'
 import type { GroupMessage } from '../src/group-messages.ts'
 import { decodePacket, encodePackets } from '../src/wire/group-messages.ts'
 import { busyCluster, membersOf, oddly, typeOf } from './odd-messages.ts'
+import { plainMessage } from './plain-entries.ts'
 
 const cluster = busyCluster()
 const { groupSet } = cluster
@@ -36,7 +38,10 @@ test('a message with any values is read as it was written, or refused', () => {
     const packet = decodePacket(bytesOf(message))
     if (packet === undefined) continue
     read++
-    assert.deepEqual(plain(packet), plain({ groupSet, messages: [message] }))
+    assert.deepEqual(
+      plain({ ...packet, messages: packet.messages.map(plainMessage) }),
+      plain({ groupSet, messages: [message] })
+    )
   }
   assert.ok(read > 2_700, `only ${read} were read`)
 })
@@ -45,7 +50,10 @@ test('many messages are split into packets, and keep their order', () => {
   const messages = Array.from({ length: 2_000 }, anyNote)
   const packets = encodePackets({ groupSet, messages })
   assert.ok(packets.length > 1)
-  assert.deepEqual(plain(packets.flatMap((bytes) => decodePacket(bytes)?.messages)), plain(messages))
+  assert.deepEqual(
+    plain(packets.flatMap((bytes) => decodePacket(bytes)?.messages.map(plainMessage))),
+    plain(messages)
+  )
 })
 
 test('a text that is no UTF-8 is refused if it could not be passed on', () => {

@@ -20,7 +20,7 @@ const PLANTED = [
   {
     what: 'broadcasts before the commit',
     file: 'order/src/objects/service.ts',
-    find: 'actions.push(this.rooms.committed.bind(this.rooms, room))',
+    find: 'run.afterwards(this.rooms.committed.bind(this.rooms, room))',
     replace: 'this.rooms.committed(room)',
     caught: /a discarded run was broadcast|out of order/,
     seed: 3

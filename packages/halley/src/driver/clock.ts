@@ -3,9 +3,12 @@
 import { every, steadyMs, wallMs } from '@halley/clock'
 import type { Millis } from '@halley/model'
 
-/** The monotonic clock in whole milliseconds, as the cores take it. */
+/** V8 allocates each number above 2³¹, so the cores' clock begins low. It still begins long after 0, which stands for "never". */
+const ORIGIN_MS = Math.floor(steadyMs()) - 2 ** 27
+
+/** The monotonic clock in whole milliseconds, as the cores take it. Its readings cannot be compared with those of `steadyMs`. */
 export function steadyNow(): Millis {
-  return Math.floor(steadyMs())
+  return Math.floor(steadyMs() - ORIGIN_MS)
 }
 
 interface Timed {
@@ -42,11 +45,13 @@ export class Alarm {
   check(): void {
     if (this.#lookup !== undefined) return
     this.#lookupSince = steadyNow()
-    this.#lookup = setImmediate(() => {
-      this.#beforeLookup()
-      this.#lookup = undefined
-      this.#set(this.#timed.deadline()?.at)
-    })
+    this.#lookup = setImmediate(this.#lookUp)
+  }
+
+  readonly #lookUp = (): void => {
+    this.#beforeLookup()
+    this.#lookup = undefined
+    this.#set(this.#timed.deadline()?.at)
   }
 
   /** This iteration of the event loop has lasted so long that timers and sockets are starved. */

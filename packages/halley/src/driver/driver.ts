@@ -330,7 +330,7 @@ export class Driver {
     this.#run()
   }
 
-  #gather(input: Input): void {
+  readonly #gather = (input: Input): void => {
     if (this.#stopped) return
     this.#gathered.push(input)
     this.#alarm.check()
@@ -400,6 +400,8 @@ export class Driver {
         return
       case 'sandbox.taken':
         return taken(this.#init, effect, network.self)
+      case 'order.write':
+        return void writeOrder(this.#init.storage, effect).then(this.#gather)
       default:
         return this.#executeOther(effect, network, request)
     }
@@ -430,8 +432,6 @@ export class Driver {
         return this.#read(effect, storage, request)
       case 'storage.remember':
         return storeUptime(storage, effect.uptime)
-      case 'order.write':
-        return void writeOrder(storage, effect).then((written) => this.#gather(written))
       case 'order.post':
         return this.#feedWhenDone(postWebhook(this.#init.poster, effect, this.now))
       case 'order.request':
@@ -556,7 +556,13 @@ export class Driver {
   }
 }
 
-type UsualEffect = 'client.respond' | 'message.send' | 'sandbox.invoke' | 'sandbox.resume' | 'sandbox.taken'
+type UsualEffect =
+  | 'client.respond'
+  | 'message.send'
+  | 'sandbox.invoke'
+  | 'sandbox.resume'
+  | 'sandbox.taken'
+  | 'order.write'
 
 type RunEffect = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
 

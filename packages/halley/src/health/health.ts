@@ -210,8 +210,7 @@ export class Health {
   #check(monitored: MonitoredNode): void {
     const now = steadyNow()
     const snapshot = this.#snapshotOf(monitored)
-    const { storageUsed } = this.usageOf(monitored.node).budgets
-    this.#monitor.check({ ...snapshot, storageUsed }, now)
+    this.#monitor.check({ ...snapshot, storageUsed: monitored.node.storageUsed(now) }, now)
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
       this.#pollGroups(monitored.groupsInBackground).catch(unlessStopping)
     void this.disk.tryAgain(now)

@@ -81,8 +81,11 @@ export class Proofs {
   /** Checks the proof of a request, if it has one. Returns the caller with its user. */
   prove(request: ClientRequest, caller: Caller): Caller | Failure {
     if (caller.login !== undefined) return { ...caller, user: caller.login.user }
-    if (caller.proof === undefined) return caller
-    const claims = this.#claimsOf(request, caller.proof)
+    return caller.proof === undefined ? caller : this.#proveSigned(request, caller, caller.proof)
+  }
+
+  #proveSigned(request: ClientRequest, caller: Caller, proof: string): Caller | Failure {
+    const claims = this.#claimsOf(request, proof)
     if (claims === undefined)
       return { code: 'PROOF_INVALID', message: 'the user has not signed this request as it is' }
     const { sub: user, jti, aud, ttl } = claims

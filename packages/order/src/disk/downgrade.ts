@@ -60,8 +60,10 @@ function legacyEntryBytes(bytes: Uint8Array): Uint8Array {
 }
 
 function legacyEntry(entry: Entry): Entry {
-  const changes = entry.changes.map(([key, value]): Change => [key, value && legacyValue(key, value)])
-  return changes.every(([, value], at) => value === entry.changes[at]?.[1]) ? entry : { ...entry, changes }
+  const { term, changes: given, members } = entry
+  const changes = given.map(([key, value]): Change => [key, value && legacyValue(key, value)])
+  const isSame = changes.every(([, value], at) => value === given[at]?.[1])
+  return isSame ? entry : { term, changes, ...(members && { members }) }
 }
 
 /** @param key of the state */

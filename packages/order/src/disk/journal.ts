@@ -9,7 +9,7 @@
 //   less than all of it is free   the disk `isFull`: leaders refuse what grows the data, and followers tell their leaders
 //   less than half                followers take only small entries
 //   the rest                      votes, deletions, sweeps and checkpoints
-import type { Span } from '@halley/model'
+import { listWithRoom, type Span } from '@halley/model'
 
 /**
  * Sets a key, or removes it with `null`. Keys are bytes, written as Latin-1 text so that they can be compared and used in maps. `new`
@@ -72,7 +72,7 @@ const SMALL_BYTES = 4 * 1024
 
 export class Journal {
   readonly disk: Disk
-  readonly #queue: Change[] = []
+  #queue: Change[] = []
   #waiting: { readonly ticket: Ticket; readonly then: () => void }[] = []
   #queued: Ticket = 0
   #taken: Ticket = 0
@@ -106,13 +106,18 @@ export class Journal {
     return ticket <= this.#durable
   }
 
+  /** Whether anything fits. */
+  get hasRoom(): boolean {
+    return this.disk.room?.() === undefined
+  }
+
   get isFull(): boolean {
     return this.#roomAbove(1) < 0
   }
 
   /** Whether there is room for these changes twice: in the log and in the state. */
   fits(changes: Iterable<Change>): boolean {
-    if (this.disk.room?.() === undefined) return true
+    if (this.hasRoom) return true
     const bytes = valueBytes(changes)
     return 2 * bytes <= this.#roomAbove(bytes <= SMALL_BYTES ? 1 / 4 : 1 / 2)
   }
@@ -135,23 +140,26 @@ export class Journal {
   /** The next batch to write, unless one is in flight or nothing is queued. */
   take(): Change[] | undefined {
     if (this.isWriting || this.#queue.length === 0) return undefined
-    let [count, bytes] = [0, 0]
-    for (const change of this.#queue) {
+    const queue = this.#queue
+    let count = 0
+    this.#takenBytes = 0
+    for (let bytes = 0; count < queue.length && count < BATCH_CHANGES && bytes < BATCH_BYTES; count++) {
+      const change = queue[count] as Change
       bytes += changeBytes(change)
-      if (++count === BATCH_CHANGES || bytes >= BATCH_BYTES) break
+      this.#takenBytes += change[1]?.length ?? 0
     }
     this.#taken += count
-    const batch = this.#queue.splice(0, count)
-    this.#takenBytes = valueBytes(batch)
-    return batch
+    this.#queue = queue.splice(count)
+    return queue
   }
 
   /** The batch in flight is durable. */
   written(): void {
     this.#durable = this.#taken
     this.#owedBytes -= this.#takenBytes
-    const due = this.#waiting.filter(({ ticket }) => this.isDurable(ticket))
-    this.#waiting = this.#waiting.filter(({ ticket }) => !this.isDurable(ticket))
-    for (const { then } of due) then()
+    const waiting = this.#waiting
+    this.#waiting = listWithRoom(waiting.length)
+    for (const one of waiting) if (!this.isDurable(one.ticket)) this.#waiting.push(one)
+    for (const { ticket, then } of waiting) if (this.isDurable(ticket)) then()
   }
 }

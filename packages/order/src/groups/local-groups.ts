@@ -31,6 +31,7 @@ import { type Checkpoint, HIGHEST_ADOPTED } from '../raft/messages.ts'
 import { Assignment } from './assignment.ts'
 import { Campaigns } from './campaigns.ts'
 import { Group, type SharedParts } from './group.ts'
+import { GroupQueue } from './group-queue.ts'
 
 export interface LocalGroupsInit extends SharedParts {
   readonly disk: Disk
@@ -77,9 +78,9 @@ export class LocalGroups {
   readonly #campaigns: Campaigns
   /** Groups whose elections wait for their turn. */
   readonly #queued = new Set<number>()
-  readonly #touched = new Set<number>()
-  /** Groups that were flushed while the disk was busy. Their new entries are sent when it takes its next batch. */
-  readonly #behindWrite = new Set<number>()
+  readonly #touched = new GroupQueue()
+  /** Groups whose leaders were flushed while the disk was busy. Their new entries are sent when it takes its next batch. */
+  readonly #behindWrite = new GroupQueue()
   /** The latest epoch that this node has begun in each group. A purge does not erase it, so a repeated `recover` begins none twice. */
   readonly #recovered = new Map<number, number>()
   #groupSet: GroupSet | undefined
@@ -198,25 +199,25 @@ export class LocalGroups {
 
   /** Has the groups send what is due. */
   flush(): void {
-    const { isWriting } = this.journal
-    if (!isWriting) for (const index of this.#behindWrite) this.#touched.add(index)
-    if (this.#touched.size === 0) return
-    for (const index of [...this.#touched]) {
-      const group = this.groupOf(index)
-      group?.flush()
-      const raft = group?.raft
-      if (raft?.leaderId !== undefined && !raft.log.configuration.members.isForming)
-        this.#campaigns.ended(index)
-      const earliest = this.#queued.has(index) ? this.#init.now() + QUEUE_MS : 0
-      const dueAt = Math.max(earliest, group?.deadline ?? Number.POSITIVE_INFINITY)
-      this.#dueAt[index] = dueAt
-      this.#tickAt = Math.min(this.#tickAt, dueAt)
-      if (this.#places.has(index) && !group?.raft.isQuiescent) this.#awake.add(index)
-      else this.#awake.delete(index)
-      this.#touched.delete(index)
-      if (isWriting) this.#behindWrite.add(index)
-      else this.#behindWrite.delete(index)
-    }
+    if (!this.journal.isWriting) this.#behindWrite.drain(this.#touch)
+    this.#touched.drain(this.#flushGroup)
+  }
+
+  readonly #touch = (index: number): void => this.#touched.add(index)
+
+  readonly #flushGroup = (index: number): void => {
+    const group = this.groupOf(index)
+    group?.flush()
+    const raft = group?.raft
+    if (raft?.leaderId !== undefined && !raft.log.configuration.members.isForming)
+      this.#campaigns.ended(index)
+    const earliest = this.#queued.has(index) ? this.#init.now() + QUEUE_MS : 0
+    const dueAt = Math.max(earliest, group?.deadline ?? Number.POSITIVE_INFINITY)
+    this.#dueAt[index] = dueAt
+    this.#tickAt = Math.min(this.#tickAt, dueAt)
+    if (this.#places.has(index) && !raft?.isQuiescent) this.#awake.add(index)
+    else this.#awake.delete(index)
+    if (this.journal.isWriting && raft?.leader !== undefined) this.#behindWrite.add(index)
   }
 
   /** A node has connected. */

@@ -1,5 +1,6 @@
 // The objects that a leader has used lately, decoded, so that a call need not read and decode its instance.
-import { type Key, LruMap, type Sibling, VALUE_BYTES } from '@halley/model'
+import { bareKey, type Key, LruMap, type Sibling, textKey, VALUE_BYTES } from '@halley/model'
+import { KEYS } from './format.ts'
 
 /** What the leaders of all groups keep together. Each keeps a few objects in any case. */
 const ALL_GROUPS_BYTES = 16 * 1024 * 1024
@@ -9,7 +10,9 @@ const FEW_OBJECTS = 64
 const OBJECT_BYTES = 1_024
 
 export class DecodedObjects {
-  readonly #objects = new LruMap<Key, { version: Sibling | undefined }>(Number.POSITIVE_INFINITY)
+  readonly #objects = new LruMap<Key, { readonly name: string; version: Sibling | undefined }>(
+    Number.POSITIVE_INFINITY
+  )
   readonly #maxBytes: number
   #bytes = 0
 
@@ -22,11 +25,16 @@ export class DecodedObjects {
     return this.#objects.get(key)
   }
 
+  /** The object's key in the state. The same string for each change is quick to look up. */
+  nameOf(key: Key): string {
+    return this.#objects.peek(key)?.name ?? nameOf(key)
+  }
+
   set(key: Key, version: Sibling | undefined): void {
     if ((version?.state.length ?? 0) > VALUE_BYTES) return this.delete(key)
     const known = this.#objects.get(key)
     this.#bytes += bytesOf(version) - (known === undefined ? 0 : bytesOf(known.version))
-    if (known === undefined) this.#objects.set(key, { version })
+    if (known === undefined) this.#objects.set(key, { name: nameOf(key), version })
     else known.version = version
     while (this.#bytes > this.#maxBytes && this.#objects.size > FEW_OBJECTS)
       this.#bytes -= bytesOf(this.#objects.shift()?.[1].version)
@@ -36,6 +44,10 @@ export class DecodedObjects {
     const known = this.#objects.take(key)
     if (known !== undefined) this.#bytes -= bytesOf(known.version)
   }
+}
+
+function nameOf(key: Key): string {
+  return KEYS.object + textKey(bareKey(key))
 }
 
 function bytesOf(version: Sibling | undefined): number {

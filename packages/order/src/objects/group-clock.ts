@@ -76,6 +76,7 @@ export class GroupClock {
   #gainedMs: Millis = 0
   #correctedAt: Millis = Number.NEGATIVE_INFINITY
   #correctedFor: Members | undefined
+  #updatedAt: Millis | undefined
 
   /** @param stored what the last entry has recorded */
   constructor(init: GroupClockInit, stored: { readonly time: Millis; readonly age: Millis }) {
@@ -104,9 +105,12 @@ export class GroupClock {
   #update(): void {
     const { leader, clocks, wall } = this.#init
     const now = this.#init.now()
+    // A batch reads the clock many times within one step.
+    if (now === this.#updatedAt && this.#doubt === undefined && leader.members === this.#correctedFor) return
+    this.#updatedAt = now
     const { voters, outgoing, isForming } = leader.members
     const own = voters.length === 1 && outgoing === undefined ? wall() : clocks.own()
-    // A batch reads the clock many times, and the samples are renewed only once a second.
+    // The samples are renewed only once a second.
     const isSteady = Math.abs(own - now - this.#ownOffset) <= 1 && this.#doubt === undefined
     const isCorrect =
       isSteady && leader.members === this.#correctedFor && now - this.#correctedAt < CORRECT_MS

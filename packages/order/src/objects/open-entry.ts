@@ -24,7 +24,8 @@ export interface Changed {
 }
 
 export class OpenEntry {
-  readonly instances = new Map<Key, Changed>()
+  /** Few enough to be searched, since their calls are limited. */
+  readonly instances = listWithRoom<Changed>(4)
   /** The indexes of the log that it takes. */
   length = 1
   /** Of other keys than the instances. */
@@ -41,15 +42,20 @@ export class OpenEntry {
 
   /** Whether the instance may change in this entry. */
   takes(key: Key): boolean {
-    return this.instances.size === 1 || !this.instances.has(key)
+    return this.instances.length === 1 || this.find(key) === undefined
+  }
+
+  find(key: Key): Changed | undefined {
+    for (const instance of this.instances) if (instance.key === key) return instance
+    return undefined
   }
 
   write(key: Key, before: Sibling | undefined, after: Sibling, changes: readonly Change[]): void {
-    const known = this.instances.get(key)
+    const known = this.find(key)
     if (known !== undefined) {
       known.after = after
       this.length++
-    } else if (this.instances.set(key, { key, before, after }).size > 1) this.#bytes += after.state.length
+    } else if (this.instances.push({ key, before, after }) > 1) this.#bytes += after.state.length
     for (const change of changes) {
       this.changes ??= new Map()
       this.changes.set(change[0], change[1])

@@ -18,7 +18,9 @@ import {
   type Failure,
   idReused,
   isTemporary,
+  listWithRoom,
   type Millis,
+  type Mutable,
   memoize,
   NOT_THE_HANDLERS_FAULT,
   type Numbered,
@@ -42,13 +44,16 @@ export interface IdentifiedRequest {
   readonly request: ClientRequest
   readonly caller: Caller
   readonly attempt: Attempt
-  /** The names under which it is known. */
+  /** The names under which it is known while it is in progress. */
   readonly names: readonly string[]
-  /** The name of its predecessor, if it names one. */
+  /** That of its predecessor, if it names one. */
   readonly after: string | undefined
   /** Its place in a session. `session` includes the user and the scope. */
   readonly numbered: Numbered | undefined
 }
+
+/** An entry with a few calls has about this many. */
+const USUAL_CHANGES = 8
 
 /** Receipts that one entry removes. */
 const SWEEP_BATCH = 1_000
@@ -74,19 +79,23 @@ export const NO_ROOM: Failure = {
 export function identify(request: ClientRequest, caller: Caller, attempt: Attempt): IdentifiedRequest {
   // Anybody may replay a signed write, with any id. Only a receipt under the id in its proof stops that.
   const numbered = caller.request === undefined ? numberedOf(caller, attempt.scope, attempt.id) : undefined
-  const names = namesOfAttempt(caller, attempt)
-  return { request, caller, attempt, names, after: nameOfPredecessor(caller, attempt), numbered }
+  // Nobody else can guess the session in an id that the client's node has made, so that id is name enough.
+  const isOwn = numbered !== undefined && attempt.scope === caller.id
+  const names = isOwn ? [attempt.id] : namesOfAttempt(caller, attempt)
+  const after = isOwn ? attempt.after : nameOfPredecessor(caller, attempt)
+  return { request, caller, attempt, names, after, numbered }
 }
 
 /** A session belongs to one user and scope, as an id does. A node's own session has the node as its scope, and serves all its users. */
 function numberedOf({ id: origin, user = '' }: Caller, scope: string, id: string): Numbered | undefined {
-  const numbered = parseNumbered(id)
+  const numbered: Mutable<Numbered> | undefined = parseNumbered(id)
   if (numbered === undefined) return undefined
   const owner = scope === origin ? '' : user
   const last = lastOwner(numbered.session)
   if (last.name === '' || last.scope !== scope || last.user !== owner)
     Object.assign(last, { scope, user: owner, name: `${numbered.session}\n${scope}\n${owner}` })
-  return { session: last.name, number: numbered.number, mark: numbered.mark }
+  numbered.session = last.name
+  return numbered
 }
 
 /** The name that a session had last. The same string for each request is quick to look up. */
@@ -155,7 +164,7 @@ export class Receipts {
     if (after === undefined) return true
     const numbered = numberedOf(caller, attempt.scope, attempt.after as string)
     if (numbered !== undefined && this.#sessions.get(numbered.session).has(numbered.number)) return true
-    return this.#read(after) !== undefined
+    return this.#read(nameOfPredecessor(caller, attempt) as string) !== undefined
   }
 
   /**
@@ -188,12 +197,14 @@ export class Receipts {
   }
 
   #recordReceipt(
-    { request, caller, attempt, names }: IdentifiedRequest,
+    { request, caller, attempt }: IdentifiedRequest,
     answer: Answer,
     isForced: boolean
   ): boolean {
     const receipt = RECEIPT.encode({ digest: digestOfRequest(request, attempt), ...answer })
-    const changes = names.map((name): Change => [this.#keyOf(hashedName(name), this.#generation), receipt])
+    const changes = namesOfAttempt(caller, attempt).map(
+      (name): Change => [this.#keyOf(hashedName(name), this.#generation), receipt]
+    )
     if (!this.#room.take(caller.address, changes, isForced)) return false
     for (const [key, value] of changes) this.#recorded.set(key, value)
     return true
@@ -201,7 +212,7 @@ export class Receipts {
 
   /** The changes that store what was recorded since the last call. They have to be appended at once. */
   changes(): Change[] {
-    const changes: Change[] = this.#recorded.size === 0 ? [] : [...this.#recorded]
+    const changes: Change[] = this.#recorded.size === 0 ? listWithRoom(USUAL_CHANGES) : [...this.#recorded]
     if (changes.length > 0) this.#recorded.clear()
     this.#sessions.close(changes)
     if (changes.length > 0) changes.push(...this.#room.changes())
@@ -235,8 +246,8 @@ export class Receipts {
     this.#sessions.enter(this.#generation)
   }
 
-  #findReceipt({ request, caller, attempt, names }: IdentifiedRequest): ClientResponse | undefined {
-    for (const name of names) {
+  #findReceipt({ request, caller, attempt }: IdentifiedRequest): ClientResponse | undefined {
+    for (const name of namesOfAttempt(caller, attempt)) {
       const bytes = this.#read(name)
       if (bytes === undefined) continue
       const receipt = RECEIPT.decode(bytes)

@@ -11,6 +11,7 @@ import type {
   ReadObject,
   Sending
 } from '@halley/model'
+import { NO_ITEMS } from '@halley/model'
 import type { Damaged } from '../disk/layout.ts'
 import type { Claim } from '../indexes/claims.ts'
 import type { OutboxEvent } from '../outbox/parts.ts'
@@ -71,9 +72,9 @@ export class Run implements OrderedEvent, Reading {
   outboxEvent: OutboxEvent | undefined
   /** For the event of a connection that leaves. It gets no response if the event is discarded. */
   ended: ((response?: ClientResponse) => void) | undefined
-  readonly actions: (() => void)[] = []
+  actions: readonly (() => void)[] = NO_ITEMS
   /** Later attempts at the same request, and its successors. */
-  readonly waiting: (() => void)[] = []
+  waiting: readonly (() => void)[] = NO_ITEMS
   /** An earlier attempt was answered without an effect, so this one must have none. */
   isRerun = false
   /** It is in its object's mailbox, or beyond. */
@@ -107,7 +108,12 @@ export class Run implements OrderedEvent, Reading {
   }
 
   afterwards(action: () => void): void {
-    this.actions.push(action)
+    this.actions = this.actions.concat(action)
+  }
+
+  /** Calls `next` when the event has ended. */
+  whenEnded(next: () => void): void {
+    this.waiting = this.waiting.concat(next)
   }
 
   isBatchSound(): boolean {

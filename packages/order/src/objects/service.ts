@@ -161,7 +161,7 @@ export class Service {
       begin: (outboxEvent) => {
         const run = new Run(this.#steps, outboxEvent.request, outboxEvent.caller)
         run.outboxEvent = outboxEvent
-        run.waiting.push(outboxEvent.ended)
+        run.whenEnded(outboxEvent.ended)
         this.#begin(run)
       }
     }
@@ -346,13 +346,13 @@ export class Service {
       return this.#answer(requester, failed(REPEATED))
     for (const name of identified.names) this.#byName.set(name, run)
     if (predecessor === undefined || isAheadOf(predecessor, request)) this.#beginIdentified(run, identified)
-    else predecessor.waiting.push(this.#beginIdentified.bind(this, run, identified))
+    else predecessor.whenEnded(this.#beginIdentified.bind(this, run, identified))
   }
 
   /** An earlier attempt at the request is in progress. */
   #admitAfter(earlier: Run, requester: Requester, request: ClientRequest, caller: Caller): void {
     if (earlier.waiting.length >= WAITING_ATTEMPTS) return this.#answer(requester, failed(REPEATED))
-    earlier.waiting.push(() => {
+    earlier.whenEnded(() => {
       // If this attempt waited for the claim as well, its client would time out without learning that nothing was done.
       if (earlier.claim?.failure?.code === 'BUSY') this.#fail(requester, earlier.claim.failure)
       else this.#admit(requester, request, caller)
@@ -505,7 +505,7 @@ export class Service {
     const room = eventRoom(this.#init.leader.members)
     if (isWithin(size, room)) return undefined
     run.draft = run.sent = run.room = undefined
-    run.actions.length = 0
+    run.actions = NO_ITEMS
     const unit = size.bytes > room.bytes ? 'bytes' : 'changes'
     const [used, allowed] = [size[unit], room[unit]]
     const message = `the state, the rows, the sends and the result of the event take ${used} ${unit} together; ${allowed} are allowed. Nothing was changed`
@@ -547,7 +547,8 @@ export class Service {
     if (failure !== undefined) return failure
     run.draft = draft
     run.indexed = checked.size
-    return { record: this.#store.recordOf(version), dots: [version.dot] }
+    // The answer to a call takes nothing from the new record but its dot.
+    return { record: request.op === 'call' ? base : this.#store.recordOf(version), dots: [version.dot] }
   }
 
   #stagedFor(key: Key, restored: Sibling): Draft['staged'] | Failure {
@@ -607,7 +608,7 @@ export class Service {
   }
 
   #conclude(run: Run, response: ClientResponse | undefined): void {
-    const { request, requester, identified, isRerun, draft, actions, outboxEvent, sent } = run
+    const { request, requester, identified, isRerun, draft, outboxEvent, sent } = run
     if (sent && identified && response) {
       const receipt = ANSWER.encode({ response, capability: identified.caller.capability })
       const failure = this.#discardIfTooLarge(run, identified.names.length * receipt.length)
@@ -615,8 +616,8 @@ export class Service {
     }
     const { leader, counts, log } = this.#init
     const { room } = run
-    if (room !== undefined) actions.push(this.rooms.committed.bind(this.rooms, room))
-    const hasEffect = draft !== undefined || sent !== undefined || actions.length > 0
+    if (room !== undefined) run.afterwards(this.rooms.committed.bind(this.rooms, room))
+    const hasEffect = draft !== undefined || sent !== undefined || run.actions.length > 0
     if (isRerun && hasEffect) return this.#fail(requester, OUTCOME_UNKNOWN)
     const isRecorded =
       identified && response && !isRerun ? this.#receipts.record(identified, response, hasEffect) : false
@@ -625,7 +626,7 @@ export class Service {
       return this.#fail(requester, NO_ROOM)
     }
     const added = sent && this.#outbox.add(sent.key, sent.born, sent.sending, log.last.index + 1)
-    if (added !== undefined) actions.push(added.committed)
+    if (added !== undefined) run.afterwards(added.committed)
     const release = this.#release.bind(this, run, response, isRerun || isRecorded)
     if (this.#mayJoin(run) && (draft !== undefined || this.#store.isOpen)) {
       if (requester !== undefined) requester.isLogged = draft !== undefined || isRecorded

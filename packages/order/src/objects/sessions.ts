@@ -11,15 +11,7 @@
 // belong to a generation, and expire with it like receipts.
 //
 // A session that outgrows its slots continues with ordinary receipts. A page without answers records that, and is never replaced.
-import {
-  type Caller,
-  LruMap,
-  listWithRoom,
-  NO_ITEMS,
-  type Numbered,
-  type Source,
-  sourceOf
-} from '@halley/model'
+import { type Caller, empty, LruMap, listWithRoom, type Numbered, type Source, sourceOf } from '@halley/model'
 import { type Change, numberKey } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
 import { hashedName, KEYS, PAGE } from './format.ts'
@@ -48,7 +40,7 @@ interface Page {
   highest: number
   bytes: number
   /** Who has been charged for the bytes. Empty for a page of an earlier leader. */
-  charges: readonly [Source, number][]
+  readonly charges: [Source, number][]
 }
 
 class Session {
@@ -68,8 +60,9 @@ class Session {
   #bytes = 0
   /** Whether the current generation has the page without answers. */
   #isOutgrown = false
-  /** The page of the next entry. */
-  #open: { readonly page: Page; readonly answers: (readonly [number, Uint8Array])[] } | undefined
+  /** The page of the next entry, and its answers. */
+  #open: Page | undefined
+  readonly #answers: (readonly [number, Uint8Array])[] = []
 
   constructor(view: Readable, name: string, generation: number) {
     const hash = hashedName(name)
@@ -92,7 +85,7 @@ class Session {
   answer(number: number): Uint8Array | undefined {
     const page = this.#pageOf.get(number)
     if (page === undefined) return undefined
-    const { answers } = page === this.#open?.page ? this.#open : PAGE.decode(this.#view.read(page.key))
+    const answers = page === this.#open ? this.#answers : PAGE.decode(this.#view.read(page.key)).answers
     for (const [one, answer] of answers) if (one === number) return answer
     return undefined
   }
@@ -107,7 +100,7 @@ class Session {
   ): 'added' | 'outgrown' | 'refused' {
     this.#advance(mark)
     const replaced = this.#open === undefined ? this.#free.at(-1) : undefined
-    const key = this.#open?.page.key ?? replaced?.key ?? this.#prefix + slotKey(this.#slots)
+    const key = this.#open?.key ?? replaced?.key ?? this.#prefix + slotKey(this.#slots)
     const bytes = NUMBER_BYTES + answer.length + (this.#open === undefined ? emptyBytes(key) : 0)
     const growth = bytes - (replaced?.bytes ?? 0)
     const hasSlot = this.#open !== undefined || replaced !== undefined || this.#slots < SESSION_SLOTS
@@ -116,20 +109,19 @@ class Session {
     if (this.#open === undefined) {
       if (replaced === undefined) this.#slots++
       else room.release((this.#free.pop() as Page).bytes, replaced.charges)
-      this.#open = {
-        page: { key, isReusable: true, numbers: listWithRoom(4), highest: 0, bytes: 0, charges: NO_ITEMS },
-        answers: listWithRoom(4)
-      }
+      this.#open = replaced ?? newPage(key, true, 0)
+      this.#open.highest = this.#open.bytes = 0
+      empty(this.#open.charges)
     }
-    const { page, answers } = this.#open
+    const page = this.#open
     const source = sourceOf(address)
     room.charge(source, bytes)
     this.#bytes += growth
     page.bytes += bytes
     const last = page.charges.at(-1)
     if (last?.[0] === source) last[1] += bytes
-    else page.charges = last === undefined ? [[source, bytes]] : [...page.charges, [source, bytes]]
-    answers.push([number, answer])
+    else page.charges.push([source, bytes])
+    this.#answers.push([number, answer])
     this.#index(page, number)
     return 'added'
   }
@@ -143,11 +135,13 @@ class Session {
 
   /** The change that stores the page of the next entry. */
   close(): Change | undefined {
-    if (this.#open === undefined) return undefined
-    const { page, answers } = this.#open
+    const page = this.#open
+    if (page === undefined) return undefined
+    const bytes = PAGE.encode({ mark: this.mark, answers: this.#answers })
+    empty(this.#answers)
     this.#open = undefined
     this.#needed.push(page)
-    return [page.key, PAGE.encode({ mark: this.mark, answers })]
+    return [page.key, bytes]
   }
 
   #advance(mark: number): void {
@@ -155,7 +149,7 @@ class Session {
     while ((this.#needed[0]?.highest ?? Number.POSITIVE_INFINITY) < this.mark) {
       const page = this.#needed.shift() as Page
       for (const number of page.numbers) this.#pageOf.delete(number)
-      page.numbers.length = 0
+      empty(page.numbers)
       if (page.isReusable) this.#free.push(page)
     }
   }
@@ -177,10 +171,7 @@ class Session {
         return slot
       }
       try {
-        this.#loadPage(
-          { key, isReusable, numbers: [], highest: 0, bytes: emptyBytes(key), charges: [] },
-          value
-        )
+        this.#loadPage(newPage(key, isReusable, emptyBytes(key)), value)
       } catch (error) {
         if (!(error instanceof Damaged)) throw error
         this.damage = error
@@ -260,13 +251,14 @@ export class Sessions {
 
   /** Adds the pages of the next entry to its changes. */
   close(changes: Change[]): void {
-    for (let cached = this.#changing.shift(); cached !== undefined; cached = this.#changing.shift()) {
+    for (const cached of this.#changing) {
       const change = cached.session.close()
       if (change !== undefined) changes.push(change)
       this.#items += cached.session.items - cached.items
       cached.items = cached.session.items
       cached.isChanging = false
     }
+    empty(this.#changing)
     this.#evict()
   }
 
@@ -274,6 +266,10 @@ export class Sessions {
     while (this.#items > this.#maxItems && this.#cached.size > 1)
       this.#items -= this.#cached.shift()?.[1].items ?? 0
   }
+}
+
+function newPage(key: string, isReusable: boolean, bytes: number): Page {
+  return { key, isReusable, numbers: listWithRoom(4), highest: 0, bytes, charges: listWithRoom(1) }
 }
 
 function slotKey(slot: number): string {

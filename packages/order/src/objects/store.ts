@@ -139,7 +139,7 @@ export class Store {
 
   /** The same without removing anything. */
   peek(key: Key): Sibling | undefined {
-    return this.#open?.instances.get(key)?.after ?? versionIn(this.view, textKey(bareKey(key)))
+    return this.#open?.find(key)?.after ?? versionIn(this.view, textKey(bareKey(key)))
   }
 
   /** Whether the object that has this life is still there. */
@@ -193,7 +193,7 @@ export class Store {
    */
   next(content: Content, joining?: Key): Sibling {
     if (joining !== undefined && this.#open?.takes(joining) === false) this.seal()
-    const isShared = joining !== undefined && this.#open?.instances.has(joining) === false
+    const isShared = joining !== undefined && this.#open !== undefined && !this.#open.find(joining)
     const position = this.#positions.of(this.#lastIndex + (isShared ? 0 : 1))
     const dot = { actor: this.#init.actor, counter: revisionAt(position, content.kind === 'value') }
     return versionOf(content, dot)
@@ -226,23 +226,28 @@ export class Store {
    * @param draft if the view does not have its changes yet
    */
   #append(changes: Change[], objects: readonly Draft[], draft?: Draft): void {
-    const { leader, log, index, preserve, changing, changed } = this.#init
+    const { leader, log, index, preserve, changing } = this.#init
     changes.unshift([KEYS.clocks, CLOCKS.encode({ time: this.time, age: this.age })])
     const anchor = this.#positions.change(log.last.index + 1)
     if (anchor !== undefined) changes.splice(1, 0, anchor)
-    for (const object of objects) index(changes, object)
+    for (let at = 0; at < objects.length; at++) index(changes, objects[at] as Draft)
     if (this.#uncounted !== 0) {
       const growth = this.#uncounted + ((draft && this.#growthOf(draft).get(KEYS.usage)) ?? 0)
       const bytes = countOf(this.view.read(KEYS.usage)) + growth
       changes.push([KEYS.usage, bytes > 0 ? BYTES.encode(bytes) : null])
       this.#uncounted = 0
     }
-    for (const saved of preserve(changes)) changes.push(saved)
+    const saved = preserve(changes)
+    if (saved.length > 0) for (const change of saved) changes.push(change)
     if (draft?.after && draft.attached) changing(draft.after, draft.attached)
     this.view.add(leader.append(changes), changes)
-    for (const { key, after } of objects) this.#cache.set(key, after)
-    for (const { key, after } of objects) changed(key, wakeTime(after))
+    objects.forEach(this.#remember)
+    objects.forEach(this.#announce)
   }
+
+  readonly #remember = ({ key, after }: Draft): void => this.#cache.set(key, after)
+
+  readonly #announce = ({ key, after }: Draft): void => this.#init.changed(key, wakeTime(after))
 
   /** The size of an entry after the draft is added to it, without indexes and snapshots. */
   sizeWith(draft: Draft | undefined, before: EntrySize): EntrySize {
@@ -278,18 +283,24 @@ export class Store {
 
   /** Appends the open entry, if there is one. Until then, the view lacks its objects. */
   seal(): void {
-    const open = this.#open
-    if (open === undefined) return
+    if (this.#open !== undefined) this.#seal(this.#open)
+  }
+
+  #seal(open: OpenEntry): void {
     const { leader, recorded } = this.#init
     const { held } = open
     this.#open = undefined
     for (let empty = 1; empty < open.length; empty++) leader.append(NO_ITEMS)
     const changes = recorded()
-    for (const change of open.changes ?? NO_ITEMS) changes.push(change)
-    const instances = [...open.instances.values()]
-    for (const { key, after } of instances) changes.push(this.#objectChange(key, after))
+    if (open.changes !== undefined) for (const change of open.changes) changes.push(change)
+    const { instances } = open
+    // V8 seldom optimizes this well enough for `for … of` to allocate nothing.
+    for (let at = 0; at < instances.length; at++) {
+      const { key, after } = instances[at] as Draft
+      changes.push(this.#objectChange(key, after))
+    }
     this.#append(changes, instances)
-    for (const release of held) leader.afterCommit(release)
+    for (let at = 0; at < held.length; at++) leader.afterCommit(held[at] as () => void)
   }
 
   /**
@@ -302,7 +313,7 @@ export class Store {
     const growths =
       indexBytes === 0 ? own : new Map(own).set(KEYS.usage, (own.get(KEYS.usage) ?? 0) + indexBytes)
     const freed = replaced && this.#growthOf({ key: draft.key, before: replaced, after: undefined })
-    if (draft.after !== undefined) {
+    if (draft.after !== undefined && !this.#init.leader.haveAllRoom) {
       const failure = this.#init.diskFailure(
         [['', draft.after.state], ...this.#attachingOf(draft).changes],
         (growths.get(KEYS.usage) ?? 0) < 0
@@ -409,7 +420,7 @@ export class Store {
   }
 
   #stored(key: Key): Sibling | undefined {
-    const changed = this.#open?.instances.get(key)
+    const changed = this.#open?.find(key)
     if (changed !== undefined) return changed.after
     const cached = this.#cache.get(key)
     if (cached !== undefined) return cached.version
@@ -428,7 +439,7 @@ export class Store {
   }
 
   #objectChange(key: Key, after: Sibling | undefined): Change {
-    const name = KEYS.object + textKey(bareKey(key))
+    const name = this.#cache.nameOf(key)
     if (after === undefined) return [name, null]
     return [name, OBJECT.encode({ codeId: after.code && this.#codes.idOf(after.code), version: after })]
   }

@@ -35,7 +35,6 @@ import {
   nodeOf
 } from '../raft/members.ts'
 import { LISTEN_MS } from '../rooms/messages.ts'
-import type { OwnId } from './own-ids.ts'
 
 export interface RouterInit {
   readonly self: NodeId
@@ -53,16 +52,19 @@ export interface RouterInit {
 
 export type Outcome = Exclude<Result, { readonly kind: 'elsewhere' }> | Failure
 
+/** Waits for the answer to a query. */
+export interface Asker {
+  answered(outcome: Outcome): void
+}
+
 /** A query that waits for its answer. */
-interface Pending {
+export interface Pending {
   readonly number: number
   readonly query: Query
   /** The key of an object in the group, or the group's number. */
   readonly where: Key | number
   readonly since: Millis
-  readonly done: (outcome: Outcome) => void
-  /** The id that this node has given the request, if any. */
-  readonly own: OwnId | undefined
+  readonly asker: Asker
   route: Route
   /** Each sending has an id of its own. */
   ids: readonly number[]
@@ -136,7 +138,12 @@ export class Router {
   }
 
   /** Returns a function that cancels the query. `done` is not called then. */
-  ask(query: Query, where: Pending['where'], done: Pending['done'], own?: OwnId): () => void {
+  ask(query: Query, where: Pending['where'], done: Asker['answered']): () => void {
+    return this.cancel.bind(this, this.begin(query, where, { answered: done }))
+  }
+
+  /** Like `ask`, but it allocates no function. */
+  begin(query: Query, where: Pending['where'], asker: Asker): Pending {
     const { groupSet, now } = this.#init
     // Until the group set is known, all queries wait at the first group.
     const route = this.#route(groupAt(where, groupSet()?.groups ?? 1))
@@ -145,8 +152,7 @@ export class Router {
       query,
       where,
       since: now(),
-      done,
-      own,
+      asker,
       route,
       ids: NO_ITEMS,
       inDoubt: 0,
@@ -156,7 +162,7 @@ export class Router {
     route.pending.set(pending.number, pending)
     this.#send(pending)
     this.#checkBy(route.via === undefined ? route.findAt : now() + (isLongPoll(query) ? IDLE_MS : SILENCE_MS))
-    return this.#remove.bind(this, pending)
+    return pending
   }
 
   /** The group set is known now. */
@@ -461,13 +467,12 @@ export class Router {
   }
 
   #end(pending: Pending, outcome: Outcome): void {
-    this.#remove(pending)
-    pending.done(outcome)
+    this.cancel(pending)
+    pending.asker.answered(outcome)
   }
 
-  #remove(pending: Pending): void {
+  cancel(pending: Pending): void {
     pending.route.pending.delete(pending.number)
-    pending.own?.finish()
     for (const id of pending.ids) this.#byId.delete(id)
   }
 
@@ -501,6 +506,13 @@ export class Router {
     }
     return route
   }
+}
+
+/** For an outcome that is not the expected result. */
+export function failureOf(outcome: Outcome): Failure {
+  if ('code' in outcome) return outcome
+  if (outcome.kind === 'response' && !outcome.response.ok) return outcome.response.failure
+  return { code: 'TIMEOUT', message: `the leader gave the answer to another question (${outcome.kind})` }
 }
 
 const ALONE: Failure = {

@@ -1,5 +1,5 @@
 // The entries of a Raft log, and their bytes. Every write takes this way, so the writer and the reader of an entry are written by hand.
-import { KEY_BYTES, LARGE_RECORD_BYTES, Writer } from '@halley/model'
+import { KEY_BYTES, LARGE_RECORD_BYTES, NO_ITEMS, Reader, WireError, Writer } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { type Codec, checked, latin1, orUndefined, whole } from '../wire/codec.ts'
 import { READ_CHANGES } from './entry-size.ts'
@@ -25,11 +25,13 @@ export const COUNTER = whole(0, HIGHEST)
 /** Longest key of the state: an object's key, and what objects/format.ts puts in front of it. */
 const STATE_KEY_BYTES = KEY_BYTES + 64
 
+const OUTSIDE = 'the key is outside the state'
+
 /** A key of the state, or the empty text that comes before all keys. */
 export const STATE_BOUND = checked(
   latin1(STATE_KEY_BYTES),
   (key) => key === '' || key.charCodeAt(0) < 0x80,
-  'the key is outside the state'
+  OUTSIDE
 )
 
 export const STATE_KEY = checked(STATE_BOUND, (key) => key !== '', 'the key is empty')
@@ -38,84 +40,135 @@ const NEW_MEMBERS = orUndefined(MEMBERS)
 
 const NO_BYTES = new Uint8Array(0)
 
-/** As a base class, this has its subclass add private fields to the entry. That takes a tenth of the time of defining a hidden property. */
-function itself(entry: Entry): Entry {
-  return entry
-}
+/**
+ * An entry with its bytes. It is encoded once, by its leader, and each member stores and sends these bytes. A follower leaves the changes
+ * encoded, since a checkpoint needs only the last value of each key.
+ */
+class EncodedEntry implements Entry {
+  readonly term: number
+  readonly bytes: Uint8Array
+  readonly #changes: readonly Change[] | undefined
 
-/** An entry is encoded once, by its leader. Each member stores and sends these bytes. A copy of an entry does not inherit them. */
-class Encoded extends (itself as unknown as new (entry: Entry) => object) {
-  readonly #bytes: Uint8Array
-
-  constructor(entry: Entry, bytes: Uint8Array) {
-    super(entry)
-    this.#bytes = bytes
+  constructor(term: number, bytes: Uint8Array, changes?: readonly Change[]) {
+    this.term = term
+    this.bytes = bytes
+    this.#changes = changes
   }
 
-  static bytesOf(entry: Entry): Uint8Array | undefined {
-    return #bytes in entry ? entry.#bytes : undefined
+  /** At a follower, each use decodes them. */
+  get changes(): readonly Change[] {
+    return this.#changes ?? changesIn(this.bytes)
+  }
+
+  get isDecoded(): boolean {
+    return this.#changes !== undefined
   }
 }
 
-function withBytes(entry: Entry, bytes: Uint8Array): Entry {
-  return new Encoded(entry, bytes) as object as Entry
+/** A new entry of a leader. */
+export function entryOf(term: number, changes: readonly Change[], members?: Members): Entry {
+  if (members !== undefined) return { term, changes, members }
+  return changes.length === 0 ? emptyEntry(term) : new EncodedEntry(term, encode(term, changes), changes)
+}
+
+let lastEmpty = new EncodedEntry(-1, NO_BYTES, NO_ITEMS)
+
+/** Entries without changes come in long runs, which share one object. */
+function emptyEntry(term: number): Entry {
+  if (lastEmpty.term !== term) lastEmpty = new EncodedEntry(term, encode(term, NO_ITEMS).slice(), NO_ITEMS)
+  return lastEmpty
+}
+
+export function entryBytes(entry: Entry): Uint8Array {
+  return entry instanceof EncodedEntry ? entry.bytes : encode(entry.term, entry.changes, entry.members)
 }
 
 const entryWriter = new Writer()
 
 /** term · changes, each: key · value, which is empty for a removal · optional members */
-export function entryBytes(entry: Entry): Uint8Array {
-  const known = Encoded.bytesOf(entry)
-  if (known !== undefined) return known
-  entryWriter.begin().varint(entry.term)
-  entryWriter.varint(entry.changes.length)
-  for (const change of entry.changes) {
+function encode(term: number, changes: readonly Change[], members?: Members): Uint8Array {
+  entryWriter.begin().varint(term)
+  entryWriter.varint(changes.length)
+  for (let at = 0; at < changes.length; at++) {
+    const change = changes[at] as Change
     entryWriter.latin1(change[0])
     entryWriter.bytes(change[1] ?? NO_BYTES)
   }
-  NEW_MEMBERS.write(entryWriter, entry.members)
-  const bytes = entryWriter.transient()
-  withBytes(entry, bytes)
-  return bytes
+  NEW_MEMBERS.write(entryWriter, members)
+  return entryWriter.transient()
 }
-
-let lastEmpty: Entry = { term: 0, changes: [] }
-
-/** Entries without changes come in long runs, which share one object. */
-export function emptyEntry(term: number): Entry {
-  if (lastEmpty.term !== term) lastEmpty = { term, changes: [] }
-  return lastEmpty
-}
-
-/** For each change of the entry that is being read: its key, the length of its value, and where that ends. */
-const places: (string | number)[] = []
-const KEPT_PLACES = 1_024
 
 export const LOG_ENTRY: Codec<Entry> = {
   write: (to, entry) => to.raw(entryBytes(entry)),
-  /** The values are views of one copy of the entry's bytes. */
   read(from) {
     const start = from.at
     const term = COUNTER.read(from, 'term')
-    let found = 0
-    for (let left = from.varint('changes', 0, READ_CHANGES); left > 0; left--) {
-      const key = STATE_KEY.read(from, 'the key')
-      const length = from.varint('the value', 0, LARGE_RECORD_BYTES)
-      from.skip(length)
-      places[found++] = key
-      places[found++] = length
-      places[found++] = from.at - start
+    const count = from.varint('changes', 0, READ_CHANGES)
+    for (let left = count; left > 0; left--) {
+      const keyBytes = from.varint('the length of the key', 1, STATE_KEY_BYTES)
+      if (from.byte() >= 0x80) throw new WireError(OUTSIDE)
+      from.skip(keyBytes - 1)
+      from.skip(from.varint('the value', 0, LARGE_RECORD_BYTES))
     }
     const members = NEW_MEMBERS.read(from, 'members')
-    if (found === 0 && members === undefined) return emptyEntry(term)
-    const bytes = from.copySince(start)
-    const changes = new Array<Change>(found / 3)
-    for (let at = 0; at < found; at += 3) {
-      const length = places[at + 1] as number
-      const end = places[at + 2] as number
-      changes[at / 3] = [places[at] as string, length === 0 ? null : bytes.subarray(end - length, end)]
+    if (count === 0 && members === undefined) return emptyEntry(term)
+    const entry = new EncodedEntry(term, from.copySince(start))
+    return members === undefined ? entry : { term, changes: entry.changes, members }
+  }
+}
+
+/** @param bytes of an entry that has been checked @param visit gets the place of each value */
+function visitChanges(bytes: Uint8Array, visit: (key: string, start: number, end: number) => void): void {
+  const from = new Reader(bytes)
+  from.varint('term')
+  for (let left = from.varint('changes'); left > 0; left--) {
+    const key = from.latin1('the key', STATE_KEY_BYTES)
+    const length = from.varint('the value')
+    from.skip(length)
+    visit(key, from.at - length, from.at)
+  }
+}
+
+function changesIn(bytes: Uint8Array): Change[] {
+  const changes: Change[] = []
+  visitChanges(bytes, (key, start, end) => changes.push([key, valueIn(bytes, start, end)]))
+  return changes
+}
+
+function valueIn(bytes: Uint8Array, start: number, end: number): Uint8Array | null {
+  return start === end ? null : bytes.subarray(start, end)
+}
+
+/** The last value of each key in a run of entries, which are added from the last to the first. Overwritten values are not decoded. */
+export class LastValues {
+  readonly values = new Map<string, Uint8Array | null>()
+  /** The key, start and end of each change of the current entry. */
+  readonly #places: (string | number)[] = []
+  #found = 0
+
+  addEarlier(entry: Entry): void {
+    if (entry instanceof EncodedEntry && !entry.isDecoded) return this.#addEncoded(entry.bytes)
+    const { changes } = entry
+    for (let at = changes.length - 1; at >= 0; at--) {
+      const change = changes[at] as Change
+      if (!this.values.has(change[0])) this.values.set(change[0], change[1])
     }
-    if (found > KEPT_PLACES) places.length = 0
-    return withBytes(members === undefined ? { term, changes } : { term, changes, members }, bytes)
+  }
+
+  #addEncoded(bytes: Uint8Array): void {
+    const places = this.#places
+    this.#found = 0
+    visitChanges(bytes, this.#note)
+    for (let at = this.#found - 3; at >= 0; at -= 3) {
+      const key = places[at] as string
+      if (!this.values.has(key))
+        this.values.set(key, valueIn(bytes, places[at + 1] as number, places[at + 2] as number))
+    }
+  }
+
+  readonly #note = (key: string, start: number, end: number): void => {
+    this.#places[this.#found++] = key
+    this.#places[this.#found++] = start
+    this.#places[this.#found++] = end
   }
 }

@@ -16,7 +16,7 @@
 // (as in CockroachDB). It quiesces once all followers have answered a heartbeat that says so. Any request unquiesces it.
 import { listWithRoom, type Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
-import { type Entry, emptyEntry } from './entries.ts'
+import { type Entry, entryOf } from './entries.ts'
 import type { Log } from './log.ts'
 import { allVoters, isMajority, isVoter, type MemberId, type Members, reachedByMajority } from './members.ts'
 import { type Checkpoint, FULL, type MessageOf, type Pace, type RaftMessage } from './messages.ts'
@@ -201,6 +201,11 @@ export class Leader {
     return !hasFullDisk(follower) && !(this.#init.journal.isFull && this.#isSilent(follower.heardAt))
   }
 
+  /** Whether no member's disk is short of room, which is the usual case. */
+  get haveAllRoom(): boolean {
+    return this.#init.journal.hasRoom && this.#all(hasFreeDisk)
+  }
+
   /** Whether this member, and enough others for a majority, have room for these changes. */
   hasRoomFor(changes: readonly Change[]): boolean {
     const { journal } = this.#init
@@ -260,9 +265,7 @@ export class Leader {
   append(changes: readonly Change[], members?: Members): number {
     this.seal()
     this.unquiesce()
-    const { term } = this
-    const plain = changes.length === 0 ? emptyEntry(term) : { term, changes }
-    const entry = members === undefined ? plain : { term, changes, members }
+    const entry = entryOf(this.term, changes, members)
     this.#log.append(entry)
     const { index } = this.#log.last
     if (this.#log.isOversized(index, entry) && allVoters(this.members).length > 1)

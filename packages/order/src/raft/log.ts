@@ -13,7 +13,7 @@
 import { listWithRoom, type Span, under } from '@halley/model'
 import { changeBytes, type Journal, keyNumber, numberKey, type Pair, type Ticket } from '../disk/journal.ts'
 import { Damaged, ENTRY, type GroupKeys, LOG_START, unlessDamaged } from '../disk/layout.ts'
-import { type Entry, entryBytes } from './entries.ts'
+import { type Entry, entryBytes, LastValues } from './entries.ts'
 import { ENTRY_LIMITS, isWithin } from './entry-size.ts'
 import type { Members } from './members.ts'
 import type { Checkpoint, Position } from './messages.ts'
@@ -212,11 +212,10 @@ export class Log {
     const commit = this.#affordable(committed)
     const base = this.#nextBase(commit, shared, copied)
     if (this.isWritingState || (commit === this.#checkpoint.index && base.index === this.#base.index)) return
-    const changes = new Map<string, Uint8Array | null>()
-    for (let index = this.#checkpoint.index + 1; index <= commit; index++)
-      for (const change of this.entry(index).changes) changes.set(change[0], change[1])
+    const last = new LastValues()
+    for (let index = commit; index > this.#checkpoint.index; index--) last.addEarlier(this.entry(index))
     const checkpoint = { index: commit, term: this.termAt(commit) as number, members: this.membersAt(commit) }
-    this.#writeState(changes)
+    this.#writeState(last.values)
     this.#stateTicket = this.#storeCheckpoint(checkpoint, base)
     this.#journal.after(this.#stateTicket, () => {
       for (let index = this.#checkpoint.index + 1; index <= commit; index++)

@@ -337,7 +337,7 @@ export class Raft {
   }
 
   #append(from: MemberId, { previous, entries, commit, shared, round, pace }: MessageOf<'append'>): void {
-    const { log } = this
+    const { log, journal } = this.#init
     if (!this.#has(previous)) {
       const hint = previous.index > log.last.index ? log.last.index : this.#commit
       return this.#answer(from, { type: 'mismatch', term: this.#term, previous: previous.index, hint, round })
@@ -348,7 +348,7 @@ export class Raft {
       if (!this.#has({ index: index + 1, term: entry.term })) {
         if (!this.#mayTruncate(index)) return
         if (index < log.last.index) log.truncate(index)
-        if (this.#isOverfull || !this.#hasRoomFor(entry.changes)) break
+        if (this.#isOverfull || !(journal.hasRoom || this.#hasRoomFor(entry.changes))) break
         log.append(entry)
       }
       index++

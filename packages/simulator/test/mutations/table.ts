@@ -918,7 +918,7 @@ const OUTBOX: readonly Mutation[] = [
   {
     what: 'sends before the event is committed',
     file: 'order/src/objects/service.ts',
-    find: 'actions.push(added.committed)',
+    find: 'run.afterwards(added.committed)',
     replace: 'added.committed()'
   },
   {

@@ -57,19 +57,21 @@ export function orderDisk(storage: Storage): OrderDisk {
 }
 
 /** Answers `order.write`. */
-export async function writeOrder(
-  storage: Storage,
-  { changes }: Effect & { type: 'order.write' }
-): Promise<Input> {
-  try {
-    const form = diskForm(storage)
-    await form.write((form.isLegacy ? changes.map(toLegacyChange) : changes).map(changeOf))
-    return { type: 'order.written' }
-  } catch (error) {
-    // health/disk-health.ts reports the cause.
-    if (error instanceof StorageError) return { type: 'order.unwritten' }
-    throw error
-  }
+export function writeOrder(storage: Storage, { changes }: Effect & { type: 'order.write' }): Promise<Input> {
+  const form = diskForm(storage)
+  return form
+    .write((form.isLegacy ? changes.map(toLegacyChange) : changes).map(changeOf))
+    .then(written, unwritten)
+}
+
+function written(): Input {
+  return { type: 'order.written' }
+}
+
+/** health/disk-health.ts reports the cause. */
+function unwritten(error: unknown): Input {
+  if (error instanceof StorageError) return { type: 'order.unwritten' }
+  throw error
 }
 
 /** Whether the node stores any data of ordered objects, if only the record that their groups were created. */
@@ -125,7 +127,7 @@ export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.for
 function changeOf(change: OrderChange): Change {
   return {
     space: 'meta',
-    key: keyOf(change[0]),
+    key: PREFIX + change[0],
     value: change[1],
     usesReserve: true,
     isNew: change[2] === 'new'

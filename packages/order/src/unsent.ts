@@ -1,0 +1,51 @@
+// The messages of all groups that wait for the end of the step, so that those for one node share a packet. Answers to idle heartbeats may
+// wait longer: for the next urgent message to their node.
+import { empty, type NodeId } from '@halley/model'
+import type { GroupMessage } from './group-messages.ts'
+
+/** Answers to heartbeats that may wait for one node: those of all groups, twice. */
+const WAITING_MESSAGES = 128
+
+interface Queue {
+  readonly to: NodeId
+  readonly messages: GroupMessage[]
+  isUrgent: boolean
+}
+
+export class Unsent {
+  /** A queue stays until the next heartbeat finds it empty, because a busy node would make it again in each step. */
+  readonly #queues = new Map<NodeId, Queue>()
+  readonly #urgent: Queue[] = []
+
+  add(to: NodeId, message: GroupMessage, mayWait: boolean): void {
+    let queue = this.#queues.get(to)
+    if (queue === undefined) {
+      queue = { to, messages: [], isUrgent: false }
+      this.#queues.set(to, queue)
+    }
+    if (queue.messages.push(message) > WAITING_MESSAGES || !mayWait) this.#urge(queue)
+  }
+
+  /** To be called at each heartbeat. */
+  urgeAll(): void {
+    for (const queue of this.#queues.values()) {
+      if (queue.messages.length === 0) this.#queues.delete(queue.to)
+      else this.#urge(queue)
+    }
+  }
+
+  /** @param send must not keep the list */
+  takeUrgent(send: (to: NodeId, messages: readonly GroupMessage[]) => void): void {
+    for (const queue of this.#urgent) {
+      send(queue.to, queue.messages)
+      empty(queue.messages)
+      queue.isUrgent = false
+    }
+    empty(this.#urgent)
+  }
+
+  #urge(queue: Queue): void {
+    if (!queue.isUrgent) this.#urgent.push(queue)
+    queue.isUrgent = true
+  }
+}
