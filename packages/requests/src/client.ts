@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import {
   type Attempt,
   type Caller,
+  type CallRequest,
   type ClientRequest,
   type ClientResponse,
   CONDITION_CONTEXTS,
@@ -144,6 +145,15 @@ interface InstanceReads {
 
 export let readsThrough: (client: Client) => InstanceReads
 
+/** `Client.call` in two halves, for a caller that waits for the response anyway. A promise in between would allocate 300 bytes. */
+export let callInHalves: {
+  begin(client: Client, key: string, call: MethodCall, options: CallOptions): Promise<ClientResponse>
+  /** Counts the failure. */
+  errorOf(client: Client, key: string, options: CallOptions, response: FailedResponse): HalleyError
+  /** @throws HalleyError if the call has failed */
+  end(client: Client, key: string, options: CallOptions, response: ClientResponse): CallResult
+}
+
 export class Client {
   readonly #node: Asked
   readonly #self: string
@@ -152,6 +162,7 @@ export class Client {
   readonly #instanceLimits: ((key: Key) => ObjectLimits | undefined) | undefined
   /** Checks a key, and marks it if it is that of an ordered object. */
   readonly #key: (key: string) => Key
+  readonly #isOrdered: boolean
   readonly #counters: Pick<Counters, 'add'>
   readonly #signIn: SignIn
 
@@ -173,6 +184,7 @@ export class Client {
     this.#instanceLimits = instanceLimits
     this.#signIn = signIn
     this.#key = (key) => inSpace(parseKey(key))
+    this.#isOrdered = isOrdered(inSpace(''))
     this.#limits = limits
     this.#node = node
     this.#self = self
@@ -217,25 +229,31 @@ export class Client {
     return toWriteResult(request.key, await this.#send(request, options))
   }
 
-  /** Calls a method of an instance. calls/calls.ts finds the class for it. Not `async`, which would allocate three times as much. */
-  call(
+  /** Calls a method of an instance. calls/calls.ts finds the class for it. */
+  async call(key: string, call: MethodCall, options: CallOptions = {}): Promise<CallResult> {
+    return this.#endCall(key, options, await this.#beginCall(key, call, options))
+  }
+
+  #beginCall(
     key: string,
     { payload, instance, connection }: MethodCall,
-    options: CallOptions = {}
-  ): Promise<CallResult> {
+    options: CallOptions
+  ): Promise<ClientResponse> {
     this.#counters.add('methodCalls')
     try {
       checkGuards(options)
       const request = { op: 'call' as const, key: this.#key(key), payload, instance }
       const waitMs = options.wait === undefined ? undefined : checkedWaitMs(options.wait)
-      return this.#ask(request, options, waitMs, connection).then((response) => {
-        if (!response.ok) throw this.#errorOf(request, options, response)
-        if (response.op !== 'get') throw wrongResponse(response)
-        return resultOf(response, isOrdered(request.key), decoderOf(options))
-      })
+      return this.#ask(request, options, waitMs, connection)
     } catch (error) {
       return Promise.reject(publicError(error))
     }
+  }
+
+  #endCall(key: string, options: CallOptions, response: ClientResponse): CallResult {
+    if (!response.ok) throw callInHalves.errorOf(this, key, options, response)
+    if (response.op !== 'get') throw wrongResponse(response)
+    return resultOf(response, this.#isOrdered, decoderOf(options))
   }
 
   /** @param instance has the get upgrade or remove an instance of a class. It is not among the options, so that only classes/ can pass it */
@@ -335,6 +353,12 @@ export class Client {
   }
 
   static {
+    callInHalves = {
+      begin: (client, key, call, options) => client.#beginCall(key, call, options),
+      errorOf: (client, key, options, response) =>
+        client.#errorOf({ op: 'call', key: client.#key(key) }, options, response),
+      end: (client, key, options, response) => client.#endCall(key, options, response)
+    }
     readsThrough = (client) => ({
       read: (request, object) => client.#node.request(request, { id: client.#self, object }),
       async *follow(request, reader, signal) {
@@ -472,14 +496,16 @@ export class Client {
   }
 
   #errorOf(
-    request: ClientRequest,
+    request: ClientRequest | Pick<CallRequest, 'op' | 'key'>,
     { after, idempotencyKey }: SendOptions,
     { failure }: FailedResponse
   ): HalleyError {
     this.#counters.add('failures')
     if (request.op === 'call' && !isOutOfTurn(failure, after)) this.#counters.add('failedMethodCalls')
     // Clients retry a TIMEOUT unless it has an `outcome`: with the request's id, or without one for a get that they know to be harmless.
-    const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
+    const isChange =
+      request.op === 'call' ||
+      (request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request))
     if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
       return errorOf({ ...failure, details: { ...failure.details, outcome: 'unknown' } })
     return errorOf(failure)

@@ -8,6 +8,7 @@ export { encodeCall, isOutOfTurn, type MethodCall, methodError } from './calls/r
 export {
   type Asked,
   Client,
+  callInHalves,
   type MethodChange,
   type RequestName,
   readsThrough,

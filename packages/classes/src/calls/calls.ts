@@ -4,6 +4,7 @@
 // reads (reads.ts).
 import {
   type ClassVersion,
+  type ClientResponse,
   CodedError,
   type ConnectionTerms,
   DECODER,
@@ -27,6 +28,7 @@ import {
 import {
   abortable,
   type Client,
+  callInHalves,
   checked,
   encodeCall,
   HalleyError,
@@ -97,47 +99,36 @@ export class Calls {
     }
   }
 
-  #send(
-    { name, method, key, payload, options, connection }: Asked,
-    found: ClassRecord | undefined
-  ): Promise<CallResult> {
+  #send(asked: Asked, found: ClassRecord | undefined): Promise<CallResult> {
+    const { name, key, payload, options, connection } = asked
     const record = usable(name, found, this.#catalog.records)
     const { version, hash } = targetOf(record, key)
-    const since = this.#parts.steady()
+    const sent = new Sent(this.#parts, asked, record)
     const mode = options.isVisitor ? 'call-existing' : 'call'
     const call: MethodCall = { payload, instance: { version, hash, mode }, connection }
-    const result = options.isVisitor
+    const response = options.isVisitor
       ? this.#visit(record, key, call, options)
-      : clientOf(this.#parts, record).call(key, call, options)
-    return result.then(
-      (answer) => {
-        this.#count(name, record, method, since, false)
-        return answer
-      },
-      (error) => {
-        const isOwn = error instanceof HalleyError
-        if (!(isOwn && isOutOfTurn(error, options.after))) this.#count(name, record, method, since, true)
-        throw isOwn ? methodError(error, method) : error
-      }
-    )
-  }
-
-  #count(name: string, { methods }: ClassRecord, method: string, since: number, hasFailed: boolean): void {
-    const { steady, tally } = this.#parts
-    tally?.called(name, methods, method, steady() - since, hasFailed)
+      : callInHalves.begin(clientOf(this.#parts, record), key, call, options)
+    // Binding allocates half as much as two closures.
+    return response.then(sent.answered.bind(sent), sent.fail.bind(sent))
   }
 
   /** Only the instance knows whether a visitor's call would create it. So the call is first made without the right to. */
-  #visit(record: ClassRecord, key: string, call: MethodCall, options: CallOptions): Promise<CallResult> {
+  async #visit(
+    record: ClassRecord,
+    key: string,
+    call: MethodCall,
+    options: CallOptions
+  ): Promise<ClientResponse> {
     const client = clientOf(this.#parts, record)
-    return client.call(key, call, options).catch(async (error) => {
-      if (!(error instanceof HalleyError) || error.code !== 'TOO_MANY_INSTANCES') throw error
-      // A user with a key of its own counts as its address, because keys cost nothing.
-      const { jwt, address } = options
-      this.#chargeCreation(error, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
-      const mode = record.isWorkflow ? 'visit' : 'call'
-      return client.call(key, { ...call, instance: { ...call.instance, mode } }, options)
-    })
+    const response = await callInHalves.begin(client, key, call, options)
+    if (response.ok || response.failure.code !== 'TOO_MANY_INSTANCES') return response
+    // A user with a key of its own counts as its address, because keys cost nothing.
+    const { jwt, address } = options
+    const refusal = callInHalves.errorOf(client, key, options, response)
+    this.#chargeCreation(refusal, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
+    const mode = record.isWorkflow ? 'visit' : 'call'
+    return callInHalves.begin(client, key, { ...call, instance: { ...call.instance, mode } }, options)
   }
 
   readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
@@ -277,6 +268,45 @@ export class Calls {
   }
 }
 
+/** A call that waits for its response, and is counted when it has one. */
+class Sent {
+  readonly #parts: ClassParts
+  readonly #asked: Asked
+  readonly #record: ClassRecord
+  readonly #since: number
+
+  constructor(parts: ClassParts, asked: Asked, record: ClassRecord) {
+    this.#parts = parts
+    this.#asked = asked
+    this.#record = record
+    this.#since = parts.steady()
+  }
+
+  answered(response: ClientResponse): CallResult {
+    const { key, options } = this.#asked
+    try {
+      const result = callInHalves.end(clientOf(this.#parts, this.#record), key, options, response)
+      this.#count(false)
+      return result
+    } catch (error) {
+      return this.fail(error)
+    }
+  }
+
+  fail(error: unknown): never {
+    const { options, method } = this.#asked
+    const isOwn = error instanceof HalleyError
+    if (!(isOwn && isOutOfTurn(error, options.after))) this.#count(true)
+    throw isOwn ? methodError(error, method) : error
+  }
+
+  #count(hasFailed: boolean): void {
+    const { name, method } = this.#asked
+    const { steady, tally } = this.#parts
+    tally?.called(name, this.#record.methods, method, steady() - this.#since, hasFailed)
+  }
+}
+
 /** A failure to read the catalog becomes CLASS_UNAVAILABLE, after which the message is delivered again. */
 export async function receiverOf(catalog: Catalog, key: string): Promise<ClassVersion | Failure> {
   const name = key.slice(0, key.indexOf('/'))
@@ -300,11 +330,16 @@ export function clientOf({ clients }: ClassParts, { ordered }: ClassRecord): Cli
 /** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */
 export function usable(name: string, record: ClassRecord | undefined, all: Records): ClassRecord {
   if (takesCalls(record)) return record
-  if (record !== undefined) throw new HalleyError('CLASS_UNKNOWN', `the class ${name} was removed`)
+  throw record === undefined
+    ? unknown(name, all)
+    : new HalleyError('CLASS_UNKNOWN', `the class ${name} was removed`)
+}
+
+function unknown(name: string, all: Records): HalleyError {
   const similar = [...all].find(
     ([other, { state }]) => state !== 'removed' && other.toLowerCase() === name.toLowerCase()
   )
-  throw new HalleyError(
+  return new HalleyError(
     'CLASS_UNKNOWN',
     `there is no class or workflow ${name}${similar ? `, but there is ${similar[0]}` : ''}`
   )

@@ -3,8 +3,7 @@
 //
 // The first request for a route on a connection goes through fastify. A later one takes the fast path if its path is simple and it has the
 // same headers (parsing/head-pattern.ts), so that they need not be checked again. It runs the same route, and sends the same answer.
-import { STATUS_CODES, validateHeaderValue } from 'node:http'
-import { steadyMs, wallMs } from '@halley/clock'
+import { steadyMs } from '@halley/clock'
 import type { Source } from '@halley/model'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { admit } from '../admission/admit.ts'
@@ -12,13 +11,13 @@ import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
 import type { Answer, Call, Route } from '../call.ts'
 import { type Shortcut, Shortcuts, type Taker } from '../connections/shortcut.ts'
-import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { HeadPattern, requestLineOf } from '../parsing/head-pattern.ts'
 import { REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
 import { needOf } from '../routes/description.ts'
 import { bodyOf } from './bodies.ts'
-import { defaultRetryAfter, type Endpoint } from './endpoint.ts'
+import type { Endpoint } from './endpoint.ts'
+import { encodeAnswer } from './raw-answer.ts'
 
 /** The last simple request for a route that fastify served on a connection. */
 interface Template extends Pick<Call, 'isVisitor' | 'requireRight'> {
@@ -91,7 +90,6 @@ class FastPath implements Taker {
   #template!: Template
   #headLength = 0
   #id = ''
-  #startMs = 0
 
   constructor(endpoint: Endpoint, shortcut: Shortcut) {
     this.#endpoint = endpoint
@@ -127,13 +125,12 @@ class FastPath implements Taker {
     let body: Call['body']
     try {
       admit(this.#endpoint, needOf(route.about, '', params), credential)
-      if (bytes.length > this.#headLength) body = bodyOf(headers, bytes.subarray(this.#headLength))
+      if (bytes.length > this.#headLength) body = bodyOf(headers, bytes, this.#headLength)
     } catch {
       // The request now goes to fastify, where it is refused again and gets its error.
       return false
     }
     connections.move(connection, source)
-    this.#startMs = steadyMs()
     this.#id = nextId()
     try {
       const answer = route.answer({
@@ -177,44 +174,9 @@ class FastPath implements Taker {
     const { metrics, isStopping } = this.#endpoint
     const { path, method } = this.#template.route
     const isLast = isStopping()
-    const text = textOf(answer, this.#id, isLast)
+    const { buffer, length } = encodeAnswer(answer, this.#id, isLast)
     if (!this.#shortcut.socket.destroyed)
-      metrics.answered(path, method, answer.status, (steadyMs() - this.#startMs) / 1_000)
-    this.#shortcut.answer(text, isLast)
+      metrics.answered(path, method, answer.status, (steadyMs() - this.#shortcut.sinceMs) / 1_000)
+    this.#shortcut.answer(buffer, length, isLast)
   }
-}
-
-const OK = startOf(200)
-
-/** The answer as fastify and Node would write it. */
-function textOf({ status, headers, body }: Answer, id: string, isLast: boolean): string {
-  const json = stringify(body)
-  let head = (status === 200 ? OK : startOf(status)) + id
-  for (const name in headers) {
-    validateHeaderValue(name, headers[name] as string)
-    head += `\r\n${name}: ${headers[name]}`
-  }
-  head += '\r\ncontent-type: application/json; charset=utf-8'
-  if (isLast) head += '\r\nconnection: close'
-  const seconds = defaultRetryAfter(status)
-  if (seconds !== undefined && headers?.['retry-after'] === undefined) head += `\r\nretry-after: ${seconds}`
-  return `${head}\r\ncontent-length: ${Buffer.byteLength(json)}${endOfHead(isLast)}${json}`
-}
-
-function startOf(status: number): string {
-  return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncache-control: no-store\r\n${REQUEST_ID_HEADER}: `
-}
-
-const KEEP_ALIVE = `\r\nConnection: keep-alive\r\nKeep-Alive: timeout=${GATEWAY_LIMITS.keepAliveMs / 1_000}`
-
-/** Formatting a date takes a microsecond, so it is done once a second. */
-let dated = { second: 0, open: '', last: '' }
-
-function endOfHead(isLast: boolean): string {
-  const second = Math.floor(wallMs() / 1_000)
-  if (second !== dated.second) {
-    const date = `\r\nDate: ${new Date(1_000 * second).toUTCString()}`
-    dated = { second, open: `${date}${KEEP_ALIVE}\r\n\r\n`, last: `${date}\r\n\r\n` }
-  }
-  return isLast ? dated.last : dated.open
 }

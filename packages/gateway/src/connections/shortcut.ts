@@ -14,6 +14,7 @@ import { steadyMs } from '@halley/clock'
 import { afterDisconnects, isGone } from '../event-loop.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
+import { writeDirectly } from './direct-write.ts'
 
 /** The fast path of one connection. */
 export interface Taker {
@@ -60,6 +61,8 @@ export class Shortcut {
   #held: Buffer | undefined
   #heldLength = 0
   #isServing = false
+  /** When the fast path took its current request. */
+  sinceMs = 0
   #gone: AbortController | undefined
 
   constructor(socket: Socket, connection: Connection, connections: Connections) {
@@ -100,15 +103,29 @@ export class Shortcut {
     this.socket.off('data', this.#read)
   }
 
-  /** Sends the answer to the request that the fast path has taken. @param isLast the connection is closed afterwards */
-  answer(text: string, isLast: boolean): void {
-    const { socket, connection } = this
+  /**
+   * Sends the answer to the request that the fast path has taken.
+   * @param buffer begins with the answer, and may be reused after the call
+   * @param isLast the connection is closed afterwards
+   */
+  answer(buffer: Buffer, length: number, isLast: boolean): void {
+    const { socket } = this
     if (!socket.writable) return this.#end()
-    if (text.length < GATEWAY_LIMITS.unchargedBytes && !isLast) {
-      socket.write(text)
+    const isShort = length < GATEWAY_LIMITS.unchargedBytes && !isLast
+    // Only the stream restarts the timeout of an idle connection.
+    const isPrompt = steadyMs() - this.sinceMs < PROMPT_MS
+    const sent = isShort && isPrompt ? writeDirectly(socket, buffer, length) : 0
+    if (sent === length) return this.#end()
+    const rest = Buffer.from(buffer.subarray(sent, length))
+    if (isShort) {
+      socket.write(rest)
       return this.#end()
     }
-    const bytes = Buffer.from(text)
+    this.#sendCharged(rest, isLast)
+  }
+
+  #sendCharged(bytes: Buffer, isLast: boolean): void {
+    const { socket, connection } = this
     this.#connections.hold(connection, bytes.length)
     socket.write(bytes, () => {
       this.#connections.hold(connection, -bytes.length)
@@ -149,6 +166,7 @@ export class Shortcut {
 
   #offer(bytes: Buffer): void {
     this.#isServing = true
+    this.sinceMs = steadyMs()
     this.connection.requests++
     try {
       if (this.taker?.take(bytes)) return
@@ -188,6 +206,9 @@ export class Shortcut {
     if (!isShort) this.#last = undefined
   }
 }
+
+/** Node keeps an idle connection a second longer than it announces. */
+const PROMPT_MS = 500
 
 const END_OF_HEAD = '\r\n\r\n'
 const SPACE = 0x20

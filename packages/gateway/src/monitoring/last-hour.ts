@@ -63,7 +63,8 @@ export class LastHour {
 
   /** @param nowMs of the monotonic clock */
   take(nowMs: number, at: number): void {
-    const [before, now] = [this.#before, this.#totals(nowMs)]
+    const status = this.#node.status()
+    const [before, now] = [this.#before, this.#totals(nowMs, status)]
     const seconds = Math.max(0.001, (now.atMs - before.atMs) / 1_000)
     const count = this.#durations.reduce((sum, one) => sum + one, 0)
     this.#samples.push({
@@ -76,7 +77,7 @@ export class LastHour {
       handlerShare: rounded((now.handlerSeconds - before.handlerSeconds) / seconds),
       cpuShare: rounded((now.cpuSeconds - before.cpuSeconds) / seconds),
       memoryBytes: process.memoryUsage.rss(),
-      databaseBytes: this.#node.status().disk?.databaseBytes ?? null
+      databaseBytes: status.disk?.databaseBytes ?? null
     })
     if (this.#samples.length > SAMPLES) this.#samples.shift()
     this.#durations = new Uint32Array(BUCKETS)
@@ -101,8 +102,8 @@ export class LastHour {
     return rounded(SHORTEST_MS * GROWTH ** bucket)
   }
 
-  #totals(atMs: number): Totals {
-    const { invocations = 0, shareMicros = 0 } = this.#node.status().counters
+  #totals(atMs: number, { counters } = this.#node.status()): Totals {
+    const { invocations = 0, shareMicros = 0 } = counters
     const { user, system } = process.cpuUsage()
     return {
       atMs,

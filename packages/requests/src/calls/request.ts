@@ -3,6 +3,7 @@ import {
   type ClientResponse,
   type ConnectionTerms,
   type EncodedValue,
+  encodeTransient,
   encodeValue,
   type InstanceTerms,
   OUT_OF_TURN,
@@ -25,7 +26,7 @@ export interface MethodCall {
 /** `[method, ...arguments]`, encoded. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
 export function encodeCall(method: string, args: readonly Value[], limit = PAYLOAD_BYTES): EncodedValue {
   try {
-    return encodeValue(([method] as Value[]).concat(args), 'the call', limit)
+    return encodeTransient(([method] as Value[]).concat(args), 'the call', limit)
   } catch (error) {
     throw publicError(argumentError(args) ?? error)
   }
