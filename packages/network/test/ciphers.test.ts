@@ -34,10 +34,12 @@ describe('the ciphers of a connection', () => {
   })
 
   it('return no Buffers, because slices of these are not copies', () => {
-    const bytes = channelCrypto.chaCha20Poly1305Encrypt(randomBytes(40), nonce, ad, key)
-    for (const piece of bytes) assert.equal(Object.getPrototypeOf(piece), Uint8Array.prototype)
-    const plain = channelCrypto.chaCha20Poly1305Decrypt(bytes, nonce, ad, key)
-    assert.equal(Object.getPrototypeOf(plain), Uint8Array.prototype)
+    for (const length of [40, 40_000]) {
+      const bytes = channelCrypto.chaCha20Poly1305Encrypt(randomBytes(length), nonce, ad, key)
+      const plain = channelCrypto.chaCha20Poly1305Decrypt(bytes, nonce, ad, key)
+      for (const piece of [plain, ...(bytes instanceof Uint8Array ? [bytes] : bytes)])
+        assert.equal(Object.getPrototypeOf(piece), Uint8Array.prototype)
+    }
   })
 
   it('refuse what was changed, cut short or encrypted with another key', () => {

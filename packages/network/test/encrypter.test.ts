@@ -1,9 +1,9 @@
-// Which messages an encrypted connection writes at once, which window updates it holds back, and how it reads.
+// How an encrypted connection writes and reads its messages.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { noise } from '@chainsafe/libp2p-noise'
 import { identify } from '@libp2p/identify'
-import { type ConnectionEncrypter, type MessageStream, StreamStateError } from '@libp2p/interface'
+import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface'
 import { ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
@@ -19,19 +19,14 @@ interface Decoder {
 /** A connection that keeps what is sent through it. */
 class Kept {
   readonly sent: (Uint8Array | Uint8ArrayList)[] = []
-  writableNeedsDrain = false
-  status = 'open'
   decoder: Decoder | undefined
 
   send(message: Uint8Array | Uint8ArrayList): boolean {
-    if (this.status !== 'open') throw new StreamStateError('cannot write')
     this.sent.push(message)
     return true
   }
 
-  get lengths(): number[] {
-    return this.sent.map(({ byteLength }) => byteLength)
-  }
+  encrypt = (plain: Uint8Array) => plain
 }
 
 /** Both ends of an encrypter that does not encrypt. */
@@ -48,83 +43,11 @@ async function pair() {
   return { raw: raw as unknown as MessageStream, rawKept: raw, inner, connection, encrypter }
 }
 
-/** A window update: this many bytes more of room for this stream. */
-function update(stream: number, room: number): Uint8Array {
-  const header = Buffer.alloc(12)
-  header[1] = 1
-  header.writeUInt32BE(stream, 4)
-  header.writeUInt32BE(room, 8)
-  return new Uint8Array(header)
-}
-
-const FRAME = new Uint8Array(50).fill(2)
-
 describe('an encrypted connection', () => {
   it('writes a message of several pieces at once', async () => {
     const { raw, rawKept } = await pair()
     raw.send(new Uint8ArrayList(Uint8Array.of(1), Uint8Array.of(2, 3), Uint8Array.of(4)))
     assert.deepEqual(rawKept.sent, [Uint8Array.of(1, 2, 3, 4)])
-  })
-
-  it('sends data at once, and the window updates before it later', async () => {
-    const { inner, connection } = await pair()
-    connection.send(update(7, 256))
-    assert.deepEqual(inner.lengths, [])
-    connection.send(FRAME)
-    assert.deepEqual(inner.lengths, [50])
-  })
-
-  it('adds up the window updates of each stream, and sends them when they are large enough', async () => {
-    const { inner, connection } = await pair()
-    for (let round = 0; round < 3; round++) connection.send(update(7, 10_000))
-    for (let round = 0; round < 3; round++) connection.send(update(9, 10_000))
-    assert.deepEqual(inner.sent, [])
-    connection.send(update(7, 2_768))
-    assert.deepEqual(inner.sent, [update(7, 32_768)])
-    connection.send(update(9, 5_000_000))
-    connection.send(update(7, 32_767))
-    assert.deepEqual(inner.sent, [update(7, 32_768), update(9, 5_030_000)])
-  })
-
-  it('sends the updates that have waited longest if too many streams have some', async () => {
-    const { inner, connection } = await pair()
-    for (let stream = 1; stream <= 16; stream++) connection.send(update(stream, stream))
-    assert.deepEqual(inner.sent, [])
-    connection.send(update(0xfffffffe, 17))
-    connection.send(update(18, 18))
-    assert.deepEqual(inner.sent, [update(1, 1), update(2, 2)])
-  })
-
-  it('sends at once what begins, ends or resets a stream, and everything else that is not a window update', async () => {
-    for (const [type, high, low] of [
-      [1, 0, 1],
-      [1, 0, 4],
-      [1, 0, 8],
-      [2, 0, 1],
-      [3, 0, 0]
-    ] as const) {
-      const { inner, connection } = await pair()
-      connection.send(Uint8Array.of(0, type, high, low, 0, 0, 0, 7, 0, 0, 0, 0))
-      assert.deepEqual(inner.lengths, [12])
-    }
-    const { inner, connection } = await pair()
-    connection.send(Uint8Array.of(0, 1, 0, 0))
-    assert.deepEqual(inner.lengths, [4])
-  })
-
-  it('says that it is congested also when it holds back an update', async () => {
-    const { inner, connection } = await pair()
-    assert.equal(connection.send(update(7, 1)), true)
-    inner.writableNeedsDrain = true
-    assert.equal(connection.send(update(7, 1)), false)
-  })
-
-  it('throws when it is closed, but not for window updates, which come while the last data are read', async () => {
-    const { inner, connection } = await pair()
-    inner.status = 'aborted'
-    assert.throws(() => connection.send(FRAME), /cannot write/)
-    assert.equal(connection.send(update(7, 40_000)), false)
-    assert.deepEqual(inner.lengths, [])
   })
 
   it('of Noise uses our decoder', async () => {

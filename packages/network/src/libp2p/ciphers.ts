@@ -14,6 +14,7 @@ import {
   type KeyObject
 } from 'node:crypto'
 import { pureJsCrypto } from '@chainsafe/libp2p-noise'
+import { transientBytes } from '@halley/model'
 import { Uint8ArrayList } from 'uint8arraylist'
 
 /** Bytes, in one piece or several. */
@@ -21,6 +22,9 @@ type Bytes = Uint8Array | (Iterable<Uint8Array> & { readonly byteLength: number;
 
 /** Noise has an older version of Uint8ArrayList, whose type differs. The versions recognize each other's lists. */
 type Sealed = ReturnType<typeof pureJsCrypto.chaCha20Poly1305Encrypt>
+
+/** Up to this size, copying a message takes less time than making a list of its pieces. */
+export const SMALL_BYTES = 10_000
 
 const AEAD = 'chacha20-poly1305'
 const TAG_BYTES = 16
@@ -60,8 +64,13 @@ export const channelCrypto: typeof pureJsCrypto = {
     if (ad.length > 0) cipher.setAAD(ad, { plaintextLength: plain.byteLength })
     const text = cipher.update(inOnePiece(plain))
     cipher.final()
-    // Not joined here: encrypter.ts joins them with the length.
-    return new Uint8ArrayList(withoutBuffer(text), withoutBuffer(cipher.getAuthTag())) as unknown as Sealed
+    const tag = cipher.getAuthTag()
+    if (text.length > SMALL_BYTES)
+      return new Uint8ArrayList(withoutBuffer(text), withoutBuffer(tag)) as unknown as Sealed
+    const sealed = transientBytes(text.length + TAG_BYTES)
+    sealed.set(text)
+    sealed.set(tag, text.length)
+    return sealed
   },
 
   /** @throws if the bytes were changed, or encrypted with another key */

@@ -44,6 +44,7 @@ import { channelCrypto } from './ciphers.ts'
 import { withLessOverhead } from './encrypter.ts'
 import { sendHeartbeats } from './heartbeats.ts'
 import { withLastPorts } from './last-ports.ts'
+import { withCheapFrames } from './muxer.ts'
 import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
 import { ProgramServices } from './services.ts'
 import { withBuiltIn } from './transports.ts'
@@ -142,12 +143,14 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     connectionEncrypters: [withLessOverhead(noise({ crypto: channelCrypto }))],
     // A relay that slows a stream down has to hold what its window allows, and libp2p ends a stream that holds more than 4 MB.
     streamMuxers: [
-      yamux({
-        ...streamLimit(streams),
-        maxEarlyStreams: streams,
-        enableKeepAlive: false,
-        streamOptions: { maxStreamWindowSize: WINDOW_BYTES }
-      })
+      withCheapFrames(
+        yamux({
+          ...streamLimit(streams),
+          maxEarlyStreams: streams,
+          enableKeepAlive: false,
+          streamOptions: { maxStreamWindowSize: WINDOW_BYTES }
+        })
+      )
     ],
     peerDiscovery: discovery,
     connectionManager: {

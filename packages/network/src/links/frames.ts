@@ -4,6 +4,7 @@
 //
 // The decoder does not trust an announced length. One above the limit is refused as soon as its four bytes are there. Memory is taken only
 // for bytes that have arrived, so a silent peer that announced a megabyte costs nothing.
+import { listWithRoom } from '@halley/model'
 import type { Stream, StreamCloseEvent, StreamMessageEvent } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -18,29 +19,29 @@ const COPY_BELOW = 8192
 export type Frame = Uint8Array | Uint8ArrayList
 
 /** Many frames as one write, in order. */
-export function encodeFrames(frames: readonly Frame[]): Uint8ArrayList {
+export function encodeFrames(frames: readonly Frame[]): Uint8Array | Uint8ArrayList {
+  if (frames.every(isSmall)) return joined(frames, 0, frames.length)
   const batch = new Uint8ArrayList()
   let from = 0
   while (from < frames.length) {
     const first = frames[from]!
-    if (first.length > COPY_BELOW) {
+    if (!isSmall(first)) {
       batch.append(header(first.length))
       batch.append(first)
       from++
       continue
     }
     let to = from
-    let size = 0
-    while (to < frames.length && frames[to]!.length <= COPY_BELOW) size += HEADER_BYTES + frames[to++]!.length
-    batch.append(joined(frames, from, to, size))
+    while (to < frames.length && isSmall(frames[to]!)) to++
+    batch.append(joined(frames, from, to))
     from = to
   }
   return batch
 }
 
 /**
- * Reads a stream to its end, and calls `onFrame` for each frame: stream ─► chunks ─► frames ─► `onFrame`. Each step passes on all that it
- * has at once, so a burst costs few promises.
+ * Reads a stream to its end, and calls `onFrame` for each frame: stream ─► chunks ─► frames ─► `onFrame`. The chunks that have arrived
+ * are passed on together, so a burst costs one promise.
  *
  * Resolves when the peer has ended its side and all its frames were delivered.
  * @throws NetworkError FRAME_TOO_LARGE, FRAME_TRUNCATED; or the error that broke the stream
@@ -50,13 +51,12 @@ export function readFrames(
   maxFrameBytes: number,
   onFrame: (frame: Uint8Array) => void
 ): Promise<void> {
-  return pipe(
-    chunksOf(stream),
-    (chunks) => decodeFrames(chunks, maxFrameBytes),
-    async (batches) => {
-      for await (const frames of batches) for (const frame of frames) onFrame(frame)
-    }
-  )
+  const decoder = new FrameDecoder(maxFrameBytes)
+  const receiver = { push: onFrame }
+  return pipe(chunksOf(stream), async (bursts) => {
+    for await (const chunks of bursts) for (const chunk of chunks) decoder.push(chunk, receiver)
+    decoder.end()
+  })
 }
 
 /**
@@ -64,16 +64,16 @@ export function readFrames(
  * to each chunk.
  */
 function chunksOf(stream: Stream): AsyncIterable<Uint8Array[]> {
-  const arrived: Uint8Array[] = []
+  let arrived: Uint8Array[] | undefined
   let isOver = stream.readableEnded
   let failure: Error | undefined
   let reader: PromiseWithResolvers<IteratorResult<Uint8Array[]>> | undefined
   const answer = (): void => {
-    if (reader === undefined || (arrived.length === 0 && !isOver)) return
-    if (arrived.length > 0) reader.resolve({ done: false, value: arrived.splice(0) })
+    if (reader === undefined || (arrived === undefined && !isOver)) return
+    if (arrived !== undefined) reader.resolve({ done: false, value: arrived })
     else if (failure === undefined) reader.resolve(DONE)
     else reader.reject(failure)
-    reader = undefined
+    reader = arrived = undefined
   }
   const finish = (error?: Error): void => {
     stream.removeEventListener('message', onMessage)
@@ -84,7 +84,9 @@ function chunksOf(stream: Stream): AsyncIterable<Uint8Array[]> {
     answer()
   }
   const onMessage = ({ data }: StreamMessageEvent): void => {
-    for (const chunk of data instanceof Uint8Array ? [data] : data) arrived.push(chunk)
+    arrived ??= listWithRoom(1)
+    if (data instanceof Uint8Array) arrived.push(data)
+    else for (const chunk of data) arrived.push(chunk)
     answer()
   }
   const onEnd = (): void => {
@@ -114,21 +116,8 @@ function chunksOf(stream: Stream): AsyncIterable<Uint8Array[]> {
 
 const DONE = { done: true, value: undefined } as const
 
-/** Frames that precede a violation are passed on before it is thrown. */
-async function* decodeFrames(
-  source: AsyncIterable<Uint8Array[]>,
-  maxFrameBytes: number
-): AsyncGenerator<Uint8Array[]> {
-  const decoder = new FrameDecoder(maxFrameBytes)
-  for await (const chunks of source) {
-    const frames: Uint8Array[] = []
-    try {
-      for (const chunk of chunks) decoder.push(chunk, frames)
-    } finally {
-      if (frames.length > 0) yield frames
-    }
-  }
-  decoder.end()
+interface Receiver {
+  push(frame: Uint8Array): unknown
 }
 
 /** Cuts chunks of any size into frames. */
@@ -149,8 +138,8 @@ export class FrameDecoder {
     this.#wanted = headerBytes
   }
 
-  /** Appends the frames that `chunk` completes to `into`. @throws NetworkError FRAME_TOO_LARGE */
-  push(chunk: Uint8Array, into: Uint8Array[]): void {
+  /** Gives `into` the frames that `chunk` completes. @throws NetworkError FRAME_TOO_LARGE, after the frames in front of that one */
+  push(chunk: Uint8Array, into: Receiver): void {
     let rest = chunk
     while (this.#bufferedBytes > 0) {
       const missing = this.#wanted - this.#bufferedBytes
@@ -174,7 +163,7 @@ export class FrameDecoder {
   }
 
   // The kept pieces are a whole header, or a whole frame. Only they are copied, not the bytes that follow.
-  #complete(into: Uint8Array[]): void {
+  #complete(into: Receiver): void {
     const bytes = Buffer.concat(this.#parts, this.#bufferedBytes)
     this.#parts = []
     this.#bufferedBytes = 0
@@ -182,7 +171,7 @@ export class FrameDecoder {
   }
 
   // Takes all complete frames out of `bytes`, and keeps the rest.
-  #extractFrames(bytes: Uint8Array, into: Uint8Array[]): void {
+  #extractFrames(bytes: Uint8Array, into: Receiver): void {
     const headerBytes = this.#headerBytes
     let offset = 0
     this.#wanted = headerBytes
@@ -222,7 +211,13 @@ function header(length: number): Uint8Array {
   return bytes
 }
 
-function joined(frames: readonly Frame[], from: number, to: number, size: number): Uint8Array {
+function isSmall({ length }: Frame): boolean {
+  return length <= COPY_BELOW
+}
+
+function joined(frames: readonly Frame[], from: number, to: number): Uint8Array {
+  let size = 0
+  for (let index = from; index < to; index++) size += HEADER_BYTES + frames[index]!.length
   const bytes = Buffer.allocUnsafe(size)
   let offset = 0
   for (let index = from; index < to; index++) {

@@ -14,9 +14,11 @@
 // that does not end within `settleTimeoutMs` is aborted.
 //
 // A link may also leave its stream for one on a better connection (`leave`). The old stream then is the loser, whoever opens the new one.
+import { listWithRoom } from '@halley/model'
 import type { Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { messageOf, NetworkError } from '../errors.ts'
+import { unbuffered } from '../libp2p/unbuffered.ts'
 import type { NodeId } from '../port.ts'
 import { encodeFrames, type Frame, HEADER_BYTES, readFrames } from './frames.ts'
 
@@ -140,7 +142,7 @@ export class Link {
   /** Takes over a stream, which this node (`ours`) or the peer has opened. */
   adopt(stream: Stream, ours: boolean): void {
     stream.addEventListener('drain', () => this.#scheduleFlush())
-    const newcomer = { stream, ours, unwritten: new Uint8ArrayList() }
+    const newcomer = { stream: unbuffered(stream), ours, unwritten: new Uint8ArrayList() }
     if (this.#retired !== undefined && this.#retired === this.#current)
       return this.#settle(newcomer, this.#retired, newcomer)
     const rivals = [this.#loser, this.#current]
@@ -254,11 +256,11 @@ export class Link {
   #scheduleFlush(): void {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
-    const flush = (): void => this.#flush()
-    setImmediate(this.#owner.isLowPriority ? () => setImmediate(flush) : flush)
+    if (this.#owner.isLowPriority) setImmediate(setImmediate, this.#flush)
+    else setImmediate(this.#flush)
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
     this.#isFlushScheduled = false
     if (this.#refused > 0) {
       const [frames, reason] = [this.#refused, this.#refusal!]
@@ -274,7 +276,7 @@ export class Link {
       // A stream that can no longer be written to will soon be read to its end, and that causes another flush.
       if (stream.writeStatus !== 'writable') return
       try {
-        let piece: Uint8ArrayList | undefined
+        let piece: Uint8Array | Uint8ArrayList | undefined
         if (unwritten.byteLength === 0) {
           batch = this.#takeBatch()
           const encoded = encodeFrames(batch)
@@ -306,7 +308,7 @@ export class Link {
     this.#queuedBytes -= bytes + count * OVERHEAD_BYTES
     if (count < this.#queue.length) return this.#queue.splice(0, count)
     const all = this.#queue
-    this.#queue = []
+    this.#queue = listWithRoom(2)
     return all
   }
 }
