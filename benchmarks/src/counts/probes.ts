@@ -40,6 +40,8 @@ export const bytes: Probe = async (work) => {
   const { profile } = await session.post('HeapProfiler.stopSampling')
   const tally: Tally = new Map()
   const visit = (node: HeapProfiler.SamplingHeapProfileNode, callers: readonly string[]): void => {
+    // That is the profile itself.
+    if (node.callFrame.url === 'node:inspector') return
     const stack = [node.callFrame.url, ...callers]
     add(tally, stack, node.selfSize)
     for (const child of node.children) visit(child, stack)
