@@ -39,6 +39,31 @@ export function testConformance(implementation: Implementation): void {
     })
   }
 
+  describe(`${implementation.name}: keys as text`, () => {
+    check(
+      'are the same keys as their bytes, at every length and after a restart',
+      async ({ storage, reopen }) => {
+        const keys = [1, 2, 127, 128, 129, KEY_MAX_BYTES].flatMap((length) =>
+          [0, 0x7f, 0x80, 0xff].map((last) => `${'\xe9'.repeat(length - 1)}${String.fromCharCode(last)}`)
+        )
+        const raw = (key: string) => Buffer.from(key, 'latin1')
+        const space = 'meta'
+        // So many commits that an engine with a log begins to use it.
+        for (const key of keys) await storage.write([{ space, key: raw(key), value: bytes('old') }])
+        await storage.write(keys.map((key, at) => ({ space, key, value: at % 3 === 0 ? null : bytes(key) })))
+        const kept = keys.filter((_, at) => at % 3 !== 0).sort()
+        const assertKept = (opened: Storage): void => {
+          const found = Array.from(opened.scan(space), ({ key }) => Buffer.from(key).toString('latin1'))
+          assert.deepEqual(found, kept)
+          for (const key of keys)
+            assert.equal(text(opened.read(space, raw(key))), kept.includes(key) ? key : undefined)
+        }
+        assertKept(storage)
+        assertKept(await reopen())
+      }
+    )
+  })
+
   describe(`${implementation.name}: copies`, () => {
     check('a copy opens with all that was there when it began', async ({ storage }) => {
       const many = Array.from({ length: 2_500 }, (_, at) => put(`k${at}`, `v${at}`))

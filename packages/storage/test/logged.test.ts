@@ -1,6 +1,7 @@
 // The engine with a log: the conformance suite, random writes and kills compared with a model, and disks that fail.
 import assert from 'node:assert/strict'
 import fs, { existsSync, mkdirSync } from 'node:fs'
+import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import type { Engine } from '../src/engine.ts'
@@ -32,8 +33,17 @@ async function openEngine(folder: string): Promise<Engine> {
 testConformance(onDisk('log', openEngine, withLog))
 
 /** From now on, writes to files other than those of LMDB fail if `fails` says so, but the disk has them all the same. */
-function failingDisk(t: TestContext): { fails: boolean } {
+async function failingDisk(t: TestContext): Promise<{ fails: boolean }> {
   const disk = { fails: false }
+  const file = await open(import.meta.filename)
+  const prototype = Object.getPrototypeOf(file) as typeof file
+  await file.close()
+  const { write: writeToHandle } = prototype
+  t.mock.method(prototype, 'write', async function (this: typeof file, ...words: unknown[]) {
+    const written = await writeToHandle.apply(this, words as never)
+    if (disk.fails) throw new Error('EIO: told to fail')
+    return written
+  })
   const { write } = fs
   t.mock.method(fs, 'write', (...words: unknown[]) => {
     const done = words.pop() as (error: Error | null, written: number) => void
@@ -55,7 +65,7 @@ describe('the log under random writes, checkpoints, failures and kills', () => {
     it(`seed ${seed}: is at any time, and after any kill, what was acknowledged`, (t) =>
       withFolder(async (parent) => {
         t.mock.timers.enable({ apis: ['setTimeout'] })
-        const disk = failingDisk(t)
+        const disk = await failingDisk(t)
         await live(seed, join(parent, 'first'), disk, () => t.mock.timers.tick(LOG_WAIT_MS))
       }))
 })
@@ -273,7 +283,7 @@ describe('the log on a disk that fails', () => {
 
   it('after `recover`, a refused write does not come back, although the disk had it', (t) =>
     withFolder(async (parent) => {
-      const disk = failingDisk(t)
+      const disk = await failingDisk(t)
       const folder = made(join(parent, 'node'))
       const storage = await withLog(await opened(folder), folder)
       await storage.write([put('a', '1')])
