@@ -51,7 +51,8 @@ export class SortedMap<V> {
   keys({ after, before, reverse }: Span, max = Number.POSITIVE_INFINITY): string[] {
     if (this.#searched > SORTING_COST * this.#values.size) this.#sort()
     const [low, high] = [after && toText(after), before && toText(before)]
-    const sorted = this.#sorted ?? []
+    if (this.#sorted === undefined) [this.#sorted, this.#added] = [[], [...this.#values.keys()]]
+    const sorted = this.#sorted
     const from = low === undefined ? 0 : firstAbove(sorted, low, true)
     const to = high === undefined ? sorted.length : firstAbove(sorted, high, false)
     const count = max + this.#deleted.size
@@ -59,7 +60,7 @@ export class SortedMap<V> {
       ? sorted.slice(Math.max(from, to - count), to)
       : sorted.slice(from, Math.min(to, from + count))
     const inOrder = found.length
-    const unsorted = this.#sorted === undefined ? [...this.#values.keys()] : this.#added
+    const unsorted = this.#added
     this.#searched += unsorted.length
     // A scan may be too rare for V8 to optimize it, and `for … of` would then allocate for each key.
     for (let at = 0; at < unsorted.length; at++) {

@@ -106,7 +106,9 @@ export function createStorage(engine: Engine, actor: string, release?: () => voi
 // a value under the wrong key, a read fails with CORRUPT_VALUE instead of returning garbage. CRC-32 misses one accident in four billion. It
 // does not protect against an attacker who can write to the disk: such an attacker controls the node anyway.
 
-function sealChange({ space, key, value, usesReserve, isNew }: Change): Change {
+function sealChange(change: Change): Change {
+  const { space, key, value, usesReserve, isNew } = change
+  if (value === null && typeof key === 'string') return change
   return { space, key: toText(key), value: value && seal(borrowBytes(key), value), usesReserve, isNew }
 }
 

@@ -89,18 +89,23 @@ export function encodeMessageInPieces(
  * @throws ModelError MESSAGE_INVALID
  */
 export function decodeMessage(bytes: Uint8Array): Message {
-  let from = 0
-  const record = (reader: Reader, mayOmit?: boolean): ObjectRecord => {
-    from = reader.at
-    return readRecord(reader, mayOmit)
-  }
-  const message = decodeChecked(bytes, FRAME_BYTES, 'MESSAGE_INVALID', 'the message', (reader) =>
-    readMessage(reader, record)
-  )
+  const message = decodeChecked(bytes, FRAME_BYTES, 'MESSAGE_INVALID', 'the message', readMarking)
   // If the record is stored unchanged, the disk gets a copy of these bytes. They may have tagged fields.
   if (message.type === 'write')
-    lastEncoded = { record: message.record, isLegacy: false, bytes: bytes.subarray(from) }
+    lastEncoded = { record: message.record, isLegacy: false, bytes: bytes.subarray(recordAt) }
   return message
+}
+
+/** Where the record of the last `write` began. */
+let recordAt = 0
+
+function readMarking(from: Reader): Message {
+  return readMessage(from, readMarkedRecord)
+}
+
+function readMarkedRecord(from: Reader, mayOmit?: boolean): ObjectRecord {
+  recordAt = from.at
+  return readRecord(from, mayOmit)
 }
 
 /** The bytes of what a node stores about the ring. */

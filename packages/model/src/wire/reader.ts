@@ -2,7 +2,7 @@
 // is compared with its limit, and with the number of bytes that are left, before memory is allocated.
 import { listWithRoom } from '../collections/lists.ts'
 import { copyOf, transientCopyOf } from './bytes.ts'
-import { cachedActor, TextCache } from './text-cache.ts'
+import { cachedActor, decoded, TextCache } from './text-cache.ts'
 
 /** Why the bytes are malformed. The codec converts it to a ModelError. */
 export class WireError extends Error {}
@@ -10,7 +10,6 @@ export class WireError extends Error {}
 export class Reader {
   readonly #bytes: Uint8Array
   #at = 0
-  #buffer: Buffer | undefined
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes
@@ -155,10 +154,8 @@ export class Reader {
   }
 
   #string(length: number, encoding: 'hex' | 'latin1'): string {
-    const bytes = this.#bytes
     this.#at += this.#require(length)
-    this.#buffer ??= Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    return this.#buffer.toString(encoding, this.#at - length, this.#at)
+    return decoded(this.#bytes, this.#at - length, length, encoding)
   }
 
   #view(length: number): DataView {

@@ -44,8 +44,19 @@ function equalsAscii(text: string, bytes: Uint8Array, from: number): boolean {
   return true
 }
 
-function decoded(bytes: Uint8Array, from: number, length: number): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + from, length).toString()
+/** Copying a short text here takes less time than making a Buffer for it. */
+const SHORT = Buffer.alloc(128)
+
+export function decoded(
+  bytes: Uint8Array,
+  from: number,
+  length: number,
+  encoding: BufferEncoding = 'utf8'
+): string {
+  if (length > SHORT.length)
+    return Buffer.from(bytes.buffer, bytes.byteOffset + from, length).toString(encoding)
+  for (let at = 0; at < length; at++) SHORT[at] = bytes[from + at] as number
+  return SHORT.toString(encoding, 0, length)
 }
 
 /** The members of groups have such names too, and two that share a slot would evict each other with every message. */
@@ -60,7 +71,7 @@ export function cachedActor(bytes: Uint8Array, at: number): string {
   const low = word(bytes, at + 4)
   const slot = (high ^ low) & (ACTORS - 1)
   if (highs[slot] === high && lows[slot] === low) return actors[slot] as string
-  const actor = Buffer.from(bytes.buffer, bytes.byteOffset + at, 8).toString('hex')
+  const actor = decoded(bytes, at, 8, 'hex')
   highs[slot] = high
   lows[slot] = low
   actors[slot] = actor

@@ -29,7 +29,7 @@ import { type Database, open, type RootDatabase, type Transaction } from 'lmdb'
 import type { Engine, Snapshot, Span } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
 import { createPrivately, PRIVATE_DATABASE } from '../folder/files.ts'
-import { toBytes } from '../keys.ts'
+import { borrowBytes } from '../keys.ts'
 import { MAP_BYTES, PAGE_BYTES } from '../limits.ts'
 import { type Change, type Entry, SPACES, type Space } from '../port.ts'
 import { type DatabaseSize, SpaceReserve, type WriteSize } from './room.ts'
@@ -141,8 +141,9 @@ export async function openLmdbEngine(
 
   function putAll(changes: readonly Change[]): void {
     for (const { space, key, value } of changes) {
-      if (value === null) void trees[space].remove(toBytes(key))
-      else void trees[space].put(toBytes(key), value)
+      // The library copies the key at once.
+      if (value === null) void trees[space].remove(borrowBytes(key))
+      else void trees[space].put(borrowBytes(key), value)
     }
   }
 
