@@ -1,11 +1,11 @@
-// A visitor cannot take all of a node's storage: when its share is used up, others can still write.
+// The groups of a node share its storage. A visitor cannot take all of it: when its share is used up, others can still write.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { test } from 'node:test'
 import { signedText } from '@halley/model'
 import { classCode, MERGING } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import type { HalleyError } from '../src/index.ts'
+import type { HalleyError, HalleyNode } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
 const ALONE = { n: 1, r: 1, w: 1 }
@@ -68,3 +68,33 @@ test('the owned keys of one address leave others a fifth of the storage', async 
   assert.ok(stored >= 17 && stored <= 20, `${stored}`)
   await put('10.0.0.2')
 })
+
+for (const limit of ['storageBytes', 'ownerStorageBytes'])
+  test(`concurrent calls in all groups stay within ${limit}, even if one group has taken most of it`, async () => {
+    const allowed = 1_000_000
+    await using nodes = new Nodes({ ...ALONE, tuning: { [limit]: allowed, orderedGroups: 16 } })
+    await nodes.start('a')
+    const node = nodes.at('a')
+    const code = await classCode('export default class { add(name, text) { comet.rows.put(name, text) } }')
+    await eventually(() => node.classes.deploy('shelf', { code }))
+    const add = (id: string, row: number) => node.classes.call('shelf', id, 'add', [`${row}`, TEXT])
+    for (let row = 0; row < 35; row++) await add('large', row)
+    const results = await Promise.allSettled(Array.from({ length: 80 }, (_, id) => add(`${id}`, 0)))
+    const refusals = results.flatMap((result) => (result.status === 'rejected' ? result.reason.code : []))
+    assert.deepEqual(new Set(refusals), new Set(['STORAGE_EXCEEDED']))
+    const { storedBytes } = node.status().budgets
+    assert.ok(storedBytes <= allowed && storedBytes > allowed - 2 * TEXT.length, `${storedBytes}`)
+    // Removing the class changes the catalog, and takes a lease.
+    await fillUp(node)
+    await node.classes.remove('shelf')
+    await eventually(() => node.ordered.set('after', TEXT.repeat(2)))
+  })
+
+/** Leaves less room than the smallest object takes. */
+async function fillUp({ ordered }: HalleyNode): Promise<void> {
+  for (let [count, length] = [0, TEXT.length]; length > 0; count++)
+    await ordered.set(`crumb-${count}`, TEXT.slice(0, length)).catch((error) => {
+      assert.equal(error.code, 'STORAGE_EXCEEDED')
+      length >>= 1
+    })
+}

@@ -42,6 +42,11 @@ export function isOrdered(key: Key): boolean {
   return key[0] === ORDERED
 }
 
+/** Whether it is one of Halley's own objects, which no client can name. */
+export function isOwnKey(key: Key): boolean {
+  return isOrdered(key) && key.startsWith(RESERVED_PREFIX, 1) && !key.startsWith(TRACKER_PREFIX, 1)
+}
+
 /** The key as clients and handlers see it. */
 export function bareKey(key: Key): string {
   return isOrdered(key) ? key.slice(ORDERED.length) : key

@@ -8,6 +8,7 @@ import type { IndexParts } from '../indexes/group-indexes.ts'
 import { measureWith } from '../objects/group-clock.ts'
 import type { OrderedEvent } from '../objects/run.ts'
 import { Service } from '../objects/service.ts'
+import type { UsageBounds } from '../objects/usage-bounds.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { OutboxTransport } from '../outbox/parts.ts'
 import type { Leader } from '../raft/leader.ts'
@@ -53,6 +54,7 @@ export interface GroupInit extends SharedParts {
   readonly journal: Journal
   /** Reads a key of the replicated state in the node's other groups. Storage limits count all groups together. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
+  readonly usage: UsageBounds
   /** What visitors have added to all groups that this node leads. */
   readonly visitors: StorageShares
   /** Requests a call of `flush`. */

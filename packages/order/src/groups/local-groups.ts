@@ -24,6 +24,7 @@ import {
   VOTE
 } from '../disk/layout.ts'
 import type { GroupMessage, GroupMessageBody, GroupMessageOf, GroupStatus } from '../group-messages.ts'
+import { UsageBounds } from '../objects/usage-bounds.ts'
 import { ENTRY_LIMITS } from '../raft/entry-size.ts'
 import { Log } from '../raft/log.ts'
 import { allVoters, type MemberId, NO_MEMBERS, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
@@ -75,6 +76,7 @@ export class LocalGroups {
   readonly #dueAt: Millis[] = []
   /** What `#elsewhere` has read lately, by key and group. */
   readonly #readings = new LruMap<string, { at: Millis; values: [number, Uint8Array][] }>(READINGS)
+  readonly #usage = new UsageBounds()
   readonly #campaigns: Campaigns
   /** Groups whose elections wait for their turn. */
   readonly #queued = new Set<number>()
@@ -415,6 +417,7 @@ export class LocalGroups {
       member,
       log,
       journal: this.journal,
+      usage: this.#usage,
       visitors: this.#visitors,
       elsewhere: (key) => this.#elsewhere(index, key),
       touched: () => this.#touched.add(index)

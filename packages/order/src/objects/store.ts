@@ -13,6 +13,7 @@ import {
   hasConnections,
   hasExportedRows,
   isKey,
+  isOwnKey,
   justBefore,
   type Key,
   keyText,
@@ -45,6 +46,7 @@ import { GroupClock, type GroupClockInit } from './group-clock.ts'
 import { OpenEntry } from './open-entry.ts'
 import { Positions } from './revisions.ts'
 import { Codes, versionIn } from './sources.ts'
+import type { UsageBounds } from './usage-bounds.ts'
 import { type Readable, View } from './view.ts'
 
 export interface StoreInit extends GroupClockInit {
@@ -58,6 +60,7 @@ export interface StoreInit extends GroupClockInit {
   readonly counts: OrderCounts
   /** The values that the node's other groups have under a key of the state. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
+  readonly usage: UsageBounds
   readonly visitors: StorageShares
   /** Why the members' disks cannot take these changes, if so. */
   readonly diskFailure: (changes: readonly Change[], shrinks: boolean) => Failure | undefined
@@ -322,7 +325,7 @@ export class Store {
     }
     return growths === NO_GROWTH && visitor === undefined
       ? undefined
-      : this.#limitFailure(growths, visitor, freed)
+      : this.#limitFailure(growths, visitor, freed, isOwnKey(draft.key))
   }
 
   /** Why there is no room for changes that belong to no object, if so. */
@@ -330,25 +333,28 @@ export class Store {
     return this.#init.diskFailure(changes, false) ?? this.#limitFailure(new Map([[KEYS.usage, bytes]]))
   }
 
+  /** @param isOwn one of Halley's own objects. Those may use their group's share at a full node, so that a class can still be removed */
   #limitFailure(
     growths: ReadonlyMap<string, number>,
     visitor?: Visitor,
-    freed?: ReadonlyMap<string, number>
+    freed?: ReadonlyMap<string, number>,
+    isOwn = false
   ): Failure | undefined {
-    const { options, groups, elsewhere, visitors, counts } = this.#init
+    const { options, groups, elsewhere, usage, visitors, counts, now } = this.#init
     for (const [key, growth] of growths) {
       const isAll = key === KEYS.usage
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
-      const here = countOf(this.view.read(key)) + growth + (freed?.get(key) ?? 0)
-      // While no group has more than its share, the node as a whole is within the limit.
-      const free = allowed / groups - here + growth
+      const free = allowed - usage.of(key, now())
       if (
         growth <= 0 ||
         (growth <= free && (visitor === undefined || visitors.admits(visitor, growth, free)))
       )
         continue
-      const used = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
-      if (used > allowed && growth > free) {
+      const here = countOf(this.view.read(key))
+      const before = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
+      usage.read(key, before, now() + options.heartbeatMs)
+      const used = before + growth + (freed?.get(key) ?? 0)
+      if (used > allowed && !(isOwn && here + used - before <= allowed / groups)) {
         counts.add(isAll ? 'storageFull' : 'ownersFull')
         const whose = isAll ? 'ordered objects' : 'the ordered objects of this owner'
         const message = `${whose} would take ${used} bytes at the leader's node; ${allowed} are allowed`
@@ -362,6 +368,7 @@ export class Store {
       counts.add('visitorsFull')
       return failure
     }
+    for (const [key, growth] of growths) usage.admitted(key, growth)
     if (visitor !== undefined) visitors.add(visitor, growths.get(KEYS.usage) ?? 0)
     return undefined
   }
