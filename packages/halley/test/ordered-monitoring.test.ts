@@ -1,9 +1,10 @@
 // What an operator sees of ordered objects without asking for them: real faults move the status, from which the metrics are read.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { until } from '../../../test/support/wait.ts'
+import { classCode } from '../../../test/support/class-code.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import { GroupsMonitor } from '../src/health/groups-monitor.ts'
-import { Nodes } from './ordered-nodes.ts'
+import { IMPATIENT, Nodes } from './ordered-nodes.ts'
 
 const ALONE = { n: 1, r: 1, w: 1 }
 
@@ -57,3 +58,25 @@ for (const [limit, counter] of [
     )
     assert.ok(node.status().budgets.storedBytes > 95_000)
   })
+
+test('each call that fails counts once, also if it fails before it finds its class', async () => {
+  await using nodes = new Nodes(IMPATIENT)
+  await nodes.start('abc')
+  const node = nodes.at('a')
+  const code = await classCode('export default class { n = 0; add() { return ++this.n } }')
+  await eventually(() => node.classes.deploy('counter', { code }))
+  await eventually(() => node.classes.call('counter', 'one', 'add'))
+  const counts = (): number[] => {
+    const { methodCalls, failedMethodCalls, failures } = node.status().counters
+    return [methodCalls!, failedMethodCalls!, failures!]
+  }
+  const before = counts()
+  await assert.rejects(node.classes.call('missing', 'one', 'add'), { code: 'CLASS_UNKNOWN' })
+  await nodes.stop('bc')
+  // The lease on the catalog ends meanwhile.
+  for (let call = 0; call < 6; call++) await assert.rejects(node.classes.call('counter', 'one', 'add'))
+  assert.deepEqual(
+    counts(),
+    before.map((count) => count + 7)
+  )
+})

@@ -56,7 +56,7 @@ export const ORDER_COUNTS = {
   receiptsRefused:
     'ordered requests that got `BUSY` because the answers that are kept for retries fill `--storage`, or their address’s share of it',
   orderedRefusals:
-    'ordered requests and calls of this node’s clients that no leader answered in time. `halley groups` shows whether a group lacks its majority; if none does, the leaders are overloaded',
+    'ordered requests and calls of this node’s clients, and its own reads of the catalog of classes, that no leader answered in time. `halley groups` shows whether a group lacks its majority; if none does, the leaders are overloaded',
   messagesDelivered:
     'messages of objects in the groups that this node leads which their receivers have taken',
   webhookAttempts: 'HTTP requests that this node has made for webhooks',

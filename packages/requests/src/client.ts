@@ -24,6 +24,7 @@ import {
   IDEMPOTENCY_KEY_CHARACTERS,
   type InstanceTerms,
   isOrdered,
+  isOwnKey,
   isPlainObject,
   type Key,
   type Login,
@@ -150,6 +151,8 @@ export let callInHalves: {
   begin(client: Client, key: string, call: MethodCall, options: CallOptions): Promise<ClientResponse>
   /** Counts the failure. */
   errorOf(client: Client, key: string, options: CallOptions, response: FailedResponse): HalleyError
+  /** Counts a call that has failed before `begin`. */
+  unsent(client: Client): void
   /** @throws HalleyError if the call has failed */
   end(client: Client, key: string, options: CallOptions, response: ClientResponse): CallResult
 }
@@ -357,6 +360,10 @@ export class Client {
       begin: (client, key, call, options) => client.#beginCall(key, call, options),
       errorOf: (client, key, options, response) =>
         client.#errorOf({ op: 'call', key: client.#key(key) }, options, response),
+      unsent(client) {
+        for (const name of ['methodCalls', 'failedMethodCalls', 'failures'] as const)
+          client.#counters.add(name)
+      },
       end: (client, key, options, response) => client.#endCall(key, options, response)
     }
     readsThrough = (client) => ({
@@ -500,7 +507,9 @@ export class Client {
     { after, idempotencyKey }: SendOptions,
     { failure }: FailedResponse
   ): HalleyError {
-    this.#counters.add('failures')
+    // The node reads its own objects, such as the catalog of classes, for many requests at once or for none.
+    const isOwnRead = isOwnKey(request.key) && (request.op === 'get' || request.op === 'inspect')
+    if (!isOwnRead) this.#counters.add('failures')
     if (request.op === 'call' && !isOutOfTurn(failure, after)) this.#counters.add('failedMethodCalls')
     // Clients retry a TIMEOUT unless it has an `outcome`: with the request's id, or without one for a get that they know to be harmless.
     const isChange =

@@ -93,10 +93,28 @@ export class Calls {
       const payload = this.#payloadOf(method, args)
       const call = { name, method, key: instanceKey(name, id), payload, options, connection }
       const found = this.#catalog.find(name)
-      return found instanceof Promise ? found.then(this.#send.bind(this, call)) : this.#send(call, found)
+      return found instanceof Promise ? this.#sendWhenFound(call, found) : this.#send(call, found)
     } catch (error) {
+      this.#countUnsent(name, method, 0)
       return Promise.reject(publicError(error))
     }
+  }
+
+  async #sendWhenFound(asked: Asked, found: Promise<ClassRecord | undefined>): Promise<CallResult> {
+    const since = this.#parts.steady()
+    try {
+      // Without `await`, since a call that was sent counts itself.
+      return this.#send(asked, await found)
+    } catch (error) {
+      this.#countUnsent(asked.name, asked.method, this.#parts.steady() - since)
+      throw error
+    }
+  }
+
+  #countUnsent(name: string, method: string, ms: number): void {
+    const record = this.#catalog.records.get(name)
+    callInHalves.unsent(this.#parts.clients.ordered)
+    if (takesCalls(record)) this.#parts.tally?.called(name, record.methods, method, ms, true)
   }
 
   #send(asked: Asked, found: ClassRecord | undefined): Promise<CallResult> {
