@@ -66,7 +66,7 @@ const BATCHES: readonly Mutation[] = [
   {
     what: 'answers the calls of a batch before their entry is committed',
     file: 'order/src/objects/store.ts',
-    find: 'for (const release of held) leader.afterCommit(release)',
+    find: 'for (let at = 0; at < held.length; at++) leader.afterCommit(held[at] as () => void)',
     replace: 'for (const release of held) release()'
   },
   {
