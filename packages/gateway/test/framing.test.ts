@@ -3,6 +3,8 @@
 // FUZZ=100000 runs that many cases from a new seed.
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import type { Socket } from 'node:net'
 import test, { type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
@@ -31,9 +33,27 @@ function put(key: string, body: string, name?: string): string {
 /** After these, gets and puts may take the fast path. */
 const OPENING = [get('k'), put('k', '{"value":0}')]
 
+/** A socket does not count what the fast path writes to its descriptor. @returns these bytes, by descriptor */
+function directWrites(t: TestContext): Map<number, number> {
+  const written = new Map<number, number>()
+  const { writeSync } = fs
+  const use = (replacement: unknown): void => {
+    Object.assign(fs, { writeSync: replacement })
+    syncBuiltinESMExports()
+  }
+  use((...words: Parameters<typeof writeSync>) => {
+    const bytes = writeSync(...words)
+    written.set(words[0], (written.get(words[0]) ?? 0) + bytes)
+    return bytes
+  })
+  t.after(() => use(writeSync))
+  return written
+}
+
 /** @returns a function that sends pieces, each in a read of its own, and tells what the node was asked and the client was answered */
 async function sender(t: TestContext) {
   const { node, gateway, faults } = await served(t)
+  const direct = directWrites(t)
   const seen = { accepted: [] as Socket[], parsed: 0 }
   const listeners = {
     'net.server.socket': (message: unknown) => seen.accepted.push((message as { socket: Socket }).socket),
@@ -46,6 +66,8 @@ async function sender(t: TestContext) {
   return async (pieces: readonly string[]) => {
     const { socket, got } = await connected(gateway.url)
     const other = await until(() => seen.accepted.pop())
+    const { fd } = (other as unknown as { _handle: { fd: number } })._handle
+    direct.set(fd, 0)
     seen.parsed = 0
     for (const piece of pieces) {
       if (!other.writable) break
@@ -53,7 +75,7 @@ async function sender(t: TestContext) {
       await until(() => other.bytesRead === socket.bytesWritten || other.destroyed)
       for (let round = 0; round < ROUNDS; round++) await setImmediate()
     }
-    await until(() => socket.bytesRead === other.bytesWritten || socket.destroyed)
+    await until(() => socket.bytesRead === other.bytesWritten + direct.get(fd)! || socket.destroyed)
     socket.destroy()
     assert.deepEqual(faults, [])
     const answers = got.text.replace(/(x-request-id|Date): .*/g, '$1').split(/(?=HTTP\/1\.1 \d{3} )/)
