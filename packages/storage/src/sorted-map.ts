@@ -49,9 +49,9 @@ export class SortedMap<V> {
    * in order yet, until that has cost as much as sorting them in.
    */
   keys({ after, before, reverse }: Span, max = Number.POSITIVE_INFINITY): string[] {
-    if (this.#searched > SORTING_COST * this.#values.size) this.#sort()
-    const [low, high] = [after && toText(after), before && toText(before)]
     if (this.#sorted === undefined) [this.#sorted, this.#added] = [[], [...this.#values.keys()]]
+    if (this.#searched > SORTING_COST * this.#values.size) this.#sort(this.#sorted)
+    const [low, high] = [after && toText(after), before && toText(before)]
     const sorted = this.#sorted
     const from = low === undefined ? 0 : firstAbove(sorted, low, true)
     const to = high === undefined ? sorted.length : firstAbove(sorted, high, false)
@@ -76,10 +76,10 @@ export class SortedMap<V> {
     return found.length > max ? found.slice(0, max) : found
   }
 
-  #sort(): void {
+  #sort(sorted: readonly string[]): void {
     // Sorting is fast if most keys are in order already.
-    const keys = this.#sorted?.concat(this.#added).filter((key) => !this.#deleted.has(key))
-    this.#sorted = (keys ?? [...this.#values.keys()]).sort()
+    const keys = sorted.concat(this.#added).filter((key) => !this.#deleted.has(key))
+    this.#sorted = keys.sort()
     this.#added = []
     this.#deleted.clear()
     this.#searched = 0

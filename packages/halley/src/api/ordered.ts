@@ -4,13 +4,13 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Arrivals, ClassParts, Scan } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import {
+  isOwnKey,
   type Key,
   ModelError,
   orderedKey,
   parseClassName,
   parseKey,
-  RESERVED_PREFIX,
-  TRACKER_PREFIX
+  RESERVED_PREFIX
 } from '@halley/model'
 import type { GroupView } from '@halley/node'
 import type { Client, Logged, Logs } from '@halley/requests'
@@ -162,6 +162,6 @@ function checkedOrderedKey(key: string): Key {
 
 function unreserved(key: string): Key {
   // The BitTorrent gateway keeps its feed through this API.
-  if (!key.startsWith(RESERVED_PREFIX) || key.startsWith(TRACKER_PREFIX)) return orderedKey(key)
+  if (!isOwnKey(orderedKey(key))) return orderedKey(key)
   throw new ModelError('KEY_INVALID', `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
 }
