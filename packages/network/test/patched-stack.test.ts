@@ -5,14 +5,13 @@ import { once } from 'node:events'
 import { describe, it, type TestContext } from 'node:test'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { noise } from '@chainsafe/libp2p-noise'
-import type { Stream } from '@libp2p/interface'
+import type { Stream, StreamMessageEvent } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { channelCrypto, SMALL_BYTES } from '../src/libp2p/ciphers.ts'
 import { withLessOverhead } from '../src/libp2p/encrypter.ts'
-import { withCheapFrames } from '../src/libp2p/muxer.ts'
-import { unbuffered } from '../src/libp2p/unbuffered.ts'
+import { withCheapFrames, withCheapMessages } from '../src/libp2p/muxer.ts'
 
 type Kind = 'patched' | 'original'
 
@@ -24,7 +23,7 @@ async function streamBetween(t: TestContext, kinds: readonly [Kind, Kind]): Prom
   const accepted = Promise.withResolvers<Stream>()
   await listener.handle(PROTOCOL, (stream) => accepted.resolve(stream))
   const ends = [await dialer.dialProtocol(listener.getMultiaddrs(), PROTOCOL), await accepted.promise]
-  return ends.map((end, at) => (kinds[at] === 'patched' ? unbuffered(end) : end)) as [Stream, Stream]
+  return ends.map((end, at) => (kinds[at] === 'patched' ? withCheapMessages(end) : end)) as [Stream, Stream]
 }
 
 async function nodeOf(t: TestContext, kind: Kind) {
@@ -119,6 +118,31 @@ for (const kinds of [
           .digest('hex')
       )
       assert.throws(() => one.send(Uint8Array.of(4)), { name: 'StreamStateError' })
+    })
+
+    it('gives each message to exactly the listeners that it has then', async (t) => {
+      const [one, other] = await streamBetween(t, kinds)
+      const heard: string[] = []
+      const listener = (name: string) => (event: StreamMessageEvent) =>
+        heard.push(name + event.data.subarray()[0])
+      const pass = async (byte: number) => {
+        const before = heard.length
+        one.send(Uint8Array.of(byte))
+        while (heard.length === before) await setTimeout(5)
+      }
+      const [a, b] = [listener('a'), listener('b')]
+      other.addEventListener('message', a)
+      await pass(1)
+      other.addEventListener('message', b)
+      await pass(2)
+      other.removeEventListener('message', a)
+      await pass(3)
+      other.removeEventListener('message', b)
+      other.addEventListener('message', listener('once'), { once: true })
+      await pass(4)
+      other.addEventListener('message', a)
+      await pass(5)
+      assert.deepEqual(heard, ['a1', 'a2', 'b2', 'b3', 'once4', 'a5'])
     })
 
     it('passes a reset on', async (t) => {

@@ -11,10 +11,10 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import { steadyMs } from '@halley/clock'
+import { writeDirectly } from '@halley/network'
 import { afterDisconnects, isGone } from '../event-loop.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
-import { writeDirectly } from './direct-write.ts'
 
 /** The fast path of one connection. */
 export interface Taker {

@@ -4,12 +4,15 @@
 //   - One write for each message. Noise writes an encrypted message in several pieces: length, contents, tag.
 //   - Cheaper reading. Noise's own reader throws an error at the end of each chunk, because no further message is there. That costs as much
 //     as decrypting a small message, so our frame decoder does this work.
-//   - No lists. A small message stays in one piece, and is not buffered while the connection is idle (unbuffered.ts).
+//   - No lists. A small message stays in one piece, and is not buffered while the connection is idle (unbuffered.ts, direct-write.ts).
 //
 // The bytes stay the same.
+import { Socket } from 'node:net'
 import { listWithRoom, transientBytes } from '@halley/model'
 import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface'
+import type { SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
+import { writeDirectly } from '../direct-write.ts'
 import { FrameDecoder } from '../links/frames.ts'
 import { SMALL_BYTES } from './ciphers.ts'
 import { unbuffered } from './unbuffered.ts'
@@ -32,11 +35,11 @@ export function withLessOverhead<Components>(
     const encrypter = create(components)
     const [inbound, outbound] = [encrypter.secureInbound, encrypter.secureOutbound]
     encrypter.secureInbound = async (raw, options) => {
-      const secured = await inbound.call(encrypter, inOnePiece(unbuffered(raw)), options)
+      const secured = await inbound.call(encrypter, inOnePiece(raw), options)
       return { ...secured, connection: improved(secured.connection) }
     }
     encrypter.secureOutbound = async (raw, options) => {
-      const secured = await outbound.call(encrypter, inOnePiece(unbuffered(raw)), options)
+      const secured = await outbound.call(encrypter, inOnePiece(raw), options)
       return { ...secured, connection: improved(secured.connection) }
     }
     return encrypter
@@ -50,12 +53,32 @@ function improved<Connection extends MessageStream>(connection: Connection): Con
 
 /** Writes each message in one piece. */
 function inOnePiece<Connection extends MessageStream>(connection: Connection): Connection {
-  const send = connection.send.bind(connection)
+  const isTcp = 'socket' in connection && connection.socket instanceof Socket
+  const send = (isTcp ? withDirectWrites(connection) : unbuffered(connection)).send.bind(connection)
   connection.send = (message) => send(message instanceof Uint8Array ? message : message.subarray())
   return connection
 }
 
 type Bytes = Uint8Array | Uint8ArrayList
+
+/** These are private too. */
+interface TcpParts {
+  readonly socket: Socket
+  sendData(data: Bytes): SendResult
+}
+
+/** Such a write does not restart the socket's timeout, but any answer does, also that to a ping. */
+function withDirectWrites<Connection extends MessageStream>(connection: Connection): Connection {
+  const tcp = connection as unknown as TcpParts
+  const sendList = tcp.sendData.bind(tcp)
+  tcp.sendData = (data) => {
+    if (!(data instanceof Uint8Array)) return sendList(data)
+    const sent = writeDirectly(tcp.socket, data, data.length)
+    const canSendMore = sent === data.length || tcp.socket.write(data.subarray(sent))
+    return { sentBytes: data.length, canSendMore }
+  }
+  return unbuffered(connection, (data) => data)
+}
 
 /** The parts of a Noise connection that make and cut its messages. They are private, so a test checks that Noise still uses them. */
 interface NoiseParts {
@@ -86,7 +109,7 @@ function withWholeMessages<Connection extends MessageStream>(connection: Connect
   noise.encrypt = (plain) =>
     plain.byteLength > SMALL_BYTES ? encrypt(plain) : withLength(handshake.encrypt(plain))
   // Noise only passes what it is given to `encrypt`, so that need not be a list.
-  return unbuffered(connection, (data) => data as Uint8ArrayList)
+  return unbuffered(connection, (data) => data)
 }
 
 function withLength(sealed: Bytes): Uint8Array {

@@ -7,9 +7,11 @@
 //
 // The protocol stays the same. This replaces private members of yamux, whose version is pinned. A test lets it talk to the original.
 import { transientBytes } from '@halley/model'
-import { type StreamMuxerFactory, StreamStateError } from '@libp2p/interface'
+import { type MessageStream, type StreamMuxerFactory, StreamStateError } from '@libp2p/interface'
+import type { SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { SMALL_BYTES } from './ciphers.ts'
+import { newList, unbuffered } from './unbuffered.ts'
 import { DATA, HEADER_BYTES, type Header, readHeader, WINDOW_UPDATE, writeHeader } from './yamux-header.ts'
 
 /** A window update is held back until it announces this many bytes: an eighth of the window that a stream begins with. */
@@ -29,8 +31,16 @@ interface Inside {
   readonly decoder: { readonly buffer: Uint8ArrayList }
   onData(bytes: Bytes): void
   handleFrame(frame: Frame): void
-  sendFrame(header: Header, data?: Uint8ArrayList): boolean
+  sendFrame(header: Header, data?: Bytes): boolean
   send(bytes: Bytes): boolean
+}
+
+interface StreamInside {
+  readonly streamId: number
+  sendWindowCapacity: number
+  getSendFlags(): number
+  sendFrame: Inside['sendFrame']
+  sendData(data: Bytes): SendResult
 }
 
 export function withCheapFrames(create: () => StreamMuxerFactory): () => StreamMuxerFactory {
@@ -64,6 +74,23 @@ function improve(muxer: Inside): void {
   }
 }
 
+/** An unbuffered stream (unbuffered.ts), which passes a small message to the multiplexer as it is. */
+export function withCheapMessages<Stream extends MessageStream>(stream: Stream): Stream {
+  if (!('sendWindowCapacity' in stream)) return unbuffered(stream)
+  const inside = stream as unknown as StreamInside
+  const sendData = inside.sendData.bind(inside)
+  inside.sendData = (data) => {
+    if (!(data instanceof Uint8Array)) return sendData(data)
+    const { length } = data
+    inside.sendWindowCapacity -= length
+    const header = { type: DATA, flag: inside.getSendFlags(), streamID: inside.streamId, length }
+    return { sentBytes: length, canSendMore: inside.sendFrame(header, data) }
+  }
+  const fits = (data: Bytes): boolean =>
+    data instanceof Uint8Array && data.length <= Math.min(SMALL_BYTES, inside.sendWindowCapacity)
+  return unbuffered(stream, (data) => (fits(data) ? data : newList(data)))
+}
+
 /** Returns a function that adds up the window updates of each stream, and sends fewer of them. */
 export function heldBackUpdates(sendFrame: (header: Header) => unknown): (update: Header) => void {
   /** For each stream, the bytes of the updates that are held back. The stream that has waited longest comes first. */
@@ -86,10 +113,10 @@ export function heldBackUpdates(sendFrame: (header: Header) => unknown): (update
   }
 }
 
-function joined(header: Header, data: Uint8ArrayList): Uint8Array {
+function joined(header: Header, data: Bytes): Uint8Array {
   const bytes = transientBytes(HEADER_BYTES + header.length)
   writeHeader(header, bytes)
-  bytes.set(data.subarray(), HEADER_BYTES)
+  bytes.set(data instanceof Uint8Array ? data : data.subarray(), HEADER_BYTES)
   return bytes
 }
 

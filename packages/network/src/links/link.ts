@@ -18,7 +18,7 @@ import { listWithRoom } from '@halley/model'
 import type { Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { messageOf, NetworkError } from '../errors.ts'
-import { unbuffered } from '../libp2p/unbuffered.ts'
+import { withCheapMessages } from '../libp2p/muxer.ts'
 import type { NodeId } from '../port.ts'
 import { encodeFrames, type Frame, HEADER_BYTES, readFrames } from './frames.ts'
 
@@ -142,7 +142,7 @@ export class Link {
   /** Takes over a stream, which this node (`ours`) or the peer has opened. */
   adopt(stream: Stream, ours: boolean): void {
     stream.addEventListener('drain', () => this.#scheduleFlush())
-    const newcomer = { stream: unbuffered(stream), ours, unwritten: new Uint8ArrayList() }
+    const newcomer = { stream: withCheapMessages(stream), ours, unwritten: new Uint8ArrayList() }
     if (this.#retired !== undefined && this.#retired === this.#current)
       return this.#settle(newcomer, this.#retired, newcomer)
     const rivals = [this.#loser, this.#current]

@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { describe, it, type TestContext } from 'node:test'
 import { TLSSocket } from 'node:tls'
-import { writeDirectly } from '../src/connections/direct-write.ts'
+import { writeDirectly } from '../src/direct-write.ts'
 
 async function sockets(t: TestContext): Promise<{ near: Socket; far: Socket }> {
   const server = createServer().listen(0, '127.0.0.1')

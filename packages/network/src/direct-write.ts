@@ -1,4 +1,4 @@
-// Writes to an idle TCP socket with one system call, past its stream. For a short answer, the stream's bookkeeping takes several times as
+// Writes to an idle TCP socket with one system call, past its stream. For a short message, the stream's bookkeeping takes several times as
 // long as the rest of the call from JavaScript, and allocates more than half a kilobyte.
 //
 // Node does not document the descriptor of a socket. Where it is missing, as on Windows, the stream is used; a test checks that it is there.
@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 
 /** Returns how many of the first `length` bytes the system has taken. The rest is for the stream, which also reports any error. */
-export function writeDirectly(socket: Socket, bytes: Buffer, length: number): number {
+export function writeDirectly(socket: Socket, bytes: Uint8Array, length: number): number {
   const descriptor = (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1
   if (descriptor < 0 || socket instanceof TLSSocket || !socket.writable || socket.writableLength > 0) return 0
   try {
