@@ -40,7 +40,8 @@ try {
     return Object.fromEntries([...tally].map(([layer, total]) => [layer, figure(total / calls)]))
   }
   const counts: Counts = {
-    bytes: await perCall(bytes, 6_000),
+    // Long enough to include its share of what a node does every ten seconds.
+    bytes: await perCall(bytes, 30_000),
     buffers: await perCall(buffers, 1_000),
     promises: await perCall(promises, 1_000),
     functionCalls: await perCall(functionCalls, 2_000)

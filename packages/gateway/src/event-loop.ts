@@ -31,10 +31,12 @@ export function afterDisconnects(then: () => void): void {
   setImmediate(() => {
     const round = waiting
     waiting = []
-    setImmediate(() => {
-      for (const next of round) next()
-    })
+    setImmediate(() => round.forEach(run))
   })
+}
+
+function run(next: () => void): void {
+  next()
 }
 
 let waiting: (() => void)[] = []

@@ -123,8 +123,7 @@ function seal(key: Uint8Array, value: Uint8Array): Uint8Array {
 /** The value without its checksum, in the same memory; undefined if the checksum is wrong. */
 function unseal(key: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
   if (sealed.length < SEAL_BYTES) return undefined
-  const [a, b, c, d] = [sealed[0]!, sealed[1]!, sealed[2]!, sealed[3]!]
-  const expected = (a | (b << 8) | (c << 16) | (d << 24)) >>> 0
+  const expected = (sealed[0]! | (sealed[1]! << 8) | (sealed[2]! << 16) | (sealed[3]! << 24)) >>> 0
   const value = new Uint8Array(sealed.buffer, sealed.byteOffset + SEAL_BYTES, sealed.length - SEAL_BYTES)
   return crc32(value, crc32(key)) === expected ? value : undefined
 }

@@ -92,8 +92,8 @@ export class IdMap<V> {
 
   #entries(): Entry<V>[] {
     const entries: Entry<V>[] = []
-    for (const first of this.#buckets)
-      for (let entry = first; entry !== undefined; entry = entry.next) entries.push(entry)
+    for (let at = 0; at < this.#buckets.length; at++)
+      for (let entry = this.#buckets[at]; entry !== undefined; entry = entry.next) entries.push(entry)
     return entries
   }
 }

@@ -139,7 +139,7 @@ export class GroupClock {
       this.#doubt = this.#beginDoubt(now, 0)
     }
     const bounds = this.#bounds(own - now, now - FRESH_MS)
-    const width = bounds[1] - bounds[0]
+    const width = bounds.most - bounds.least
     if (!Number.isFinite(width) || (width > LEAP_MS && now - this.#doubt.at < PATIENCE_MS)) return
     this.#doubt = undefined
     this.#adopt(clamp(offset ?? this.#firstOffset(now, own), bounds))
@@ -172,7 +172,7 @@ export class GroupClock {
   }
 
   /** The bounds of the offset, by the samples that were heard since then. A peer read its clock between the question and the answer. */
-  #bounds(ownOffset: Millis, since: Millis): readonly [Millis, Millis] {
+  #bounds(ownOffset: Millis, since: Millis): Bounds {
     const { self, leader, clocks } = this.#init
     const asked = this.#doubt?.since ?? -Infinity
     const offsetOf = (member: MemberId, end: 'askedAt' | 'heardAt'): Millis | undefined => {
@@ -183,13 +183,18 @@ export class GroupClock {
         ? sample.wall - sample[end]
         : undefined
     }
-    return [
-      reachedByMajority(leader.members, (member) => offsetOf(member, 'heardAt') ?? -Infinity),
-      -reachedByMajority(leader.members, (member) => -(offsetOf(member, 'askedAt') ?? Infinity))
-    ]
+    return {
+      least: reachedByMajority(leader.members, (member) => offsetOf(member, 'heardAt') ?? -Infinity),
+      most: -reachedByMajority(leader.members, (member) => -(offsetOf(member, 'askedAt') ?? Infinity))
+    }
   }
 }
 
-function clamp(value: Millis, [least, most]: readonly [Millis, Millis]): Millis {
+interface Bounds {
+  readonly least: Millis
+  readonly most: Millis
+}
+
+function clamp(value: Millis, { least, most }: Bounds): Millis {
   return Math.min(Math.max(value, least), most)
 }

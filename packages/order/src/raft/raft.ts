@@ -72,6 +72,7 @@ export class Raft {
   #heardAt = Number.NEGATIVE_INFINITY
   #leader: Leader | undefined
   #election: { readonly ballot: Ballot; readonly granted: Set<MemberId> } | undefined
+  /** A whole number, since V8 would allocate a fraction each time that the deadline is looked up. */
   #electionAt: Millis = 0
   #shared = 0
   /** The snapshot that is being received. */
@@ -147,7 +148,8 @@ export class Raft {
   leaderLost(): void {
     if (this.#leader !== undefined) return
     this.#heardAt = Number.NEGATIVE_INFINITY
-    this.#electionAt = this.#init.now() + this.#init.times.heartbeatMs * (0.1 + 0.5 * this.#init.prng.next())
+    const { now, times, prng } = this.#init
+    this.#electionAt = Math.ceil(now() + times.heartbeatMs * (0.1 + 0.5 * prng.next()))
     this.#init.touched()
   }
 
@@ -303,7 +305,7 @@ export class Raft {
 
   #postponeElection(from = this.#init.now()): void {
     const { times, prng } = this.#init
-    this.#electionAt = from + times.electionMs * (1 + 0.4 * prng.next())
+    this.#electionAt = Math.ceil(from + times.electionMs * (1 + 0.4 * prng.next()))
   }
 
   #storeVote(term: number, votedFor: MemberId | undefined): boolean {

@@ -17,7 +17,7 @@ import { BATCH_MAX_BYTES, BATCH_MAX_CHANGES, checkBatch } from '../limits.ts'
 import type { Change, Storage } from '../port.ts'
 import { PRIVATE_FILE, removeFile } from './files.ts'
 
-const KEY = new TextEncoder().encode('witness')
+const KEY = 'witness'
 const NAME = /^halley\.witness-(\d+)-(\d+)$/
 
 /** Writes within this time share a count. Nobody copies a folder, and restores it after a crash that follows sooner. */
@@ -96,7 +96,7 @@ function hasRoomForCount(changes: readonly Change[]): boolean {
 /** The count in the database. Releases before 0.3.0 leave it as it is. A damaged one is 0: it cannot show that the database is current. */
 function witnessCount(storage: Storage): number {
   try {
-    return Number(Buffer.from(storage.read('meta', KEY) ?? []).toString())
+    return Number(Buffer.from(storage.read('meta', Buffer.from(KEY)) ?? []).toString())
   } catch (error) {
     if (error instanceof StorageError && error.code === 'CORRUPT_VALUE') return 0
     throw error
