@@ -93,6 +93,15 @@ describe('fromJson: malformed forms', () => {
     it(what, () => assert.throws(() => fromJson([json]), { code: 'VALUE_INVALID' }))
   }
 
+  it('the message says where the form is, unless it is the whole value', () => {
+    const why = '$bytes must be text in base64, with padding'
+    const bad = { $bytes: 'aGk' }
+    assert.throws(() => fromJson(bad), { message: why })
+    assert.throws(() => fromJson([1, { photos: [null, bad] }]), { message: `${why} (at [1].photos[1])` })
+    assert.throws(() => fromJson({ $object: { $bytes: bad } }), { message: `${why} (at .$bytes)` })
+    assert.throws(() => fromJson({ ['n'.repeat(10_000)]: bad }), { message: /^.{1,300}$/ })
+  })
+
   it('text that is not JSON is refused with the message of the parser and the name of the text', () => {
     assert.throws(() => parseJson('{', 'the payload'), {
       code: 'VALUE_INVALID',

@@ -118,12 +118,12 @@ function hasNames(map: Map<Value, Value>): boolean {
  * @throws ModelError VALUE_INVALID if a form such as `$bytes` is malformed. `encodeValue` checks the rest.
  */
 export function fromJson(json: unknown): Value {
-  return read(json, 0, plainCollection)
+  return readWhole(json, plainCollection)
 }
 
 /** Like `fromJson`, in linear time, for a value that the node only inspects or encodes. Its keys may be boxed (collections.ts). */
 export function boxedFromJson(json: unknown): Value {
-  return read(json, 0, boxedCollection)
+  return readWhole(json, boxedCollection)
 }
 
 /**
@@ -148,6 +148,31 @@ const READERS: ReadonlyMap<string, Reader> = new Map<string, Reader>([
   ]
 ])
 
+class MalformedForm extends Error {
+  /** Where it is in the value. Each level adds its step while the error passes, so valid values cost nothing. */
+  path = ''
+}
+
+function readWhole(json: unknown, build: CollectionBuilder): Value {
+  try {
+    return read(json, 0, build)
+  } catch (error) {
+    if (!(error instanceof MalformedForm)) throw error
+    const { message, path } = error
+    throw new ModelError('VALUE_INVALID', path === '' ? message : `${message} (at ${path.slice(0, 200)})`)
+  }
+}
+
+function readPart(json: unknown, step: string | number, depth: number, build: CollectionBuilder): Value {
+  try {
+    return read(json, depth + 1, build)
+  } catch (error) {
+    if (error instanceof MalformedForm)
+      error.path = (typeof step === 'number' ? `[${step}]` : `.${step}`) + error.path
+    throw error
+  }
+}
+
 function read(json: unknown, depth: number, build: CollectionBuilder): Value {
   if (depth > 1_000) throw new ModelError('VALUE_INVALID', 'the JSON is nested deeper than 1,000 levels')
   if (Array.isArray(json)) return items(json, depth, build)
@@ -160,13 +185,13 @@ function read(json: unknown, depth: number, build: CollectionBuilder): Value {
 }
 
 function items(json: readonly unknown[], depth: number, build: CollectionBuilder): Value {
-  return json.map((part) => read(part, depth + 1, build))
+  return json.map((part, at) => readPart(part, at, depth, build))
 }
 
 function properties(json: unknown, depth: number, build: CollectionBuilder): Value {
-  if (!isPlainObject(json)) throw new ModelError('VALUE_INVALID', OBJECT_FORMS)
+  if (!isPlainObject(json)) throw new MalformedForm(OBJECT_FORMS)
   const object: Record<string, Value> = {}
-  for (const name of Object.keys(json)) setOwn(object, name, read(json[name], depth + 1, build))
+  for (const name of Object.keys(json)) setOwn(object, name, readPart(json[name], name, depth, build))
   return object
 }
 
@@ -177,11 +202,11 @@ function builtInOf([type, content, ...others]: unknown[], depth: number, build: 
   if (others.length === 0 && type === 'Date') return dateOf(content)
   const isMap = type === 'Map' && Array.isArray(content) && content.every(isPair)
   if (others.length > 0 || !(isMap || (type === 'Set' && Array.isArray(content))))
-    throw new ModelError('VALUE_INVALID', OBJECT_FORMS)
+    throw new MalformedForm(OBJECT_FORMS)
   const items = read(content, depth, build) as Value[]
   const collection = build(isMap ? (items as Value[][]).flat() : items, isMap)
   if (collection !== undefined) return collection
-  throw new ModelError('VALUE_INVALID', isMap ? 'a Map repeats a key' : 'a Set repeats a member')
+  throw new MalformedForm(isMap ? 'a Map repeats a key' : 'a Set repeats a member')
 }
 
 function isPair(json: unknown): boolean {
@@ -196,15 +221,14 @@ function dateOf(text: unknown): Date {
   const date = new Date(day === undefined ? Number.NaN : (text as string))
   // JavaScript reads February 30 as a day in March.
   if (!Number.isNaN(date.getTime()) && new Date(day as string).getUTCDate() === Number(number)) return date
-  throw new ModelError(
-    'VALUE_INVALID',
+  throw new MalformedForm(
     'a Date must be a day that exists, in ISO 8601 and with a zone if it has a time, such as "2026-01-31T12:00:00Z"'
   )
 }
 
 function bigintOf(text: unknown): bigint {
   if (typeof text === 'string' && /^-?\d{1,20000}$/.test(text)) return BigInt(text)
-  throw new ModelError('VALUE_INVALID', '$bigint must be a whole number in decimal, as text')
+  throw new MalformedForm('$bigint must be a whole number in decimal, as text')
 }
 
 function bytesOf(text: unknown): Uint8Array {
@@ -215,10 +239,10 @@ function bytesOf(text: unknown): Uint8Array {
     if (bytes.length === (text.length / 4) * 3 - padding && !text.includes('-') && !text.includes('_'))
       return bytes
   }
-  throw new ModelError('VALUE_INVALID', '$bytes must be text in base64, with padding')
+  throw new MalformedForm('$bytes must be text in base64, with padding')
 }
 
 function numberOf(text: unknown): number {
   if (text === 'NaN' || text === 'Infinity' || text === '-Infinity' || text === '-0') return Number(text)
-  throw new ModelError('VALUE_INVALID', '$number must be "NaN", "Infinity", "-Infinity" or "-0"')
+  throw new MalformedForm('$number must be "NaN", "Infinity", "-Infinity" or "-0"')
 }
