@@ -4,7 +4,7 @@ import { generateKeyPairSync, sign } from 'node:crypto'
 import { test } from 'node:test'
 import { signedText } from '@halley/model'
 import { classCode, MERGING } from '../../../test/support/class-code.ts'
-import { eventually } from '../../../test/support/wait.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import type { HalleyError, HalleyNode } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
@@ -89,6 +89,29 @@ for (const limit of ['storageBytes', 'ownerStorageBytes'])
     await node.classes.remove('shelf')
     await eventually(() => node.ordered.set('after', TEXT.repeat(2)))
   })
+
+test('a node counts the groups that it only follows towards its storage limit', async () => {
+  const allowed = 1_000_000
+  await using nodes = new Nodes({ tuning: { storageBytes: allowed, orderedGroups: 6 } })
+  await nodes.start('abc')
+  await nodes.found()
+  await nodes.settled()
+  const node = nodes.at('a')
+  assert.equal(new Set((await nodes.whole()).map(({ leader }) => leader)).size, 3)
+  const stored = () => Math.min(...nodes.all.map((one) => one.status().budgets.storedBytes))
+  await assert.rejects(
+    async () => {
+      for (let count = 0; count < 100; count++) {
+        const before = stored()
+        await node.ordered.set(`text-${count}`, TEXT)
+        await until(() => stored() > before, 'all members to apply the write')
+      }
+    },
+    { code: 'STORAGE_EXCEEDED' }
+  )
+  // A leader's reading of the other groups may be a heartbeat old.
+  assert.ok(Math.abs(stored() - allowed) < 3 * TEXT.length, `${stored()}`)
+})
 
 /** Leaves less room than the smallest object takes. */
 async function fillUp({ ordered }: HalleyNode): Promise<void> {
