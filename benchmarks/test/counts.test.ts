@@ -6,8 +6,8 @@ import { bench, show, totalOf } from '../src/suites/counts.ts'
 /** About a tenth above the counts on one node. Three nodes have more room, since their timing decides how many calls share a message. */
 const BUDGETS = {
   one: { bytes: 16_000, buffers: 14, promises: 5, functionCalls: 2_300 },
-  many: { bytes: 18_000, buffers: 17, promises: 5.5, functionCalls: 2_600 },
-  many3: { bytes: 38_000, buffers: 54, promises: 14, functionCalls: 5_000 }
+  many: { bytes: 17_500, buffers: 17, promises: 5.5, functionCalls: 2_600 },
+  many3: { bytes: 35_000, buffers: 54, promises: 14, functionCalls: 5_000 }
 }
 
 for (const [name, budget] of Object.entries(BUDGETS))
