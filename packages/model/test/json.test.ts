@@ -99,6 +99,7 @@ describe('fromJson: malformed forms', () => {
     assert.throws(() => fromJson(bad), { message: why })
     assert.throws(() => fromJson([1, { photos: [null, bad] }]), { message: `${why} (at [1].photos[1])` })
     assert.throws(() => fromJson({ $object: { $bytes: bad } }), { message: `${why} (at .$bytes)` })
+    assert.throws(() => fromJson({ '\ud800': bad }), { message: `${why} (at .\ufffd)` })
     assert.throws(() => fromJson({ ['n'.repeat(10_000)]: bad }), { message: /^.{1,300}$/ })
   })
 

@@ -158,8 +158,8 @@ function readWhole(json: unknown, build: CollectionBuilder): Value {
     return read(json, 0, build)
   } catch (error) {
     if (!(error instanceof MalformedForm)) throw error
-    const { message, path } = error
-    throw new ModelError('VALUE_INVALID', path === '' ? message : `${message} (at ${path.slice(0, 200)})`)
+    const place = error.path === '' ? '' : ` (at ${error.path.slice(0, 200).toWellFormed()})`
+    throw new ModelError('VALUE_INVALID', error.message + place)
   }
 }
 
