@@ -10,6 +10,8 @@ import { TLSSocket } from 'node:tls'
 export function writeDirectly(socket: Socket, bytes: Uint8Array, length: number): number {
   const descriptor = (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1
   if (descriptor < 0 || socket instanceof TLSSocket || !socket.writable || socket.writableLength > 0) return 0
+  // The lab replaces `write` to emulate distances, and has to see all bytes.
+  if (Object.hasOwn(socket, 'write')) return 0
   try {
     return writeSync(descriptor, bytes, 0, length)
   } catch {

@@ -44,6 +44,12 @@ describe('a direct write', { timeout: 30_000, skip: process.platform === 'win32'
     assert.equal(writeDirectly(near, HELLO, 5), 0)
   })
 
+  it('does not bypass a `write` that somebody has replaced', async (t) => {
+    const { near } = await sockets(t)
+    near.write = () => true
+    assert.equal(writeDirectly(near, HELLO, 5), 0)
+  })
+
   it('leaves an encrypted, ended or destroyed socket to the stream', async (t) => {
     const [encrypted, ended, destroyed] = await Promise.all([sockets(t), sockets(t), sockets(t)])
     const secure = new TLSSocket(encrypted.near, { isServer: true })
