@@ -61,7 +61,7 @@ function inOnePiece<Connection extends MessageStream>(connection: Connection): C
 
 type Bytes = Uint8Array | Uint8ArrayList
 
-/** These are private too. */
+/** The parts of libp2p's TCP connection that write to its socket. `socket` is private; without it, the library writes as usual. */
 interface TcpParts {
   readonly socket: Socket
   sendData(data: Bytes): SendResult

@@ -656,7 +656,7 @@ export class Service {
     isRecorded: boolean
   ): void {
     if (draft !== undefined) this.#init.counts.add('orderedChanges')
-    if (actions.length > 0) for (const action of actions) action()
+    for (const action of actions) action()
     if (requester && response) this.#answer(requester, { kind: 'response', response, isRecorded })
   }
 
