@@ -95,9 +95,12 @@ test('a node counts the groups that it only follows towards its storage limit', 
   await using nodes = new Nodes({ tuning: { storageBytes: allowed, orderedGroups: 6 } })
   await nodes.start('abc')
   await nodes.found()
-  await nodes.settled()
+  // A node may lead three of the six groups, so another may lead none.
+  await until(async () => {
+    const leaders = (await nodes.whole()).map(({ leader }) => leader)
+    return nodes.all.every(({ id }) => leaders.filter((leader) => leader === id).length <= 3)
+  }, 'each node to follow at least half of the groups')
   const node = nodes.at('a')
-  assert.equal(new Set((await nodes.whole()).map(({ leader }) => leader)).size, 3)
   const stored = () => Math.min(...nodes.all.map((one) => one.status().budgets.storedBytes))
   await assert.rejects(
     async () => {
