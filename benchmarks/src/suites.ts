@@ -51,7 +51,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   peers: {
     what: 'latencies and rates beside kad-dht, hyperdht, bittorrent-dht, and OpenDHT and Redis if they are installed',
-    takes: '13 min',
+    takes: '21 min',
     input:
       'numbers of nodes, by default 20,3, and names of systems, by default all; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),

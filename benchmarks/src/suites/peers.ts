@@ -91,18 +91,21 @@ const SIZES = [20, 3]
 const OBJECTS = { count: 50, valueBytes: 128 }
 const IN_FLIGHT = [1, 32] as const
 
-/** A slow machine takes fewer rounds, so that the suite ends in time. The second size needs five minutes of it. */
-const MAX_MS = 14 * 60_000
-const NEXT_SIZE_MS = 5 * 60_000
+/** A slow machine takes fewer rounds, so that the suite ends in time. The second size needs seven minutes of it. */
+const MAX_MS = 22 * 60_000
+const NEXT_SIZE_MS = 7 * 60_000
 
 interface Plan {
   readonly rounds: number
+  /** Load before the first round, for each round. V8 needs many seconds of it to optimise the code of all nodes. */
   readonly warmUpSeconds: number
+  /** Load before each step. */
+  readonly leadInSeconds: number
   readonly seconds: number
 }
 
-const FULL: Plan = { rounds: 3, warmUpSeconds: 0.5, seconds: 1.5 }
-const SHORT: Plan = { rounds: 1, warmUpSeconds: 0.1, seconds: 0.3 }
+const FULL: Plan = { rounds: 3, warmUpSeconds: 7, leadInSeconds: 0.5, seconds: 1.5 }
+const SHORT: Plan = { rounds: 1, warmUpSeconds: 0.1, leadInSeconds: 0.1, seconds: 0.3 }
 
 /** One system in one step, such as `get greeting, 32 in flight`. */
 export interface Row extends Measured {
@@ -113,6 +116,8 @@ export interface Row extends Measured {
 export interface PeersResult {
   readonly rounds: number
   readonly seconds: number
+  /** Of each system, in all. */
+  readonly warmUpSeconds: number
   /** Of the npm packages that were measured, by system. */
   readonly versions: Readonly<Record<string, string>>
   readonly networks: readonly {
@@ -145,6 +150,7 @@ export async function bench(input = '', isShort = false): Promise<PeersResult> {
         steps: new Map<string, Measured[]>()
       })
       await fillAll(peer, network)
+      await warmUp(network, plan)
       network.pause()
     }
     for (let round = 0, tookMs = 0; round < plan.rounds; round++) {
@@ -170,7 +176,8 @@ export async function bench(input = '', isShort = false): Promise<PeersResult> {
     })
   }
   const versions = there.flatMap(({ name, package: of }) => (of === undefined ? [] : [[name, versionOf(of)]]))
-  return { rounds, seconds: plan.seconds, versions: Object.fromEntries(versions), networks }
+  const warmUpSeconds = plan.rounds * plan.warmUpSeconds
+  return { rounds, seconds: plan.seconds, warmUpSeconds, versions: Object.fromEntries(versions), networks }
 }
 
 /** @param input such as `20,3,halley,redis` */
@@ -206,12 +213,22 @@ async function fillAll({ hasHandlers }: Peer, network: Network): Promise<void> {
     for (const kind of ['null handler', 'greeting'] as const) await network.call(0, 'fill', objectsOf(kind))
 }
 
+/** Sends gets and puts through each node that a round will ask. */
+async function warmUp(network: Network, { rounds, warmUpSeconds }: Plan): Promise<void> {
+  const pace = { inFlight: Math.max(...IN_FLIGHT), seconds: warmUpSeconds }
+  for (let round = 0; round < rounds; round++) {
+    const seed = `warm-up-${round}`
+    const load = { objects: objectsOf('passive'), gets: 0.5, fresh: seed, seed, pace }
+    await measure(network, load, round % network.size)
+  }
+}
+
 /** Takes a network through all steps, and adds what was measured to `found`. In each round, requests go through another node. */
 async function takeSteps(
   { hasHandlers }: Peer,
   network: Network,
   round: number,
-  { warmUpSeconds, seconds }: Plan,
+  { leadInSeconds, seconds }: Plan,
   found: Map<string, Measured[]>
 ): Promise<void> {
   for (const { step, kind, isPut } of stepsOf(hasHandlers)) {
@@ -220,7 +237,7 @@ async function takeSteps(
       const pace = { inFlight, seconds }
       return measure(network, { ...load, fresh: `${seed}-${round}`, seed, pace }, round % network.size)
     }
-    await ask(Math.max(...IN_FLIGHT), warmUpSeconds, 'warm-up')
+    await ask(Math.max(...IN_FLIGHT), leadInSeconds, 'lead-in')
     for (const inFlight of IN_FLIGHT) {
       const name = `${step}, ${inFlight} in flight`
       found.set(name, [...(found.get(name) ?? []), await ask(inFlight, seconds, `with-${inFlight}`)])
@@ -255,11 +272,11 @@ export function combined(rounds: readonly Measured[]): Measured {
   }
 }
 
-export function show({ networks, rounds, seconds, versions }: PeersResult): string {
+export function show({ networks, rounds, seconds, warmUpSeconds, versions }: PeersResult): string {
   const [first] = networks
   const there = PEERS.filter(({ name }) => first?.rows.some(({ peer }) => peer === name))
   return [
-    `These tables compare Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are p50 / p99 with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. There are ${rounds} rounds of ${seconds} s.`,
+    `These tables compare Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are p50 / p99 with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. There are ${rounds} rounds of ${seconds} s, after ${warmUpSeconds} s of warming up.`,
     ...networks.flatMap((network) => [
       ...(networks.length > 1 ? [`### ${network.nodes} nodes`] : []),
       tableOf(network)
