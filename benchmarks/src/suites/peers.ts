@@ -97,14 +97,14 @@ const NEXT_SIZE_MS = 7 * 60_000
 
 interface Plan {
   readonly rounds: number
-  /** Load before the first round, for each round. V8 needs many seconds of it to optimise the code of all nodes. */
+  /** Load before the first round. V8 needs many seconds of it to optimise the code of all nodes. */
   readonly warmUpSeconds: number
   /** Load before each step. */
   readonly leadInSeconds: number
   readonly seconds: number
 }
 
-const FULL: Plan = { rounds: 3, warmUpSeconds: 7, leadInSeconds: 0.5, seconds: 1.5 }
+const FULL: Plan = { rounds: 3, warmUpSeconds: 21, leadInSeconds: 0.5, seconds: 1.5 }
 const SHORT: Plan = { rounds: 1, warmUpSeconds: 0.1, leadInSeconds: 0.1, seconds: 0.3 }
 
 /** One system in one step, such as `get greeting, 32 in flight`. */
@@ -116,7 +116,6 @@ export interface Row extends Measured {
 export interface PeersResult {
   readonly rounds: number
   readonly seconds: number
-  /** Of each system, in all. */
   readonly warmUpSeconds: number
   /** Of the npm packages that were measured, by system. */
   readonly versions: Readonly<Record<string, string>>
@@ -176,8 +175,8 @@ export async function bench(input = '', isShort = false): Promise<PeersResult> {
     })
   }
   const versions = there.flatMap(({ name, package: of }) => (of === undefined ? [] : [[name, versionOf(of)]]))
-  const warmUpSeconds = plan.rounds * plan.warmUpSeconds
-  return { rounds, seconds: plan.seconds, warmUpSeconds, versions: Object.fromEntries(versions), networks }
+  const { seconds, warmUpSeconds } = plan
+  return { rounds, seconds, warmUpSeconds, versions: Object.fromEntries(versions), networks }
 }
 
 /** @param input such as `20,3,halley,redis` */
@@ -215,7 +214,7 @@ async function fillAll({ hasHandlers }: Peer, network: Network): Promise<void> {
 
 /** Sends gets and puts through each node that a round will ask. */
 async function warmUp(network: Network, { rounds, warmUpSeconds }: Plan): Promise<void> {
-  const pace = { inFlight: Math.max(...IN_FLIGHT), seconds: warmUpSeconds }
+  const pace = { inFlight: Math.max(...IN_FLIGHT), seconds: warmUpSeconds / rounds }
   for (let round = 0; round < rounds; round++) {
     const seed = `warm-up-${round}`
     const load = { objects: objectsOf('passive'), gets: 0.5, fresh: seed, seed, pace }
@@ -276,7 +275,7 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
   const [first] = networks
   const there = PEERS.filter(({ name }) => first?.rows.some(({ peer }) => peer === name))
   return [
-    `These tables compare Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are p50 / p99 with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. There are ${rounds} rounds of ${seconds} s, after ${warmUpSeconds} s of warming up.`,
+    `These tables compare Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are p50 / p99 with one request at a time; throughput is with ${IN_FLIGHT[1]} in flight, through one node. Each system warms up with ${warmUpSeconds} s of plain gets and puts, and is then measured in at least ${rounds} rounds of ${seconds} s.`,
     ...networks.flatMap((network) => [
       ...(networks.length > 1 ? [`### ${network.nodes} nodes`] : []),
       tableOf(network)
