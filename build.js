@@ -13,8 +13,8 @@
 //
 // In a checkout all these entries re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
 // (`prepare`) after installing a checkout, and when it builds a package, by `npm pack` or from a git URL. A checkout also gets a Node that
-// can run it (packages/cli/bin/recent-node.js). `npm test` calls this script too, for checkouts that were installed with
-// `--ignore-scripts`.
+// can run it and its tests (packages/cli/bin/recent-node.js). `npm test` calls this script too: the checkout may have been installed with
+// `--ignore-scripts`, or may still lack that Node.
 //
 // Plain JavaScript, so that any Node can run it.
 import { spawnSync } from 'node:child_process'
@@ -125,20 +125,24 @@ function isInstalled() {
 }
 
 async function ensureNode() {
-  const { installNode, isRecent, NEEDED } = await import('./packages/cli/bin/recent-node.js')
-  if (isRecent(process.versions.node)) return
+  const { installNode, isRecent, NEEDED, NEEDED_BY_TESTS } = await import('./packages/cli/bin/recent-node.js')
+  if (isRecent(process.versions.node, NEEDED_BY_TESTS)) return
   try {
     await installNode()
   } catch (error) {
+    const runsHalley = isRecent(process.versions.node)
+    const need = runsHalley
+      ? `Halley and its examples run on this Node, but its tests and benchmarks need Node ${NEEDED_BY_TESTS}`
+      : `Halley needs Node ${NEEDED}`
     console.error(`
-Halley needs Node ${NEEDED} or newer, and this is ${process.version}. A newer one could not be installed into this checkout:
-${error.message}
+${need} or newer, and this is ${process.version}.
+A newer one could not be installed into this checkout: ${error.message}
 
-Everything else is installed. To continue, do one of these:
+Everything else is installed. To get a newer Node, do one of these:
 - Install Node 24 from https://nodejs.org.
 - Run "npm run prepare", which installs it from conda-forge. It needs micromamba (https://mamba.readthedocs.io), mamba or conda.
 `)
-    process.exit(1)
+    if (!runsHalley || process.env.npm_lifecycle_event === 'pretest') process.exit(1)
   }
 }
 

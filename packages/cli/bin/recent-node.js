@@ -1,4 +1,4 @@
-// Gives a checkout a recent Node, from conda-forge, where the machine's own is too old:
+// Gives a checkout a recent Node, from conda-forge, where the machine's own is too old for Halley or for its tests:
 //
 //   node_modules/.node        a conda environment. It is made in a folder beside this one and then renamed, so it is always complete.
 //   node_modules/.bin/node    links there. npm's scripts and the launcher (halley.js) find it.
@@ -20,7 +20,10 @@ import process from 'node:process'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
+/** The oldest Node that runs Halley. */
 export const NEEDED = '22.18'
+/** The oldest Node that runs the tests and benchmarks of a checkout. They use `await using` and `mkdtempDisposable`. */
+export const NEEDED_BY_TESTS = '24.4'
 
 const MODULES = fileURLToPath(new URL('../../../node_modules', import.meta.url))
 
@@ -44,10 +47,10 @@ const ABANDONED_MS = 3_600_000
 /** How much of an installer's complaint is repeated. The cause comes first. */
 const COMPLAINT_LINES = 4
 
-/** @param {string} version */
-export function isRecent(version) {
+/** @param {string} version @param {string} needed */
+export function isRecent(version, needed = NEEDED) {
   const [major = 0, minor = 0] = version.split('.').map(Number)
-  const [neededMajor, neededMinor] = NEEDED.split('.').map(Number)
+  const [neededMajor, neededMinor] = needed.split('.').map(Number)
   return major > neededMajor || (major === neededMajor && minor >= neededMinor)
 }
 
@@ -69,7 +72,8 @@ export async function installNode(modules = MODULES, installers = INSTALLERS, pa
 /** @param {string} environment */
 function works(environment) {
   const words = ['-p', 'process.versions.node']
-  return isRecent(spawnSync(join(environment, 'bin/node'), words, { encoding: 'utf8' }).stdout ?? '')
+  const { stdout } = spawnSync(join(environment, 'bin/node'), words, { encoding: 'utf8' })
+  return isRecent(stdout ?? '', NEEDED_BY_TESTS)
 }
 
 /** @param {string} modules @param {(string | undefined)[]} installers @param {(ms: number) => Promise<unknown>} pause */
