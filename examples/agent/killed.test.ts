@@ -18,13 +18,14 @@ const fileOf = (name: string) => fileURLToPath(new URL(`${name}.ts`, import.meta
 test('the agent continues when leaders are killed, and refunds once', { timeout: 600_000 }, async (t) => {
   const keys: string[][] = []
   const thinking = Promise.withResolvers<void>()
-  using model = await startModel((messages, headers) => {
+  const model = await startModel((messages, headers) => {
     const turn = (messages.length - 1) / 2
     keys[turn] = [...(keys[turn] ?? []), String(headers['idempotency-key'])]
     if (turn !== 1 || keys[turn].length > 1) return undefined
     thinking.resolve()
     return new Promise(() => {})
   })
+  t.after(model.close)
   const folder = temporaryFolder(t)
   const [webhooks, secret] = [join(folder, 'webhooks.json'), join(folder, 'secret')]
   await writeFile(webhooks, JSON.stringify({ model: model.destination }))

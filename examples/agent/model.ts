@@ -33,7 +33,7 @@ export async function startModel(
       classes: ['agent'],
       headers: { Authorization: KEY }
     },
-    [Symbol.dispose]: () => server.close().closeAllConnections()
+    close: () => server.close().closeAllConnections()
   }
 }
 

@@ -8,7 +8,7 @@ import type agent from './agent.ts'
 import { startModel } from './model.ts'
 
 export async function runExample(print: Print): Promise<void> {
-  using model = await startModel()
+  const model = await startModel()
   await withNodes(
     1,
     async ([node]) => {
@@ -35,7 +35,7 @@ export async function runExample(print: Print): Promise<void> {
       print(`agent: ${await runAs('ann').result()}`)
     },
     { n: 1, webhooks: { model: model.destination } }
-  )
+  ).finally(model.close)
 }
 
 if (import.meta.main) await runExample(console.log)

@@ -2,13 +2,17 @@
 //
 //   node examples/auction/run.ts
 import { readObject } from 'halley-dht/object'
-import { createTestNetwork } from 'halley-dht/testing'
+import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
 import type { Print } from '../support/local-network.ts'
 import type Lot from './lot.ts'
 
 export async function runExample(print: Print): Promise<void> {
+  const network = await createTestNetwork({ nodes: 3 })
+  await auction(network, print).finally(() => network.close())
+}
+
+async function auction(network: TestNetwork, print: Print): Promise<void> {
   const code = await readObject(new URL('./lot.ts', import.meta.url))
-  await using network = await createTestNetwork({ nodes: 3 })
   const node = network.nodes[0]!
   const lot = (user: string, id: string) => node.as(user).object<Lot>('lot', id)
   await node.classes.deploy('lot', { code })

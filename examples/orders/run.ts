@@ -13,7 +13,7 @@ import type Stock from './stock.ts'
 
 export async function runExample(print: Print): Promise<void> {
   const keys = new Set<unknown>()
-  await using provider = createServer(async (request, response) => {
+  const provider = createServer(async (request, response) => {
     const { cents } = (await json(request)) as { cents: number }
     const key = request.headers['idempotency-key']
     const isRetry = keys.has(key)
@@ -28,7 +28,7 @@ export async function runExample(print: Print): Promise<void> {
     n: 1,
     webhooks: { payments: { url, alias: 'https://pay.example/v1/', classes: ['order'] } }
   }
-  await withNodes(1, ([node]) => shop(node!, print), options)
+  await withNodes(1, ([node]) => shop(node!, print), options).finally(() => provider.close())
 }
 
 async function shop(node: HalleyNode, print: Print): Promise<void> {

@@ -44,7 +44,7 @@ export async function startDatabase() {
   }
   const url = `postgres://halley:${password}@127.0.0.1:${port}/postgres`
   const sql = postgres(url, { onnotice: () => {} })
-  return { url, sql, [Symbol.asyncDispose]: () => sql.end({ timeout: 0 }).finally(remove) }
+  return { url, sql, stop: () => sql.end({ timeout: 0 }).finally(remove) }
 }
 
 function idOfNobody(kind: '-u' | '-g'): number {
@@ -52,7 +52,9 @@ function idOfNobody(kind: '-u' | '-g'): number {
 }
 
 async function freePort(): Promise<number> {
-  await using server = createServer().listen(0, '127.0.0.1')
+  const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
-  return (server.address() as AddressInfo).port
+  const { port } = server.address() as AddressInfo
+  await once(server.close(), 'close')
+  return port
 }

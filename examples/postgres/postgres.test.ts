@@ -22,7 +22,8 @@ const SILENT_SERVER = `import { ServerResponse } from 'node:http'
 test('the script prints what the README shows', OPTIONS, () => checkReadme(import.meta.url, runExample))
 
 test('a step books once, although its server is killed between commit and response', OPTIONS, async (t) => {
-  await using database = await startDatabase()
+  const database = await startDatabase()
+  t.after(database.stop)
   const { sql } = database
   const [port, secret] = [await freePort(), `whsec_${randomBytes(32).toString('base64')}`]
   const env = { ...process.env, DATABASE_URL: database.url, STEPS_SECRET: secret, PORT: String(port) }

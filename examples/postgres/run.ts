@@ -7,16 +7,20 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { readObject } from 'halley-dht/object'
 import { serveSteps } from 'halley-dht/steps/server'
+import type { Sql } from 'postgres'
 import { codeOf, type Print, until, withNodes } from '../support/local-network.ts'
 import { startDatabase } from './database.ts'
 import { openLedger } from './ledger.ts'
 import type purchase from './purchase.ts'
 
 export async function runExample(print: Print): Promise<void> {
-  await using database = await startDatabase()
-  const { sql } = database
+  const { sql, stop } = await startDatabase()
+  await shop(sql, print).finally(stop)
+}
+
+async function shop(sql: Sql, print: Print): Promise<void> {
   const secret = `whsec_${randomBytes(32).toString('base64')}`
-  await using server = createServer(serveSteps(await openLedger(sql), { secret })).listen(0, '127.0.0.1')
+  const server = createServer(serveSteps(await openLedger(sql), { secret })).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const ledger = { url, alias: 'https://ledger.internal', classes: ['purchase'], secret }
@@ -46,7 +50,7 @@ export async function runExample(print: Print): Promise<void> {
       await report(`the tea again: ${await codeOf(runOf('tea').result())}`)
     },
     { n: 1, webhooks: { ledger } }
-  )
+  ).finally(() => server.close())
 }
 
 if (import.meta.main) await runExample(console.log)

@@ -2,13 +2,17 @@
 //
 //   node examples/seats/run.ts
 import { readObject } from 'halley-dht/object'
-import { createTestNetwork } from 'halley-dht/testing'
+import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
 import { codeOf, type Print } from '../support/local-network.ts'
 import type Seats from './seats.ts'
 
 export async function runExample(print: Print): Promise<void> {
+  const network = await createTestNetwork({ nodes: 3 })
+  await compete(network, print).finally(() => network.close())
+}
+
+async function compete(network: TestNetwork, print: Print): Promise<void> {
   const code = await readObject(new URL('./seats.ts', import.meta.url))
-  await using network = await createTestNetwork({ nodes: 3 })
   const [here, there] = network.nodes
   const users = { ann: here!.as('ann'), ben: there!.as('ben') }
   const ask = async (name: keyof typeof users, method: 'hold' | 'book' | 'cancel', seat: number) => {

@@ -17,7 +17,11 @@ export async function deploy(network: TestNetwork): Promise<void> {
 }
 
 export async function runExample(print: Print): Promise<void> {
-  await using network = await createTestNetwork({ nodes: 3 })
+  const network = await createTestNetwork({ nodes: 3 })
+  await inviteAndRemove(network, print).finally(() => network.close())
+}
+
+async function inviteAndRemove(network: TestNetwork, print: Print): Promise<void> {
   await deploy(network)
   const as = (user: string) => network.nodes[0]!.as(user)
   for (const [user, email] of [

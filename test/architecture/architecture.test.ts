@@ -7,6 +7,7 @@ import { checkComments, checkLinks, checkPaths } from './documents.ts'
 import { checkFunctionLengths } from './functions.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { checkLibrary, checkManual, checkTwins } from './layout.ts'
+import { checkOldestNode } from './oldest-node.ts'
 import { assertNone } from './packages.ts'
 import { checkClocks, checkPurity } from './purity.ts'
 import {
@@ -17,7 +18,8 @@ import {
   read,
   readAllManifests,
   readAllSources,
-  readOuterTests
+  readOuterTests,
+  shippedFiles
 } from './repository.ts'
 import { checkUnusedExports } from './unused-exports.ts'
 
@@ -53,6 +55,8 @@ describe('the architecture', () => {
     const found = (path: string) => (exists(path) ? (path.endsWith('.md') ? read(path) : '') : undefined)
     assertNone(documents().flatMap((path) => checkLinks(path, read(path), found)))
   })
+  it('ships and shows only code that the oldest supported Node.js can run', () =>
+    assertNone([...shippedFiles(), ...documents()].flatMap((path) => checkOldestNode(path, read(path)))))
   it('gives a reason for every dependency', () => assertNone(checkReasons(manifests, read(LIST))))
   it('declares all dependencies that it imports, and no others', () =>
     assertNone(checkDeclared(manifests, sources)))

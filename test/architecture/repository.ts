@@ -37,6 +37,13 @@ export function programFiles(): string[] {
   return paths.filter((path) => !/\/(?:test|dist)\/|\.(?:test|d)\.ts$/.test(path))
 }
 
+/** The sources that users run or copy: the product, the examples without their tests, and the templates with theirs. */
+export function shippedFiles(): string[] {
+  const program = programFiles().filter((path) => !path.startsWith('benchmarks/'))
+  const exampleHelpers = find('examples/test/!(*.test).ts')
+  return ['build.js', ...program, ...exampleHelpers, ...find('packages/cli/template/**/*.test.ts')]
+}
+
 /** The tests in `test/`, which belong to no package. */
 export function readOuterTests(): Pick<Source, 'path' | 'imports'>[] {
   return find('test/**/*.ts').map((path) => ({ path, imports: importsOf(tokenize(read(path))) }))

@@ -9,6 +9,7 @@ import { checkFunctionLengths } from './functions.ts'
 import { exportsOf, importsOf } from './imports.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { checkLibrary, checkManual } from './layout.ts'
+import { checkOldestNode } from './oldest-node.ts'
 import { type Complaint, format, PACKAGES, readSources, type Source } from './packages.ts'
 import { checkClocks, checkPurity } from './purity.ts'
 import { tokenize } from './tokens.ts'
@@ -378,4 +379,44 @@ describe('the rule on long functions', () => {
     assert.deepEqual(linesOf('class A { #f() {', 200, '} }'), [2])
   })
   it('allows other long blocks', () => assert.deepEqual(linesOf('if (a) {', 300), []))
+})
+
+describe('the rule on the oldest Node.js', () => {
+  const linesOf = (path: string, ...lines: string[]) =>
+    checkOldestNode(path, lines.join('\n')).map(({ line }) => line)
+
+  it('refuses newer syntax and APIs', () => {
+    const lines = [
+      '  await using network = await start()',
+      'using file: File = open()',
+      'for (await using room of rooms) {}',
+      'const opened = new AsyncDisposableStack()',
+      'const word = /(?i:a)b/',
+      'await Promise.try(run)',
+      'const text = bytes.toHex()'
+    ]
+    assert.deepEqual(linesOf('a.ts', ...lines), [1, 2, 3, 4, 5, 6, 7])
+  })
+  it('allows comments, and functions of the same names', () => {
+    const lines = [
+      '// await using a = b',
+      'const using = (key) => using(key)',
+      'FIELDS.toHex(rest)',
+      '/(?:a)/'
+    ]
+    assert.deepEqual(linesOf('a.ts', ...lines), [])
+  })
+  it('reads only the code blocks of a page', () => {
+    const page = [
+      '`Promise.try(run)`',
+      '```js',
+      'using a = b',
+      '```',
+      'using a = b',
+      '  ```ts',
+      '  using a = b',
+      '  ```'
+    ]
+    assert.deepEqual(linesOf('a.md', ...page), [3, 7])
+  })
 })

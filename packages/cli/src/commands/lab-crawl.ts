@@ -73,8 +73,9 @@ async function crawl(options: CrawlCommand, terminal: Terminal): Promise<void> {
   const stopEarly = new AbortController()
   // On Ctrl-C, the partial results are still written.
   void stop.requested.then(() => stopEarly.abort())
+  let walker: Lab.Walker | undefined
   try {
-    await using walker = await walkerFor(lab, options)
+    walker = await walkerFor(lab, options)
     const bootstrap = (options.bootstrap ?? [options.mainline]).join(' ')
     const progress = ({ share }: Lab.Progress): void => {
       terminal.status?.(`${Math.floor(100 * share)} % of the nodes known so far; Ctrl-C writes what is there`)
@@ -99,6 +100,7 @@ async function crawl(options: CrawlCommand, terminal: Terminal): Promise<void> {
     if (answered === 0)
       throw new CliError('NETWORK_SILENT', `nobody answers at ${printableLine(bootstrap)}`, { bootstrap })
   } finally {
+    await walker?.[Symbol.asyncDispose]()
     stop.dispose()
   }
 }

@@ -12,7 +12,7 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
-export class Processes implements AsyncDisposable {
+export class Processes {
   readonly #children: readonly ChildProcess[]
   readonly #waiting = new Map<number, Waiting>()
   #calls = 0
@@ -51,7 +51,7 @@ export class Processes implements AsyncDisposable {
     return Promise.all(this.#children.map((child) => this.#call(child, name, args)))
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async close(): Promise<void> {
     this.#isClosing = true
     const running = this.#children.filter(
       ({ exitCode, signalCode }) => exitCode === null && signalCode === null

@@ -29,10 +29,11 @@ const NOTHING: Traffic = { sent: 0, received: 0 }
 
 export const runLocally: Runner = async (settings, seed, recorder, signal) => {
   const folder = await mkdtemp(join(tmpdir(), 'halley-lab-'))
+  const processes = new Processes(Math.min(PROCESSES, availableParallelism()))
   try {
-    await using processes = new Processes(Math.min(PROCESSES, availableParallelism()))
     await new Run(settings, seed, recorder, signal, processes).execute(folder)
   } finally {
+    await processes.close()
     await rm(folder, { recursive: true, force: true })
   }
 }
