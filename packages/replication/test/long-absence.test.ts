@@ -1,4 +1,4 @@
-// How a node notices that it was paused. Both clocks count, and being idle does not.
+// How a node notices that it was paused or away. Both clocks count, and being idle does not.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Absence } from '../src/repair/long-absence.ts'
@@ -38,3 +38,13 @@ for (const [what, { now, wall }, stood] of table)
     assert.deepEqual([resumed(), absence.isCatchingUp(now + 2_000)], stood ? [1, true] : [0, false])
     assert.equal(absence.isCatchingUp(now + 10_000), false)
   })
+
+it('is no witness of the time before its first contact, if that took longer than the grace time', () => {
+  const presentSince = (firstContact: number): number => {
+    const { absence } = placed()
+    for (let now = HOUR; now < firstContact; now += HOUR) absence.running(now, WALL + now)
+    absence.heard(firstContact, WALL + firstContact)
+    return absence.since - WALL
+  }
+  assert.deepEqual([presentSince(DAY), presentSince(8 * DAY)], [0, 8 * DAY])
+})

@@ -134,11 +134,14 @@ export class Absence {
   /** A message of another node has arrived. To be called instead of `running`. */
   heard(now: Millis, wall: Millis): void {
     this.running(now, wall)
+    // A node that has never heard from another one has nothing to doubt, but it has been away ever since it was created.
+    const wasAway =
+      this.#doubt !== undefined || (this.#heardAt === undefined && wall - this.since > this.#init.graceMs)
     this.#heardAt = Math.max(this.#heardAt ?? wall, wall)
     if (this.#isInTouch) return
     this.#isInTouch = true
     this.#inTouchAt = now
-    if (this.#doubt === undefined) return
+    if (!wasAway) return
     // This node has missed writes, so its lack of a key does not prove a deletion to others (survey.ts).
     this.#since = Math.max(this.#since ?? wall, wall)
     this.#init.doubted()

@@ -4,7 +4,7 @@
 //
 // A home that knows none of the copy's versions is a witness that the object was deleted, but only under two conditions:
 //   - The home was already present when the copy was written, or when this node went away if that was later. A home that came after that
-//     may simply never have received the object. So may one that has refused a copy for lack of room since.
+//     may simply never have received the object. So may one that was away itself, or has refused a copy for lack of room since.
 //   - Some home has received the copy. If this node still has a hint for each of them, none ever did, as far as is known here.
 // A home may know the key but none of the copy's versions, because the object was created again since. Then it is a witness, too.
 import {
