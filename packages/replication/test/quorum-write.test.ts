@@ -247,6 +247,24 @@ describe('quorum write: homes without a copy', () => {
   })
 })
 
+describe('quorum write: homes that the coordinator keeps a copy for, although a fallback does', () => {
+  const table: [string, Setting, string[], string[]][] = [
+    ['all, if no other home has the write', { down: 'BC' }, ['D stored', 'E stored'], ['B', 'C']],
+    ['not one that is unserved anyway', { list: 'ABCD', down: 'BC' }, ['D stored'], ['B']],
+    ['not the one that it stands in for', { self: 'D', down: 'ABC' }, ['E stored'], ['B']],
+    ['none if another home has the write', { down: 'B' }, ['C stored', 'D stored'], []],
+    ['none if the write has failed', { down: 'BC', strict: true }, ['D stored', 'E stored'], []],
+    ['none if the homes are too few to prove a deletion', { quorum: '2.1.2', down: 'B' }, ['C stored'], []]
+  ]
+  for (const [what, setting, answers, expected] of table)
+    it(what, () => {
+      const { machine, here, hear } = writing(setting)
+      here()
+      hear(...answers)
+      assert.deepEqual(machine.bypassed, expected)
+    })
+})
+
 it('quorum write: whatever fails, it ends, counts W right, sends no node two copies, and forgets no home', () => {
   const world = fc.record({
     self: fc.constantFrom('A', 'B', 'D', 'F'),

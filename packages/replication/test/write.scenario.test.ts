@@ -79,7 +79,7 @@ describe('writing an object', () => {
     `)
   })
 
-  it('a fallback keeps a hinted copy for a home that is down or silent', () => {
+  it('a fallback keeps a hinted copy for a home that is down or silent, and so does the coordinator if all are', () => {
     scenario(`
       > down B
       > write 1 k x on {}
@@ -97,8 +97,12 @@ describe('writing an object', () => {
         to E: write 3 k {a1} a1=x for C
         silent C
       > from E stored 3
+        load k
+      > loaded k {a1} a1=x
+        store 1: k hints B C
+      > written 1
       > load?
-        0 reads, 0 writes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 2 hints
     `)
   })
 

@@ -9,6 +9,7 @@
 // coordinator's own has to be durable as well, because the object's next event reads it.
 import type { Failure, NodeId, Quorum } from '@halley/model'
 import { Fallbacks, type PreferenceList } from '../preference-lists.ts'
+import { WITNESSES } from '../repair/survey.ts'
 
 export type WritePhase = 'replicating' | 'acknowledged' | 'done' | 'unmet'
 
@@ -63,6 +64,17 @@ export class QuorumWrite {
   /** Homes that got no copy and that no fallback stands in for. The coordinator keeps a copy for them. */
   get unserved(): NodeId[] {
     return [...this.#unserved].filter((home) => !this.#stored.has(home))
+  }
+
+  /**
+   * If an acknowledged write has reached no other home: the homes that other nodes stand in for. The coordinator keeps a copy for them
+   * too. After a long absence, only a hint for every home tells a write that they never got from one that they have deleted
+   * (repair/survey.ts).
+   */
+  get bypassed(): NodeId[] {
+    if (this.phase !== 'done' || this.#homes.some((home) => this.#stored.has(home))) return []
+    const others = this.#homes.length + (this.#ownHint === undefined ? 0 : 1)
+    return others < WITNESSES ? [] : this.#homes.filter((home) => !this.#unserved.has(home))
   }
 
   /** Durable copies needed and made. */

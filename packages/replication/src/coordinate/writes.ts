@@ -274,6 +274,7 @@ export class Writes {
       counts.add('copiesOwed')
       handoff.keepForUnserved(home, commit.key)
     }
+    for (const home of quorumWrite.bypassed) handoff.keepForUnserved(home, commit.key)
   }
 
   #scheduleLateCopies({ commit, record, postponed, quorumWrite }: Write): void {

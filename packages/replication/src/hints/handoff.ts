@@ -14,8 +14,8 @@
 // Copies older than the grace time, for which tombstones are kept. The object may have been deleted and its tombstone purged, so a handoff
 // could bring it back. The hint is dropped instead, and the homes are asked what they know before they get the copy (repair/vouching.ts).
 // The exception is a copy with a hint for every home. As far as this node knows, no home ever received it. It may be the only copy, so it
-// is handed over. A copy gets these hints if all its homes are down when it is half that old, and this node hears from others: it was
-// probably written on this side of a long partition.
+// is handed over. The coordinator's copy gets these hints at once if the write reached no other home. Any other copy gets them if all its
+// homes are down when it is half that old, and this node hears from others: it was probably written on this side of a long partition.
 //
 // No room. A fallback without room for the hint refuses the copy (BUSY) before anything is stored, and the coordinator asks the next
 // fallback. If none is left, the coordinator keeps a hinted copy itself. If it has no room either, there is no hint: the write
@@ -99,9 +99,8 @@ export class Handoff {
   }
 
   /**
-   * This node coordinated a write of which `home` got no copy, and no fallback stands in for it. This node's copy gets a hint for that
-   * home. If there is no room for the hint, or the disk refuses it, no acknowledged write is at stake: the copy is here, and a read or an
-   * exchange brings it to its home.
+   * Gives this node's copy a hint for a home that has not received it. If there is no room for the hint, or the disk refuses it, the copy
+   * is still here, and a read or an exchange brings it to its home.
    */
   keepForUnserved(home: NodeId, key: Key): void {
     if (!this.hasRoom(home, key)) return
