@@ -1,10 +1,11 @@
-// Checks the files in `deploy` with the tools that will read them, if this machine has these tools.
+// Checks the files in `deploy` with the tools that will read them.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { startGateway } from '@halley/gateway'
+import { validate as validateDockerfile } from 'dockerfile-utils'
 import { createNode } from 'halley'
 import { createProgram } from '../packages/cli/src/program.ts'
 import { temporaryFolder } from './support/folder.ts'
@@ -108,9 +109,8 @@ describe('deploy', () => {
     }
   })
 
-  it('has a valid Dockerfile', (t) => {
-    if (!isThere('hadolint')) return t.skip('hadolint is not installed')
-    told('hadolint', join(FOLDER, 'Dockerfile'))
+  it('has a valid Dockerfile', () => {
+    assert.deepEqual(validateDockerfile(container), [])
   })
 })
 

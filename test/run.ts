@@ -1,116 +1,89 @@
-// The checks that have to pass before a change lands.
+// Runs the checks, side by side, and ends with a summary. CONTRIBUTING.md describes the tiers.
 //
-//   npm test                 the quick steps: five minutes on two cores
-//   npm test -- long         the other steps
-//   npm run test:full        both
-//   npm test -- types unit   only these steps
+//   npm test                          the quick tier
+//   npm test -- long                  the rest of what a change has to pass
+//   npm run test:release              what a release has to pass besides
+//   npm test -- types lint            only these steps (runner/steps.ts)
+//   npm test -- FILE …                only these test files; the files of a quoted pattern share a process
 //
-// Each step is a command that can be run alone, as it is printed. The steps of unit tests run in sequence, and so do the others, beside
-// them. The output appears step by step, in the order of the list. A step that hangs is ended.
-import { availableParallelism } from 'node:os'
-import { PassThrough } from 'node:stream'
-import { interrupt, run, type Step } from './limits/step.ts'
+//   --verbose                         prints the output of checks that pass, too
+//   --costs                           prints the CPU and wall time of each step and file
+//
+// With the variable CI set, a test that is skipped fails, unless its reason begins with "this machine".
+import { globSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { cpuSecondsOfChildren } from './runner/cpu.ts'
+import { type Job, jobOfFiles, type Result, runJob } from './runner/job.ts'
+import { sideBySide } from './runner/schedule.ts'
+import { STEPS } from './runner/steps.ts'
+import { costsOf, summarize } from './runner/summary.ts'
+import { jobsOfTier, TIERS, type Tier } from './runner/tiers.ts'
 
-/** Half of the cores. The unit tests use the others at the same time. */
-const SIMULATING = Math.ceil(availableParallelism() / 2)
+/** Two cores have 300 s of CPU in the two and a half minutes of the quick tier. The rest is room for a slower machine. */
+const QUICK_CPU_S = 450
 
-const QUICK: readonly Step[] = [
-  { name: 'types', command: ['node_modules/typescript/bin/tsc'], minutes: 10 },
-  // The page has the types of browsers, which other code must not use.
-  {
-    name: 'page-types',
-    command: ['node_modules/typescript/bin/tsc', '-p', 'packages/console/src/page'],
-    minutes: 5
-  },
-  // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
-  {
-    name: 'guest-types',
-    command: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.guest.json'],
-    minutes: 5
-  },
-  {
-    name: 'lint',
-    command: ['node_modules/@biomejs/biome/bin/biome', 'check', '--error-on-warnings'],
-    minutes: 5
-  },
-  // test/unit.ts ends itself a little earlier, with a summary.
-  { name: 'unit', command: ['test/unit.ts', '--quick'], minutes: 40 },
-  simulation('simulator', '1..60', 5),
-  simulation('ordered', '1..60', 5, '--ordered'),
-  simulation('dishonest', '1..20', 5, '--dishonest'),
-  { name: 'demo', command: ['packages/cli/bin/halley.js', 'demo', '--once'], minutes: 5 }
-]
+/** A run prints its progress this often, so that a log shows where it was. */
+const PROGRESS_MS = 60_000
 
-/** The seeds continue those above. The simulator checks that every way was taken only in runs of 1,000 plain or 300 ordered seeds. */
-const LONG: readonly Step[] = [
-  { name: 'long-unit', command: ['test/unit.ts', '--long'], minutes: 54 },
-  simulation('long-simulator', '61..1060', 25),
-  simulation('long-ordered', '61..360', 10, '--ordered'),
-  simulation('long-dishonest', '21..100', 5, '--dishonest')
-]
+process.chdir(join(import.meta.dirname, '..'))
 
-const STEPS = [...QUICK, ...LONG]
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { verbose: { type: 'boolean' }, costs: { type: 'boolean' } }
+})
+const asked = positionals.length > 0 ? positionals : ['quick']
+const jobs = asked.flatMap(jobsNamed)
 
-/** Names for several steps. */
-const GROUPS = new Map([
-  ['quick', QUICK],
-  ['long', LONG]
-])
+const logs = mkdtempSync(join(tmpdir(), 'halley-checks-'))
+// The launcher uses the same compile cache.
+process.env.NODE_COMPILE_CACHE ??= join(process.cwd(), 'node_modules/.cache/halley')
+process.env.HALLEY_SAVES = join(logs, 'saves')
 
-function simulation(name: string, seeds: string, minutes: number, ...flags: readonly string[]): Step {
-  const words = [...flags, '--seeds', seeds, '--workers', `${SIMULATING}`]
-  return { name, command: ['packages/simulator/src/main.ts', ...words], minutes }
-}
+const interruption = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interruption.abort())
 
-/** How much of a failed step's output is repeated. */
-const END_CHARACTERS = 2_500
+const results: Result[] = []
+const running = new Set<Job>()
+const progress = setInterval(() => {
+  const names = [...running].map(({ name }) => name).join(', ')
+  const minutes = Math.round(process.uptime() / 60)
+  console.log(`${minutes} min: ${results.length} of ${jobs.length} done; running ${names.slice(0, 160)}`)
+}, PROGRESS_MS)
 
-const asked = process.argv.length > 2 ? process.argv.slice(2) : ['quick']
-const wanted = asked.flatMap((name) => GROUPS.get(name)?.map((step) => step.name) ?? name)
-const unknown = wanted.filter((name) => !STEPS.some((step) => step.name === name))
-if (unknown.length > 0) {
-  process.stderr.write(
-    `no such step: ${unknown.join(', ')}; there are ${[...GROUPS.keys(), ...STEPS.map(({ name }) => name)].join(', ')}\n`
-  )
+await sideBySide(jobs, interruption.signal, async (job) => {
+  running.add(job)
+  const result = await runJob(job, join(logs, `${jobs.indexOf(job)}.log`), interruption.signal)
+  running.delete(job)
+  results.push(result)
+  if (flags.verbose) console.log(`── ${job.name}\n${result.output()}`)
+  for (const { where } of result.failures) console.log(`FAILED ${where}`)
+})
+clearInterval(progress)
+
+// Coverage slows everything down.
+const hasBudget = asked.join() === 'quick' && !process.env.NODE_V8_COVERAGE
+const { text, hasPassed } = summarize(results, {
+  notRun: jobs.length - results.length,
+  isStrict: Boolean(process.env.CI),
+  wallSeconds: process.uptime(),
+  cpuSeconds: cpuSecondsOfChildren(),
+  cpuBudget: hasBudget ? QUICK_CPU_S : undefined
+})
+if (flags.costs) console.log(costsOf(results))
+console.log(text)
+if (results.every(({ failures }) => failures.length === 0)) rmSync(logs, { recursive: true, force: true })
+process.exitCode = hasPassed ? 0 : 1
+
+function jobsNamed(name: string): Job[] {
+  if (TIERS.includes(name as Tier)) return [...STEPS[name as Tier], ...jobsOfTier(name as Tier)]
+  const ofChanges = [...STEPS.quick, ...STEPS.long]
+  const steps = ofChanges.filter((step) => `${step.name} `.startsWith(`${name} `))
+  if (steps.length > 0) return steps
+  const files = name.endsWith('.ts') ? globSync(name).sort() : []
+  if (files.length > 0) return [jobOfFiles(files)]
+  const known = new Set([...TIERS, ...ofChanges.map((step) => step.name.split(' ')[0])])
+  console.error(`${name} is no test file, and none of these: ${[...known].join(', ')}`)
   process.exit(2)
 }
-
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-  process.once(signal, () => {
-    interrupt()
-    process.exit(1)
-  })
-
-/** The last step of each of the two sequences. */
-const last: Record<'unit' | 'other', Promise<unknown>> = { unit: Promise.resolve(), other: Promise.resolve() }
-const started = STEPS.filter(({ name }) => wanted.includes(name)).map((step) => {
-  // Keeps the output until it is the step's turn to be printed.
-  const output = new PassThrough({ highWaterMark: Number.MAX_SAFE_INTEGER })
-  const sequence = step.name.endsWith('unit') ? 'unit' : 'other'
-  const verdict = last[sequence].then(() => run(step, output))
-  last[sequence] = verdict
-  return { step, output, verdict }
-})
-
-const failed: string[] = []
-/** The end of what each failed step said. It is repeated at the very end, because a log is often read from there, or cut. */
-const ends: string[] = []
-for (const { step, output, verdict } of started) {
-  process.stdout.write(`\n── ${step.name}: node ${step.command.join(' ')}\n`)
-  let end = ''
-  for await (const text of output) {
-    process.stdout.write(text)
-    end = `${end}${text}`.slice(-END_CHARACTERS)
-  }
-  const { fault, seconds } = await verdict
-  process.stdout.write(
-    `── ${step.name}: ${fault === undefined ? 'passed' : `FAILED (${fault})`} after ${seconds} s\n`
-  )
-  if (fault === undefined) continue
-  failed.push(step.name)
-  ends.push(`\n── the end of ${step.name}\n${end}`)
-}
-process.stdout.write(
-  failed.length === 0 ? '\nall steps passed\n' : `${ends.join('')}\nfailed: ${failed.join(', ')}\n`
-)
-process.exitCode = failed.length === 0 ? 0 : 1

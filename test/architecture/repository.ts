@@ -55,7 +55,7 @@ export function readAllManifests(): Manifest[] {
 }
 
 export function documents(): string[] {
-  return find('{README.md,docs/**/*.md,{sandbox,examples/*}/README.md}')
+  return find('{*.md,docs/**/*.md,{sandbox,examples/*}/README.md}')
 }
 
 /** All sources and pages, which comments may name. */

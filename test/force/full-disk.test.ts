@@ -1,17 +1,16 @@
 // Real nodes with small file systems of their own, which fill up. The nodes keep serving, and write again once there is room.
 // The tests need the right to mount in a namespace of its own.
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { classCode } from '../support/class-code.ts'
+import { whyNoNamespaces } from '../support/namespaces.ts'
 import { eventually, until } from '../support/wait.ts'
 import { acquainted, get, Processes, put, type Started } from './processes.ts'
 
-const MAY_MOUNT = process.platform === 'linux' && spawnSync('unshare', ['-rm', 'true']).status === 0
-const skip = !MAY_MOUNT && 'needs Linux, and the right to mount in a namespace of its own'
+const skip = whyNoNamespaces('--map-root-user', '--mount') ?? false
 
 /** The log takes a third of it. */
 const DISK_BYTES = 24 << 20

@@ -46,7 +46,7 @@ test('start --bittorrent --tracker prints its addresses, serves clients, and sto
   assert.doesNotMatch(node.err, /"level":"(?:warn|error)"/)
 })
 
-const skip = process.platform === 'darwin' && 'macOS has 127.0.0.1 alone'
+const skip = process.platform === 'darwin' && 'this machine has only 127.0.0.1'
 test('start with two --tracker addresses serves one tracker at both', { skip }, async (t) => {
   const folder = temporaryFolder(t)
   const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']

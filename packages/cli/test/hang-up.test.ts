@@ -20,7 +20,7 @@ test('a node started with nohup survives the end of its terminal', { skip }, asy
 
 const script = spawnSync('script', ['--version']).status === 0
 test('a node started without nohup stops cleanly when its terminal ends', {
-  skip: skip || (!script && 'no terminal')
+  skip: skip || (!script && 'script is not installed')
 }, async (t) => {
   const child = await started(t, [process.execPath], true)
   process.kill(child.pid, 'SIGKILL')

@@ -1,4 +1,4 @@
-// A few worlds without faults. `npm run test:full` also runs a thousand worlds with faults.
+// A few worlds without faults. The long tier also runs a thousand worlds with faults.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { failure, report } from '../src/cli/report.ts'

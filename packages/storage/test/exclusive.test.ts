@@ -1,11 +1,12 @@
 // Only one process can use a folder, and a killed process does not keep it.
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawnSync } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { it } from 'node:test'
+import { whyNoNamespaces } from '../../../test/support/namespaces.ts'
 import { Program } from '../../../test/support/program.ts'
 import { openLmdbStorage } from '../src/open.ts'
 import { withFolder } from './words.ts'
@@ -82,7 +83,7 @@ it('of many that start together at most one gets the folder', () =>
 
 // A container has process ids of its own and a name of its own; the data folder is shared.
 const CONTAINER = ['--user', '--map-root-user', '--pid', '--fork', '--kill-child', '--mount-proc', '--uts']
-const skip = spawnSync('unshare', [...CONTAINER, 'true']).status !== 0 && 'no namespaces here'
+const skip = whyNoNamespaces(...CONTAINER) ?? false
 
 it('in containers, where each node is process 1: refused at once, and free after a crash', { skip }, () =>
   withFolder(async (folder) => {

@@ -51,7 +51,7 @@ test('a tool that also replaces the witness is noticed', async (t) => {
   const [data, copy] = ['data', 'copy'].map((name) => join(temporaryFolder(t), name)) as [string, string]
   await use(data)
   if (witnessesIn(data)[0]?.endsWith('-0'))
-    return t.skip('this system does not record when files are created')
+    return t.skip('this machine does not record when files are created')
   cpSync(data, copy, { recursive: true })
   await use(data)
   for (const name of witnessesIn(data)) rmSync(join(data, name))

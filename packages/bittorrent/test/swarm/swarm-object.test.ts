@@ -2,22 +2,12 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
-import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
+import { createTestNetwork } from '@halley/testing'
 import type { HalleyError, Value } from 'halley'
 import { SwarmKeeper } from '../../src/swarm/keeper.ts'
 import { knownPeer, recordOf } from '../../src/swarm/record.ts'
-import type { PeerAddress, SwarmPeer } from '../../src/swarms.ts'
-
-const code = await readFile(new URL('../../src/swarm/swarm.aso.js', import.meta.url), 'utf8')
-const HASH = Buffer.alloc(20, 7)
-const KEY = `bittorrent/4/${HASH.toString('hex')}`
-const REQUESTER = { ip: '10.255.255.255', port: 1 }
-
-const peer = (at: number) => ({ ip: `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`, port: 6881 })
-const keeperOf = (node: TestNode, network: { readonly time: number }) =>
-  new SwarmKeeper(node, { code, now: () => network.time })
-const gateways = (network: TestNetwork) => network.nodes.map((node) => keeperOf(node, network))
-const names = (peers: readonly PeerAddress[]) => peers.map(({ ip, port }) => `${ip}:${port}`).sort()
+import type { SwarmPeer } from '../../src/swarms.ts'
+import { checkCrowdedSwarm, code, gateways, HASH, KEY, keeperOf, names, peer, REQUESTER } from './keepers.ts'
 
 test('swarm object: a peer announced at one gateway is offered by another until it stops', async () => {
   await using network = await createTestNetwork()
@@ -246,46 +236,6 @@ test('swarm object: refuses malformed announcements', async () => {
   assert.deepEqual(await keeperOf(node!, network).scrape(HASH), { seeds: 0, leechers: 1, completed: 0 })
 })
 
-/** A hundred thousand take a minute: they come where HALLEY_LONG is set. */
-const SIZES = [
-  { family: 4, count: 10_000, below: '/0' },
-  { family: 6, count: 10_000, below: '/0' },
-  { family: 4, count: 100_000, below: '/15/15' }
-] as const
-
-for (const { family, count, below } of SIZES) {
-  const skip = count > 10_000 && process.env.HALLEY_LONG === undefined ? 'set HALLEY_LONG to run it' : false
-  test(`swarm object: ${count} peers of IPv${family} are shared by several objects, and none is missing`, {
-    skip
-  }, async () => {
-    await using network = await createTestNetwork({ nodes: 3, story: false })
-    const [here, there] = gateways(network)
-    const address = (at: number) =>
-      family === 4 ? peer(at) : { ip: `2001:db8::${(at + 1).toString(16)}`, port: 6881 }
-    for (let from = 0; from < count; from += 2_000)
-      await Promise.all(
-        Array.from({ length: 2_000 }, (_, at) =>
-          here!.announce(HASH, address(from + at), { seed: at % 10 === 0 })
-        )
-      )
-    assert.deepEqual(await there!.scrape(HASH), {
-      seeds: count / 10,
-      leechers: (count / 10) * 9,
-      completed: 0
-    })
-    const third = gateways(network)[2]!
-    assert.ok((await third.allPeers(HASH, family, 6_000)).length >= 6_000)
-    const offered = await third.peers(HASH, REQUESTER, { max: 200, family, seedsFirst: true })
-    assert.equal(new Set(names(offered)).size, 200)
-    assert.ok(network.replicas(`bittorrent/${family}/${HASH.toString('hex')}${below}`).length > 0)
-    // Who parts is gone from all objects.
-    await Promise.all(
-      Array.from({ length: 100 }, (_, at) => there!.announce(HASH, address(at), { event: 'stopped' }))
-    )
-    assert.deepEqual(await keeperOf(network.nodes[0]!, network).scrape(HASH), {
-      seeds: count / 10 - 10,
-      leechers: (count / 10) * 9 - 90,
-      completed: 0
-    })
-  })
-}
+for (const family of [4, 6] as const)
+  test(`swarm object: 10,000 peers of IPv${family} are shared by several objects, and none is missing`, () =>
+    checkCrowdedSwarm(family, 10_000, '/0'))

@@ -1,0 +1,148 @@
+// Runs one job: a step, or some test files. Whatever the job does, it ends with a result, and none of its processes is left.
+//
+// Node has a time limit for single tests, but none for files. Its own runner waits forever if a file loops, leaves something open, or starts
+// a process that holds its output. So each job has a process group of its own, which is ended as a whole.
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+import { pathToFileURL } from 'node:url'
+import { cpuSecondsOfChildren } from './cpu.ts'
+import { endGroup, startGroup } from './group.ts'
+import { type Cost, type Failure, NEWS_DESCRIPTOR, type News, type Skip } from './news.ts'
+
+export interface Job {
+  readonly name: string
+  /** The program and its arguments. `node` is the Node of the runner. */
+  readonly command: readonly string[]
+  /** The job is ended after this time. For test files, the time begins again whenever a test begins or ends. */
+  readonly minutes: number
+  /** The test files that the command runs. A step has none, and its exit code is its verdict. */
+  readonly files?: readonly string[]
+  /** Returns why the job cannot run on this machine, if so. */
+  readonly skip?: () => string | undefined
+}
+
+export interface Result {
+  readonly job: Job
+  readonly passed: number
+  readonly failures: readonly Failure[]
+  readonly skips: readonly Skip[]
+  readonly costs: readonly Cost[]
+  /** The file that has its output. */
+  readonly log: string
+  output(): string
+}
+
+const SILENCE_S = Number(process.env.TEST_SILENCE_SECONDS ?? 600)
+
+/** The limit of a single test. That of silence is longer, because the message of a test says more. */
+const TEST_MS = 9 * 60_000
+
+/** How long child processes may hold the output of a job that has ended. */
+const GRACE_MS = SILENCE_S * 50
+
+/** How much of the output of a failed process becomes its message. */
+const END_LINES = 25
+
+const TEST_PROCESS = join(import.meta.dirname, 'test-process.ts')
+
+export function jobOfFiles(files: readonly string[]): Job {
+  const reporters = ['spec', pathToFileURL(TEST_PROCESS).href].flatMap((reporter) => [
+    `--test-reporter=${reporter}`,
+    '--test-reporter-destination=stdout'
+  ])
+  return {
+    name: files.length === 1 ? `${files[0]}` : `${files[0]} and ${files.length - 1} more`,
+    command: ['node', `--test-timeout=${TEST_MS}`, ...reporters, TEST_PROCESS, ...files],
+    minutes: SILENCE_S / 60,
+    files
+  }
+}
+
+export async function runJob(job: Job, log: string, signal: AbortSignal): Promise<Result> {
+  writeFileSync(log, '')
+  const output = () => readFileSync(log, 'utf8')
+  const result = {
+    job,
+    passed: 0,
+    failures: [] as Failure[],
+    skips: [] as Skip[],
+    costs: [] as Cost[],
+    log,
+    output
+  }
+  const reason = job.skip?.()
+  if (reason !== undefined) return { ...result, skips: [{ where: job.name, reason }] }
+
+  let isFinished = false
+  const { fault, exit, cost } = await supervise(job, log, signal, (news) => {
+    if (news.passed) result.passed++
+    if (news.failed) result.failures.push(news.failed)
+    if (news.skipped) result.skips.push(news.skipped)
+    if (news.cost) result.costs.push(news.cost)
+    isFinished ||= news.finished === true
+  })
+  const fail = (message: string) => result.failures.push({ where: job.name, message })
+  const ending = () => output().trimEnd().split('\n').slice(-END_LINES).join('\n')
+  if (fault !== undefined) fail(job.files ? fault : `${fault}\n${ending()}`)
+  else if (job.files && !isFinished) fail(`ended with ${exit} before its last test\n${ending()}`)
+  else if (exit !== 'exit code 0' && result.failures.length === 0) fail(`ended with ${exit}\n${ending()}`)
+  else if (!job.files) result.passed++
+  if (!job.files) result.costs.push(cost)
+  return result
+}
+
+/** The CPU time of the jobs that have ended. */
+let chargedSeconds = 0
+
+/** Runs the process group. A `fault` says why it had to be ended. */
+async function supervise(
+  { name, command: [program = '', ...words], minutes, files }: Job,
+  log: string,
+  signal: AbortSignal,
+  onNews: (news: News) => void
+): Promise<{ fault: string | undefined; exit: string; cost: Cost }> {
+  const startedAt = process.uptime()
+  const child = startGroup(program === 'node' ? process.execPath : program, words, {
+    stdio: ['ignore', 'pipe', 'pipe', files ? 'pipe' : 'ignore']
+  })
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (bytes) => appendFileSync(log, bytes))
+
+  const { promise: over, resolve: end } = Promise.withResolvers<string | undefined>()
+  let running: readonly string[] = []
+  const where = () => (running.length === 0 ? 'outside of a test' : `in the test "${running.join('" > "')}"`)
+  const limit = setTimeout(() => {
+    end(
+      files ? `was ended after ${minutes * 60} s of silence ${where()}` : `was ended after ${minutes} minutes`
+    )
+  }, minutes * 60_000)
+  const interrupt = () => end(files ? `was interrupted ${where()}` : 'was interrupted')
+  signal.addEventListener('abort', interrupt)
+  if (files)
+    createInterface({ input: child.stdio[NEWS_DESCRIPTOR] as Readable }).on('line', (line) => {
+      const news = JSON.parse(line) as News
+      limit.refresh()
+      running = news.running ?? running
+      if (news.open) end(`continued after its last test. What it left open: ${news.open.join(', ')}`)
+      onNews(news)
+    })
+
+  let exit = ''
+  let cpuSeconds = 0
+  child.once('error', (error) => end(`could not be started: ${error.message}`))
+  child.once('exit', (code, killedBy) => {
+    exit = killedBy ?? `exit code ${code}`
+    cpuSeconds = (cpuSecondsOfChildren() ?? 0) - chargedSeconds
+    chargedSeconds += cpuSeconds
+    setTimeout(() => end('has ended, but a process that it started holds its output'), GRACE_MS).unref()
+  })
+  child.once('close', () => end(undefined))
+
+  const fault = await over
+  clearTimeout(limit)
+  signal.removeEventListener('abort', interrupt)
+  endGroup(child)
+  for (const stream of child.stdio) stream?.destroy()
+  return { fault, exit, cost: { name, cpuSeconds, wallSeconds: process.uptime() - startedAt } }
+}

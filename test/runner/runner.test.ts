@@ -1,0 +1,116 @@
+// Tests that `npm test` cannot pass by accident, and that it ends and names the culprit, whatever hangs.
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { temporaryFolder } from '../support/folder.ts'
+import { Program } from '../support/program.ts'
+import { type Job, runJob } from './job.ts'
+import { summarize } from './summary.ts'
+import { jobsOfTier, TIERS } from './tiers.ts'
+
+/** The limit of silence in these tests. It is long enough to start a process on a busy machine. */
+const SECONDS = 20
+
+function runner(samples: readonly string[], env: NodeJS.ProcessEnv = {}) {
+  const words = ['test/run.ts', ...samples.map((name) => `test/runner/samples/${name}.ts`)]
+  return new Program(process.execPath, words, { env: { ...process.env, CI: '', ...env } }).result()
+}
+
+function step(t: TestContext, script: string, more: Partial<Job> = {}) {
+  const job = { name: 'step', command: ['node', '-e', script], minutes: 5, ...more }
+  return runJob(job, join(temporaryFolder(t), 'log'), t.signal)
+}
+
+// These run at the same time, because they mostly wait.
+describe('the runner', { concurrency: true }, () => {
+  const FAULTS = {
+    blocked: `was ended after ${SECONDS} s of silence in the test "blocks its thread"`,
+    'never-settles': `was ended after ${SECONDS} s of silence in the test "waits for what never comes" > "deep inside"`,
+    'held-output': 'has ended, but a process that it started holds its output',
+    'left-open': 'the fault itself[^]*continued after its last test. What it left open: .*TCPServerWrap',
+    'early-exit': 'ended with exit code 0 before its last test',
+    'late-error': 'ended with exit code 1[^]*too late',
+    empty: 'ran no test',
+    unloadable: 'cannot be loaded'
+  }
+  for (const [sample, fault] of Object.entries(FAULTS))
+    it(`fails for the sample ${sample}, and says why`, async () => {
+      const { code, out } = await runner([sample], { TEST_SILENCE_SECONDS: String(SECONDS) })
+      assert.match(out, new RegExp(`^FAILED .*samples/${sample}\\.ts[^]*${fault}`, 'm'))
+      assert.equal(code, 1)
+    })
+
+  it('gives no test a second try', async (t) => {
+    const TRIES = join(temporaryFolder(t), 'tries')
+    const { code, out } = await runner(['passes-later'], { TRIES })
+    assert.match(out, /^0 passed, 1 failed, 0 skipped$/m)
+    assert.deepEqual([code, readFileSync(TRIES, 'utf8')], [1, 'x'])
+  })
+
+  it('names every skip, and fails in CI unless the machine is the reason', async () => {
+    const samples = '{not-installed,beyond-the-machine}'
+    const [own, ci] = await Promise.all([runner([samples]), runner([samples], { CI: 'true' })])
+    for (const { out } of [own, ci])
+      assert.match(out, /^not run, because this machine has no such feature: /m)
+    assert.match(own.out, /^not run, because the program is not installed: .* needs a program$/m)
+    assert.match(ci.out, /^FAILED .* needs a program\n.*did not run.*the program is not installed$/m)
+    assert.deepEqual([own.code, ci.code], [0, 1])
+  })
+
+  it('ends a step that hangs, with its child processes', async (t) => {
+    const script = `
+      console.log('begun')
+      require('node:child_process').spawn(process.execPath, ['-e', 'setTimeout(() => {}, 600_000)'], { stdio: 'inherit' })`
+    const { failures } = await step(t, script, { minutes: SECONDS / 60 })
+    assert.deepEqual(failures, [{ where: 'step', message: `was ended after ${SECONDS / 60} minutes\nbegun` }])
+  })
+
+  it('passes a step only with exit code 0', async (t) => {
+    const results = await Promise.all([
+      step(t, ''),
+      step(t, 'process.exit(2)'),
+      step(t, 'process.kill(process.pid)'),
+      step(t, '', { command: ['no-such-program'] })
+    ])
+    assert.deepEqual(
+      results.map(({ passed, failures }) => [passed, failures.length]),
+      [
+        [1, 0],
+        [0, 1],
+        [0, 1],
+        [0, 1]
+      ]
+    )
+  })
+
+  it('fails a run that exceeds its budget, or is interrupted', () => {
+    const run = { notRun: 0, isStrict: false, wallSeconds: 1, cpuSeconds: 10, cpuBudget: 10 }
+    const runs = [run, { ...run, cpuSeconds: 11 }, { ...run, notRun: 1 }]
+    assert.deepEqual(
+      runs.map((one) => summarize([], one).hasPassed),
+      [true, false, false]
+    )
+  })
+})
+
+describe('the tiers', () => {
+  const filesOf = (tier: (typeof TIERS)[number]) => jobsOfTier(tier).flatMap(({ files = [] }) => files)
+
+  it('have every test file once', () => {
+    // The tests of the templates belong to the projects that `halley init` makes.
+    const all = globSync('**/*.test.{ts,tsx,js,mjs}', {
+      exclude: ['**/node_modules', 'packages/cli/template']
+    })
+    assert.deepEqual(TIERS.flatMap(filesOf).sort(), all.sort())
+  })
+
+  it('have a quick test of every package', () => {
+    const quick = filesOf('quick')
+    const tested = globSync('{packages/*/test,sandbox/test,examples,benchmarks}')
+    assert.deepEqual(
+      tested.filter((folder) => !quick.some((file) => file.startsWith(folder))),
+      []
+    )
+  })
+})

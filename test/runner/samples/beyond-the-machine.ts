@@ -1,0 +1,3 @@
+import { test } from 'node:test'
+
+test('needs a feature', (t) => t.skip('this machine has no such feature'))

@@ -1,0 +1,3 @@
+import { describe } from 'node:test'
+
+describe('has no tests', () => {})

@@ -1,0 +1,41 @@
+// Decides when the next job starts. Each core always has a job, and one more job starts whenever the cores have been idle.
+//
+// Tests with real nodes spend much of their time waiting. With one job for each core they leave the cores idle, and with any fixed larger
+// number the jobs that compute starve the nodes.
+import { availableParallelism, cpus } from 'node:os'
+import { setTimeout } from 'node:timers/promises'
+
+const CORES = availableParallelism()
+
+/** Bounds the memory, and the load if all waiting jobs wake up at once. */
+const MAX_JOBS = 4 * CORES
+
+/** One more job starts if half a core was idle for this long. */
+const SAMPLE_MS = 1_000
+
+/** Runs the jobs in their order. After an abort, it starts no more of them. */
+export async function sideBySide<Job>(
+  jobs: readonly Job[],
+  signal: AbortSignal,
+  run: (job: Job) => Promise<void>
+): Promise<void> {
+  const running = new Set<Promise<unknown>>()
+  for (const job of jobs) {
+    while (running.size >= CORES) {
+      const wasIdle = await Promise.race([idleCores().then((cores) => cores >= 0.5), ...running])
+      if (wasIdle === true && running.size < MAX_JOBS) break
+    }
+    if (signal.aborted) break
+    const ended = run(job).then(() => void running.delete(ended))
+    running.add(ended)
+  }
+  await Promise.all(running)
+}
+
+/** How many cores are idle during the next sample. A container sees all cores of its host, so the share is scaled to its own. */
+async function idleCores(): Promise<number> {
+  const idleMs = () => cpus().reduce((sum, { times }, _, { length }) => sum + times.idle / length, 0)
+  const before = idleMs()
+  await setTimeout(SAMPLE_MS)
+  return ((idleMs() - before) / SAMPLE_MS) * CORES
+}

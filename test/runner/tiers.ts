@@ -1,0 +1,129 @@
+// Sorts the test files into tiers, and those of a tier into jobs.
+//
+// A file is long if it starts a process, a browser or a real node, or listens on a socket. The sources show that: its own, and those of the
+// test helpers that it imports. A file that only computes is quick. The lists below name the exceptions.
+import { existsSync, globSync, readFileSync } from 'node:fs'
+import { dirname, join, sep } from 'node:path'
+import { type Job, jobOfFiles } from './job.ts'
+
+export const TIERS = ['quick', 'long', 'release'] as const
+export type Tier = (typeof TIERS)[number]
+
+const ALL = '{test,packages/*/test,sandbox/test,examples,benchmarks/test}/**/*.test.ts'
+
+/** What starts a process or opens a socket. */
+const REAL =
+  /from '(node:child_process|node:dgram|playwright-core)'|\b(createNode|createLibp2p\w*|start(Gateway|Bittorrent|Tracker|Mainline|LocalNetwork))\(|\.listen\(|new WebSocketServer\(/
+
+/** Files with real nodes that are quick all the same, so that the quick tier touches every part of the product. */
+const SMOKE: readonly string[] = ['packages/cli/test/demo.test.ts']
+
+/** Files that are long although their sources do not show it: they compute for many seconds, or let the product open sockets. */
+const SLOW: readonly string[] = [
+  'benchmarks/test/counts.test.ts',
+  'examples/{auction/simulated,shopping-cart/cart,tenants/simulated,test/readmes,test/strangers,tracker/simulated,trackerless/trackerless}.test.ts',
+  'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
+  'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
+  'packages/client/test/rooms/yjs-{overwritten,refusals,size,storage}.test.ts',
+  'packages/lab/test/!(matrix|metrics|read).test.ts',
+  'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
+  'packages/order/test/indexes.test.ts',
+  'packages/servers/test/topics/simulated.test.ts',
+  'packages/simulator/test/{groups,kept,mutations,visitors}.test.ts',
+  'packages/storage/test/{log,logged}.test.ts',
+  'packages/testing/test/{large-events,largest-inputs}.test.ts',
+  'packages/testing/test/{asking-all,busy-object,caches,call-order,classes,deployed-limits,failed-sends,failing-timers,indexes,outbox,outbox-exports,rooms,rooms-faults,rows,upgrades,value-types,workflows}.test.ts',
+  'packages/testing/test/{answered-deploys,migrations,released/programs,requests,sdks,steps}.test.ts',
+  'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
+  'packages/testing/test/reads/*.test.ts',
+  'test/differential/{many,workflows/runs}.test.ts',
+  'packages/testing/test/workflow-{cancel,endings,faults,marks,races,replay}.test.ts',
+  'test/open/*.test.ts',
+  'test/queries/{changed-fields,drawn-deploys,filters,simulated,unique}.test.ts',
+  'test/released/journals/{continue,streams}.test.ts',
+  'test/pages/classes.test.ts'
+]
+
+/** Files that take so long that only a release waits for them. */
+const SLOWEST: readonly string[] = ['packages/bittorrent/test/swarm/largest-swarm.test.ts']
+
+/** The files of each pattern share processes, because loading and warming up the common code takes longer than most tests. */
+const TOGETHER: readonly string[] = [
+  'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
+  '{packages/{testing,console}/test/**,packages/servers/test/*/simulated.test.ts,test/{differential,queries,recovery}/**,examples/*/{simulated,trackerless,cart}.test.ts}',
+  'packages/{model,membership,objects,order,node,replication,simulator,clock,drawing}/test/**',
+  'packages/storage/test/**',
+  'sandbox/test/{chains,contract,coordinates,departures,digests,hot,isolation,limits,readme,repeatable,timers,values}.test.ts',
+  'sandbox/test/{pool,pool-lost,pool-parts,wasm/*}.test.ts',
+  'sandbox/test/*',
+  'packages/{cli,exports,project,shell}/test/**',
+  'packages/{lab,servers}/test/**',
+  'packages/bittorrent/test/**',
+  'packages/{classes,halley,requests}/test/**',
+  'packages/client/test/**',
+  'packages/network/test/**',
+  'packages/gateway/test/**',
+  'test/comet/**',
+  '{test/{architecture,paper},packages/aso/test,benchmarks/test,test/pages/{lab,objects,versions}.test.ts,test/force/**/check.test.ts}{,/**}'
+]
+
+/** Files that need a process of their own, because they change or measure it. */
+const ALONE: readonly string[] = [
+  'packages/cli/test/{demo,launcher}.test.ts',
+  'packages/console/test/{console,runs}.test.ts',
+  'packages/halley/test/{budgets-attacks,node,ring}.test.ts',
+  'packages/network/test/{memory,resilience}.test.ts',
+  'packages/simulator/test/mutations.test.ts',
+  'packages/testing/test/released/programs.test.ts',
+  'sandbox/test/{caches,faithfulness,long-runs,thread-choice}.test.ts'
+]
+
+/** The most files of a job. Long files take longer, and a job that outlasts the others leaves a core idle. */
+const JOB_FILES: Readonly<Record<Tier, number>> = { quick: 70, long: 10, release: 1 }
+
+export function jobsOfTier(tier: Tier): Job[] {
+  const [smoke, slow, slowest, alone] = [find(SMOKE), find(SLOW), find(SLOWEST), find(ALONE)]
+  const tierOf = (file: string): Tier => {
+    if (smoke.has(file)) return 'quick'
+    if (slowest.has(file)) return 'release'
+    return slow.has(file) || isReal(file) ? 'long' : 'quick'
+  }
+  const files = [...find([ALL])].filter((file) => tierOf(file) === tier).sort()
+  const together = TOGETHER.map((pattern) => find([pattern]))
+  const groups = Map.groupBy(
+    files,
+    (file) => (!alone.has(file) && together.find((set) => set.has(file))) || file
+  )
+  const parts = [...groups.values()].flatMap((group) => {
+    const length = Math.ceil(group.length / JOB_FILES[tier])
+    return Array.from({ length }, (_, part) => group.filter((_, at) => at % length === part))
+  })
+  // Jobs with real nodes come first, because they wait. Those that only compute then fill the cores until the end.
+  const { real = [], computing = [] } = Object.groupBy(parts, (part) =>
+    part.some((file) => isReal(file)) ? 'real' : 'computing'
+  )
+  return [...real, ...computing].map(jobOfFiles)
+}
+
+/** @throws Error if a pattern matches nothing, as after a file was renamed */
+function find(patterns: readonly string[]): Set<string> {
+  return new Set(
+    patterns.flatMap((pattern) => {
+      const files = globSync(pattern)
+      if (files.length === 0) throw new Error(`no file is called ${pattern}`)
+      return files
+    })
+  )
+}
+
+function isReal(file: string, seen = new Set<string>()): boolean {
+  // Test texts also quote imports of files that do not exist.
+  if (seen.has(file) || !existsSync(file)) return false
+  seen.add(file)
+  const text = readFileSync(file, 'utf8')
+  const imported = [...text.matchAll(/^(?:import (?!type ).*|\}) from '(\.[^']*\.ts)'$/gm)]
+  const helpers = imported
+    .map(([, path = '']) => join(dirname(file), path))
+    .filter((path) => path.split(sep).includes('test'))
+  return REAL.test(text) || helpers.some((helper) => isReal(helper, seen))
+}
