@@ -81,7 +81,7 @@ async function seeds({
 }: Command & { what: 'seeds' }): Promise<number> {
   let at = from
   const next = (): string | undefined => (at <= to ? family + at++ : undefined)
-  const tally = new Tally(fair, family)
+  const tally = new Tally({ fair, family, from })
   await runAll(next, { fair, digest, workers, about: to - from + 1 }, (run) => tally.note(run))
   return tally.conclude()
 }
@@ -90,7 +90,7 @@ async function hunt({ minutes, family, fair, workers }: Command & { what: 'hunt'
   const until = Date.now() + minutes * 60_000
   let at = Math.floor(Math.random() * 1_000_000_000)
   const next = (): string | undefined => (Date.now() < until ? family + at++ : undefined)
-  const tally = new Tally(fair, family)
+  const tally = new Tally({ fair, family, from: at })
   await runAll(next, { fair, digest: false, workers, about: Number.POSITIVE_INFINITY }, (run) =>
     tally.note(run)
   )

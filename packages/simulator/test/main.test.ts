@@ -18,7 +18,7 @@ test('many seeds print one line if all pass', () => {
   const { status, lines } = run('--seeds', '1..3')
   assert.equal(status, 0)
   assert.equal(lines.length, 1)
-  assert.match(lines[0] ?? '', /^3 seeds, \d+ requests, \d+ writes acknowledged, 0 failed$/)
+  assert.match(lines[0] ?? '', /^--seeds 1\.\.3: \d+ requests, \d+ writes acknowledged, 0 failed$/)
 })
 
 test('--digest prints a hash for each seed, which depends on nothing but the seed', () => {
@@ -28,16 +28,29 @@ test('--digest prints a hash for each seed, which depends on nothing but the see
   assert.equal(run('--seeds', '2..2', '--digest').lines[0], two)
 })
 
+const PASSED = { failed: [], first: '', requests: 1, writes: 1, ways: [] }
+
 test('1,000 seeds fail if some way was never taken', (t) => {
   const log = t.mock.method(console, 'log', () => {})
-  const tally = new Tally(false)
-  const passed = { seed: '1', failed: [], first: '', requests: 1, writes: 1 }
-  for (let runs = 0; runs < 1_000; runs++)
-    tally.note({ ...passed, ways: ['direct', 'local', 'with-copy', 'forwarded', 'one-replica'] })
+  const tally = new Tally({ fair: false, family: '', from: 1 })
+  const ways = ['direct', 'local', 'with-copy', 'forwarded', 'one-replica'] as const
+  for (let seed = 1; seed <= 1_000; seed++) tally.note({ ...PASSED, seed: String(seed), ways })
   assert.equal(tally.conclude(), 1)
-  assert.deepEqual(log.mock.calls.at(-1)?.arguments, ['no request took these ways: checked'])
-  tally.note({ ...passed, ways: ['checked'] })
+  assert.deepEqual(log.mock.calls.at(-2)?.arguments, ['no request took these ways: checked'])
+  tally.note({ ...PASSED, seed: '1001', ways: ['checked'] })
   assert.equal(tally.conclude(), 0)
+})
+
+test('a long search reports its progress only for a range whose seeds have all ended', (t) => {
+  const log = t.mock.method(console, 'log', () => {})
+  const tally = new Tally({ fair: false, family: 'o', from: 101 })
+  for (let seed = 102; seed <= 700; seed++) tally.note({ ...PASSED, seed: `o${seed}` })
+  assert.equal(log.mock.callCount(), 0)
+  tally.note({ ...PASSED, seed: 'o101' })
+  assert.deepEqual(
+    log.mock.calls.map((call) => call.arguments),
+    [['so far --ordered --seeds 101..600: 500 requests, 500 writes acknowledged, 0 failed']]
+  )
 })
 
 test('one seed prints a summary, and with --trace all events before it', () => {

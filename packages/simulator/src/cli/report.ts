@@ -111,50 +111,74 @@ export const WAYS = Object.keys({
  */
 const COVERING_RUNS = { plain: 1_000, ordered: 300 }
 
-/** Counts runs, and prints each one that failed as soon as it ends. */
+/** The totals are printed after every so many runs, so that the log of an interrupted search says how far it came. */
+const PROGRESS_RUNS = 500
+
+/** Counts the runs of consecutive seeds, and prints each one that failed as soon as it ends. */
 export class Tally {
   readonly #fair: boolean
+  readonly #family: string
+  readonly #from: number
+  /** The lowest seed that has not ended. */
+  #next: number
+  /** Runs that have ended before those of lower seeds, on another thread. */
+  readonly #early = new Map<number, Report>()
   readonly #expected: readonly string[]
   readonly #failed: string[] = []
   readonly #digests: string[] = []
   readonly #ways = new Set<string>()
-  #runs = 0
   #requests = 0
   #writes = 0
 
-  constructor(fair: boolean, family = '') {
+  constructor({ fair, family, from }: { fair: boolean; family: string; from: number }) {
     this.#expected = family === ORDERED_SEED ? ORDERED_WAYS : family === DISHONEST_SEED ? [] : WAYS
     this.#fair = fair
+    this.#family = family
+    this.#from = from
+    this.#next = from
   }
 
   /** The seeds that failed, in ascending order. */
   get failed(): readonly string[] {
-    return this.#failed.sort((a, b) => numberOf(a) - numberOf(b))
+    return this.#failed
+  }
+
+  get #runs(): number {
+    return this.#next - this.#from
   }
 
   note(run: Report): void {
-    this.#runs++
+    if (run.failed.length > 0) console.log(failure(run, this.#fair))
+    this.#early.set(numberOf(run.seed), run)
+    for (let next = this.#early.get(this.#next); next !== undefined; next = this.#early.get(this.#next)) {
+      if (this.#runs > 0 && this.#runs % PROGRESS_RUNS === 0) console.log(`so far ${this.#totals()}`)
+      this.#early.delete(this.#next++)
+      this.#count(next)
+    }
+  }
+
+  #count(run: Report): void {
     for (const way of run.ways) this.#ways.add(way)
     this.#requests += run.requests
     this.#writes += run.writes
     if (run.digest !== undefined) this.#digests.push(`${run.seed} ${run.digest}`)
-    if (run.failed.length === 0) return
-    this.#failed.push(run.seed)
-    console.log(failure(run, this.#fair))
+    if (run.failed.length > 0) this.#failed.push(run.seed)
   }
 
   /** Prints the totals, and returns the exit code. */
   conclude(): number {
+    for (const line of this.#digests) console.log(line)
+    const enough = COVERING_RUNS[this.#family === ORDERED_SEED ? 'ordered' : 'plain']
+    const missed = this.#runs < enough ? [] : this.#expected.filter((way) => !this.#ways.has(way))
+    if (missed.length > 0) console.log(`no request took these ways: ${missed.join(', ')}`)
+    console.log(this.#totals())
+    return this.#failed.length + missed.length === 0 ? 0 : 1
+  }
+
+  #totals(): string {
     const { failed } = this
-    for (const line of this.#digests.sort((a, b) => numberOf(a) - numberOf(b))) console.log(line)
+    const range = `${FLAG_OF_FAMILY[this.#family] ?? ''}--seeds ${this.#from}..${this.#next - 1}`
     const which = failed.length === 0 ? '' : `: ${failed.join(' ')}`
-    console.log(
-      `${this.#runs} ${this.#runs === 1 ? 'seed' : 'seeds'}, ${this.#requests} requests, ${this.#writes} writes acknowledged, ${failed.length} failed${which}`
-    )
-    const enough = COVERING_RUNS[this.#expected === ORDERED_WAYS ? 'ordered' : 'plain']
-    const missed = this.#expected.filter((way) => !this.#ways.has(way))
-    if (this.#runs < enough || missed.length === 0) return failed.length === 0 ? 0 : 1
-    console.log(`no request took these ways: ${missed.join(', ')}`)
-    return 1
+    return `${range}: ${this.#requests} requests, ${this.#writes} writes acknowledged, ${failed.length} failed${which}`
   }
 }
