@@ -75,7 +75,7 @@ export const EVERYWHERE: Region = 1
 
 /** The region with this prefix. If the prefix is too long, the smallest region that contains it. */
 export function regionOf(prefix: number, bits: number): Region {
-  return bits <= REGION_BITS ? 2 ** bits + prefix : regionOf(Math.floor(prefix / 2), bits - 1)
+  return bits <= REGION_BITS ? (1 << bits) + prefix : regionOf(Math.floor(prefix / 2), bits - 1)
 }
 
 /** The length of the region's prefix, in bits. */
@@ -86,13 +86,13 @@ export function regionBits(region: Region): number {
 /** The first 32 bits of the first position in the region. */
 export function regionStart(region: Region): number {
   const bits = regionBits(region)
-  return (region - 2 ** bits) * 2 ** (32 - bits)
+  return ((region - (1 << bits)) << (32 - bits)) >>> 0
 }
 
 /** Whether the position is in the region. */
 export function inRegion(region: Region, { high }: Bits64): boolean {
   const bits = regionBits(region)
-  return bits === 0 || high >>> (32 - bits) === region - 2 ** bits
+  return bits === 0 || high >>> (32 - bits) === region - (1 << bits)
 }
 
 export function isRegion(thing: unknown): thing is Region {

@@ -259,8 +259,9 @@ export function gapsBetween(ranges: readonly Range[]): Region[] {
 function cover(from: number, to: number, regions: Region[]): void {
   for (let at = from; at < to; ) {
     let bits = 0
-    while (bits < REGION_BITS && (at % 2 ** (32 - bits) !== 0 || at + 2 ** (32 - bits) > to)) bits++
-    regions.push(regionOf(at / 2 ** (32 - bits), bits))
-    at += 2 ** (32 - bits)
+    let size = KEY_SPACE_END
+    for (; bits < REGION_BITS && (at + size > to || !Number.isInteger(at / size)); size /= 2) bits++
+    regions.push(regionOf(at / size, bits))
+    at += size
   }
 }

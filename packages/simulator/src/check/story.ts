@@ -22,7 +22,7 @@ export interface Violation {
 export interface Story {
   readonly events: readonly TraceEvent[]
   /** The events of these types, in order. This is much faster than skipping the others, most of which are messages. */
-  readonly only: <T extends TraceEvent['type']>(...types: T[]) => Extract<TraceEvent, { type: T }>[]
+  readonly only: <T extends TraceEvent['type']>(...types: T[]) => readonly Extract<TraceEvent, { type: T }>[]
   /** All calls, in the order in which they were made. A call that was retried lasts from its first attempt to the answer to its last. */
   readonly operations: readonly Operation[]
   /** Every attempt at a call, by its number. */
@@ -110,11 +110,19 @@ export function readStory(events: readonly TraceEvent[]): Story {
 
 function indexByType(events: readonly TraceEvent[]): Story['only'] {
   const positions = Map.groupBy(events.keys(), (at) => events[at]?.type)
-  return <T extends TraceEvent['type']>(...types: T[]) =>
-    ([] as number[])
-      .concat(...types.map((type) => positions.get(type) ?? []))
-      .sort((a, b) => a - b)
-      .map((at) => events[at] as Extract<TraceEvent, { type: T }>)
+  /** Several checkers ask for the same types, and some ask once for each key. */
+  const cache = new Map<string, TraceEvent[]>()
+  const select = (types: readonly TraceEvent['type'][]): TraceEvent[] => {
+    const isWanted = new Uint8Array(events.length)
+    for (const type of types) for (const at of positions.get(type) ?? []) isWanted[at] = 1
+    return events.filter((_, at) => isWanted[at] === 1)
+  }
+  return <T extends TraceEvent['type']>(...types: T[]) => {
+    const name = types.sort().join()
+    const found = cache.get(name) ?? select(types)
+    cache.set(name, found)
+    return found as Extract<TraceEvent, { type: T }>[]
+  }
 }
 
 /** One request of a client, with its answers. */

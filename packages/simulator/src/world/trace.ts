@@ -138,7 +138,9 @@ export class Trace {
 
   /** Adds an event. The trace keeps the object that it is given, so every event needs its own. */
   add(node: NodeId, happening: EventBody): void {
-    const event: TraceEvent = Object.assign(happening, { at: this.#now(), node })
+    const event = happening as EventBody & { at: Millis; node: NodeId }
+    event.at = this.#now()
+    event.node = node
     if (this.#listener === undefined) this.events.push(event)
     else this.#listener(event)
   }

@@ -488,7 +488,7 @@ export class World {
       return this.presence.undeliverable(from, to)
     }
     const { forms } = this.#options.presence
-    const isLegacy = [from, to].some((node) => (forms?.[node] ?? FORMS.fields) < FORMS.fields)
+    const isLegacy = Math.min(forms?.[from] ?? FORMS.fields, forms?.[to] ?? FORMS.fields) < FORMS.fields
     if (!this.#options.bytes && !isLegacy) return this.links.send(from, to, message)
     const bytes = encodeMessage(message, isLegacy)
     try {
