@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { test } from 'node:test'
-import { signedText } from '@halley/model'
+import { type SignedEntry, signedText } from '@halley/model'
 import { classCode, MERGING } from '../../../test/support/class-code.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import type { HalleyError, HalleyNode } from '../src/index.ts'
@@ -23,6 +23,16 @@ async function fill(write: (count: number) => Promise<unknown>): Promise<number>
     return count
   }
   assert.fail('the storage took all')
+}
+
+/** The key of a new author, and its entries. */
+function signedNote(): [string, SignedEntry[]] {
+  const { publicKey, privateKey } = generateKeyPairSync('ed25519')
+  const author = publicKey.export({ format: 'jwk' }).x as string
+  const key = `${author}/note`
+  const entry = { author, name: '', seq: 1, kind: 'value', body: JSON.stringify(TEXT) } as const
+  const signature = sign(null, Buffer.from(signedText(key, entry)), privateKey).toString('base64url')
+  return [key, [{ ...entry, signature }]]
 }
 
 for (const [kind, members] of [
@@ -55,15 +65,7 @@ test('the owned keys of one address leave others a fifth of the storage', async 
   await using nodes = new Nodes({ ...ALONE, tuning: { storageBytes: 500_000 } })
   await nodes.start('a')
   const { owned } = nodes.at('a')
-  const put = (address: string): Promise<unknown> => {
-    const { publicKey, privateKey } = generateKeyPairSync('ed25519')
-    const author = publicKey.export({ format: 'jwk' }).x as string
-    const entry = { author, name: '', seq: 1, kind: 'value', body: JSON.stringify(TEXT) } as const
-    const signature = sign(null, Buffer.from(signedText(`${author}/note`, entry)), privateKey).toString(
-      'base64url'
-    )
-    return owned.write(`${author}/note`, [{ ...entry, signature }], { address })
-  }
+  const put = (address: string): Promise<unknown> => owned.write(...signedNote(), { address })
   const stored = await fill(() => put('10.0.0.1'))
   assert.ok(stored >= 17 && stored <= 20, `${stored}`)
   await put('10.0.0.2')
@@ -124,3 +126,14 @@ async function fillUp({ ordered }: HalleyNode): Promise<void> {
       length >>= 1
     })
 }
+
+test('a full node that has sent an owned key to another home does not say that nothing was written', async () => {
+  await using nodes = new Nodes({ n: 2, r: 1, w: 1 })
+  await nodes.start('a', { tuning: { storageBytes: TEXT.length / 2 } })
+  await nodes.start('b')
+  await assert.rejects(nodes.at('a').owned.write(...signedNote()), ({ code, details }: HalleyError) => {
+    assert.deepEqual([code, details.outcome], ['STORAGE_EXCEEDED', 'unknown'])
+    return true
+  })
+  await until(() => nodes.at('b').status().budgets.storedBytes > TEXT.length, 'the other home to store it')
+})

@@ -370,6 +370,11 @@ export const OUTCOME_UNKNOWN: Failure = {
   details: { outcome: 'unknown' }
 }
 
+/** Marks a failure after which the request may have taken effect nevertheless, or still may. */
+export function withUnknownOutcome(failure: Failure): Failure {
+  return { ...failure, details: { ...failure.details, outcome: 'unknown' } }
+}
+
 /** Failures of the node or the cluster, not of the handler. */
 export const NOT_THE_HANDLERS_FAULT: ReadonlySet<string> = new Set([
   'BUSY',

@@ -38,7 +38,8 @@ import {
   type PutRequest,
   type ReadObject,
   sentBytes,
-  TransitMap
+  TransitMap,
+  withUnknownOutcome
 } from '@halley/model'
 import { attachedBy, attachmentsAfter, broadcastsBy, withoutDroppedAttachments } from './attached.ts'
 import { Batch } from './batch.ts'
@@ -462,9 +463,7 @@ export class Objects {
       writer.batch?.discard()
       // No other coordinator repeats a write that had permission, so the client is told that its write may still become visible.
       const isUncertain = mayBeVisible && writer.permitted === true
-      const told = mayBeVisible
-        ? { ...failure, details: { ...failure.details, outcome: 'unknown' } }
-        : failure
+      const told = mayBeVisible ? withUnknownOutcome(failure) : failure
       this.#end(writer, { ok: false, failure: isUncertain ? uncertainWrite(failure) : told }, true)
     }
     const shared = this.#takeWritten(id)

@@ -52,7 +52,8 @@ import {
   type Value,
   type VersionVector,
   WAIT_MS,
-  type WriteResponse
+  type WriteResponse,
+  withUnknownOutcome
 } from '@halley/model'
 import type { WatchCursor } from '@halley/node'
 import { abortable } from './abortable.ts'
@@ -516,7 +517,7 @@ export class Client {
       request.op === 'call' ||
       (request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request))
     if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
-      return errorOf({ ...failure, details: { ...failure.details, outcome: 'unknown' } })
+      return errorOf(withUnknownOutcome(failure))
     return errorOf(failure)
   }
 

@@ -15,7 +15,8 @@ import {
   mayTakeEffect,
   NO_ITEMS,
   type NodeId,
-  OUTCOME_UNKNOWN
+  OUTCOME_UNKNOWN,
+  withUnknownOutcome
 } from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
 import type { GroupMessageOf, GroupStatus, Send } from '../group-messages.ts'
@@ -547,7 +548,7 @@ function late(group: number, allowed: number, isInDoubt: boolean): Failure {
 }
 
 function withOutcome(failure: Failure, isInDoubt: boolean): Failure {
-  return isInDoubt ? { ...failure, details: { ...failure.details, outcome: 'unknown' } } : failure
+  return isInDoubt ? withUnknownOutcome(failure) : failure
 }
 
 function groupAt(where: Key | number, groups: number): number {

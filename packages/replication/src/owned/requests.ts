@@ -20,7 +20,8 @@ import {
   type ReadScope,
   type SignedEntry,
   sourceOf,
-  TransitMap
+  TransitMap,
+  withUnknownOutcome
 } from '@halley/model'
 import { QuorumWrite, quorumUnmet, type Recipient } from '../coordinate/quorum-write.ts'
 import type { ReplicationCounts } from '../counts.ts'
@@ -212,8 +213,12 @@ export class OwnedRequests {
       write.storedHere()
       advance()
     }
-    send(write.begin())
-    if (keepsCopy) replica.write(key, { record, ...(hint && { hint }) }, { stored, refused: answerOnce })
+    const recipients = write.begin()
+    // The other nodes may store their copies although this one refuses its own.
+    const refused = (failure: Failure): void =>
+      answerOnce(recipients.length === 0 ? failure : withUnknownOutcome(failure))
+    send(recipients)
+    if (keepsCopy) replica.write(key, { record, ...(hint && { hint }) }, { stored, refused })
     else stored()
   }
 
