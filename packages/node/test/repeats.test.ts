@@ -125,6 +125,25 @@ describe('a retry at the same coordinator', () => {
   })
 })
 
+it('a retry that finds no room does not promise that nothing is written', () => {
+  const cluster = new Cluster('ABCD', { storageBytes: 1_000 })
+  const value = encodeValue('x'.repeat(600))
+  assert.equal(
+    told(cluster.request('A', { ...ADD, key: 'other', value, quorum: { n: 1, r: 1, w: 1 } })),
+    'ok'
+  )
+  const send = (at: string, id: string, elapsedMs: number) => {
+    const call = cluster.begin(at, { ...ADD, value }, { id: at, attempt: { id, scope: '', elapsedMs } })
+    cluster.rest(5_000)
+    const response = cluster.response(call)
+    return [told(response), response.ok ? undefined : response.failure.details?.outcome]
+  }
+  assert.deepEqual(send('A', 'never retried', 0), ['STORAGE_EXCEEDED', undefined])
+  assert.deepEqual(send('A', 'overtaken', 10), ['STORAGE_EXCEEDED', 'unknown'])
+  cluster.kill('A')
+  assert.deepEqual(send('D', 'overtaken', 0), ['ok', undefined])
+})
+
 describe('an id', () => {
   it('names one request', () => {
     const { send, count } = counting()

@@ -49,7 +49,8 @@ import {
   REPLY_LOST,
   type ReadObject,
   sourceOf,
-  TransitMap
+  TransitMap,
+  withUnknownOutcome
 } from '@halley/model'
 import { REPEAT_COUNTS } from '../counts.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
@@ -215,9 +216,10 @@ export class Repeats {
   }
 
   /** A turn is over. Returns the response for its client. */
-  ended(turn: number, response: ClientResponse, now: Millis): ClientResponse {
+  ended(turn: number, outcome: ClientResponse, now: Millis): ClientResponse {
     const entry = this.#byTurn.get(turn)
-    if (entry === undefined) return response
+    if (entry === undefined) return outcome
+    const response = entry.firstSentAt === undefined ? outcome : answerToRetry(outcome)
     const { names, caller, attempt, waiting } = entry
     this.#byTurn.delete(turn)
     for (const name of names) this.#byName.delete(name)
@@ -246,6 +248,12 @@ export function aged(caller: Caller, ms: Millis): Caller {
   return { ...caller, attempt: { ...attempt, elapsedMs } }
 }
 
+/** A lack of room is this node's own. The first attempt may still be on its way, and may reach a coordinator that has room. */
+function answerToRetry(response: ClientResponse): ClientResponse {
+  if (response.ok || response.failure.code !== 'STORAGE_EXCEEDED') return response
+  return { ok: false, failure: withUnknownOutcome(response.failure) }
+}
+
 /** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
 function isFinal(
   { request, attempt, effect, doubt, firstSentAt, isFollowed, sawOtherWriter }: OpenRequest,
@@ -254,8 +262,6 @@ function isFinal(
   if (effect === 'call') return true
   const code = response.ok ? '' : response.failure.code
   const isRetry = firstSentAt !== undefined
-  // The client takes this refusal as final, so the first attempt, which may still be on its way, must not succeed.
-  if (code === 'STORAGE_EXCEEDED' && isRetry) return true
   // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
   if (code === 'PRECONDITION_FAILED' && !isRetry && sawOtherWriter) return false
   if (NOTHING_STORED.has(code)) return !response.ok && response.failure.details?.outcome !== undefined

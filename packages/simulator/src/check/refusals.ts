@@ -2,14 +2,14 @@
 // coordinator: it must not refuse for good what the first one has written, or is about to write.
 //
 // A refusal with `details.outcome` promises nothing. If the client has retried, the refusal speaks for the last attempt only if it is for
-// load or for a signature. Any other refusal speaks for all attempts, except one that was carried out by another coordinator, whose write
-// the refusing one had not seen (docs/build/client.md, "Retries").
-import type { Dot, Failure, Millis, NodeId } from '@halley/model'
+// load or for a signature. A refusal for lack of room speaks for all attempts. So does any other, except for an attempt that was carried
+// out by another coordinator, whose write the refusing one had not seen (docs/build/client.md, "Retries").
+import { type Dot, type Failure, includesDot, type Key, type Millis, type NodeId } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { missesOtherWriters } from './once.ts'
 import type { Checker, Operation, Story, Violation } from './story.ts'
 import { TagHistory, tagOf } from './tags.ts'
-import { knows, nameOf, VersionAuthors } from './versions.ts'
+import { knows, nameOf, supersedes, VersionAuthors } from './versions.ts'
 
 /** Refusals that a node gives without looking for earlier attempts, or that it does not remember for later ones. */
 const OF_ONE_ATTEMPT = /^(BUSY|BUDGET_EXCEEDED|PROOF_\w+)$/
@@ -31,10 +31,27 @@ export const refusals: Checker = (story, plan) => {
     if (!OF_ALL_ATTEMPTS.test(code) && (isRetry || !OF_ONE_ATTEMPT.test(code))) return []
     const attempt = story.byCall.get(call) as Operation
     const isExcused = (dot: Dot): boolean =>
-      isRetry && isUnseen(story, plan, attempt, failure, dot, authors.of(nameOf(request.key, dot)))
-    if (tags.dotsOf(request.key, tag).every(isExcused)) return []
+      isRetry &&
+      code !== 'STORAGE_EXCEEDED' &&
+      isUnseen(story, plan, attempt, failure, dot, authors.of(nameOf(request.key, dot)))
+    if (firstVersions(story, request.key, tags.dotsOf(request.key, tag)).every(isExcused)) return []
     const message = `call ${call} was refused with ${code}, and ${tag} was written all the same`
     return [{ check: 'refusals', message, at: answer.at }]
+  })
+}
+
+/** Those of a tag's versions that the put itself has made. An object that collects tags passes them on to its later versions. */
+function firstVersions({ stores }: Story, key: Key, dots: readonly Dot[]): Dot[] {
+  return dots.filter((dot) => {
+    const first = stores.find(
+      (one) =>
+        one.key === key &&
+        includesDot(
+          one.record.siblings.map((version) => version.dot),
+          dot
+        )
+    )
+    return !dots.some((other) => first !== undefined && other !== dot && supersedes(first.record, other))
   })
 }
 
