@@ -5,7 +5,7 @@ import { OLDEST_PEER, OWN_FORMS } from '@halley/model'
 import { PeerVersions, type PeerVersionsInit, type StoredVersions } from '../src/peers/versions.ts'
 
 const OLD = OLDEST_PEER
-const NEW = { version: '0.4.0', forms: OWN_FORMS }
+const NEW = { version: '0.5.0', forms: OWN_FORMS }
 
 const MINUTE = 60_000
 

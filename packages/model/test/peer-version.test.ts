@@ -25,7 +25,7 @@ test('a node before 0.3.0 is outdated, and is told to install that release', () 
       whyOutdated(announced) ?? '',
       new RegExp(`runs Halley ${version}, .* install 0.3.0 there first`)
     )
-  for (const announced of ['halley/0.3.0 forms/35', 'halley/0.4.0 forms/36', 'halley/0.5.0 forms/37'])
+  for (const announced of ['halley/0.3.0 forms/35', 'halley/0.4.0 forms/36', 'halley/0.6.0 forms/37'])
     assert.equal(whyOutdated(announced), undefined)
 })
 
