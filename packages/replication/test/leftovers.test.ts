@@ -155,7 +155,7 @@ describe('copies that are older than the grace time', () => {
   it('are sent to no home while one is down that could prove their deletion', () => {
     const homes = old(['{} ', '{} '], -1, TWO)
     homes.kill('C')
-    homes.pass(10 * MINUTE)
+    homes.pass(GRACE / 2)
     assert.deepEqual(homes.keys('B'), [])
     homes.restart('C')
     homes.start(placed('BC'))
@@ -282,7 +282,7 @@ describe('a node that was away for longer than the grace time', () => {
     homes.hold('B', 'k', record('{a1 b1} b1=†'))
     homes.now = 10 * GRACE
     homes.disk('A').uptime = { since: 1, seenAt: GRACE }
-    for (const home of 'BCD') homes.disk(home).uptime = { since: 1, seenAt: homes.now }
+    for (const home of 'BCD') homes.disk(home).uptime = { since: 1, seenAt: homes.now, heardAt: homes.now }
     for (const home of 'ABCD') homes.restart(home)
     homes.start(placed('BCD'))
     const said: string[] = []
@@ -433,7 +433,7 @@ function old(copies: readonly string[], since: number, options = OPTIONS): Homes
   copies.forEach((copy, at) => {
     homes.hold(names[at] as string, 'k', record(copy))
   })
-  for (const home of `A${names}`) homes.disk(home).uptime = { since, seenAt: homes.now }
+  for (const home of `A${names}`) homes.disk(home).uptime = { since, seenAt: homes.now, heardAt: homes.now }
   for (const home of `A${names}`) homes.restart(home)
   homes.start(placed(names))
   return homes
@@ -465,7 +465,8 @@ function returned(
   homes.hold('C', 'k', record(known))
   homes.now = 10 * GRACE
   homes.disk('D').uptime = { since: 1, seenAt: GRACE }
-  for (const home of 'BC') homes.disk(home).uptime = { since: uptime.since, seenAt: homes.now }
+  for (const home of 'BC')
+    homes.disk(home).uptime = { since: uptime.since, seenAt: homes.now, heardAt: homes.now }
   for (const home of 'BCD') homes.restart(home)
   return homes
 }
