@@ -25,7 +25,6 @@ it('the client survives a gateway that sends odd answers', async (t) => {
 describe('the network fuzzer', { concurrency: true }, () => {
   it('reaches every protocol, and nodes survive its odd messages', async (t) => {
     const { code, output } = await fuzz(t, 'main.ts', '--quick')
-    for (const line of output.split('\n')) if (/skipped|no network namespace/.test(line)) t.diagnostic(line)
     assert.equal(code, 0, output)
     for (const setup of ['open', 'guarded']) assert.match(output, new RegExp(`^${setup}: .* MB live`, 'm'))
   })

@@ -4,6 +4,7 @@
 import { randomInt } from 'node:crypto'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { fail, program, requireInstalled } from '../support/parts.ts'
 import { LOOPBACK, seal } from './place.ts'
 
 const USAGE = `Usage: npm run fuzz:network -- [options]
@@ -13,10 +14,13 @@ const USAGE = `Usage: npm run fuzz:network -- [options]
   --only PROTOCOL      only this one; repeatable
   --setup NAME         only "open" (xor), or only "guarded" (ring, tokens, TLS, secret)
   --launcher FILE      bin/halley.js of another checkout
-  --loopback           do without a network namespace`
+  --loopback           do without a network namespace: leaves out upnp and punch, and mutates no addresses`
 
 /** The protocols in which tokens, TLS, a secret or a ring make a difference. */
 const GUARDED: ReadonlySet<string> = new Set(['http', 'websocket', 'node', 'greeting'])
+
+/** On loopback a node has no UDP socket, and a search for routers would leave the machine. */
+const SEALED_ONLY: ReadonlySet<string> = new Set(['punch', 'upnp'])
 
 const { values: options } = parseArgs({
   options: {
@@ -31,7 +35,7 @@ const { values: options } = parseArgs({
   }
 })
 
-const sealed = options.loopback ? 'asked for' : seal()
+const place = options.loopback || options.help ? LOOPBACK : seal()
 // Loaded only now, because `seal` restarts the program.
 const [{ fuzz, PROTOCOLS }, { Session }, { SETUPS }] = await Promise.all([
   import('./run.ts'),
@@ -49,22 +53,28 @@ if (
   !protocols.every((name) => Object.hasOwn(PROTOCOLS, name))
 ) {
   console.log(`${USAGE}\nProtocols: ${Object.keys(PROTOCOLS).join(', ')}`)
-  process.exit(options.help ? 0 : 2)
+  process.exit(options.help ? 0 : 1)
 }
+
+const sessions = setups.flatMap((setup) => {
+  const chosen = protocols
+    .filter((name) => place.isSealed || !SEALED_ONLY.has(name))
+    // There is one mock router, which serves the open node.
+    .filter((name) => !setup.isGuarded || (options.quick ? GUARDED.has(name) : name !== 'upnp'))
+  return chosen.length === 0 ? [] : [new Session(options.seed, setup, place, chosen)]
+})
+for (const name of options.only ?? [])
+  if (!sessions.some((session) => session.protocols.includes(name))) fail(`these options leave out ${name}`)
+if (sessions.some(({ setup }) => setup.isGuarded)) requireInstalled([program('openssl')])
 
 // The nodes and their folders are removed on exit.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
 console.log(`seed ${options.seed}`)
-if (typeof sealed === 'string')
-  console.log(`no network namespace (${sealed}): messages with addresses are not mutated`)
-const place = typeof sealed === 'string' ? LOOPBACK : sealed
 const plan = { ms, launcher: options.launcher && resolve(options.launcher), say: console.log }
 await Promise.all(
-  setups.map(async (setup) => {
-    const chosen =
-      options.quick && setup.isGuarded ? protocols.filter((name) => GUARDED.has(name)) : protocols
-    if (!(await fuzz(new Session(options.seed, setup, place, chosen), plan))) process.exit(1)
+  sessions.map(async (session) => {
+    if (!(await fuzz(session, plan))) process.exit(1)
   })
 )
 console.log('passed')

@@ -4,9 +4,10 @@
 //   10.9.0.0/24       the local network: the nodes, the router and near peers
 //   198.51.100.0/24   far peers: routed to loopback, but no network of the machine, so that nodes treat them as the internet
 //
-// Without a namespace everything is on loopback, messages with addresses are not mutated, and they name only ports that the fuzzer holds.
+// With `--loopback` everything is on loopback, messages with addresses are not mutated, and they name only ports that the fuzzer holds.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { networkInterfaces } from 'node:os'
+import { fail } from '../support/parts.ts'
 
 export interface Place {
   /** Whether no packet can leave. */
@@ -30,14 +31,19 @@ export const ROUTER = '10.9.0.1'
 const HOST = '10.9.0.2'
 const INSIDE = 'HALLEY_FUZZ_INSIDE'
 
-/** Restarts this program in a new namespace, and returns that namespace there. Returns the reason if the system allows none. */
-export function seal(): Place | string {
+/** Restarts this program in a new namespace, and returns that namespace there. Fails if the system allows none. */
+export function seal(): Place {
   if (process.env[INSIDE] !== undefined) return furnish()
   const unshare = ['unshare', '--user', '--map-root-user', '--net']
   const tried = spawnSync('env', [...unshare, 'ip', 'link', 'set', 'lo', 'up'], { encoding: 'utf8' })
-  if (tried.status !== 0) return tried.error?.message ?? tried.stderr.trim()
+  if (tried.status !== 0)
+    fail(
+      `Nothing was run. The fuzzer needs Linux with network namespaces (apt install util-linux iproute2), or --loopback: ${tried.error?.message ?? tried.stderr.trim()}`
+    )
   const command = ['env', ...unshare, process.execPath, ...process.argv.slice(1)]
-  return process.execve?.('/usr/bin/env', command, { ...process.env, [INSIDE]: '1' }) ?? 'there is no execve'
+  return (
+    process.execve?.('/usr/bin/env', command, { ...process.env, [INSIDE]: '1' }) ?? fail('there is no execve')
+  )
 }
 
 function furnish(): Place {

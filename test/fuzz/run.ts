@@ -54,15 +54,10 @@ export async function fuzz(session: Session, plan: Plan): Promise<boolean> {
   let target: Target | undefined
   try {
     const protocols = new Map<string, Protocol>()
-    for (const name of session.protocols) {
-      const prepared = await PROTOCOLS[name]!(session, peers)
-      if (typeof prepared === 'string') say(`${name} is skipped: ${prepared}`)
-      else protocols.set(name, prepared)
-    }
+    for (const name of session.protocols) protocols.set(name, await PROTOCOLS[name]!(session, peers))
     const flags = [...protocols.values()].flatMap((protocol) => protocol.flags ?? [])
     const bootstrap = ['--bootstrap', addressOf(peers.members[0]!)]
     target = await startTarget(processes, setup, place, [...bootstrap, ...flags], plan.launcher)
-    if (setup.isGuarded && target.ca === undefined) say('TLS is skipped: openssl cannot make a certificate')
     await Promise.race([
       rounds(session, protocols, peers, target, { ...plan, say }),
       pulse(session, target),

@@ -39,8 +39,8 @@ export interface Protocol {
   talk(turn: Turn, node: Target, number: number): Promise<void>
 }
 
-/** Prepares a protocol before the node starts. Returns the reason if it cannot be fuzzed here. */
-export type Prepare = (session: Session, peers: Peers) => Protocol | string | Promise<Protocol | string>
+/** Prepares a protocol before the node starts. */
+export type Prepare = (session: Session, peers: Peers) => Protocol | Promise<Protocol>
 
 /** Messages of each protocol that a failure shows. */
 const REMEMBERED = 6

@@ -1,6 +1,6 @@
 // The node under test, as a process of its own, and the verdict on it: it stays up, logs no internal error, keeps its memory bounded, and
 // still answers a put and a get.
-import { spawnSync } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import * as http from 'node:http'
@@ -115,8 +115,8 @@ function isInternalError(line: string): boolean {
   return !line.startsWith('{') || /"event":"(fault|invariant-broken)"|could not be handled/.test(line)
 }
 
-/** Writes the files of a guarded node. Without openssl it has no certificate. */
-function guard(processes: Processes, { host }: Place): { flags: string[]; ca: Buffer | undefined } {
+/** Writes the files of a guarded node. */
+function guard(processes: Processes, { host }: Place): { flags: string[]; ca: Buffer } {
   const [tokens, secret, cert, key] = ['tokens', 'secret', 'cert.pem', 'key.pem'].map((name) =>
     processes.folderOf(name)
   ) as [string, string, string, string]
@@ -125,8 +125,7 @@ function guard(processes: Processes, { host }: Place): { flags: string[]; ca: Bu
   writeFileSync(secret, SECRET, { mode: 0o600 })
   const flags = ['--tokens', tokens, '--secret-file', secret]
   const request = `req -x509 -newkey ed25519 -nodes -days 365 -subj /CN=fuzz -addext subjectAltName=IP:${host}`
-  if (spawnSync('openssl', [...request.split(' '), '-keyout', key, '-out', cert]).status !== 0)
-    return { flags, ca: undefined }
+  execFileSync('openssl', [...request.split(' '), '-keyout', key, '-out', cert], { stdio: 'pipe' })
   return { flags: [...flags, '--tls-cert', cert, '--tls-key', key], ca: readFileSync(cert) }
 }
 

@@ -6,6 +6,10 @@ import { buffer } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
 import { compactOf, type Endpoint, readCompact } from '../../packages/bittorrent/src/addresses.ts'
 import { type Dictionary, decode, type Encodable, encode } from '../../packages/bittorrent/src/bencode.ts'
+import { until } from '../support/wait.ts'
+
+/** The error of a gateway whose nodes did not answer in time (BEP 5). Like a lost packet, it makes a client ask again. */
+const SERVER_ERROR = 202
 
 /** Announces a peer at this address, as a read-only DHT node (BEP 43). */
 export async function announce(gateway: string, infoHash: Buffer, ip: string, port: number): Promise<void> {
@@ -35,10 +39,17 @@ export async function trackedPeers(
   port: number
 ): Promise<Endpoint[]> {
   const query = `info_hash=${infoHash.toString('hex').replace(/../g, '%$&')}&peer_id=${'s'.repeat(20)}&port=${port}&left=0`
-  const [response] = await once(get(`http://${tracker}/announce?${query}`, { localAddress: ip }), 'response')
-  const answer = await buffer(response)
-  const peers = (decode(answer) as Dictionary).get('peers')
-  if (!(peers instanceof Uint8Array)) throw new Error(`${tracker}: ${answer}`)
+  const url = `http://${tracker}/announce?${query}`
+  // A gateway whose nodes did not answer in time says when to ask again (BEP 31).
+  const answer = await until(async () => {
+    const [response] = await once(get(url, { localAddress: ip }), 'response')
+    const fields = decode(await buffer(response)) as Dictionary
+    if (!fields.has('retry in')) return fields
+    return setTimeout(AGAIN_MS, undefined)
+  }, `an answer of ${tracker}`)
+  const peers = answer.get('peers')
+  if (!(peers instanceof Uint8Array))
+    throw new Error(`${tracker}: ${Buffer.from(answer.get('failure reason') as Uint8Array)}`)
   return Array.from({ length: peers.length / 6 }, (_, at) => readCompact(peers, 6 * at, 4))
 }
 
@@ -57,8 +68,9 @@ async function ask(
       const message = decode(await answerTo(packet, socket, Number(port), host)) as Dictionary
       const values = message.get('r')
       if (values instanceof Map) return values
-      // On a busy machine, a gateway that has just started may answer with an error at first.
-      if (times === TIMES) throw new Error(`${method} at ${gateway}: ${JSON.stringify(message.get('e'))}`)
+      const [code, reason] = message.get('e') as [number, Uint8Array]
+      if (code !== SERVER_ERROR || times === TIMES)
+        throw new Error(`${method} at ${gateway}: ${code} ${Buffer.from(reason)}`)
       await setTimeout(AGAIN_MS)
     }
   } finally {

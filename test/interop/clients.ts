@@ -1,16 +1,16 @@
 // The BitTorrent clients, and how each is started: with its address and the first DHT node, and without all other ways to find peers.
 //
 // webtorrent runs in a browser (webtorrent.ts).
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, openSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compactOf } from '../../packages/bittorrent/src/addresses.ts'
 import { encode } from '../../packages/bittorrent/src/bencode.ts'
-import { DHT_PORT } from './gateways.ts'
+import { fail, type Need } from '../support/parts.ts'
 
 /** How a client can find peers. */
-export const WAYS = ['dht', 'http', 'udp'] as const
+const WAYS = ['dht', 'http', 'udp'] as const
 export type Way = (typeof WAYS)[number]
 
 export interface Start {
@@ -29,11 +29,8 @@ export interface Start {
   readonly infoHash: Buffer
 }
 
-export interface ForeignClient {
+export interface ForeignClient extends Need {
   readonly name: string
-  /** A command that succeeds if the client is installed. */
-  readonly probe: readonly [string, ...string[]]
-  readonly install: string
   /** Whether the client downloads nothing, and has to print the HOST:PORT of the seeder instead. */
   readonly findsOnly?: true
   /** The ways in which it can find peers. Default: all. */
@@ -46,11 +43,15 @@ export interface ForeignClient {
 /** Debian's Python, which has Debian's modules, even if the path has another one. */
 export const PYTHON = '/usr/bin/python3'
 
-export const CLIENTS: readonly ForeignClient[] = [
+export const LIBTORRENT_MODULE: Need = {
+  probe: [PYTHON, '-c', 'import libtorrent'],
+  install: 'apt install python3-libtorrent'
+}
+
+const CLIENTS: readonly ForeignClient[] = [
   {
     name: 'libtorrent',
-    probe: [PYTHON, '-c', 'import libtorrent'],
-    install: 'apt install python3-libtorrent',
+    ...LIBTORRENT_MODULE,
     start: ({ torrent, downloads, own, ip, port, gateway }) =>
       run(PYTHON, ['-c', LIBTORRENT, torrent, downloads, `${ip}:${port}`, gateway], own)
   },
@@ -83,7 +84,9 @@ export const CLIENTS: readonly ForeignClient[] = [
         JSON.stringify({ 'bind-address-ipv4': ip, 'lpd-enabled': false, 'utp-enabled': false })
       )
       // Transmission needs ten DHT nodes before it announces anything. It would take minutes to find them from a single one.
-      const nodes = gateways.map((gateway) => compactOf({ ip: gateway.split(':')[0]!, port: DHT_PORT }))
+      const nodes = gateways
+        .map((gateway) => gateway.split(':'))
+        .map(([host, at]) => compactOf({ ip: host!, port: Number(at) }))
       writeFileSync(join(own, 'dht.dat'), encode({ id: randomBytes(20), nodes: Buffer.concat(nodes) }))
       return run('transmission-cli', ['-g', own, '-w', downloads, '-p', String(port), '-M', torrent], own)
     }
@@ -142,7 +145,13 @@ export const CLIENTS: readonly ForeignClient[] = [
       writeFileSync(join(own, 'auth'), 'interop:interop:10\n')
       const daemon = `deluged -d -c ${own} -u ${ip} -i ${ip} -o ${ip}`
       const add = `deluge-console -c ${own} -d ${ip} -U interop -P interop "add ${torrent}"`
-      return run('sh', ['-c', `${daemon} & until ${add} | grep added; do sleep 1; done; wait`], own)
+      // Each start of the console costs a second of CPU time.
+      const listens = `until ss -Hltn src ${ip}:58846 | grep -q .; do sleep 0.2; done`
+      return run(
+        'sh',
+        ['-c', `${daemon} & ${listens}; until ${add} | grep added; do sleep 1; done; wait`],
+        own
+      )
     }
   },
   {
@@ -160,8 +169,24 @@ export const CLIENTS: readonly ForeignClient[] = [
   }
 ]
 
-export function isInstalled({ probe: [command, ...args] }: ForeignClient): boolean {
-  return spawnSync(command, args, { stdio: 'ignore' }).status === 0
+export interface Choice {
+  readonly client: ForeignClient
+  readonly way: Way
+}
+
+/** Each named client in each named way. Without names of one kind, all are meant. */
+export function chooseRows(words: readonly string[]): Choice[] {
+  const known = [...WAYS, ...CLIENTS.map(({ name }) => name)]
+  const unknown = words.filter((word) => !known.includes(word))
+  if (unknown.length > 0) fail(`no such client or way: ${unknown.join(', ')}; there are ${known.join(', ')}`)
+  const clients = CLIENTS.filter(({ name }) => words.includes(name))
+  const ways = WAYS.filter((way) => words.includes(way))
+  const rows = (clients.length > 0 ? clients : CLIENTS).flatMap((client) =>
+    (client.ways ?? WAYS)
+      .filter((way) => ways.length === 0 || ways.includes(way))
+      .map((way) => ({ client, way }))
+  )
+  return rows.length > 0 ? rows : fail('these clients cannot find peers in these ways')
 }
 
 /** The file with a client's output, in its own folder. */

@@ -5,7 +5,7 @@ import { hostAt } from './namespace.ts'
 
 const NODES = 3
 const MAINLINE_OF_ONE = 4
-export const DHT_PORT = 6881
+const DHT_PORT = 6881
 const TRACKER_PORT = 6969
 
 export interface Network {

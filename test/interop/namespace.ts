@@ -16,7 +16,8 @@ const HOSTS = 60
 export function isolated(): boolean {
   if (process.env[INSIDE] !== '1') return false
   execFileSync('ip', ['link', 'set', 'lo', 'up'])
-  for (let host = 0; host < HOSTS; host++) execFileSync('ip', ['addr', 'add', hostAt(host), 'dev', 'lo'])
+  const commands = Array.from({ length: HOSTS }, (_, host) => `addr add ${hostAt(host)} dev lo`)
+  execFileSync('ip', ['-batch', '-'], { input: commands.join('\n') })
   const others = Object.keys(networkInterfaces()).filter((name) => name !== 'lo')
   if (others.length > 0) throw new Error(`no clients are run where there is a network: ${others.join(', ')}`)
   nameHosts()
@@ -32,17 +33,17 @@ function nameHosts(): void {
   rmSync(folder, { recursive: true })
 }
 
-/** Runs this program again in a new namespace, which ends all its processes. Returns the exit code, or 2 if there is no right to do so. */
+/** Runs this program again in a new namespace, which ends all its processes. Returns the exit code. */
 export function enterNamespace(): number {
   const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
-  const namespace = [...asRoot, '--net', '--mount', '--pid', '--fork']
+  const namespace = [...asRoot, '--net', '--mount', '--pid', '--fork', '--kill-child']
   const tried = spawnSync('unshare', [...namespace, 'ip', 'link', 'set', 'lo', 'up'], { encoding: 'utf8' })
   if (tried.status !== 0) {
     const why = tried.error?.message ?? tried.stderr.trim()
     console.error(
       `no clients are run: cannot make a network namespace, for which unshare (util-linux) and ip (iproute2) are needed: ${why}`
     )
-    return 2
+    return 1
   }
   const { status } = spawnSync('unshare', [...namespace, process.execPath, ...process.argv.slice(1)], {
     env: { ...process.env, [INSIDE]: '1' },

@@ -60,7 +60,6 @@ export async function runPrivateTracker({ trackers, admin }: Network): Promise<v
       )
     })
     console.log(`libtorrent with keys, by UDP and HTTP: ${content.length} bytes are credited to each`)
-    await admin.configure({ private: false })
   } finally {
     await programs.stop()
     rmSync(folder, { recursive: true, force: true })

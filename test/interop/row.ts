@@ -1,18 +1,18 @@
-// Runs one client in one way, with a torrent of its own.
+// Each row is one BitTorrent client that finds one seeder in one way: by the DHT, or by a tracker over HTTP or UDP. The seeder (seeder.ts)
+// is announced at the first gateway, and must be found at the second one. Then the client starts, which knows the third gateway only. So
+// everything that it finds has passed through the network.
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { announce, isFound, trackedPeers } from './asking.ts'
-import { type ForeignClient, LOG, type Way } from './clients.ts'
+import { type Choice, LOG } from './clients.ts'
 import type { Network } from './gateways.ts'
 import { hostAt } from './namespace.ts'
 import { startSeeder } from './seeder.ts'
 import { makeTorrent } from './torrent.ts'
 
-export interface Row {
-  readonly client: string
-  readonly way: Way
+interface Row extends Choice {
   /** Whether the seeder was found at the second gateway before the client started. */
   readonly found: boolean
   /** Whether the client has announced itself. */
@@ -21,13 +21,6 @@ export interface Row {
   readonly got: boolean
   /** The time until then, or until the test gave up. */
   readonly seconds: number
-  /** A known fault of the client, for which it need not download the file. */
-  readonly fault?: string
-}
-
-/** Whether the client has done all that it should. */
-export function hasPassed({ found, announced, got, fault }: Row): boolean {
-  return found && announced && (got || fault !== undefined)
 }
 
 /** When the test gives up. Transmission waits a while before it uses such a small DHT. */
@@ -36,16 +29,23 @@ const PATIENCE_S = 180
 const PRINTED = 1_000
 const SEEDER_PORT = 7_000
 const CLIENT_PORT = 7_001
+/** The hosts before this one belong to the gateways and the seeder. */
+const FIRST_HOST = 20
 
-export interface RowOptions {
-  readonly client: ForeignClient
-  readonly way: Way
-  readonly network: Network
-  /** The number of the client's host (hostAt). */
-  readonly number: number
+/** Runs all rows at the same time, because clients mostly wait. @throws Error if a client has not done all that it should */
+export async function runRows(network: Network, choices: readonly Choice[]): Promise<void> {
+  const rows = await Promise.all(choices.map((choice, at) => runRow(choice, network, FIRST_HOST + at)))
+  print(rows)
+  const failed = rows
+    .filter(
+      ({ client, way, found, announced, got }) => !(found && announced && (got || client.faults?.[way]))
+    )
+    .map(({ client, way }) => `${client.name} by ${way}`)
+  if (failed.length > 0) throw new Error(`failed: ${failed.join(', ')}`)
 }
 
-export async function runRow({ client, way, network, number }: RowOptions): Promise<Row> {
+/** @param number of the client's host (hostAt) */
+async function runRow({ client, way }: Choice, network: Network, number: number): Promise<Row> {
   const folder = mkdtempSync(join(tmpdir(), 'halley-interop-'))
   const [downloads, own] = [join(folder, 'downloads'), join(folder, 'own')]
   for (const path of [downloads, own]) mkdirSync(path)
@@ -100,7 +100,19 @@ export async function runRow({ client, way, network, number }: RowOptions): Prom
   seeder.close()
   // The client may write for a moment after it was killed.
   rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
-  console.log(`${client.name} by ${way}: ${got ? `${seconds.toFixed(1)} s` : (fault ?? 'FAILED')}`)
-  const row = { client: client.name, way, found, announced, got, seconds }
-  return fault === undefined ? row : { ...row, fault }
+  return { client, way, found, announced, got, seconds }
+}
+
+function print(rows: readonly Row[]): void {
+  console.log('| client | way | seeder found before | client announced itself | file | seconds |')
+  console.log('| --- | --- | --- | --- | --- | ---: |')
+  for (const { client, way, found, announced, got, seconds } of rows) {
+    const file = got
+      ? client.findsOnly
+        ? 'seeder found'
+        : 'the same'
+      : (client.faults?.[way] ?? 'NOT THERE')
+    const checks = [found, announced].map((isTrue) => (isTrue ? 'yes' : 'NO'))
+    console.log(`| ${[client.name, way, ...checks, file, seconds.toFixed(0)].join(' | ')} |`)
+  }
 }

@@ -1,8 +1,7 @@
 // Two pages in Chromium, each at another gateway, exchange a file with the `webtorrent` package. They are given no STUN server.
 //
-// The package needs 177 others, some of them native, but its bundle for browsers needs none. So only that is fetched:
-//
-//   npm pack webtorrent@3 && tar xf webtorrent-*.tgz && export WEBTORRENT=$PWD/package/dist/webtorrent.min.js
+// The package needs 177 others, some of them native, but its bundle for browsers needs none. So only that is fetched, and the
+// variable WEBTORRENT names it.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -29,13 +28,6 @@ const PAGE = `<!doctype html><script type="module">
     torrent.on('done', async () => (window.result = { infoHash, digest: await digest(await torrent.files[0].arrayBuffer()) }))
   }
 </script>`
-
-/** Why this cannot be tested here, if so. */
-export function missingForWebTorrent(): string | undefined {
-  if (process.env.WEBTORRENT === undefined)
-    return 'WEBTORRENT does not name its bundle (test/interop/webtorrent.ts)'
-  return chromiumPath() === '' ? 'apt install chromium' : undefined
-}
 
 /** @throws Error if the file does not arrive */
 export async function runWebTorrent({ trackers, admin }: Network): Promise<void> {
@@ -88,7 +80,6 @@ export async function runWebTorrent({ trackers, admin }: Network): Promise<void>
   } finally {
     await browser.close()
     server.close()
-    ip('link del rtc0')
   }
 }
 

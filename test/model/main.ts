@@ -9,6 +9,7 @@ import { cp, mkdtempDisposable, readdir, readFile } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { fail, program, requireInstalled } from '../support/parts.ts'
 
 interface Check {
   readonly model: string
@@ -24,27 +25,11 @@ interface Verdict {
 
 const run = promisify(execFile)
 
-async function requireProgram(program: string, versionFlag: string): Promise<void> {
-  try {
-    await run(program, [versionFlag])
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    stop(
-      `${program} is not installed. The models need spin and a C compiler: apt-get install spin gcc libc6-dev`
-    )
-  }
-}
-
-function stop(message: string): never {
-  console.error(message)
-  process.exit(2)
-}
-
 /** The model as it is, and without each safeguard that it lists. */
 async function checksOf(model: string): Promise<Check[]> {
   const source = await readFile(join(import.meta.dirname, `${model}.pml`), 'utf8')
   const list = /^mtype = \{([^}]*)\}/m.exec(source.replace(/\/\/.*/g, ''))?.[1]
-  const safeguards = list?.match(/\w+/g) ?? stop(`${model}.pml lists no safeguards`)
+  const safeguards = list?.match(/\w+/g) ?? fail(`${model}.pml lists no safeguards`)
   return [{ model }, ...safeguards.map((without) => ({ model, without }))]
 }
 
@@ -52,8 +37,8 @@ async function checksOf(model: string): Promise<Check[]> {
 async function verify({ model, without }: Check): Promise<Verdict> {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'halley-model-'))
   await cp(import.meta.dirname, folder.path, { recursive: true })
-  const output = async (program: string, ...args: string[]): Promise<string> =>
-    (await run(program, args, { cwd: folder.path })).stdout
+  const output = async (command: string, ...args: string[]): Promise<string> =>
+    (await run(command, args, { cwd: folder.path })).stdout
   const spin = (...args: string[]): Promise<string> =>
     output('spin', `-DWITHOUT=${without ?? 0}`, ...args, `${model}.pml`)
   await spin('-a')
@@ -86,16 +71,15 @@ function report(
   return isExpected
 }
 
-await requireProgram('spin', '-V')
-await requireProgram('gcc', '--version')
+requireInstalled([program('spin'), program('gcc', 'gcc libc6-dev')])
 
 const [model, safeguard] = process.argv.slice(2)
 const models = (await readdir(import.meta.dirname)).flatMap((file) => /^(.+)\.pml$/.exec(file)?.[1] ?? [])
 if (model !== undefined && !models.includes(model))
-  stop(`there is no model "${model}", only ${models.join(', ')}`)
+  fail(`there is no model "${model}", only ${models.join(', ')}`)
 const all = (await Promise.all((model === undefined ? models : [model]).map(checksOf))).flat()
 const queue = all.filter(({ without }) => safeguard === undefined || without === safeguard)
-if (queue.length === 0) stop(`${model}.pml lists no safeguard "${safeguard}"`)
+if (queue.length === 0) fail(`${model}.pml lists no safeguard "${safeguard}"`)
 
 async function work(): Promise<void> {
   for (let check = queue.shift(); check !== undefined; check = queue.shift())

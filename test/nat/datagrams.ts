@@ -35,7 +35,9 @@ else {
     await pause(Math.max(0, began + 10 * step - performance.now()))
   }
   // On a busy machine, the answers lag behind.
-  for (let before = -1; before !== answers.at(-1); await pause(2_000)) before = answers.at(-1)!
+  await until(() => answers[rounds], 'an answer to the steady stream')
+  for (let before = -1; ![before, A_SECOND * SECONDS].includes(answers[rounds]!); await pause(1_000))
+    before = answers[rounds]!
   console.log(
     `a link after ${rounds} s; ${answers.at(-1)} of ${A_SECOND * SECONDS} datagrams answered, at ${A_SECOND} a second`
   )

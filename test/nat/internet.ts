@@ -7,6 +7,7 @@
 //
 // All routers but those of carriers give their homes the same private addresses, as consumer routers do.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { readlinkSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 
@@ -47,7 +48,7 @@ export function isInside(): boolean {
   return true
 }
 
-/** Runs this program again in a new namespace. Returns its exit code, or 2 if there are no rights or programs to do so. */
+/** Runs this program again in a new namespace. Returns its exit code. */
 export function enterInternet(): number {
   const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
   const namespace = [...asRoot, '--net', '--pid', '--fork', '--mount-proc', '--kill-child']
@@ -56,9 +57,9 @@ export function enterInternet(): number {
   if (tried.status !== 0) {
     const why = tried.error?.message ?? tried.stderr.trim()
     console.error(
-      `skipped, because unshare (util-linux), ip (iproute2) and nft (nftables) have to work here: ${why}`
+      `Nothing was run. This machine allows no network namespace with a bridge and nftables: ${why}`
     )
-    return 2
+    return 1
   }
   const { status } = spawnSync('unshare', [...namespace, process.execPath, ...process.argv.slice(1)], {
     env: { ...process.env, [OUTSIDE]: networkOf('self') },
@@ -68,7 +69,7 @@ export function enterInternet(): number {
 }
 
 export class Internet {
-  readonly #holders: ChildProcess[] = []
+  readonly #programs: ChildProcess[] = []
   #links = 0
 
   constructor() {
@@ -136,13 +137,17 @@ export class Internet {
 
   /** Starts a program at a machine, or else Node.js. */
   start(machine: Machine, args: readonly string[], program = process.execPath): ChildProcess {
-    return spawn('nsenter', [...into(machine), program, ...args], {
+    const child = spawn('nsenter', [...into(machine), program, ...args], {
       stdio: ['pipe', 'pipe', 'inherit']
     })
+    this.#programs.push(child)
+    return child
   }
 
-  close(): void {
-    for (const holder of this.#holders) holder.kill('SIGKILL')
+  /** Kills the programs, and waits for them. They would also end with this process, but their CPU time would then not be counted. */
+  async close(): Promise<void> {
+    const running = this.#programs.filter((child) => child.kill('SIGKILL'))
+    await Promise.all(running.map((child) => once(child, 'exit')))
   }
 
   async #router(name: string, kind: Router, host: number, lan: string, carrier?: Machine): Promise<Machine> {
@@ -158,9 +163,7 @@ export class Internet {
   }
 
   async #machine(name: string): Promise<Machine> {
-    const holder = spawn('unshare', HOLDER, { stdio: 'ignore' })
-    this.#holders.push(holder)
-    const pid = holder.pid as number
+    const pid = spawn('unshare', HOLDER, { stdio: 'ignore' }).pid as number
     while (networkOf(pid) === networkOf('self')) await pause(5)
     const machine = { name, pid }
     this.run(machine, 'ip link set lo up')

@@ -11,30 +11,19 @@ const KEYS = 10
 type Version = keyof typeof LISTEN
 type Start = (versions: readonly Version[], options?: CreateNodeOptions) => Promise<TestNode>
 
-/** @throws Error if a request keeps failing, or a warning is missing */
-export async function runIpVersions(internet: Internet): Promise<void> {
+/** @param common options of all nodes */
+function starterOf(internet: Internet, common: CreateNodeOptions = {}): Start {
   let host = 200
-  const running: TestNode[] = []
-  const start: Start = async (versions, options) => {
+  return async (versions, options) => {
     const machine = await machineWith(internet, versions, host++)
     const listen = versions.map((version) => LISTEN[version])
-    const node = new TestNode(internet, machine, { listen, ...options })
-    running.push(node)
-    return node.started()
+    return new TestNode(internet, machine, { listen, ...common, ...options }).started()
   }
-  for (const placement of ['xor', 'ring'] as const) {
-    await formOneNetwork((versions, options) => start(versions, { placement, ...options }))
-    for (const node of running.splice(0)) node.kill()
-    console.log(
-      `IPv4 beside IPv6, placement ${placement}: all objects were found, and the nodes warned in the end`
-    )
-  }
-  await warnWithoutRelay(start)
-  for (const node of running) node.kill()
-  console.log('IPv4 beside IPv6 without a relay: the nodes warned')
 }
 
-async function formOneNetwork(start: Start): Promise<void> {
+/** @throws Error if a request keeps failing, or a warning is missing */
+export async function formOneNetwork(internet: Internet, placement: 'xor' | 'ring'): Promise<void> {
+  const start = starterOf(internet, { placement })
   const first = await start([4, 6])
   const bootstrap = first.addresses
   const nodes = await Promise.all(([4, 4, 6, 6] as const).map((one) => start([one], { bootstrap })))
@@ -56,14 +45,17 @@ async function formOneNetwork(start: Start): Promise<void> {
 
   second.kill()
   await Promise.all([warns(ipv4, 6), warns(ipv6, 4)])
+  console.log('all objects were found, and the nodes warned when their last relay was gone')
 }
 
-async function warnWithoutRelay(start: Start): Promise<void> {
+/** @throws Error if a warning is missing */
+export async function warnWithoutRelay(internet: Internet): Promise<void> {
+  const start = starterOf(internet)
   const { addresses: bootstrap } = await start([4, 6], { relay: 0 })
-  const ipv4 = await start([4], { bootstrap })
-  const ipv6 = await start([6], { bootstrap })
+  const [ipv4, ipv6] = await Promise.all([start([4], { bootstrap }), start([6], { bootstrap })])
   const alone = await start([4], { bootstrap: ipv6.addresses.map((one) => one.replace(/\/p2p\/.*/, '')) })
   await Promise.all([warns(ipv4, 6), warns(ipv6, 4), warns(alone, 6)])
+  console.log('the nodes warned')
 }
 
 /** A request may fail while the groups of ordered objects are created, or because the machine is busy. A lost write may not. */

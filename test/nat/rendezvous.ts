@@ -1,6 +1,5 @@
 // socat and curl against the names of examples/rendezvous. The program that a name leads to is behind a router, and moves to another one
 // while socat talks to it. Then the caller is behind a router too.
-import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -14,8 +13,6 @@ const MOVE_MS = 60_000
 
 /** @throws Error if a packet does not arrive */
 export async function runRendezvous(internet: Internet): Promise<void> {
-  if (spawnSync('socat', ['-V'], { stdio: 'ignore' }).status !== 0)
-    return console.log('skipped socat, which is not installed: apt install socat')
   const serve = async (machine: Machine, bootstrap: readonly string[] = []) => {
     const served = internet.start(machine, [SERVE, '--listen', `0.0.0.0:${PORT}`, ...bootstrap])
     for await (const line of createInterface({ input: served.stdout! })) {
@@ -43,9 +40,10 @@ export async function runRendezvous(internet: Internet): Promise<void> {
 
   // It answers each caller with what it gets.
   internet.start(home, ['UDP4-LISTEN:5000,fork', 'EXEC:cat'], 'socat')
+  // curl asks again only after a timeout or a status such as 503, which a node answers until it has found its peers.
   const curl = (machine: Machine, ...args: readonly string[]) =>
     internet
-      .run(machine, `curl -sSf --retry 20 --retry-all-errors ${args.map((arg) => `'${arg}'`).join(' ')}`)
+      .run(machine, `curl -sSf --retry 60 --retry-delay 1 ${args.map((arg) => `'${arg}'`).join(' ')}`)
       .trim()
   curl(home, '-X', 'PUT', '-u', 'ann:secret', `http://127.0.0.1:${PORT}/echo?to=udp:5000`)
   const port = curl(second, '-X', 'PUT', `http://127.0.0.1:${PORT}/echo`)

@@ -1,6 +1,7 @@
 // Starts a node (node.ts) at a machine of the simulated Internet, and sends it requests.
 import { createInterface } from 'node:readline'
 import type { CreateNodeOptions } from 'halley'
+import { fail } from '../support/parts.ts'
 import type { Internet, Machine } from './internet.ts'
 import type { Answer, Request } from './node.ts'
 
@@ -20,8 +21,10 @@ export class TestNode {
 
   async started(): Promise<this> {
     const lines = createInterface({ input: this.#process.stdout! })
-    await new Promise<void>((resolve, reject) => {
-      this.#process.once('exit', (code) => reject(new Error(`${this.machine.name} ended with ${code}`)))
+    await new Promise<void>((resolve) => {
+      this.#process.once('exit', (code, signal) => {
+        if (!this.#process.killed) fail(`${this.machine.name} ended with ${code ?? signal}`)
+      })
       lines.on('line', (line) => {
         const said = JSON.parse(line)
         if (said.number !== undefined) return this.#waiting.get(said.number)?.(said)

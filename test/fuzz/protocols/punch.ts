@@ -14,7 +14,6 @@ const PACKET_BYTES = 96
 
 export const punch: Prepare = async (session, peers) => {
   const { place } = session
-  if (!place.isSealed) return 'a node on loopback has no UDP socket'
   // The node asks its peers at which address they see it, at the UDP port with the number of their TCP port.
   for (const member of peers.members) {
     const { host, port } = endpointOf(addressOf(member))

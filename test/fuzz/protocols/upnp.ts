@@ -1,4 +1,5 @@
 // UPnP: a mock router, with odd answers to the node's search, odd descriptions, and odd answers to its calls.
+import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import { odd, oddNumber, rarelyDamaged, textOf } from '../odd.ts'
@@ -10,8 +11,7 @@ const PORT = 5_000
 const SERVICE = 'urn:schemas-upnp-org:service:WANIPConnection:1'
 
 export const upnp: Prepare = async (session) => {
-  if (!session.place.isSealed) return 'a search for routers would leave the machine'
-  if (session.setup.isGuarded) return 'the router serves the other node'
+  assert.ok(session.place.isSealed, 'a search for routers would leave the machine')
   const [group, router] = [await Udp.open('239.255.255.250', 1_900), await Udp.open(ROUTER)]
   group.socket.addMembership('239.255.255.250', session.place.host)
   group.socket.on('message', (_, { address: host, port }) =>

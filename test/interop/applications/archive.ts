@@ -14,16 +14,12 @@ const UPLOADS = 100
 const hashOf = (content: string | Uint8Array) => createHash('sha256').update(content).digest('hex')
 
 /** @param megabytes of the folder that is backed up */
-export async function runArchive(scene: Scene, megabytes = 20): Promise<void> {
+export async function runArchive(scene: Scene, megabytes: number): Promise<void> {
   const [, , dying] = await scene.machines((host) => ['--data', join(scene.folder, `node ${host}`)])
+  const repository = (host: number) => `rest:${scene.url(host, '/backups/').replace('//', '//ann:password@')}`
   const restic = async (host: number, ...args: readonly string[]) => {
     const began = Date.now()
-    await scene.run(
-      'restic',
-      ...args,
-      '-r',
-      `rest:${scene.url(host, '/backups/').replace('//', '//ann:password@')}`
-    )
+    await scene.run('restic', ...args, '-r', repository(host))
     console.log(`ok: restic ${args[0]}, ${(Date.now() - began) / 1_000} s`)
   }
   const source = join(scene.folder, 'source')
@@ -38,7 +34,11 @@ export async function runArchive(scene: Scene, megabytes = 20): Promise<void> {
   const backUp = () => Promise.all([1, 2, 3].map((host) => restic(host, 'backup', source)))
   await Promise.all([slowly(scene), burst(scene).then(backUp)])
   fill(FILES / 2)
-  await Promise.all([restic(2, 'backup', source), pause(1_000).then(() => dying.program.stop('SIGKILL'))])
+  const interrupted = scene.start('restic', 'backup', source, '-r', repository(2))
+  // restic prints this when it has locked the repository, and is about to upload.
+  await interrupted.says('using parent snapshot')
+  await dying.program.stop('SIGKILL')
+  await interrupted.succeeds()
   await restic(1, 'forget', '--keep-last', '1', '--prune')
   await restic(2, 'check', '--read-data')
   await restic(1, 'restore', 'latest', '--target', 'restored')

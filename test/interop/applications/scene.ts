@@ -1,5 +1,4 @@
 // What the tests of the five applications share: three machines with host names, clients, and a temporary folder.
-import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,10 +9,6 @@ import { nameOf } from '../namespace.ts'
 
 /** How long a person hesitates: longer than the usual timeouts for connecting (3 s) and for idle connections (5 s). */
 export const HESITATION_MS = 6_000
-
-export function isInstalled(program: string): boolean {
-  return spawnSync('sh', ['-c', 'command -v "$0"', program]).status === 0
-}
 
 /** @throws Error unless the values are equal */
 export function check(what: string, got: unknown, wanted: unknown): void {

@@ -2,8 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../../support/wait.ts'
 import { compareWithNtfy } from './ntfy.ts'
-import { check, HESITATION_MS, isInstalled, type Scene } from './scene.ts'
+import { check, HESITATION_MS, type Scene } from './scene.ts'
 
+const CLIENTS = ['curl', 'ntfy']
 const MESSAGES = 60
 const BURST = 300
 
@@ -11,9 +12,6 @@ const BURST = 300
 type Got = () => { id: string; message: string }[]
 
 export async function runTopics(scene: Scene): Promise<void> {
-  const clients = ['curl', 'ntfy'].filter(isInstalled)
-  if (!clients.includes('ntfy'))
-    console.log('skipped ntfy, which is not installed: https://docs.ntfy.sh/install')
   const subscribe = (client: string, host: number, topic: string, since = 'all'): Got => {
     const url = scene.url(host, `/${topic}`)
     const words =
@@ -40,7 +38,7 @@ export async function runTopics(scene: Scene): Promise<void> {
   // The group of a topic rests after 10 s without requests.
   const slowly = async () => {
     await publish('curl', 1, 'quiet', 'before')
-    const got = subscribe(clients.at(-1)!, 2, 'quiet')
+    const got = subscribe('ntfy', 2, 'quiet')
     await pause(2 * HESITATION_MS)
     await publish('curl', 1, 'quiet', 'after')
     check('a message after a long silence', await textsOf(got, 2), ['before', 'after'])
@@ -55,17 +53,14 @@ export async function runTopics(scene: Scene): Promise<void> {
     check(`${BURST} messages at once`, first.toSorted(), texts.sort())
     check('their order at another machine', second, first)
   }
-  await Promise.all([
-    slowly(),
-    burst().then(() => (clients.includes('ntfy') ? compareWithNtfy(scene) : undefined))
-  ])
+  await Promise.all([slowly(), burst().then(() => compareWithNtfy(scene))])
 
   // The machine that takes these messages is gone when they are due.
-  for (const [at, client] of clients.entries()) await publish(client, 3, 'later', client, `${10 + at}s`)
-  const late = clients.map((client) => subscribe(client, 1, 'later'))
-  const staying = clients.map((client) => subscribe(client, 1, 'news'))
-  const leaving = clients.map((client) => subscribe(client, 3, 'news'))
-  const publishers = clients.flatMap((client) => [1, 2].map((host) => [client, host] as const))
+  for (const [at, client] of CLIENTS.entries()) await publish(client, 3, 'later', client, `${10 + at}s`)
+  const late = CLIENTS.map((client) => subscribe(client, 1, 'later'))
+  const staying = CLIENTS.map((client) => subscribe(client, 1, 'news'))
+  const leaving = CLIENTS.map((client) => subscribe(client, 3, 'news'))
+  const publishers = CLIENTS.flatMap((client) => [1, 2].map((host) => [client, host] as const))
   const messages = Array.from({ length: MESSAGES }, (_, at) => `${at}`)
   for (const [at, message] of messages.entries()) {
     if (at === MESSAGES / 2) {
@@ -75,9 +70,9 @@ export async function runTopics(scene: Scene): Promise<void> {
     await publish(...publishers[at % publishers.length]!, 'news', message)
   }
   const all = ['first', ...messages]
-  for (const [at, client] of clients.entries()) {
+  for (const [at, client] of CLIENTS.entries()) {
     check(`${client}, which stayed`, await textsOf(staying[at]!, all.length), all)
-    check(`${client}, messages for later`, await textsOf(late[at]!, clients.length), clients)
+    check(`${client}, messages for later`, await textsOf(late[at]!, CLIENTS.length), CLIENTS)
     const before = leaving[at]!()
     const missed = all.slice(before.length)
     const returned = subscribe(client, 2, 'news', before.at(-1)!.id)

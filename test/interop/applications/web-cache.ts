@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../../support/wait.ts'
 import { hostAt, nameOf } from '../namespace.ts'
 import { answerCase, compareWithNginx, SITE_NAME } from './nginx.ts'
-import { check, HESITATION_MS, isInstalled, type Scene } from './scene.ts'
+import { check, HESITATION_MS, type Scene } from './scene.ts'
 
 const NAME = 'www.example'
 const [SITE, NGINX] = [9, 10]
@@ -85,7 +85,6 @@ async function run(scene: Scene): Promise<void> {
     slowly(scene)
   ])
   console.log('ok: dig: only the machines that are up')
-  if (!isInstalled('chromium')) return
   const options = [
     '--headless',
     '--no-sandbox',
