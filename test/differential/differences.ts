@@ -1,21 +1,21 @@
-// The differences from plain Node.js that the reference may excuse, and the rules for values among them. Each is named by the words that
-// begin its entry in docs/build/differences.md.
+// The differences from plain Node.js that the reference may excuse, and the rules for values among them. Each is named by the anchor of
+// its entry in docs/build/differences.md.
 
-export const DIFFERENCES = {
-  transaction: 'A call is a transaction.',
-  rejection: 'An unhandled rejection fails the call',
-  copies: 'Values are copied.',
-  values: 'Only values can be kept or passed.',
-  result: 'A result that is `undefined` arrives as `null`.',
-  types: 'Arguments are checked',
-  errors: 'An error keeps only its message and its code.',
-  module: 'Only fields last.',
-  privates: '`#private` fields are ordinary properties',
-  creation: 'An instance exists from its first change.',
-  deploy: 'A deploy keeps the state'
-} as const
+export const DIFFERENCES = [
+  'transaction',
+  'rejection',
+  'copies',
+  'values',
+  'result',
+  'types',
+  'errors',
+  'module',
+  'privates',
+  'creation',
+  'deploy'
+] as const
 
-export type Difference = keyof typeof DIFFERENCES
+export type Difference = (typeof DIFFERENCES)[number]
 
 /** The call fails with this code. Only Halley knows its message. */
 export class Refused extends Error {

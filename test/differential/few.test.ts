@@ -7,7 +7,7 @@ import { compare } from './run.ts'
 
 test('the manual lists each difference that the reference excuses', () => {
   const page = readFileSync(new URL('../../docs/build/differences.md', import.meta.url), 'utf8')
-  for (const words of Object.values(DIFFERENCES)) assert.ok(page.includes(`\n- **${words}**`), words)
+  for (const name of DIFFERENCES) assert.ok(page.includes(`<a id="${name}">`), name)
 })
 
 for (const seed of [0, 1])

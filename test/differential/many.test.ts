@@ -7,5 +7,5 @@ import { compare } from './run.ts'
 test('Halley and Node.js agree with 30 seeds, which need each of the excuses', async () => {
   const needed = new Set<string>()
   for (let seed = 2; seed < 32; seed++) for (const difference of await compare(seed)) needed.add(difference)
-  assert.deepEqual([...needed].sort(), Object.keys(DIFFERENCES).sort())
+  assert.deepEqual([...needed].sort(), DIFFERENCES.toSorted())
 })

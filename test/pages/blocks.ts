@@ -32,13 +32,19 @@ export function pageOf(path: string): Page {
   return { text, blocks }
 }
 
-/** The commands in the blocks of a section, without their comments. */
-export function commandsOf({ blocks }: Page, section: string): string[] {
+/** The blocks of the section that first shows this code. Tests find their place by code, so that a page can be reworded freely. */
+export function sectionWith({ blocks }: Page, code: string): Block[] {
+  const { section } = blocks.find(({ text }) => text.includes(code)) ?? assert.fail(`no block has ${code}`)
+  return blocks.filter((block) => block.section === section)
+}
+
+/** The commands in these blocks, without their comments. */
+export function commandsOf(blocks: readonly Block[]): string[] {
   const commands = blocks
-    .filter((block) => block.section === section && block.language === '')
+    .filter(({ language }) => language === '')
     .flatMap(({ text }) => text.split('\n'))
     .map((line) => line.replace(/\s+# .*$/, ''))
     .filter((line) => /^(?:npx|npm|node|curl) /.test(line))
-  assert.ok(commands.length > 0, `no commands under ${section}`)
+  assert.ok(commands.length > 0, 'these blocks have no commands')
   return commands
 }

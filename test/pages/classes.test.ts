@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { createTestNetwork } from 'halley-dht/testing'
 import * as Y from 'yjs'
 import { classCode } from '../support/class-code.ts'
-import { pageOf } from './blocks.ts'
+import { pageOf, sectionWith } from './blocks.ts'
 
 const BOOKINGS = { 'README.md': [12, 'Ada'], 'docs/build/classes.md': [12] }
 
@@ -106,8 +106,7 @@ test('the profile of the page on new versions keeps its name through two upgrade
 })
 
 test('the seat of the page on Durable Objects is freed after ten minutes, unless it is confirmed', async () => {
-  const { blocks } = pageOf('docs/start/durable-objects.md')
-  const [source, calls] = blocks.filter(({ section }) => section === 'With Halley')
+  const [source, calls] = sectionWith(pageOf('docs/start/durable-objects.md'), 'export default class Seat ')
   await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   const node = network.nodes[0]!
   await node.classes.deploy('seat', { code: await classCode(source!.text) })
@@ -145,7 +144,7 @@ test('the board of the page on rooms does what the page says of it', async () =>
 })
 
 test('the game loop of the page on rooms ticks while somebody plays, and no longer', async () => {
-  const { text } = pageOf('docs/build/rooms.md').blocks.find(({ section }) => section === 'A game loop')!
+  const { text } = pageOf('docs/build/rooms.md').blocks.find(({ text }) => text.includes('class Game '))!
   await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   const node = network.nodes[0]!
   await node.classes.deploy('game', { code: await classCode(text) })

@@ -10,22 +10,26 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { NO_BROWSER, startBrowser } from '../../packages/client/test/browser.ts'
-import { LIMIT_MS } from '../support/wait.ts'
-import { commandsOf, pageOf } from './blocks.ts'
+import { commandsOf, pageOf, sectionWith } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 const guide = pageOf('docs/start/guide.md')
-const SECTIONS = ['Run it', 'The class', 'Test it', 'Go to production']
+const SECTIONS = {
+  start: sectionWith(guide, 'halley init'),
+  change: sectionWith(guide, 'halley call'),
+  test: sectionWith(guide, 'halley try'),
+  production: sectionWith(guide, '--percent'),
+  /** three-nodes.test.ts follows this one. */
+  network: sectionWith(guide, '--bootstrap')
+}
 
-/** three-nodes.test.ts follows this section. */
-const LAST_SECTION = 'Three nodes'
-
-test('the tests follow every command of the guide', () => {
-  const [install, checkout, ...others] = guide.blocks.filter(({ language }) => language === '')
-  // The installation of the package is not tested here.
-  assert.match(install!.text, /^npm install git\+file:/)
-  assert.equal(checkout?.text, 'npm ci\n')
-  assert.deepEqual([...new Set(others.map(({ section }) => section))], [...SECTIONS, LAST_SECTION])
+test('the tests follow every command of the guide, apart from the installation', () => {
+  const followed = Object.values(SECTIONS).flat()
+  const others = guide.blocks.filter((block) => block.language === '' && !followed.includes(block))
+  assert.deepEqual(
+    others.filter(({ text }) => !/^npm (?:install|ci)\b.*\n$/.test(text)),
+    []
+  )
 })
 
 test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
@@ -40,7 +44,7 @@ test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
   const change = async (name: string, from: string, to: string) =>
     writeFile(fileOf(name), (await readFile(fileOf(name), 'utf8')).replace(from, to))
 
-  const [init, develop] = commandsOf(guide, 'Run it')
+  const [init, develop] = commandsOf(SECTIONS.start)
   await run(init!, '.')
   const dev = checkout.start(`cd notes && exec ${develop} --port 0 --node-port 0`)
   const [, url, node] = await dev.matches(/page +(\S+)\n +node +(\S+)\n/)
@@ -49,7 +53,6 @@ test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
   const browser = NO_BROWSER ? undefined : await startBrowser(t)
   const open = async (address: string): Promise<Page> => {
     const page = await browser!.newPage()
-    page.setDefaultTimeout(LIMIT_MS)
     await page.goto(address)
     return page
   }
@@ -69,10 +72,10 @@ test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
   })
 
   await t.test('a saved class is deployed, and keeps its state', async () => {
-    const [added] = guide.blocks.filter(({ section }) => section === 'The class')
+    const [added] = SECTIONS.change
     await change('board.ts', '  list() {', `${added!.text}\n  list() {`)
     await dev.says('version 2')
-    const [like, postAsAnn] = commandsOf(guide, 'The class')
+    const [like, postAsAnn] = commandsOf(SECTIONS.change)
     assert.equal(await run(like!), '1\n')
     await run(postAsAnn!)
     await dev.matches(/board\/lobby .*posted Hello from the terminal/)
@@ -95,19 +98,20 @@ test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
   })
 
   await t.test('test it', async () => {
-    const [tried, tested, types] = commandsOf(guide, 'Test it')
+    const [tried, tested, types] = commandsOf(SECTIONS.test)
     assert.match(await run(tried!), /"text":"hello","author":"ann"/)
     assert.match(await run(tested!), /pass 2/)
     await run(types!)
   })
 
+  const site = await serveFolder(t, fileOf('public'))
+  const [, tokens] = /^export HALLEY_TOKEN=@\$PWD\/(\S+)$/m.exec(guide.text)!
+
   await t.test('go to production', async () => {
     assert.equal(await dev.stop(), 0)
-    const site = await serveFolder(t, fileOf('public'))
-    const [, tokens] = /^export HALLEY_TOKEN=@\$PWD\/(\S+)$/m.exec(guide.text)!
     env.HALLEY_TOKEN = `@${fileOf(tokens!)}`
     let output = ''
-    for (const command of commandsOf(guide, 'Go to production')) {
+    for (const command of commandsOf(SECTIONS.production)) {
       if (command.includes('--percent')) await change('board.ts', 'slice(-50)', 'slice(-60)')
       if (command.startsWith('npx halley start')) {
         const start = `cd notes && exec ${command.replace('https://app.example', site)}`
@@ -115,7 +119,9 @@ test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
       } else output += await run(command)
     }
     assert.match(output, /version +2 for 10 % .*runs the code of version 1 again/s)
-    if (NO_BROWSER) return
+  })
+
+  await t.test('the page works in production', { skip: NO_BROWSER }, async () => {
     const [, token] = /^call:board (\S+)$/m.exec(await readFile(fileOf(tokens!), 'utf8'))!
     await writeFile(fileOf('public/halley.json'), JSON.stringify({ nodes: [env.HALLEY_NODE], token }))
     const page = await open(`${site}/index.html`)

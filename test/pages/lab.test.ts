@@ -1,9 +1,10 @@
-// Checks docs/more/lab.md: its experiments parse, the first one has settled, and its tables and those of the reference agree with the code.
+// Checks docs/more/lab.md: its experiments parse, the first one has settled, and its table of results agrees with the code.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { listExperiments, metricFault, readExperiment, runExperiment, warningsOf } from '@halley/lab'
-import { METRICS } from '../../packages/lab/src/results/metrics.ts'
 import { temporaryFolder } from '../support/folder.ts'
+import { nonEmpty } from '../support/non-empty.ts'
 import { pageOf } from './blocks.ts'
 
 const { text, blocks } = pageOf('docs/more/lab.md')
@@ -13,12 +14,6 @@ test('the experiments of the page are valid', () => {
   assert.ok(experiments.length > 0)
   for (const block of experiments)
     assert.ok(readExperiment(block.text, 'experiment.yaml', metricFault).runs.length > 0)
-})
-
-test('the table of metrics is that of the code', () => {
-  const rows = METRICS.map(([name, unit, meaning]) => `| \`${name}\` | ${unit} | ${meaning} |\n`)
-  const reference = pageOf('docs/reference/lab.md').text
-  assert.ok(reference.includes(`| --- | --- | --- |\n${rows.join('')}`), `it should have\n${rows.join('')}`)
 })
 
 test('the first experiment measures a network that has settled', async (t) => {
@@ -32,9 +27,14 @@ test('the first experiment measures a network that has settled', async (t) => {
 })
 
 test('the table of bundled experiments says which published results are met', async () => {
-  for (const { name, published } of await listExperiments()) {
-    const verdict = published.some(({ missed }) => missed !== undefined) ? '**not met**' : 'met'
-    const row = text.split('\n').find((line) => line.startsWith(`| \`${name}\` |`)) ?? ''
-    if (published.length > 0) assert.ok(row.endsWith(`| ${verdict} |`), `${name}: ${verdict}`)
+  const compared = (await listExperiments()).filter(({ published }) => published.length > 0)
+  for (const { name, published } of nonEmpty(compared)) {
+    const row = text.split('\n').find((line) => line.startsWith(`| \`${name}\` |`)) ?? assert.fail(name)
+    // The last cell is bold if a result is missed.
+    assert.equal(
+      row.endsWith('** |'),
+      published.some(({ missed }) => missed !== undefined),
+      row
+    )
   }
 })

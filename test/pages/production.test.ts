@@ -4,7 +4,7 @@ import { copyFile, mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { freePorts } from '../support/program.ts'
-import { commandsOf, pageOf, ROOT } from './blocks.ts'
+import { commandsOf, pageOf, ROOT, sectionWith } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 const page = pageOf('docs/start/production.md')
@@ -20,7 +20,7 @@ test('five commands start three guarded nodes, which outlive one of them', { ski
     assert.equal(code, 0, `${command}\n${out}\n${err}`)
     return out
   }
-  const commands = commandsOf(page, 'Five commands')
+  const commands = commandsOf(sectionWith(page, 'halley cluster init'))
   assert.equal(commands.length, 5)
   const port = await freePorts(6)
   await succeed(`${commands[0]} --port ${port} --peer-port ${port + 3}`)
@@ -29,7 +29,7 @@ test('five commands start three guarded nodes, which outlive one of them', { ski
   await succeed(commands[4] as string)
   const variable = page.text.match(/^export .*$/m)?.[0]
   const outputs = []
-  for (const command of commandsOf(page, 'Checking it'))
+  for (const command of commandsOf(sectionWith(page, 'halley health')))
     outputs.push(await succeed(`${variable}; ${command}`))
   assert.match(outputs.join('\n'), /board +ordered/)
 

@@ -7,7 +7,6 @@ import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { INSECURE_HOST, NO_BROWSER, startBrowser } from '../../packages/client/test/browser.ts'
 import { freePorts } from '../support/program.ts'
-import { LIMIT_MS } from '../support/wait.ts'
 import { commandsOf, pageOf } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
@@ -30,7 +29,6 @@ test('a React application, from the first line to production and back', {
   const browser = await startBrowser(t)
   const open = async (address: string): Promise<Page> => {
     const page = await browser.newPage({ ignoreHTTPSErrors: true })
-    page.setDefaultTimeout(LIMIT_MS)
     await page.goto(address)
     return page
   }
@@ -40,7 +38,7 @@ test('a React application, from the first line to production and back', {
   }
   const port = await freePorts(10)
 
-  const [init = ''] = commandsOf(pageOf('docs/build/react.md'), 'React and Vite')
+  const [init = ''] = commandsOf(pageOf('docs/build/react.md').blocks)
   assert.equal((await checkout.run(init)).code, 0)
   await run('npx tsc')
 
@@ -120,9 +118,7 @@ test('a React application, from the first line to production and back', {
   })
 
   await t.test('five commands deploy it with its page, and one takes a deploy back', async () => {
-    const commands = (await readFile(fileOf('README.md'), 'utf8'))
-      .split('## Production')[1]!
-      .match(/(?<=^ {4})npx.*/gm)!
+    const commands = (await readFile(fileOf('README.md'), 'utf8')).match(/(?<=^ {4})npx .*\bcluster\b.*/gm)!
     assert.equal(commands.length, 5)
     await run(`${commands[0]} --port ${port} --peer-port ${port + 3} --page-port ${port + 6}`)
     const nodes = commands.slice(1, 4).map((command) => checkout.start(`cd shop && exec ${command}`))

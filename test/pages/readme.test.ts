@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { commandsOf, pageOf, ROOT } from './blocks.ts'
+import { commandsOf, pageOf, ROOT, sectionWith } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 const readme = pageOf('README.md')
 const leaderboard = pageOf('examples/leaderboard/README.md')
-const OWN = 'Your own objects and classes'
+const OWN = commandsOf(sectionWith(readme, 'halley put'))
 const DEV = 'npx halley dev '
 const DEFAULT_NODE = 'http://127.0.0.1:7070'
 const PROMPT = 'n0> '
@@ -20,7 +20,7 @@ test('the README leads to a running class', { skip: NO_SHELL }, async (t) => {
     for (const { text } of readme.blocks.filter(({ language }) => language === 'ts'))
       writeFileSync(join(checkout.folder, /^\/\/ (\S+)/.exec(text)![1]!), text.replace(DEFAULT_NODE, url))
   }
-  const [dev, book] = commandsOf(readme, OWN).slice(-2)
+  const [dev, book] = OWN.slice(-2)
   save(DEFAULT_NODE)
   const [, url] = await checkout.runOn(`exec ${dev} --port 0 --node-port 0`, /(http:\/\/127\.0\.0\.1:\d+)/)
   save(url!)
@@ -51,11 +51,14 @@ async function follow(t: TestContext, commands: readonly string[]): Promise<stri
 }
 
 test('the commands for the object of the README work word for word', { skip: NO_SHELL }, async (t) => {
-  assert.match(await follow(t, commandsOf(readme, OWN)), /Burn after reading\. You are reader 1\./)
+  assert.match(await follow(t, OWN), /Burn after reading\. You are reader 1\./)
 })
 
 test('the commands of the leaderboard work word for word', { skip: NO_SHELL }, async (t) => {
-  assert.match(await follow(t, commandsOf(leaderboard, 'Running it')), /"name": "Ada",\s+"score": 120/)
+  assert.match(
+    await follow(t, commandsOf(sectionWith(leaderboard, 'halley start'))),
+    /"name": "Ada",\s+"score": 120/
+  )
 })
 
 test('the session of the leaderboard prints what it shows', { skip: NO_SHELL }, async (t) => {

@@ -1,8 +1,10 @@
 // Runs the tests that docs/build/testing.md shows.
+
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { nonEmpty } from '../support/non-empty.ts'
 import { pageOf } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
@@ -11,7 +13,7 @@ test('the tests of the page pass unchanged', { skip: NO_SHELL }, async (t) => {
   const [seats] = pageOf('docs/build/classes.md').blocks
   const checkout = await openCheckout(t, {})
   await writeFile(join(checkout.folder, 'examples/seats.ts'), seats!.text)
-  for (const { text } of shown) {
+  for (const { text } of nonEmpty(shown)) {
     await writeFile(join(checkout.folder, 'examples/shown.test.mjs'), text)
     const { code, out } = await checkout.run('npx node --test examples/shown.test.mjs')
     assert.equal(code, 0, out)

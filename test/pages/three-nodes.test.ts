@@ -5,11 +5,10 @@ import { copyFile, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { freePort } from '../support/program.ts'
-import { commandsOf, pageOf } from './blocks.ts'
+import { commandsOf, pageOf, sectionWith } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
-const guide = pageOf('docs/start/guide.md')
-const SECTION = 'Three nodes'
+const section = sectionWith(pageOf('docs/start/guide.md'), '--bootstrap')
 
 test('the section about three nodes works word for word', { skip: NO_SHELL }, async (t) => {
   const ports = new Map<string, number>()
@@ -21,7 +20,7 @@ test('the section about three nodes works word for word', { skip: NO_SHELL }, as
       .replaceAll('/ip4/127.0.0.1/tcp/…/p2p/…', address)
   const checkout = await openCheckout(t, { HALLEY_NODE: here('http://127.0.0.1:7070'), NO_COLOR: '1' })
   const outputs = new Map<string, string>()
-  for (const command of commandsOf(guide, SECTION)) {
+  for (const command of commandsOf(section)) {
     if (command.startsWith('npx halley start')) {
       const [, shown] = await checkout.runOn(here(command), /listens on +(\S+)[\s\S]*nodes join/)
       address ||= shown!
@@ -43,7 +42,7 @@ test('the section about three nodes works word for word', { skip: NO_SHELL }, as
   assert.match(help, /^Usage: halley/)
 
   // The program runs in a folder of its own, because its data folder may exist in this one.
-  const [snippet] = guide.blocks.filter(({ section, language }) => section === SECTION && language === 'ts')
+  const [snippet] = section.filter(({ language }) => language === 'ts')
   await mkdir(join(checkout.folder, 'own'))
   await copyFile(join(checkout.folder, 'secret'), join(checkout.folder, 'own/secret'))
   const shown = "console.log((await node.get('shade')).value)"

@@ -5,6 +5,10 @@ import type { AddressInfo } from 'node:net'
 import { delimiter, join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { type Browser, chromium } from 'playwright-core'
+import { LIMIT_MS } from '../../../test/support/wait.ts'
+
+/** How long a test waits for a page. Both the browser and the nodes are slow on a busy machine. */
+const PAGE_LIMIT_MS = 2 * LIMIT_MS
 
 const BROWSER = (process.env.PATH ?? '')
   .split(delimiter)
@@ -34,7 +38,8 @@ export async function servePage(t: TestContext, html: () => string): Promise<str
   return `http://localhost:${(server.address() as AddressInfo).port}`
 }
 
-export async function startBrowser(t: TestContext): Promise<Browser> {
+/** @param t the test at whose end the browser closes, or `{ after }` for a whole file */
+export async function startBrowser(t: { after(close: () => Promise<void>): void }): Promise<Browser> {
   const args = [
     '--disable-quic',
     '--no-first-run',
@@ -49,6 +54,7 @@ export async function startBrowser(t: TestContext): Promise<Browser> {
     chromiumSandbox: process.getuid?.() !== 0,
     args
   })
+  browser.on('context', (context) => context.setDefaultTimeout(PAGE_LIMIT_MS))
   t.after(() => browser.close())
   return browser
 }

@@ -1,4 +1,5 @@
-// Generates the list of experiment fields in docs/reference/lab.md, between two markers. The rest of the page is written by hand.
+// Generates the lists of experiment fields and metrics in docs/reference/lab.md, each between two markers. The rest of the page is written by hand.
+
 import { readFileSync } from 'node:fs'
 import {
   FIELDS,
@@ -6,18 +7,23 @@ import {
   fieldsByPath,
   PHASE_FIELDS
 } from '../../../packages/lab/src/experiment/settings.ts'
+import { METRICS } from '../../../packages/lab/src/results/metrics.ts'
 import { anchor, table } from './markdown.ts'
 
-const [BEGIN, END] = ['<!-- fields: begin. Made by `npm run interfaces` -->', '<!-- fields: end -->']
-
-/** The page with the present list. */
+/** The page with the present lists. */
 export function labPage(path: string): string {
-  const page = readFileSync(path, 'utf8')
-  const [before, rest] = page.split(BEGIN)
-  const after = rest?.split(END)[1]
+  const metrics = METRICS.map(([name, unit, meaning]) => [`\`${name}\``, unit, meaning])
+  const withFields = fill(readFileSync(path, 'utf8'), 'fields', lists())
+  return fill(withFields, 'metrics', table(['metric', 'unit', 'meaning'], metrics))
+}
+
+function fill(page: string, name: string, content: string): string {
+  const [begin, end] = [`<!-- ${name}: begin. Made by \`npm run interfaces\` -->`, `<!-- ${name}: end -->`]
+  const [before, rest] = page.split(begin)
+  const after = rest?.split(end)[1]
   if (before === undefined || after === undefined)
-    throw new Error(`${path} has no place for the list of fields`)
-  return `${before}${BEGIN}\n\n${lists()}\n\n${END}${after}`
+    throw new Error(`the page has no place for the list of ${name}`)
+  return `${before}${begin}\n\n${content}\n\n${end}${after}`
 }
 
 function lists(): string {
