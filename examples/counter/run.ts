@@ -5,10 +5,10 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNode, type HalleyNode } from 'halley-dht'
-import { type Print, until } from '../support/local-network.ts'
+import { GENEROUS_TIMEOUTS, type Print, until } from '../support/local-network.ts'
 
 /** One copy is enough to read and to write, so that each node can work alone. */
-const ALONE = { n: 2, r: 1, w: 1, workers: 1 } as const
+const ALONE = { n: 2, r: 1, w: 1, workers: 1, tuning: GENEROUS_TIMEOUTS } as const
 
 export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./counter.aso.js', import.meta.url), 'utf8')

@@ -10,8 +10,8 @@ export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./lease.aso.js', import.meta.url), 'utf8')
   await withNodes(3, async ([one, other]) => {
     await one!.ordered.put('lease', { code })
-    const ask = async (who: string, node = one!) =>
-      (await node.ordered.get('lease', { payload: { who, forMs: 3_000 } })).value as Answer
+    const ask = async (who: string, node = one!, forMs = 60_000) =>
+      (await node.ordered.get('lease', { payload: { who, forMs } })).value as Answer
     let seen = 0
     const order = (token = 0) => {
       if (token < seen) return 'refused'
@@ -23,7 +23,8 @@ export async function runExample(print: Print): Promise<void> {
     print(`ann asks: the holder is ${first.holder}; her order: ${order(first.token)}`)
     const refused = await ask('ben', other!)
     print(`ben asks: the holder is ${refused.holder}, and he gets no number: ${refused.token}`)
-    const again = await ask('ann')
+    // She renews it for half a second only, so that the script need not wait for a minute.
+    const again = await ask('ann', one!, 500)
     print(`ann renews it and keeps her number: ${again.token === first.token}`)
     print('ann falls asleep')
     let second = refused

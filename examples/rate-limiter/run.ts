@@ -11,7 +11,7 @@ export async function runExample(print: Print): Promise<void> {
   await withNodes(3, async (nodes) => {
     const ask = async (who: string, at = 0) =>
       (await nodes[at % 3]!.get('limit', { payload: { who } })).value as Answer
-    await nodes[0]!.put('limit', { code, value: { perSecond: 0.01 } })
+    await nodes[0]!.put('limit', { code, value: { perSecond: 0.001 } })
     const answers = await Promise.all(Array.from({ length: 12 }, (_, at) => ask('mallory', at)))
     print(
       `mallory asks twelve times at once, through all nodes; allowed: ${answers.filter(({ allowed }) => allowed).length}`

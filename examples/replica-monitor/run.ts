@@ -19,11 +19,12 @@ export async function runExample(print: Print): Promise<void> {
         (await alice!.get('letter', { payload: 'replicas' })).value as unknown as Replicas
       const readsOf = (replicas: Replicas, reader: string) =>
         Object.values(replicas).reduce((sum, { readers }) => sum + (readers[reader] ?? 0), 0)
+      let replicas: Replicas = {}
       await until(async () => {
-        const replicas = await seen()
-        return Object.keys(replicas).length >= 3 && readsOf(replicas, bob!.id) >= 2
+        replicas = await seen()
+        const reads = readsOf(replicas, alice!.id) + readsOf(replicas, bob!.id)
+        return Object.keys(replicas).length >= 3 && reads >= 3
       }, 'the object to look around')
-      const replicas = await seen()
       print(`of four nodes, three or more are known to keep it: ${Object.keys(replicas).length >= 3}`)
       print(`alice read it ${readsOf(replicas, alice!.id)} time, bob ${readsOf(replicas, bob!.id)} times`)
     },

@@ -9,7 +9,7 @@ import { build, type Rolldown } from 'vite'
 import { NO_BROWSER, servePage, startBrowser } from '../../packages/client/test/browser.ts'
 import { Processes, type Started } from '../../test/force/processes.ts'
 import { temporaryFolder } from '../../test/support/folder.ts'
-import { eventually, LIMIT_MS, until } from '../../test/support/wait.ts'
+import { eventually, until } from '../../test/support/wait.ts'
 
 /** The page as vite builds it, with its script inline. */
 async function builtPage(): Promise<string> {
@@ -77,7 +77,6 @@ test('shared document: two browsers keep all edits through the loss of the leade
       gateways.map(({ http }) => `"${http}"`).join()
     )
     const page = await (await startBrowser(t)).newPage()
-    page.setDefaultTimeout(LIMIT_MS)
     // A client begins at a random one of its nodes.
     await page.addInitScript('const { random } = Math; Math.random = () => random() / 2')
     await page.goto(origin)

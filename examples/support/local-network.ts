@@ -6,7 +6,11 @@ import { type CreateNodeOptions, createNode, type HalleyNode } from 'halley-dht'
 export type Print = (line: string) => void
 
 /** Generous timeouts. All nodes share one process, and on a busy machine they would otherwise consider each other down. */
-const GENEROUS_TIMEOUTS = { replicaTimeoutMs: 10_000, coordinatorTimeoutMs: 30_000, requestTimeoutMs: 60_000 }
+export const GENEROUS_TIMEOUTS = {
+  replicaTimeoutMs: 10_000,
+  coordinatorTimeoutMs: 30_000,
+  requestTimeoutMs: 60_000
+}
 
 /** Starts nodes, connects them all with each other, runs `act`, and stops the nodes. */
 export async function withNodes<T, Services extends Record<string, unknown> = Record<string, unknown>>(

@@ -28,10 +28,11 @@ async function openTwice(
   t: TestContext,
   example: string,
   path = `classes/${example}`,
-  source = `${example}.ts`
+  source = `${example}.ts`,
+  adapt = (html: string) => html
 ): Promise<[Page, Page]> {
   const file = (name: string) => new URL(`../${example}/${name}`, import.meta.url)
-  const html = await readFile(file('index.html'), 'utf8')
+  const html = adapt(await readFile(file('index.html'), 'utf8'))
   let node = ''
   const origin = await servePage(t, () => html.replaceAll('http://127.0.0.1:7070', node))
   node = await startNode(t, example, origin)
@@ -47,7 +48,8 @@ async function openTwice(
   const browser = await startBrowser(t)
   const open = async () => {
     const page = await browser.newPage()
-    await page.goto(origin)
+    // A script may still run after the page has loaded. Each of them listens to its form before it watches.
+    await Promise.all([page.waitForEvent('websocket'), page.goto(origin)])
     return page
   }
   return [await open(), await open()]
@@ -72,6 +74,8 @@ test('chat room: two people talk, and what looks like HTML is text', { skip: NO_
   await say(ann, 'Ann', '<img src=x onerror=alert(1)>')
   await shows(bob, 'li', 'Ann: <img src=x onerror=alert(1)>')
   await say(bob, '<b>Bob</b>', 'Hello Ann')
+  // A new message clears the alert, so this one must arrive before the refusal.
+  await bob.getByText('Hello Ann').waitFor()
   await say(bob, 'Ann', 'I am Ann')
   await bob.waitForFunction("document.body.innerText.includes('was not said')")
   for (const page of [ann, bob])
@@ -87,10 +91,16 @@ test('kanban: a board of 20,000 cards opens with 10 KB besides the client, and a
   await ann.getByText('todo (20,000)').or(ann.locator('[role=alert]:not(:empty)')).waitFor({ timeout: 0 })
   await shows(ann, 'h2', 'todo (20,000)', 'doing (0)', 'done (0)')
   let received = 0
-  bob.on('response', async (response) => {
-    const { length } = await response.body()
-    if (!response.url().endsWith('/client.js')) received += length
+  const bodies: Promise<Buffer>[] = []
+  bob.on('response', (response) => {
+    if (!response.url().endsWith('/client.js')) bodies.push(response.body())
   })
+  const takeReceived = async () => {
+    const { length } = Buffer.concat(await Promise.all(bodies.splice(0)))
+    const bytes = length + received
+    received = 0
+    return bytes
+  }
   bob.on('websocket', (socket) =>
     socket.on('framereceived', ({ payload }) => {
       // The client also pings an idle node.
@@ -99,10 +109,10 @@ test('kanban: a board of 20,000 cards opens with 10 KB besides the client, and a
   )
   await bob.goto(ann.url())
   await shows(bob, '#todo li:first-child span', 'Card 20000')
-  const opening = received
+  const opening = await takeReceived()
   await ann.click('#todo li:nth-child(2) [aria-label="move to doing"]')
   await shows(bob, '#doing span', 'Card 19999')
-  const moving = received - opening
+  const moving = await takeReceived()
   t.diagnostic(`opening takes ${opening} bytes, and a move ${moving}`)
   assert.ok(opening < 10_000 && moving > 0 && moving < 1_000)
   await bob.click('#todo [aria-label="older cards"]')
@@ -112,7 +122,9 @@ test('kanban: a board of 20,000 cards opens with 10 KB besides the client, and a
 })
 
 test('job queue: one page adds jobs, and the other does them', { skip: NO_BROWSER }, async (t) => {
-  const [client, worker] = await openTwice(t, 'job-queue', 'ordered/queue', 'job-queue.aso.ts')
+  // A job lasts until the test ends it. The other page could miss one that lasts a second.
+  const held = (html: string) => html.replace(/setTimeout\(resolve, \w+\)/, '(window.finish = resolve)')
+  const [client, worker] = await openTwice(t, 'job-queue', 'ordered/queue', 'job-queue.aso.ts', held)
   for (const job of ['resize a.png', 'resize b.png']) {
     await client.fill('[name=work]', job)
     await client.press('[name=work]', 'Enter')
@@ -121,6 +133,10 @@ test('job queue: one page adds jobs, and the other does them', { skip: NO_BROWSE
   await shows(worker, 'li', 'resize a.png', 'resize b.png')
   await worker.check('[type=checkbox]')
   await shows(client, 'li', 'resize a.png (with another worker)', 'resize b.png')
+  for (const job of ['resize a.png', 'resize b.png']) {
+    await shows(worker, '[role=status]', `doing ${job}`)
+    await worker.evaluate('finish()')
+  }
   await shows(client, 'li')
   await shows(worker, '[role=status]', 'waiting for a job')
 })

@@ -1,4 +1,4 @@
-// Runs the script of each example on real nodes, and checks that it prints what the README shows.
+// Runs the script of each example, and checks that it prints what the README shows.
 import { test } from 'node:test'
 import { runExample as accessLog } from '../access-log/run.ts'
 import { runExample as agent } from '../agent/run.ts'
@@ -43,15 +43,12 @@ const EXAMPLES = {
   seats,
   'smart-replication': smartReplication,
   tenants,
+  'time-release': timeRelease,
   tracker
 }
 
 for (const [name, runExample] of Object.entries(EXAMPLES))
   test(`${name}: the script prints what the README shows`, () => checkReadme(folderOf(name), runExample))
-
-// The bid is sealed for twice as long as in the script, so that a busy machine does not look at it too late.
-test('time-release: the script prints what the README shows', () =>
-  checkReadme(folderOf('time-release'), (print) => timeRelease(print, 5_000)))
 
 function folderOf(name: string): string {
   return new URL(`../${name}/`, import.meta.url).href

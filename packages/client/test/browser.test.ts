@@ -33,17 +33,16 @@ test('two pages change an object together', { skip: NO_BROWSER }, async (t) => {
     await page.waitForFunction('window.client')
   }
   const watched = one.evaluate(async () => {
-    for await (const { value } of client.watch('count')) if (value === 20) return value
+    for await (const { value } of client.watch('count')) if ((value as number) >= 20) return value
     return undefined
   })
-  await Promise.all(
-    pages.map((page) =>
-      page.evaluate(async () => {
-        for (let at = 0; at < 10; at++) await client.update<number>('count', (count = 0) => count + 1)
-      })
-    )
+  const updates = pages.map((page) =>
+    page.evaluate(async () => {
+      for (let at = 0; at < 10; at++) await client.update<number>('count', (count = 0) => count + 1)
+    })
   )
-  assert.equal(await watched, 20)
+  const [count] = await Promise.all([watched, ...updates])
+  assert.equal(count, 20)
 
   // A client that was loaded from under the path prefix of a proxy uses that prefix.
   const proxy = await startProxy(t, node, '/apps/halley')

@@ -6,7 +6,7 @@ import { startGateway } from '@halley/gateway'
 import { build } from 'esbuild'
 import { createNode } from 'halley'
 import { classCode } from '../../../test/support/class-code.ts'
-import { LIMIT_MS, until } from '../../../test/support/wait.ts'
+import { until } from '../../../test/support/wait.ts'
 import { IdentityProvider, ISSUER } from '../../halley/test/identity-provider.ts'
 import { NO_BROWSER, servePage, startBrowser } from './browser.ts'
 
@@ -137,7 +137,6 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
   )
   html = `<link rel="icon" href="data:,"><div id="root">${rendered}</div>`
   const page = await (await startBrowser(t)).newPage()
-  page.setDefaultTimeout(LIMIT_MS)
   const complaints: string[] = []
   page.on('pageerror', ({ message }) => complaints.push(message))
   page.on(

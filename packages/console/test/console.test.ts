@@ -5,18 +5,27 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { after, type TestContext, test } from 'node:test'
 import { readObject } from '@halley/aso'
 import { createClient, createUser } from '@halley/client'
 import type { Page } from 'playwright-core'
 import { classCode } from '../../../test/support/class-code.ts'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { until } from '../../../test/support/wait.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import { captured, running } from '../../cli/test/captured.ts'
 import { startProxy } from '../../cli/test/proxy.ts'
 import { NO_BROWSER, startBrowser } from '../../client/test/browser.ts'
 
 const { SCREENSHOTS } = process.env
+
+const browser = NO_BROWSER ? undefined : await startBrowser({ after })
+
+/** Returns what the node prints when it has started. */
+async function startNode(t: TestContext, ...words: string[]) {
+  // Hooks run in this order. A page that outlived its node would complain of its broken connection.
+  t.after(() => Promise.all(browser!.contexts().map((context) => context.close())))
+  return JSON.parse(await running(t, ['start', '--json', '--workers', '1', ...words]).says('"started"'))
+}
 
 /** Starts nodes that know each other. @returns their HTTP addresses */
 async function startNodes(t: TestContext, count: number, ...options: string[]): Promise<string[]> {
@@ -31,19 +40,18 @@ async function startNodes(t: TestContext, count: number, ...options: string[]): 
       '--http',
       '127.0.0.1:0'
     ]
-    const node = running(t, ['start', '--json', '--workers', '1', ...words, ...bootstrap, ...options])
-    const { http, addresses } = JSON.parse(await node.says('"started"'))
+    const { http, addresses } = await startNode(t, ...words, ...bootstrap, ...options)
     if (at === 0) bootstrap = ['--bootstrap', addresses[0]]
     urls.push(http)
   }
+  const peersOf = async (url: string) => JSON.parse(await (await fetch(`${url}/v1/status`)).text()).peers
+  if (count > 1) for (const url of urls) await until(async () => (await peersOf(url)) === count - 1)
   return urls
 }
 
 /** A page on which everything is an error that a browser complains of, and each request to another host. */
-async function openConsole(t: TestContext, node: string, options = {}): Promise<Page> {
-  const browser = await startBrowser(t)
-  const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, ...options })
-  page.setDefaultTimeout(120_000)
+async function openConsole(t: TestContext, node: string): Promise<Page> {
+  const page = await browser!.newPage({ viewport: { width: 1280, height: 800 } })
   const faults: string[] = []
   // The browser reports each answer that is an error. The page shows those itself.
   page.on('console', (message) => {
@@ -88,8 +96,7 @@ const EVIL = '<img src=x onerror=alert(1)><script>alert(2)</script>\u202e'
 
 test('the console of a tracker shows its swarms', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
   const words = ['--data', temporaryFolder(t), '--http', '127.0.0.1:0', '--tracker', '127.0.0.1:0']
-  const node = running(t, ['start', '--json', '--workers', '1', '--n', '1', '--r', '1', '--w', '1', ...words])
-  const { http, bittorrent } = JSON.parse(await node.says('"started"'))
+  const { http, bittorrent } = await startNode(t, '--n', '1', '--r', '1', '--w', '1', ...words)
   const page = await openConsole(t, http)
   await page.getByRole('link', { name: 'Tracker', exact: true }).click()
   await page.getByText('No swarm has peers.').waitFor()
@@ -115,7 +122,7 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
 
   await t.test('what users write stays text', async () => {
     await button('Put').click()
-    await page.getByLabel('Key', { exact: true }).last().fill(EVIL)
+    await page.getByRole('dialog').getByLabel('Key', { exact: true }).fill(EVIL)
     await page
       .getByLabel('Value, as JSON')
       .fill(JSON.stringify({ [EVIL]: EVIL, big: { $bigint: `${2n ** 64n}` } }))
@@ -214,8 +221,10 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.getByText('All copies are where they belong.').waitFor()
     await button('Send a get').click()
     await page.getByText(/^The answer took/).waitFor()
-    assert.equal(await page.locator('.key-space > circle').count(), 4)
-    assert.equal(await page.locator('summary', { hasText: '/ip4/127.0.0.1/tcp/' }).count(), 3)
+    await eventually(async () => {
+      assert.equal(await page.locator('.key-space > circle').count(), 4)
+      assert.equal(await page.locator('summary', { hasText: '/ip4/127.0.0.1/tcp/' }).count(), 3)
+    })
   })
 
   await t.test('the figures of the last hour are drawn', async () => {
@@ -375,7 +384,7 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.getByRole('row', { name: /^book 10 1 / }).waitFor()
     await shoot(page, 'failures')
     await failure.getByRole('link').click()
-    assert.equal(page.url(), instance)
+    await page.waitForURL((url) => url.href === instance)
 
     await deploy(`onUpgrade() { if (12 in this.taken) throw new Error(${JSON.stringify(EVIL)}) }`)
     await page.getByRole('link', { name: 'seats', exact: true }).click()
@@ -432,6 +441,8 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
 
   await t.test('an object is deleted', async () => {
     await page.goto(`${node}/console#objects/cart`)
+    // The object that was shown before has such a button too.
+    await page.getByText('"plums"').first().waitFor()
     await button('Delete').click()
     await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
     await page.getByText('Choose an object').waitFor()
@@ -450,6 +461,8 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
       'figures',
       'play'
     ]) {
+      // Otherwise the heading could still be that of the section before.
+      await page.goto('about:blank')
       await page.goto(`${node}/console#${section}`)
       await page.locator('main :is(h1, h2):visible').first().waitFor()
       const width = await page.evaluate('document.documentElement.scrollWidth')
@@ -549,8 +562,6 @@ test('the console shows dates, maps and sets by their names', {
     text,
     '{"real":Map([["ann",Date("2026-01-31T12:00:00.000Z")]]),"alike":{"$object":{"$object":["Set",[]]}}}'
   )
-  // The page may still be opening its watch, and would complain when the node stops.
-  await page.close()
 })
 
 test('the console acts as a user', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {

@@ -60,7 +60,6 @@ test('runs in a browser', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
   t.after(() => client.close())
   const runOf = (id: string) => client.workflow<Approve>('approve', id)
   const page = await (await startBrowser(t)).newPage({ viewport: { width: 1280, height: 720 } })
-  page.setDefaultTimeout(120_000)
   const faults: string[] = []
   page.on('pageerror', (error) => faults.push(String(error.stack)))
   page.on('dialog', (dialog) => faults.push(dialog.message()))

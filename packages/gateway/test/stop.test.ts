@@ -1,15 +1,27 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { Agent, request } from 'node:http'
-import test from 'node:test'
-import { until } from '../../../test/support/wait.ts'
+import test, { type TestContext } from 'node:test'
+import { LIMIT_MS, until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
-import { startGateway } from '../src/start.ts'
+import { type Gateway, startGateway } from '../src/start.ts'
 import { FakeNode, GOT } from './fake-node.ts'
-import { ask, connected, served } from './served.ts'
+import { ask, connected, type Served, served } from './served.ts'
+
+/** A gateway that no timeout helps to stop. Its stop ends only if it closes each connection by itself. */
+function servedPatiently(t: TestContext): Promise<Served> {
+  for (const limit of ['graceMs', 'keepAliveMs'] as const)
+    t.mock.property(GATEWAY_LIMITS as Record<typeof limit, number>, limit, 10 * LIMIT_MS)
+  return served(t)
+}
+
+async function stop(gateway: Gateway): Promise<void> {
+  let hasStopped = false
+  await Promise.all([gateway.stop().then(() => (hasStopped = true)), until(() => hasStopped, 'the stop')])
+}
 
 test('a stop lets open requests finish and then closes their connections', async (t) => {
-  const { node, gateway } = await served(t)
+  const { node, gateway } = await servedPatiently(t)
   let answer = (_: typeof GOT) => {}
   const asked = Promise.withResolvers<void>()
   node.getting = () => {
@@ -33,7 +45,7 @@ test('a stop lets open requests finish and then closes their connections', async
     }
   )
   await asked.promise
-  const stopped = gateway.stop()
+  const stopped = stop(gateway)
   await assert.rejects(ask(gateway.url, 'GET', '/healthz'), { code: 'ECONNREFUSED' })
   answer(GOT)
   assert.deepEqual(await open, { status: 200, connection: 'close' })
@@ -43,7 +55,7 @@ test('a stop lets open requests finish and then closes their connections', async
 
 for (const earlier of [0, 1])
   test(`a stop does not cut off an answer that is being read, after ${earlier} others`, async (t) => {
-    const { node, gateway } = await served(t)
+    const { node, gateway } = await servedPatiently(t)
     const { socket, got, closed } = await connected(gateway.url)
     const get = 'GET /v1/objects/k HTTP/1.1\r\nHost: localhost\r\n\r\n'
     if (earlier > 0) socket.write(get)
@@ -53,17 +65,15 @@ for (const earlier of [0, 1])
     socket.write(get)
     await once(socket, 'data')
     socket.pause()
-    const stopped = gateway.stop()
-    await assert.rejects(ask(gateway.url, 'GET', '/healthz'))
-    const before = performance.now()
+    const stopped = stop(gateway)
+    await assert.rejects(ask(gateway.url, 'GET', '/healthz'), { code: 'ECONNREFUSED' })
     socket.resume()
     assert.ok((await closed).endsWith('}'), `only ${got.text.length} bytes have arrived`)
     await stopped
-    assert.ok(performance.now() - before < GATEWAY_LIMITS.graceMs - 1_000, 'the stop has waited in vain')
   })
 
 test('an idle connection does not hold up a stop', async (t) => {
-  const { gateway } = await served(t)
+  const { gateway } = await servedPatiently(t)
   const agent = new Agent({ keepAlive: true })
   t.after(() => agent.destroy())
   await new Promise<void>((resolve, reject) => {
@@ -74,9 +84,7 @@ test('an idle connection does not hold up a stop', async (t) => {
       .on('error', reject)
       .end()
   })
-  const before = performance.now()
-  await gateway.stop()
-  assert(performance.now() - before < GATEWAY_LIMITS.keepAliveMs / 2)
+  await stop(gateway)
 })
 
 test('listening on a used port or a foreign address fails with a code and the address', async (t) => {

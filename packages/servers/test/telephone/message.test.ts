@@ -67,7 +67,17 @@ test('a serialised message parses back unchanged', () => {
   )
 })
 
-test('malformed input is refused quickly, without a crash', () => {
+/** The message, or nothing if the parser needs more bytes or refuses with an error of its own. */
+function tried(text: string, isDatagram = true): Message | undefined {
+  try {
+    return read(text, isDatagram)?.message
+  } catch (error) {
+    assert.equal(Object.getPrototypeOf(error), Error.prototype, `${error}`)
+    return undefined
+  }
+}
+
+test('malformed input is refused, or gives a message whose addresses can be read', () => {
   const pieces = fc.constantFrom(
     ...INVITE.split(/(\W)/),
     '"',
@@ -83,34 +93,34 @@ test('malformed input is refused quickly, without a crash', () => {
   )
   const changed = fc.array(pieces, { maxLength: 300 }).map((parts) => parts.join(''))
   const start = fc.constantFrom('', 'INVITE sip:bob@10.0.0.1 SIP/2.0\r\n', INVITE.slice(0, -5))
+  let messages = 0
   fc.assert(
     fc.property(start, changed, fc.boolean(), (first, text, isDatagram) => {
-      try {
-        const message = read(first + text, isDatagram)?.message
-        for (const header of ['From', 'Contact', 'Via']) {
-          readUri(uriOf(message?.get(header) ?? ''))
-          parametersOf(message?.get(header) ?? '')
-        }
-      } catch (error) {
-        assert.ok(error instanceof Error && !(error instanceof TypeError), `${error}`)
+      const message = tried(first + text, isDatagram)
+      if (message === undefined) return
+      messages++
+      for (const header of ['From', 'Contact', 'Via']) {
+        readUri(uriOf(message.get(header) ?? ''))
+        parametersOf(message.get(header) ?? '')
       }
     }),
     { numRuns, seed }
   )
-  const began = performance.now()
+  assert.ok(messages > 0 && messages < numRuns, `${messages} were read`)
+})
+
+test('no repetition makes the parser slow', () => {
+  const began = process.cpuUsage()
   for (const filler of [' ', '"', '<', ',', '\\', ';a', ';a="', 'a<', '\r\n ', 'a: b\r\n'])
     for (const header of ['Contact: ', 'To: ', '']) {
       const text = `${INVITE.slice(0, 32)}${header}${filler.repeat(LARGEST / filler.length)}`
-      try {
-        const message = read(`${text.slice(0, LARGEST - 4)}\r\n\r\n`)?.message
-        parametersOf(message?.get('To') ?? '')
-      } catch {
-        // Refused.
-      }
+      parametersOf(tried(`${text.slice(0, LARGEST - 4)}\r\n\r\n`)?.get('To') ?? '')
       parametersOf(text)
       readUri(uriOf(text))
     }
-  assert.ok(performance.now() - began < 10_000)
+  // CPU time does not grow when the machine is busy. All texts take 0.2 s; a pattern that backtracks takes seconds for each.
+  const ms = process.cpuUsage(began).user / 1_000
+  assert.ok(ms < 3_000, `${ms} ms`)
 })
 
 test('malformed requests get the status that SIP specifies', () => {
