@@ -9,6 +9,7 @@ import { validate as validateDockerfile } from 'dockerfile-utils'
 import { createNode } from 'halley'
 import { createProgram } from '../packages/cli/src/program.ts'
 import { temporaryFolder } from './support/folder.ts'
+import { nonEmpty } from './support/non-empty.ts'
 
 const FOLDER = join(import.meta.dirname, '../deploy')
 const [unit, compose, container] = ['halley.service', 'compose.yaml', 'Dockerfile'].map((name) =>
@@ -22,7 +23,7 @@ const queries = alerts + dashboard.replaceAll('\\"', '"')
 describe('deploy', () => {
   it('gives all packages the version of the whole', () => {
     const versionOf = (path: string) => JSON.parse(readFileSync(path, 'utf8')).version
-    for (const path of globSync(join(FOLDER, '../packages/*/package.json')))
+    for (const path of nonEmpty(globSync(join(FOLDER, '../packages/*/package.json'))))
       assert.equal(versionOf(path), versionOf(join(FOLDER, '../package.json')), path)
   })
 

@@ -1,8 +1,10 @@
 // The chat room in a simulated network: each message is there once, and in the same order for everybody.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
+import { nonEmpty } from '../../test/support/non-empty.ts'
 import type ChatRoom from './chat-room.ts'
 
 const code = await readObject(new URL('./chat-room.ts', import.meta.url))
@@ -63,7 +65,7 @@ test('a full room forgets the oldest, and still merges', async () => {
   await fill(there)
   network.heal()
   await advance('2m')
-  for (const { versions } of network.replicas('chat-room/lobby')) assert.equal(versions.length, 1)
+  for (const { versions } of nonEmpty(network.replicas('chat-room/lobby'))) assert.equal(versions.length, 1)
   const characters = (await heard(there)).join('').length
   assert.ok(characters > 5_000 && characters < 6_000, `${characters}`)
 })

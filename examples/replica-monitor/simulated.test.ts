@@ -1,8 +1,10 @@
 // Tests the replica monitor in a simulated network: homes fail, fallbacks take over, and both sides of a partition are merged.
+
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
+import { nonEmpty } from '../../test/support/non-empty.ts'
 
 const code = await readFile(new URL('./replica-monitor.aso.js', import.meta.url), 'utf8')
 
@@ -33,7 +35,7 @@ test('the object knows its homes and their readers, also those of a crashed home
   const { last, readers } = seen[coordinator]!
   assert.equal(readers.n2, 2)
   const others = Object.entries(seen).filter(([id]) => id !== coordinator)
-  assert.ok(others.every(([, replica]) => replica.last > last))
+  assert.ok(nonEmpty(others).every(([, replica]) => replica.last > last))
   const later = others.reduce(
     (sum, [, replica]) => sum + Object.values(replica.readers).reduce((a, b) => a + b, 0),
     0

@@ -445,7 +445,7 @@ test('a handler that breaks what it can reach still only fails itself', async ()
     const outcome = await begin(
       `${breakage}; const p = comet.get("x"); let seen = 0; try { seen = await p } catch { seen = 'failed' } return seen`
     )
-    if (!outcome.ok || outcome.chain === undefined) continue
+    assert.ok(outcome.ok && outcome.chain !== undefined, `${breakage}: ${comparable(outcome)}`)
     for (const result of [
       value(1, { a: 1 }),
       { id: 1, ok: false, error: { code: 'C', message: 'm' } } as const

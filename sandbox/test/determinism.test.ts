@@ -42,6 +42,7 @@ if (process.argv.includes('--print')) {
       maxBuffer: 1e9
     })
     const there = (JSON.parse(printed) as string[]).toReversed()
+    assert.equal(there.length, INVOCATIONS.length)
     for (const [at, outcome] of there.entries())
       assert.equal(outcome, here[at], JSON.stringify(INVOCATIONS[at]?.code))
   })

@@ -1,6 +1,8 @@
 // After any attack, restoring an image makes the whole linear memory and all globals what they were.
+
 import assert from 'node:assert/strict'
 import { before, describe, test } from 'node:test'
+import { nonEmpty } from '../../test/support/non-empty.ts'
 import { DEFAULT_LIMITS } from '../src/index.ts'
 import { arm, disarm, HANDLER_NAMES } from '../src/machine/exhaustion.ts'
 import { type HeapImage, Images } from '../src/machine/image.ts'
@@ -70,7 +72,7 @@ test('every byte of linear memory is restored after every attack, and the consta
   const program = loadProgram(interpreter, images, GREETING, DEFAULT_LIMITS)
   images.restore(program.image)
   const pristine = instance.memory.slice()
-  for (const { name, attack: tried } of await readAttacks()) {
+  for (const { name, attack: tried } of nonEmpty(await readAttacks())) {
     for (const code of Object.values(tried.cases).map((source) => stepsOf(source)[0]!.code)) {
       attack(code)
       assert.equal(Buffer.compare(instance.memory.subarray(0, 86_016), pristine.subarray(0, 86_016)), 0, name)

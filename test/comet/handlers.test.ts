@@ -1,9 +1,11 @@
 // When and where each handler runs, what it may do, what happens if it fails, and how its results are replicated. These are the promises of
 // Comet's extension API and of docs/build/objects/. The tests use the real sandbox on a simulated network of five nodes, with three homes for
 // each object.
+
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
+import { nonEmpty } from '../support/non-empty.ts'
 import { codeOf, deploy, newKey, nodesOf, source, statesOf } from './deploy.ts'
 
 let network: TestNetwork
@@ -200,7 +202,7 @@ describe('Comet, ASO Extension API: onGet(caller), with the argument of a parame
     const key = await deploy(here, 'onGet () { return local.n = (local.n ?? 0) + 1 }')
     await here.get(key)
     const { coordinator } = await here.get(key)
-    for (const { node, local } of network.replicas(key))
+    for (const { node, local } of nonEmpty(network.replicas(key)))
       assert.deepEqual(local, node === coordinator ? { n: 2 } : undefined, node)
   })
 

@@ -113,14 +113,17 @@ test('any bytes are decoded to a value or refused with a BittorrentError', () =>
       return written
     })
   )
+  let refused = 0
   fc.assert(
     fc.property(noise, (packet) => {
       try {
         assert.ok(encode(decode(packet)).length <= packet.length)
       } catch (error) {
         assert.ok(error instanceof BittorrentError, String(error))
+        refused++
       }
     }),
     { seed: 2, numRuns: 20_000 }
   )
+  assert.ok(refused > 1_000 && refused < 19_000, `${refused} were refused`)
 })

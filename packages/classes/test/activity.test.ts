@@ -105,6 +105,7 @@ test('whatever a peer sends is refused, or can be summed', () => {
   tally.called('a', [{ name: 'm' }], 'm', 1, true)
   const { methods, failures } = tally.countsOf('a')
   const fields = fc.constantFrom(...Object.keys({ ...methods[0], ...failures[0] }))
+  let summed = 0
   const property = fc.property(fields, fc.jsonValue(), fc.uint8Array(), (field, value, bytes) => {
     assert.equal(readReport(bytes) ?? readInquiry(bytes), undefined)
     const changed = (list: readonly object[]) => list.map((one) => ({ ...one, [field]: value }))
@@ -117,7 +118,10 @@ test('whatever a peer sends is refused, or can be summed', () => {
         failures: changed(failures)
       })
     )
-    if (report !== undefined) assert.ok(Number.isFinite(sumOf([report, report]).methods[0]?.p99Ms))
+    if (report === undefined) return
+    summed++
+    assert.ok(Number.isFinite(sumOf([report, report]).methods[0]?.p99Ms))
   })
   fc.assert(property, { seed: 1 })
+  assert.ok(summed > 0)
 })

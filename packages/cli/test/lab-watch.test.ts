@@ -1,4 +1,5 @@
 // halley lab watch: objects in a real network record how long its nodes stay.
+
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,6 +9,7 @@ import { startGateway } from '@halley/gateway'
 import { readExperiment } from '@halley/lab'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { medianOf, sessionsOf } from '../src/commands/lab-watch.ts'
 import { captured } from './captured.ts'
 
@@ -84,7 +86,7 @@ test('objects are put first, and later report what they saw', async (t) => {
   assert.match(other.err, /--every applies only to new objects: north looks around every 1 s/)
   const { objects, sessions } = JSON.parse(other.out)
   assert.deepEqual(objects[0], { key: 'north', everyMs: 1_000, collectMs: 6_000 })
-  assert.ok(sessions.every(({ to }: { to: number }) => to < 3_600_000))
+  assert.ok(nonEmpty<{ to: number }>(sessions).every(({ to }) => to < 3_600_000))
   const lines = trace.split('\n').filter((line) => line.includes('\t'))
   const nodes = new Set(lines.map((line) => line.split('\t')[0]))
   assert.deepEqual([...nodes].sort(), [first.id, second.id].sort())

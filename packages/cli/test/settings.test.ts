@@ -65,10 +65,11 @@ test('a wrong setting is refused with its line and its cause', async (t) => {
   for (const [line, message] of cases) await assert.rejects(optionsOf(t, `{\n${line}\n}`), message)
 })
 
-test('any JSON text of settings is read as JSON.parse reads it, and any other text is refused in order', () => {
+test('any JSON text of settings is read as JSON.parse reads it, and damaged text causes no error but FILE_INVALID', () => {
   const value = fc.oneof(fc.string(), fc.integer(), fc.boolean(), fc.array(fc.string()))
   const settings = fc.dictionary(fc.stringMatching(/^[a-z-]+$/), value)
   const read = (text: string) => parseSettings(text, 'f').map((one) => [one.name, one.value])
+  let refused = 0
   const same = fc.property(settings, fc.nat(), fc.string(), (all, at, noise) => {
     const text = JSON.stringify(all)
     assert.deepEqual(read(text), Object.entries(JSON.parse(text)))
@@ -76,9 +77,11 @@ test('any JSON text of settings is read as JSON.parse reads it, and any other te
       read(text.slice(0, at % text.length) + noise + text.slice(at % text.length))
     } catch (error) {
       assert.equal((error as { code: string }).code, 'FILE_INVALID')
+      refused++
     }
   })
   fc.assert(same, { seed: 1 })
+  assert.ok(refused > 10, `${refused} were refused`)
 })
 
 test('settings may be written as in JavaScript, which a parser of JSON with comments would refuse', () => {

@@ -148,12 +148,16 @@ test('pipelined requests are served one at a time, and only a limited number may
 test('every address of localhost has the same limits', async (t) => {
   const { gateway } = await served(t, {}, { host: 'localhost' })
   const { port } = new URL(gateway.url)
+  let reached = 0
   for (const { address: host } of await lookup('localhost', { all: true })) {
     const socket = connect(Number(port), host)
     t.after(() => socket.destroy())
     const isThere = await once(socket, 'connect').then(Boolean, () => false)
+    // A machine without IPv6 may still name ::1.
     if (!isThere) continue
+    reached++
     const [answer] = await once(socket.end('garbage\r\n\r\n'), 'data')
     assert.match(String(answer), /HTTP_INVALID/, host)
   }
+  assert.ok(reached > 0)
 })

@@ -219,6 +219,7 @@ test('a list of files is refused, or has only plain and distinct paths', () => {
     .array(fc.constantFrom('a', 'b', '.', '..', '', '\\', '\0', 'é'), { maxLength: 3 })
     .map((parts) => parts.join('/'))
   const file = fc.oneof(fc.record({ path, bytes: fc.constant(0), pieces: fc.constant([]) }), fc.jsonValue())
+  let accepted = 0
   fc.assert(
     fc.property(fc.array(file, { maxLength: 3 }), (list) => {
       let paths: string[]
@@ -227,8 +228,10 @@ test('a list of files is refused, or has only plain and distinct paths', () => {
       } catch (error) {
         return (error as { code: string }).code === 'REQUEST_INVALID'
       }
+      accepted += paths.length
       return new Set(paths).size === list.length && paths.every((one) => /^[abé](?:\/[abé])*$/.test(one))
     }),
     { seed: 1, numRuns: 2_000 }
   )
+  assert.ok(accepted > 0)
 })

@@ -1,4 +1,5 @@
 // Every right against every route and every generated method, on every transport. A new route or method needs a row here.
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
@@ -6,6 +7,7 @@ import { Agent, request } from 'node:http'
 import test, { type TestContext } from 'node:test'
 import { createNode } from 'halley'
 import { codeWithPackages } from '../../../test/support/class-code.ts'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { IdentityProvider } from '../../halley/test/identity-provider.ts'
 import type { Route } from '../src/call.ts'
 import { allRoutes } from '../src/routes/all.ts'
@@ -240,7 +242,7 @@ test('routes', async (t) => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 })
     t.after(() => agent.destroy())
     const rights = { monitor: 'monitor', read: 'read', owned: 'owned', call: 'call:x', other: 'call:y' }
-    for (const route of ALL_ROUTES.filter(({ isFast }) => isFast))
+    for (const route of nonEmpty(ALL_ROUTES.filter(({ isFast }) => isFast)))
       for (const [holder, right] of Object.entries(rights)) {
         const { method } = route
         const asked = { token: 'lowered', method, path: pathOf(route), ...(method !== 'GET' && { body: {} }) }

@@ -127,7 +127,7 @@ test('a tree of signed objects, each asking two others, stays within the budgets
   const [calls = 0] = counted(net, 'calls')
   const ran = invocations(net) - before
   // Unbounded, it would be 4,095.
-  assert.ok(ran <= 1 + 12 * BUDGET)
+  assert.ok(ran > 1 && ran <= 1 + 12 * BUDGET, `${ran} invocations`)
   t.diagnostic(`one get: ${calls} calls made, ${ran} invocations of 4,095`)
 })
 
@@ -146,7 +146,7 @@ test('a pair that plays ping-pong ends after eight balls', async (t) => {
   await idle(net)
   const ran = invocations(net) - before
   // Each waits for the other until its time is over; what then continues is one deeper.
-  assert.ok(ran <= 1 + CALL_DEPTH, `${ran} invocations`)
+  assert.ok(ran > 1 && ran <= 1 + CALL_DEPTH, `${ran} invocations`)
   const [calls = 0] = counted(net, 'calls')
   assert.ok(calls <= CALL_DEPTH)
   t.diagnostic(`one get: ${calls} calls, ${ran} invocations`)

@@ -1,4 +1,5 @@
 // Ordered objects on data folders that are wiped, restored, copied or damaged. A node that may have forgotten something must not vote.
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { copyFile, cp, readdir, rename, rm } from 'node:fs/promises'
@@ -7,6 +8,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { until } from '../../../test/support/wait.ts'
 import { type ExportedSend, readCopies, readSends, saveCopy } from '../src/index.ts'
 import { damage, IMPATIENT, Nodes, PRECIOUS } from './ordered-nodes.ts'
@@ -63,7 +65,7 @@ for (const [what, save] of [
     await nodes.start('b')
     assert.deepEqual([nodes.at('b').id, nodes.logged('b', 'seats-dropped')], [id, save !== nothing])
     await assert.rejects(nodes.at('c').ordered.get('tickets'), { code: 'NO_MAJORITY' })
-    assert.ok((await nodes.at('c').ordered.groups()).every(({ state }) => state === 'lost'))
+    assert.ok(nonEmpty(await nodes.at('c').ordered.groups()).every(({ state }) => state === 'lost'))
     await nodes.start('a')
     await nodes.whole()
     await nodes.stop('a')

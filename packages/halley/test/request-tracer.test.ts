@@ -1,8 +1,10 @@
 // Requests that are followed through the network have a line in the log of each node that they touch.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { type ClientRequest, type ClientResponse, orderedKey } from '@halley/model'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { RequestTracer } from '../src/health/request-tracer.ts'
 import { clusters } from './memory-cluster.ts'
 
@@ -17,7 +19,8 @@ test('each node that a traced request touches logs it under its id', async (t) =
   // The last copy may come after the answer.
   for (let left = 10_000; left > 0 && lines().some((logged) => logged.length === 0); left--)
     await setImmediate()
-  for (const logged of lines()) for (const line of logged) assert.match(line, /^request order-7: .* "k"/)
+  for (const logged of lines())
+    for (const line of nonEmpty(logged)) assert.match(line, /^request order-7: .* "k"/)
   assert.match(lines()[0]!.at(-1)!, /^request order-7: put "k": answered after \d+ ms$/)
 })
 

@@ -1,10 +1,12 @@
 // Idle instances get the latest version of their class, however they have arrived. No test here calls one after the deploy.
+
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { orderedKey } from '@halley/model'
 import { groupOf } from '@halley/node'
 import { type Counter, counterCode, MERGING } from '../../../test/support/class-code.ts'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { type ExportedObject, type HalleyNode, type ObjectStore, saveCopy } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
@@ -194,5 +196,5 @@ test('each node knows why a sweep cannot finish, until it does', async () => {
     await until(async () => (await classes.list()).at(-1)?.stalled?.includes(`at ${id}. Start the nodes`))
   await nodes.start('e')
   await until(async () => (await nodes.at('a').classes.list()).every(({ state }) => state === 'current'))
-  assert.ok((await nodes.at('a').classes.list()).every(({ stalled }) => stalled === undefined))
+  assert.ok(nonEmpty(await nodes.at('a').classes.list()).every(({ stalled }) => stalled === undefined))
 })

@@ -1,6 +1,8 @@
 // Crawls a network of real kad-dht nodes on loopback.
+
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { crawlBy } from '../src/crawl/crawl.ts'
 import { walk } from '../src/crawl/libp2p.ts'
 import { readExperiment } from '../src/experiment/read.ts'
@@ -37,5 +39,5 @@ it('finds all nodes of a kad-dht, with their programs and tables, and those that
     assert.match(agent ?? '', /^js-libp2p/)
     assert.ok(entries.reduce((sum, count) => sum + count, 0) >= 1)
   }
-  assert.ok(lookups.every(({ ok, key }) => ok === ids.includes(key)))
+  assert.ok(nonEmpty(lookups).every(({ ok, key }) => ok === ids.includes(key)))
 })

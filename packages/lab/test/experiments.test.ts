@@ -1,8 +1,10 @@
 // Runs a small form of each bundled experiment. The published numbers need the full size, so a small form is held to the order of its
 // variants, which the experiment is about.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { createPrng } from '@halley/model'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import type { Settings } from '../src/experiment/settings.ts'
 import { listExperiments } from '../src/results/catalogue.ts'
 import { Tally } from '../src/results/metrics.ts'
@@ -97,7 +99,7 @@ for (const { name, experiment } of listed)
     const [, low = 0, high = Number.POSITIVE_INFINITY] = form.between ?? []
     const isRight = (value: number, at: number) =>
       form.rising === undefined ? value > low && value < high : at === 0 || value > (values[at - 1] as number)
-    assert.ok(values.every(isRight), `${metric}: ${values.join(', ')}`)
+    assert.ok(nonEmpty(values).every(isRight), `${metric}: ${values.join(', ')}`)
   })
 
 test('what geometries expects of Kademlia is what greedy walks through random buckets give', () => {

@@ -109,12 +109,16 @@ test('any matrix is the same with any separator, names and quotes', (t) => {
 test('any text gives positive round trips, or a message with the name of the file', (t) => {
   const read = reader(t)
   const piece = fc.constantFrom(...'0 1 2 40.5 1,200 -3 1e999 a rtt , , ; " \t \n \n \n'.split(' '), ' ')
+  let accepted = 0
   const property = fc.property(fc.array(piece, { maxLength: 30, size: 'max' }), (pieces) => {
     try {
-      return read(pieces.join('')).every((ms) => ms > 0 && Number.isFinite(ms))
+      const roundTrips = read(pieces.join(''))
+      accepted++
+      return roundTrips.every((ms) => ms > 0 && Number.isFinite(ms))
     } catch (error) {
       return error instanceof RangeError && error.message.includes('trips')
     }
   })
   fc.assert(property, { seed: 1, numRuns: 1_000 })
+  assert.ok(accepted > 0)
 })

@@ -1,9 +1,11 @@
 // Whole simulated nodes in experiments: requests for objects, churn, programs in the nodes, and unsupported settings.
+
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { ExperimentError, readExperiment } from '../src/experiment/read.ts'
 import { runNodes } from '../src/nodes/run.ts'
 import type { LookupRow, NodeRow, StepRow } from '../src/rows.ts'
@@ -45,7 +47,7 @@ describe('whole simulated nodes', () => {
     }
     // Once a node knows who is near a key, a get takes one round trip at a home, and two through any other node of an open network.
     const late = lookups.filter(({ kind, at }) => kind === 'get' && at > 60_000)
-    assert.ok(late.every(({ ms, hops }) => ms < (hops === 0 ? 60 : 120)))
+    assert.ok(nonEmpty(late).every(({ ms, hops }) => ms < (hops === 0 ? 60 : 120)))
   })
 
   it('give the same rows for the same seed, with nodes that come and go', async () => {
@@ -113,7 +115,7 @@ workload: { objects: 3, popularity: 2, puts: 40 %, rate: 30 /s }`)
       'nodes: 40\nduration: 1 min\nlatency: { model: constant, roundTrip: 50 ms }\nworkload: { objects: 40, lookups: 60 }'
     const total = async (handshake: number): Promise<number> => {
       const { lookups } = await run(`${text}\noverlay: { k: 4, handshake: ${handshake} }`)
-      assert.ok(lookups.every(({ ok }) => ok))
+      assert.ok(nonEmpty(lookups).every(({ ok }) => ok))
       return lookups.reduce((sum, { ms }) => sum + ms, 0)
     }
     const [without, with3] = [await total(0), await total(3)]
@@ -125,7 +127,7 @@ workload: { objects: 3, popularity: 2, puts: 40 %, rate: 30 /s }`)
       const { lookups } = await run(
         `${SMALL}\nbandwidth: 1 Mbit/s\nworkload: { objects: 3, lookups: 12, size: ${size} }`
       )
-      assert.ok(lookups.every(({ ok }) => ok))
+      assert.ok(nonEmpty(lookups).every(({ ok }) => ok))
       return Math.max(...lookups.map(({ ms }) => ms))
     }
     const [small, large] = [await took('100 bytes'), await took('100 kB')]

@@ -1,10 +1,12 @@
 // The model of the overlay: its parts against plain computations, and small networks whose results are known.
+
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { createPrng } from '@halley/model'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { readExperiment } from '../src/experiment/read.ts'
 import { createDraw } from '../src/overlay/churn.ts'
 import { SortedIds } from '../src/overlay/ids.ts'
@@ -158,7 +160,7 @@ describe('the overlay', () => {
 
   it('finds all nearest nodes without churn, and most with it', async () => {
     const still = await run(BUSY.replace(CHURN, ''))
-    assert.ok(still.lookups.every(({ ok, timeouts }) => ok && timeouts === 0))
+    assert.ok(nonEmpty(still.lookups).every(({ ok, timeouts }) => ok && timeouts === 0))
     assert.ok(mean(still.lookups.map(({ found, wanted }) => found / wanted)) > 0.99)
     assert.ok(still.nodes.every(({ near = 9 }) => near <= 8))
     assert.ok(mean(still.nodes.map(({ near = 0 }) => near)) > 7.5)
@@ -182,7 +184,7 @@ describe('the overlay', () => {
 
   it('explains each lookup', async () => {
     const { lookups, steps, wanted } = await run(BUSY)
-    for (const { lookup, requests, found, wanted: many } of lookups.slice(0, 50)) {
+    for (const { lookup, requests, found, wanted: many } of nonEmpty(lookups.slice(0, 50))) {
       const all = wanted.filter((row) => row.lookup === lookup)
       assert.equal(all.length, many)
       assert.equal(all.filter((row) => row.found).length, found)
@@ -194,7 +196,7 @@ describe('the overlay', () => {
   it('needs half as many hops in Chord as its fingers have bits, one in the ring, and few in Pastry', async () => {
     const hops = async (overlay: string) => {
       const { lookups } = await run(`nodes: 1024\nworkload.lookups: 1000\noverlay: { ${overlay} }`)
-      assert.ok(lookups.every(({ ok }) => ok))
+      assert.ok(nonEmpty(lookups).every(({ ok }) => ok))
       return mean(lookups.map((row) => row.hops))
     }
     assert.ok(Math.abs((await hops('protocol: chord, successors: 1')) - 5) < 0.3)
@@ -259,7 +261,7 @@ describe('the overlay', () => {
 
   it('lets nodes behind NAT ask, and asks others only', async () => {
     const { lookups, nodes } = await run('nodes: 200\nnat.share: 50 %\nworkload.lookups: 500\noverlay.k: 8')
-    assert.ok(lookups.every(({ ok }) => ok))
+    assert.ok(nonEmpty(lookups).every(({ ok }) => ok))
     assert.ok(nodes.filter(({ served }) => served === 0).length > 70)
   })
 
@@ -276,7 +278,7 @@ describe('the overlay', () => {
   it('stores objects, and finds their holders', async () => {
     const text = 'nodes: 300\nworkload: { objects: 50, lookups: 300 }\noverlay: { k: 8, returned: 2 }'
     const { lookups } = await run(text)
-    assert.ok(lookups.every(({ kind, ok, wanted }) => kind === 'get' && ok && wanted === 8))
+    assert.ok(nonEmpty(lookups).every(({ kind, ok, wanted }) => kind === 'get' && ok && wanted === 8))
     assert.ok(mean(lookups.map(({ found }) => found)) < 8, 'answers with two contacts lead to few holders')
   })
 
@@ -322,7 +324,7 @@ workload: { objects: 20, lookups: 200 }`)
       'nodes: 200\noverlay.k: 8\nphases: [{ duration: 10 min, joins: 100 %, measured: no }, { duration: 10 min }]'
     )
     assert.equal(nodes.length, 400)
-    assert.ok(lookups.every(({ ok }) => ok))
+    assert.ok(nonEmpty(lookups).every(({ ok }) => ok))
     assert.ok(mean(lookups.map(({ found, wanted }) => found / wanted)) > 0.95)
   })
 
@@ -331,7 +333,7 @@ workload: { objects: 20, lookups: 200 }`)
       'nodes: 200\noverlay.k: 8\nphases: [{ duration: 1 min, measured: no }, { duration: 1 min, failures: 25 % }]'
     )
     assert.ok(lookups.some(({ timeouts }) => timeouts > 0))
-    assert.ok(lookups.every(({ at }) => at >= 60_000))
+    assert.ok(nonEmpty(lookups).every(({ at }) => at >= 60_000))
     // Those that failed were never measured.
     assert.equal(nodes.filter(({ ms }) => ms === 60_000).length, 150)
     assert.equal(nodes.length, 150)
@@ -393,7 +395,7 @@ nodes: 1000
 failures: ${failures} %
 overlay: { protocol: chord, successors: 20, static: yes }
 workload.lookups: 2000`)
-      assert.ok(lookups.every(({ ok }) => ok))
+      assert.ok(nonEmpty(lookups).every(({ ok }) => ok))
       isNear(mean(lookups.map((row) => row.hops)), hops, 0.15)
       isNear(mean(lookups.map((row) => row.timeouts)), timeouts, 0.4)
     }
@@ -451,7 +453,7 @@ churn:
     isNear(Math.max(...counts.values()) / lookups.length, 1 / 5.187, 0.02)
     for (const [until, ms] of Object.entries({ answer: 100, arrival: 150, reply: 200 })) {
       const { lookups: rows } = await run(`${still}\nworkload: { lookups: 50, until: ${until} }`)
-      assert.ok(rows.every((row) => row.hops === 0 || row.ms === ms))
+      assert.ok(nonEmpty(rows).every((row) => row.hops === 0 || row.ms === ms))
     }
   })
 
@@ -508,13 +510,13 @@ describe('files', () => {
     const { lookups } = await run(
       `nodes: 30\nworkload.lookups: 50\nlatency: { model: matrix, file: ${file} }`
     )
-    assert.ok(lookups.every(({ ms }) => ms % 40 === 0))
+    assert.ok(nonEmpty(lookups).every(({ ms }) => ms % 40 === 0))
     const quoted = write(t, '"0";"40"\r\n\r\n"40";"0"\r\n')
     const same = await run(`nodes: 30\nworkload.lookups: 50\nlatency: { model: matrix, file: ${quoted} }`)
-    assert.ok(same.lookups.every(({ ms }) => ms % 40 === 0))
+    assert.ok(nonEmpty(same.lookups).every(({ ms }) => ms % 40 === 0))
     const pairs = write(t, 'a,b,rtt\na,b,40\nb,c,40\na,c,40\n')
     const listed = await run(`nodes: 30\nworkload.lookups: 50\nlatency: { model: matrix, file: ${pairs} }`)
-    assert.ok(listed.lookups.every(({ ms }) => ms % 40 === 0))
+    assert.ok(nonEmpty(listed.lookups).every(({ ms }) => ms % 40 === 0))
     const bad = `latency: { model: matrix, file: ${write(t, '0 40\n40\n')} }`
     await assert.rejects(run(bad), /data:2: the line has 1 round trips, and the file 2 lines/)
   })

@@ -1,10 +1,12 @@
 // Users' protocols: that the interface can express the variants of papers, and that each kind of mistake gets its message.
+
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { pageOf, ROOT } from '../../../test/pages/blocks.ts'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { readExperiment } from '../src/experiment/read.ts'
 import * as lab from '../src/library.ts'
 import { runOverlay } from '../src/overlay/run.ts'
@@ -151,7 +153,7 @@ describe('a protocol from a file', () => {
     const [usual, slow] = [await run(file, more), await run(file, `${more}\nparameters.wait: 2 s`)]
     assert.deepEqual(usual, await run('kademlia', more))
     assert.notDeepEqual(usual, await run(file, `${more}\nparameters.near: yes`))
-    assert.ok(slow.lookups.every(({ ms, timeouts }) => ms >= 2_000 && timeouts === 0))
+    assert.ok(nonEmpty(slow.lookups).every(({ ms, timeouts }) => ms >= 2_000 && timeouts === 0))
   })
 
   it('can be an attack, and have metrics', async (t) => {
@@ -209,14 +211,14 @@ describe('objects', () => {
         const { lookups } = await run(protocol, `${text}\nworkload.success: ${rule}`, 40)
         const lost = lookups.filter(({ wanted, holders = wanted }) => holders === 0)
         assert.ok(lost.length > 75 && lost.length < 225, `${lost.length} of 300`)
-        assert.ok(lost.every(({ ok, wanted }) => !ok && wanted === 0))
+        assert.ok(nonEmpty(lost).every(({ ok, wanted }) => !ok && wanted === 0))
       }
     })
 
     it(`have all their holders counted in ${protocol}, and a node that joins gets none`, async () => {
       const text = 'workload.objects: 20\noverlay.replicas: 3\nphases: [{ duration: 2 min, joins: 50 % }]'
       const { lookups, nodes } = await run(protocol, text, 40)
-      assert.ok(lookups.every(({ wanted, holders = wanted }) => holders === 3))
+      assert.ok(nonEmpty(lookups).every(({ wanted, holders = wanted }) => holders === 3))
       assert.deepEqual(
         nodes.slice(40).map(({ stored }) => stored),
         Array(20).fill(0)

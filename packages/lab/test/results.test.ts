@@ -1,4 +1,5 @@
 // The folder of results: the same each time, continued after an interruption, extended, and never lost by mistake.
+
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
@@ -16,6 +17,7 @@ import {
   warningsOf
 } from '@halley/lab'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { figuresOf } from '../src/results/figures.ts'
 import { dataOf, draw } from '../src/results/plot.ts'
 import { COLOURS, stylesOf } from '../src/results/styles.ts'
@@ -215,7 +217,8 @@ test('the report and the plots are whole for one variant, for many, and if every
     const drawn = await Promise.all(plots.map((name) => readFile(join(folder, kind, 'plots', name), 'utf8')))
     const report = await readFile(join(folder, kind, 'report.html'), 'utf8')
     for (const text of [...drawn, report]) assert.doesNotMatch(text, /NaN|undefined|Infinity|∞/, kind)
-    for (const svg of drawn.filter((one) => one.startsWith('<svg'))) assert.ok(report.includes(svg), kind)
+    for (const svg of nonEmpty(drawn.filter((one) => one.startsWith('<svg'))))
+      assert.ok(report.includes(svg), kind)
     assert.match(report, /Small &#60;networks&#62; &#38; few lookups/)
     assert.doesNotMatch(report, /<(?:script|link|img)[^>]*(?:src|href)|https?:\/\/(?!www\.w3\.org)/)
   }

@@ -96,13 +96,17 @@ describe('the fast encoder and decoder', () => {
   })
 
   it('decode any bytes like the general decoder, or not at all', () => {
+    let count = 0
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
         const found = decodeFast(bytes)
-        if (found !== undefined) assert.deepStrictEqual(found, decode(bytes))
+        if (found === undefined) return
+        count++
+        assert.deepStrictEqual(found, decode(bytes))
       }),
       { seed: 34, numRuns: 20_000 }
     )
+    assert.ok(count > 100, `${count}`)
   })
 
   it('return values that share no memory with the bytes', () => {

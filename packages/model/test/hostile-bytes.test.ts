@@ -1,11 +1,14 @@
 // Bytes from damaged disks and from strangers: a decoder returns something of the right type, or throws its typed error, and nothing else.
+
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import fc from 'fast-check'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { ModelError } from '../src/errors.ts'
 import { FRAME_BYTES, LARGE_RECORD_BYTES } from '../src/limits.ts'
 import { decodeValue, encodeValue, type Value } from '../src/values/value.ts'
 import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../src/wire/codec.ts'
+import { Reader } from '../src/wire/reader.ts'
 import { MESSAGES } from './messages.ts'
 import { record } from './words.ts'
 
@@ -55,9 +58,44 @@ function survives(form: Form, bytes: Uint8Array): void {
   assert.deepStrictEqual(form.decode(form.encode(thing as never)), thing)
 }
 
+/** Varints that exceed the length of every sample. */
+const LARGE = ['ffff7f', 'ffffffffffffff0f', 'ffffffffffffffffff']
+
+function replaced(sample: Uint8Array, from: number, to: number, digits: string): Uint8Array {
+  return Buffer.concat([sample.subarray(0, from), hex(digits), sample.subarray(to)])
+}
+
+/** The positions at which the decoder reads a length or a count. */
+function lengthsIn(t: TestContext, form: Form, sample: Uint8Array): number[] {
+  const positions: number[] = []
+  let outermost: Reader | undefined
+  for (const name of ['transient', 'bytes', 'view', 'cached', 'latin1', 'list'] as const) {
+    const read = Reader.prototype[name] as (...args: unknown[]) => never
+    t.mock.method(Reader.prototype, name, function (this: Reader, ...args: unknown[]) {
+      // Tagged fields have readers of their own, whose positions are not those of the sample.
+      outermost ??= this
+      if (this === outermost) positions.push(this.at)
+      return read.apply(this, args)
+    })
+  }
+  form.decode(sample)
+  t.mock.reset()
+  return positions
+}
+
+for (const form of FORMS.filter(({ name }) => name !== 'value'))
+  it(`hostile bytes as a ${form.name} are refused if they announce more than there is`, (t) => {
+    const places = form.samples.flatMap((sample) => lengthsIn(t, form, sample).map((at) => ({ sample, at })))
+    for (const { sample, at } of nonEmpty(places)) {
+      const end = at + 1 + sample.subarray(at).findIndex((byte) => byte < 0x80)
+      for (const length of LARGE)
+        assert.equal(tried(form, replaced(sample, at, end, length)), undefined, `${length} at ${at}`)
+    }
+  })
+
 for (const form of FORMS) {
   describe(`hostile bytes as a ${form.name}`, () => {
-    it('are refused if they are random', () => {
+    it('are refused, or can be written again, if they are random', () => {
       fc.assert(
         fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => survives(form, bytes)),
         {
@@ -83,7 +121,7 @@ for (const form of FORMS) {
       for (const sample of form.samples) assert.equal(tried(form, Uint8Array.of(...sample, 0)), undefined)
     })
 
-    it('with each single bit flipped', () => {
+    it('are refused, or can be written again, with any bit flipped', () => {
       for (const sample of form.samples) {
         for (let bit = 0; bit < 8 * sample.length; bit++) {
           const bytes = sample.slice()
@@ -93,7 +131,7 @@ for (const form of FORMS) {
       }
     })
 
-    it('with several bytes changed', () => {
+    it('are refused, or can be written again, with several bytes changed', () => {
       const sample = fc.constantFrom(...form.samples)
       const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 })
       fc.assert(
@@ -106,11 +144,10 @@ for (const form of FORMS) {
       )
     })
 
-    it('are refused if they announce more than there is', () => {
+    it('are refused, or can be written again, with a large number in place of any byte', () => {
       for (const sample of form.samples) {
         for (let at = 0; at < sample.length; at++) {
-          for (const length of ['ff', 'ff7f', 'ffff7f', 'ffffffffffffff0f', 'ffffffffffffffffff'])
-            survives(form, Buffer.concat([sample.subarray(0, at), hex(length), sample.subarray(at + 1)]))
+          for (const number of ['ff', 'ff7f', ...LARGE]) survives(form, replaced(sample, at, at + 1, number))
         }
       }
     })
@@ -139,21 +176,17 @@ describe('hostile bytes as a value', () => {
   })
 
   it('are refused if they are well-formed but not a value', () => {
-    const others = [
-      '00',
-      '20',
-      'f5',
-      'f6',
-      'f7',
-      'f97e00',
-      'fb7ff0000000000000',
-      '60',
-      '40',
-      '80',
-      'a0',
-      'ff'
-    ]
-    for (const other of others) survives(value, hex(other))
+    // undefined, an unassigned simple value, and the end of a list that has not begun
+    for (const other of ['f7', 'f0', 'ff']) assert.equal(tried(value, hex(other)), undefined, other)
+  })
+
+  it('are accepted if they are a value, however short or odd', () => {
+    assert.deepEqual(
+      ['00', '20', 'f5', 'f6', '60', '40', '80', 'a0', 'f97e00', 'fb7ff0000000000000'].map((digits) =>
+        tried(value, hex(digits))
+      ),
+      [0, -1, true, null, '', new Uint8Array(), [], {}, Number.NaN, Number.POSITIVE_INFINITY]
+    )
   })
 })
 

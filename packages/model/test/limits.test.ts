@@ -85,7 +85,7 @@ describe('a record that is accepted can be read again', () => {
     fc.assert(
       fc.property(sizes, (size) => {
         const record = atTheEdge(size)
-        if (record === undefined) return
+        fc.pre(record !== undefined)
         const bytes = encodeRecord(record)
         assert.ok(bytes.length <= RECORD_BYTES, `${bytes.length} bytes of ${RECORD_BYTES} were accepted`)
         decodeRecord(bytes)

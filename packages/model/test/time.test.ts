@@ -112,17 +112,32 @@ describe('parseDuration', () => {
     )
   })
 
-  it('any other text is refused by its code', () => {
+  it('a text without a digit is refused by its code', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 120 }), (text) => {
-        try {
-          checkDuration(parseDuration(text))
-        } catch (error) {
-          assert.equal((error as { code?: string }).code, 'DURATION_INVALID')
-        }
+        assert.throws(() => parseDuration(text.replace(/\d/g, '')), { code: 'DURATION_INVALID' })
       }),
       { seed: 7, numRuns: 500 }
     )
+  })
+
+  it('any text is a duration within the limits, or is refused by its code', () => {
+    const outcomes = new Set<unknown>()
+    const piece = fc.constantFrom('0', '1', '99999', '.', ',', ' ', 'ms', 'h', 'M', 'w', ' and ')
+    const texts = fc.array(piece, { maxLength: 4 }).map((pieces) => pieces.join(''))
+    fc.assert(
+      fc.property(fc.oneof(texts, fc.string({ unit: 'grapheme', maxLength: 120 })), (text) => {
+        let ms: number
+        try {
+          ms = parseDuration(text)
+        } catch (error) {
+          return void outcomes.add((error as { code?: string }).code)
+        }
+        outcomes.add(checkDuration(ms) === ms)
+      }),
+      { seed: 7, numRuns: 2_000 }
+    )
+    assert.deepEqual(outcomes, new Set([true, 'DURATION_INVALID']))
   })
 
   it('a duration as a number has the same bounds', () => {

@@ -128,26 +128,36 @@ describe('an invalid answer ends its connection', () => {
 describe('a parser', () => {
   const odd = (...likely: readonly unknown[]) => fc.oneof(fc.constantFrom(...likely), fc.jsonValue())
   const host = odd('127.0.0.1', '::1', 'fe80::1%eth0', '1.2.3', 'localhost', '::ffff:1.2.3.4')
-  const attempt = <T>(parse: () => T): T | undefined => {
-    try {
-      return parse()
-    } catch (error) {
-      assert.match(String(error), /^Error: "\w+" is not /)
-      return undefined
-    }
+  /** Each input must be refused, or be safe as it was parsed. Both must occur. */
+  function check<I, T>(
+    inputs: fc.Arbitrary<I>,
+    parse: (input: I) => T,
+    isSafe: (parsed: T) => boolean
+  ): void {
+    const outcomes = new Set<string>()
+    const property = fc.property(inputs, (input) => {
+      let parsed: T
+      try {
+        parsed = parse(input)
+      } catch (error) {
+        outcomes.add('refused')
+        return /^Error: "\w+" is not /.test(String(error))
+      }
+      outcomes.add('passed on')
+      return isSafe(parsed)
+    })
+    fc.assert(property, { seed: 1, numRuns: 1_000 })
+    assert.equal(outcomes.size, 2, `all were ${[...outcomes]}`)
   }
 
   it('passes on only offers that the UDP socket can use', () => {
     const at = fc.array(fc.oneof(fc.record({ host, port: odd(0, 1, 65_536, 1.5) }), fc.jsonValue()))
     const offers = fc.record({ token: odd('0a', 'a b'), id: odd(1, 2 ** 32, -1), at })
-    const isSafe = (fields: Record<string, unknown>): boolean => {
-      const offer = attempt(() => readPunchOffer(fields))
-      return (
-        offer === undefined ||
-        (offer.id >>> 0 === offer.id && offer.at.length <= 4 && offer.at.every(isEndpoint))
-      )
-    }
-    fc.assert(fc.property(offers, isSafe), { seed: 1, numRuns: 1_000 })
+    check(
+      offers,
+      readPunchOffer,
+      (offer) => offer.id >>> 0 === offer.id && offer.at.length <= 4 && offer.at.every(isEndpoint)
+    )
   })
 
   it('passes on only dialled addresses that can be announced', () => {
@@ -156,12 +166,11 @@ describe('a parser', () => {
       host,
       fc.constantFrom('4001', '1', '4001/p2p-circuit')
     )
-    const isSafe = ([family, ip, rest]: [string, unknown, string]): boolean => {
-      const fields = { at: `/${family}/${typeof ip === 'string' ? ip : ''}/tcp/${rest}`, isOpen: true }
-      const answer = attempt(() => readDialBackAnswer(fields, 4001))
-      return answer === undefined || usable([multiaddr(answer.at)]).length === 1
-    }
-    fc.assert(fc.property(at, isSafe), { seed: 1, numRuns: 1_000 })
+    check(
+      at.map(([family, ip, rest]) => `/${family}/${typeof ip === 'string' ? ip : ''}/tcp/${rest}`),
+      (address) => readDialBackAnswer({ at: address, isOpen: true }, 4001),
+      (answer) => answer === undefined || usable([multiaddr(answer.at)]).length === 1
+    )
   })
 })
 

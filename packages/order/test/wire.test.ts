@@ -66,6 +66,7 @@ test('a text that is no UTF-8 is refused if it could not be passed on', () => {
 })
 
 test('damaged and random bytes are refused, or read as messages that can be passed on', () => {
+  let read = 0
   for (let run = 0; run < 20_000; run++) {
     const whole = Uint8Array.from(bytesOf(anyNote()))
     const bytes = prng.chance(0.2) ? whole.subarray(0, prng.below(whole.length)) : whole
@@ -73,6 +74,8 @@ test('damaged and random bytes are refused, or read as messages that can be pass
       bytes[prng.below(bytes.length)] = prng.pick([0, 1, 0x7f, 0x80, 0xff, prng.below(256)])
     const packet = decodePacket(bytes)
     if (packet === undefined || packet.messages.length === 0) continue
+    read++
     assert.deepEqual(decodePacket(encodePackets(packet)[0] as Uint8Array), packet)
   }
+  assert.ok(read > 1_000, `only ${read} were read`)
 })

@@ -233,10 +233,9 @@ export function testConformance(implementation: Implementation): void {
 
     check('may be left early', async ({ storage }) => {
       await storage.write([put('a', '1'), put('b', '2')])
-      for (const { key } of storage.scan('record')) {
-        assert.equal(text(key), 'a')
-        break
-      }
+      // Destructuring ends the iteration, as `break` does.
+      const [first] = storage.scan('record')
+      assert.equal(text(first?.key), 'a')
       await storage.write([put('c', '3')])
     })
   })

@@ -68,7 +68,10 @@ describe('lmdb: the database file', () => {
       const storage = await openLmdbStorage({ folder })
       for (let i = 0; i < 200; i++) {
         await storage.write([{ space: 'record', key: bytes('k'), value: new Uint8Array(100_000).fill(i) }])
-        for (const { key } of storage.scan('record')) assert.equal(text(key), 'k')
+        assert.deepEqual(
+          Array.from(storage.scan('record'), ({ key }) => text(key)),
+          ['k']
+        )
       }
       await storage.close()
       assert.ok(readFileSync(join(folder, 'halley.mdb')).length < 1_500_000)

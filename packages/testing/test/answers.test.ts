@@ -111,14 +111,14 @@ describe('set', () => {
   it('asks the onUpdate of an object, and ends a value that was put beside it', async (t) => {
     const { network, here, there } = await started(t)
     const code = 'export default { n: 0, onUpdate({ add }) { this.n += add; comet.answer(this.n) } }'
-    await here.put('count', { code })
-    await network.advance('1m')
     network.partition([here])
-    await here.put('count', { value: { add: 5 } }).catch(() => {})
+    await there.put('count', { code, r: 1, w: 1 })
+    await here.put('count', { value: { add: 5 }, r: 1, w: 1 })
     network.heal()
     await network.advance('2m')
     const { siblings } = await there.get('count')
-    assert.equal((await there.set('count', { add: 1 })).concurrent, undefined, String(siblings?.length))
+    assert.equal(siblings?.length, 2)
+    assert.equal((await there.set('count', { add: 1 })).concurrent, undefined)
     assert.equal((await here.get('count')).siblings, undefined)
   })
 

@@ -1,7 +1,9 @@
 // No faulty version costs a class a timer, in whole nodes with the real sandbox.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { classCode } from '../../../test/support/class-code.ts'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
 interface Lot {
@@ -90,7 +92,7 @@ for (const ordered of [true, false]) {
     await network.advance('10m')
     assert.equal((await node.classes.status('lot')).timersFailing, 16)
     const failing = await world.timers()
-    for (const { failures = 0, due } of failing)
+    for (const { failures = 0, due } of nonEmpty(failing))
       assert.ok(failures >= 7 && failures <= 10 && due > network.time)
     await world.deploy(WORKS)
     await network.advance('30s')

@@ -1,7 +1,9 @@
 // The test network itself: what an author may rely on.
+
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { HalleyError } from 'halley'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { createTestNetwork, type TestNetwork, type TestNetworkOptions } from '../src/index.ts'
 
 const CLOCK =
@@ -270,12 +272,12 @@ describe('test network: replicas', () => {
       )
       heal()
       await advance('2m')
-      for (const { versions } of replicas('k'))
+      for (const { versions } of nonEmpty(replicas('k')))
         assert.deepEqual(versions.map(({ state }) => state).sort(), ['here', 'there'])
       const { context } = await here!.get('k')
       await here!.delete('k', { context })
       await advance('2m')
-      for (const { versions } of replicas('k')) {
+      for (const { versions } of nonEmpty(replicas('k'))) {
         assert.equal(versions.length, 1)
         assert.equal('state' in versions[0]!, false)
       }

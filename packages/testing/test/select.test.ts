@@ -1,6 +1,8 @@
 // Objects that choose who holds copies of them, with the real sandbox.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { nonEmpty } from '../../../test/support/non-empty.ts'
 import { createTestNetwork, type TestNetwork } from '../src/index.ts'
 
 const settled = { nodes: 12, seed: 'select' } as const
@@ -56,7 +58,7 @@ test('copies are sent again only if the object or its choice has changed', async
   assert.equal(sent(made, 'write', before), 0)
   await made.nodes[1]!.put('letter', { value: { text: 'two' } })
   await made.advance('11m')
-  for (const { node, versions } of made.replicas('letter'))
+  for (const { node, versions } of nonEmpty(made.replicas('letter')))
     assert.deepEqual(versions[0]?.state, { text: 'two' }, node)
 })
 

@@ -26,14 +26,19 @@ test('any text in quotes stays as it is', () => {
 
 test('any other text gives buttons with a label, or an error that says what is wrong', () => {
   const words = ['view,', 'broadcast,', 'a,', 'clear=', 'headers.', '__proto__', '[{', '}]', ...',;="\'\\ ']
+  let buttons = 0
   fc.assert(
     fc.property(textOf(...words), (text) => {
       try {
-        for (const action of actionsOf(text)) assert.ok('label' in action)
+        for (const action of actionsOf(text)) {
+          assert.ok('label' in action)
+          buttons++
+        }
       } catch (error) {
         if (!(error instanceof NtfyError) || /Cannot|not a function/.test(error.message)) throw error
       }
     }),
     RUNS
   )
+  assert.ok(buttons > 0)
 })
