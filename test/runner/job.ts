@@ -19,6 +19,8 @@ export interface Job {
   readonly minutes: number
   /** The test files that the command runs. A step has none, and its exit code is its verdict. */
   readonly files?: readonly string[]
+  /** Whether no other job may run beside it. */
+  readonly needsQuiet?: boolean
   /** Returns why the job cannot run on this machine, if so. */
   readonly skip?: () => string | undefined
 }
@@ -47,14 +49,28 @@ const END_LINES = 25
 
 const TEST_PROCESS = join(import.meta.dirname, 'test-process.ts')
 
-export function jobOfFiles(files: readonly string[]): Job {
+/** Selects tests by their tag (support/release.ts). The tests that test-process.ts adds end with the name of a file. */
+const SELECTIONS = {
+  all: [],
+  untagged: ['--test-skip-pattern=\\[release\\]$'],
+  tagged: ['--test-name-pattern=(\\[release\\]|\\.ts)$']
+}
+
+export function jobOfFiles(files: readonly string[], tests: keyof typeof SELECTIONS = 'all'): Job {
   const reporters = ['spec', pathToFileURL(TEST_PROCESS).href].flatMap((reporter) => [
     `--test-reporter=${reporter}`,
     '--test-reporter-destination=stdout'
   ])
   return {
     name: files.length === 1 ? `${files[0]}` : `${files[0]} and ${files.length - 1} more`,
-    command: ['node', `--test-timeout=${TEST_MS}`, ...reporters, TEST_PROCESS, ...files],
+    command: [
+      'node',
+      `--test-timeout=${TEST_MS}`,
+      ...SELECTIONS[tests],
+      ...reporters,
+      TEST_PROCESS,
+      ...files
+    ],
     minutes: SILENCE_S / 60,
     files
   }

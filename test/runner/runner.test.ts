@@ -5,16 +5,18 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
 import { Program } from '../support/program.ts'
-import { type Job, runJob } from './job.ts'
+import { type Job, jobOfFiles, runJob } from './job.ts'
 import { summarize } from './summary.ts'
 import { jobsOfTier, TIERS } from './tiers.ts'
 
 /** The limit of silence in these tests. It is long enough to start a process on a busy machine. */
 const SECONDS = 20
 
-function runner(samples: readonly string[], env: NodeJS.ProcessEnv = {}) {
-  const words = ['test/run.ts', ...samples.map((name) => `test/runner/samples/${name}.ts`)]
-  return new Program(process.execPath, words, { env: { ...process.env, CI: '', ...env } }).result()
+function runner(t: TestContext, samples: string, env: NodeJS.ProcessEnv = {}) {
+  const words = ['test/run.ts', `test/runner/samples/${samples}.ts`]
+  return new Program(process.execPath, words, {
+    env: { ...process.env, CI: '', TMPDIR: temporaryFolder(t), ...env }
+  }).result()
 }
 
 function step(t: TestContext, script: string, more: Partial<Job> = {}) {
@@ -35,27 +37,40 @@ describe('the runner', { concurrency: true }, () => {
     unloadable: 'cannot be loaded'
   }
   for (const [sample, fault] of Object.entries(FAULTS))
-    it(`fails for the sample ${sample}, and says why`, async () => {
-      const { code, out } = await runner([sample], { TEST_SILENCE_SECONDS: String(SECONDS) })
+    it(`fails for the sample ${sample}, and says why`, async (t) => {
+      const { code, out } = await runner(t, sample, { TEST_SILENCE_SECONDS: String(SECONDS) })
       assert.match(out, new RegExp(`^FAILED .*samples/${sample}\\.ts[^]*${fault}`, 'm'))
       assert.equal(code, 1)
     })
 
   it('gives no test a second try', async (t) => {
     const TRIES = join(temporaryFolder(t), 'tries')
-    const { code, out } = await runner(['passes-later'], { TRIES })
+    const { code, out } = await runner(t, 'passes-later', { TRIES })
     assert.match(out, /^0 passed, 1 failed, 0 skipped$/m)
     assert.deepEqual([code, readFileSync(TRIES, 'utf8')], [1, 'x'])
   })
 
-  it('names every skip, and fails in CI unless the machine is the reason', async () => {
+  it('names every skip, and fails in CI unless the machine is the reason', async (t) => {
     const samples = '{not-installed,beyond-the-machine}'
-    const [own, ci] = await Promise.all([runner([samples]), runner([samples], { CI: 'true' })])
+    const [own, ci] = await Promise.all([runner(t, samples), runner(t, samples, { CI: 'true' })])
     for (const { out } of [own, ci])
       assert.match(out, /^not run, because this machine has no such feature: /m)
     assert.match(own.out, /^not run, because the program is not installed: .* needs a program$/m)
     assert.match(ci.out, /^FAILED .* needs a program\n.*did not run.*the program is not installed$/m)
     assert.deepEqual([own.code, ci.code], [0, 1])
+  })
+
+  it('runs each test either with a change or with a release', async (t) => {
+    const ran = async (tests: 'untagged' | 'tagged') => {
+      const job = jobOfFiles(['test/runner/samples/tagged.ts'], tests)
+      const { output, failures, skips } = await runJob(job, join(temporaryFolder(t), 'log'), t.signal)
+      assert.deepEqual([failures, skips], [[], []])
+      return output().match(/(?<=✔ )(for each|further|its subtest|a small|a large)/g)
+    }
+    assert.deepEqual(await Promise.all([ran('untagged'), ran('tagged')]), [
+      ['for each', 'a small'],
+      ['its subtest', 'further', 'a large']
+    ])
   })
 
   it('ends a step that hangs, with its child processes', async (t) => {
@@ -97,12 +112,12 @@ describe('the runner', { concurrency: true }, () => {
 describe('the tiers', () => {
   const filesOf = (tier: (typeof TIERS)[number]) => jobsOfTier(tier).flatMap(({ files = [] }) => files)
 
-  it('have every test file once', () => {
+  it('have every test file', () => {
     // The tests of the templates belong to the projects that `halley init` makes.
     const all = globSync('**/*.test.{ts,tsx,js,mjs}', {
       exclude: ['**/node_modules', 'packages/cli/template']
     })
-    assert.deepEqual(TIERS.flatMap(filesOf).sort(), all.sort())
+    assert.deepEqual([...new Set(TIERS.flatMap(filesOf))].sort(), all.sort())
   })
 
   it('have a quick test of every package', () => {

@@ -4,6 +4,7 @@
 // number the jobs that compute starve the nodes.
 import { availableParallelism, cpus } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
+import type { Job } from './job.ts'
 
 const CORES = availableParallelism()
 
@@ -14,13 +15,13 @@ const MAX_JOBS = 4 * CORES
 const SAMPLE_MS = 1_000
 
 /** Runs the jobs in their order. After an abort, it starts no more of them. */
-export async function sideBySide<Job>(
+export async function sideBySide(
   jobs: readonly Job[],
   signal: AbortSignal,
   run: (job: Job) => Promise<void>
 ): Promise<void> {
   const running = new Set<Promise<unknown>>()
-  for (const job of jobs) {
+  for (const job of jobs.filter(({ needsQuiet }) => !needsQuiet)) {
     while (running.size >= CORES) {
       const wasIdle = await Promise.race([idleCores().then((cores) => cores >= 0.5), ...running])
       if (wasIdle === true && running.size < MAX_JOBS) break
@@ -30,6 +31,7 @@ export async function sideBySide<Job>(
     running.add(ended)
   }
   await Promise.all(running)
+  for (const job of jobs) if (job.needsQuiet && !signal.aborted) await run(job)
 }
 
 /** How many cores are idle during the next sample. A container sees all cores of its host, so the share is scaled to its own. */

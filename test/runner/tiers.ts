@@ -20,7 +20,6 @@ const SMOKE: readonly string[] = ['packages/cli/test/demo.test.ts']
 
 /** Files that are long although their sources do not show it: they compute for many seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
-  'benchmarks/test/counts.test.ts',
   'examples/{auction/simulated,shopping-cart/cart,tenants/simulated,test/readmes,test/strangers,tracker/simulated,trackerless/trackerless}.test.ts',
   'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
   'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
@@ -46,6 +45,12 @@ const SLOW: readonly string[] = [
 
 /** Files that take so long that only a release waits for them. */
 const SLOWEST: readonly string[] = ['packages/bittorrent/test/swarm/largest-swarm.test.ts']
+
+/** Files of the release tier whose results depend on how much CPU they get. */
+const QUIET: readonly string[] = ['benchmarks/test/counts.test.ts']
+
+/** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */
+const TAGGED = /\[release\]['`]|\bforReleaseIf\(/
 
 /** The files of each pattern share processes, because loading and warming up the common code takes longer than most tests. */
 const TOGETHER: readonly string[] = [
@@ -79,30 +84,40 @@ const ALONE: readonly string[] = [
 ]
 
 /** The most files of a job. Long files take longer, and a job that outlasts the others leaves a core idle. */
-const JOB_FILES: Readonly<Record<Tier, number>> = { quick: 70, long: 10, release: 1 }
+const JOB_FILES: Readonly<Record<Tier, number>> = { quick: 70, long: 15, release: 5 }
 
 export function jobsOfTier(tier: Tier): Job[] {
-  const [smoke, slow, slowest, alone] = [find(SMOKE), find(SLOW), find(SLOWEST), find(ALONE)]
+  const [smoke, slow, slowest, quiet] = [find(SMOKE), find(SLOW), find(SLOWEST), find(QUIET)]
   const tierOf = (file: string): Tier => {
     if (smoke.has(file)) return 'quick'
-    if (slowest.has(file)) return 'release'
+    if (slowest.has(file) || quiet.has(file)) return 'release'
     return slow.has(file) || isReal(file) ? 'long' : 'quick'
   }
-  const files = [...find([ALL])].filter((file) => tierOf(file) === tier).sort()
+  const all = [...find([ALL])].sort()
+  const own = all.filter((file) => tierOf(file) === tier)
+  if (tier !== 'release')
+    return inProcesses(own, JOB_FILES[tier]).map((files) => jobOfFiles(files, 'untagged'))
+  const tagged = all.filter((file) => !own.includes(file) && TAGGED.test(readFileSync(file, 'utf8')))
+  return [
+    ...own.map((file) => ({ ...jobOfFiles([file]), needsQuiet: quiet.has(file) })),
+    ...inProcesses(tagged, JOB_FILES[tier]).map((files) => jobOfFiles(files, 'tagged'))
+  ]
+}
+
+/** Sorts the files into processes. Those with real nodes come first, because they wait; the others then fill the cores until the end. */
+function inProcesses(files: readonly string[], most: number): string[][] {
+  const alone = find(ALONE)
   const together = TOGETHER.map((pattern) => find([pattern]))
   const groups = Map.groupBy(
     files,
     (file) => (!alone.has(file) && together.find((set) => set.has(file))) || file
   )
   const parts = [...groups.values()].flatMap((group) => {
-    const length = Math.ceil(group.length / JOB_FILES[tier])
+    const length = Math.ceil(group.length / most)
     return Array.from({ length }, (_, part) => group.filter((_, at) => at % length === part))
   })
-  // Jobs with real nodes come first, because they wait. Those that only compute then fill the cores until the end.
-  const { real = [], computing = [] } = Object.groupBy(parts, (part) =>
-    part.some((file) => isReal(file)) ? 'real' : 'computing'
-  )
-  return [...real, ...computing].map(jobOfFiles)
+  const real = parts.filter((part) => part.some((file) => isReal(file)))
+  return [...real, ...parts.filter((part) => !real.includes(part))]
 }
 
 /** @throws Error if a pattern matches nothing, as after a file was renamed */
