@@ -1,85 +1,222 @@
-// `npm run package`: installs Halley in each way that users do, makes an application with it, and uses it there. The other tests run the
-// sources, so they cannot notice a module or a page that the package lacks. It rebuilds `dist`, so nothing else may use this checkout
-// meanwhile. The git URL gives the last commit.
+// `npm run package`: installs Halley in each way that users do, makes projects with it, and uses it there. The other tests run the sources
+// on a recent Node.js, so they notice neither a file that the package lacks nor code that the oldest supported Node.js cannot run.
+//
+// HALLEY_OLDEST_NODE is the path of that Node.js. The npm beside it is used too. All work is done in a temporary copy of the checkout, which
+// includes uncommitted changes.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { type SpawnSyncReturns, spawnSync } from 'node:child_process'
 import {
+  cpSync,
   existsSync,
   globSync,
   mkdirSync,
-  mkdtempDisposableSync,
-  readdirSync,
+  mkdtempSync,
   readFileSync,
-  renameSync,
   rmSync,
   writeFileSync
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { delimiter, dirname, join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import examples from '../examples/package.json' with { type: 'json' }
 import manifest from '../package.json' with { type: 'json' }
+import template from '../packages/cli/template/app/package.json' with { type: 'json' }
 import { checkLinks } from './architecture/documents.ts'
 import { assertNone } from './architecture/packages.ts'
+import { pageOf, ROOT } from './pages/blocks.ts'
 
-const CHECKOUT = join(import.meta.dirname, '..')
+/** The major version in `engines`. */
+const OLDEST = /\d+/.exec(manifest.engines.node)![0]
+const INSTALL = ['install', '--no-audit', '--no-fund', '--prefer-offline']
+const INSTALLED = join('node_modules', manifest.name)
+/** Only ends a command that hangs. Other tests may keep all cores busy. */
+const LIMIT_MS = 20 * 60_000
 
-function run(cwd: string, command: string, ...words: string[]): void {
-  console.log(`── ${command} ${words.join(' ')}`)
-  execFileSync(command, words, { cwd, stdio: 'inherit', timeout: 180_000 })
+/** Runs commands as a user who has only this Node.js, and none of the checkout's programs. */
+class Terminal {
+  readonly node: string
+  readonly #env: NodeJS.ProcessEnv
+
+  constructor(node: string) {
+    const others = (process.env.PATH ?? '').split(delimiter).filter((path) => !path.startsWith(ROOT))
+    this.node = node
+    this.#env = { ...process.env, PATH: [dirname(node), ...others].join(delimiter) }
+  }
+
+  /** Returns the output. @throws AssertionError if the command fails */
+  run(cwd: string, command: string, ...words: string[]): string {
+    console.log(`── ${relative(folder, cwd) || '.'}: ${command} ${words.join(' ')}`)
+    const options = { cwd, env: this.#env, encoding: 'utf8', timeout: LIMIT_MS, maxBuffer: 2 ** 26 } as const
+    const { status, error, stdout, stderr } = spawnSync(command, words, options)
+    assert.equal(status, 0, `${command} failed: ${error?.message ?? ''}\n${stdout}${stderr}`)
+    return stdout
+  }
+
+  /** Runs tests, of which at least one has to pass. */
+  test(cwd: string, command: string, ...words: string[]): void {
+    assert.match(this.run(cwd, command, ...words), /\bpass [1-9]/)
+  }
+
+  /** Makes a project with the package in `installed`. Returns the project's folder, and where its own Halley comes from. */
+  init(installed: string, parent: string, name: string, ...kind: string[]) {
+    const files = () => globSync('dist/**', { cwd: installed }).sort()
+    const before = files()
+    this.run(parent, 'node', join(installed, 'dist/halley.js'), 'init', name, ...kind)
+    assert.deepEqual(files(), before, 'the installed package has changed')
+    const project = join(parent, name)
+    const { dependencies } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'))
+    return { project, origin: dependencies[manifest.name] as string }
+  }
 }
 
-function checkManual(installed: string): void {
+const folder = mkdtempSync(join(tmpdir(), 'halley-package-'))
+try {
+  const recent = new Terminal(process.execPath)
+  const oldest = findOldest()
+  const checkout = copyCheckout(recent)
+  checkWithoutInstaller(oldest, checkout)
+
+  // The projects below this folder use its packages. Installing them again for each project would also build Halley again from git.
+  const home = join(folder, 'home')
+  mkdirSync(home)
+  writeFileSync(
+    join(home, 'package.json'),
+    JSON.stringify({ type: 'module', devDependencies: template.devDependencies })
+  )
+  checkFromGit(oldest, home, checkout)
+  const tarball = pack(recent, checkout)
+  checkFromTarball(oldest, home, tarball)
+  checkManual(oldest, home)
+  // The optional peers come last, to show that everything above works without them.
+  checkEntries(oldest, home)
+  checkExamples(oldest, home)
+
+  checkGlobal(recent, tarball)
+} finally {
+  rmSync(folder, { recursive: true, force: true })
+}
+
+function findOldest(): Terminal {
+  const terminal = new Terminal(resolve(process.env.HALLEY_OLDEST_NODE || process.execPath))
+  const version = terminal.run(folder, 'node', '--version').trim()
+  if (existsSync(terminal.node) && version.startsWith(`v${OLDEST}.`)) {
+    console.log(
+      `The oldest Node.js is ${version}, with npm ${terminal.run(folder, 'npm', '--version').trim()}.`
+    )
+    return terminal
+  }
+  throw new Error(`${terminal.node} is not Node.js ${OLDEST}, on which the package has to be tried. Set HALLEY_OLDEST_NODE to the path of one:
+  micromamba create --yes --prefix /tmp/node${OLDEST} --channel conda-forge 'nodejs${manifest.engines.node},<${Number(OLDEST) + 1}'
+  HALLEY_OLDEST_NODE=/tmp/node${OLDEST}/bin/node npm run package
+https://nodejs.org/dist has every version, too.`)
+}
+
+/** Returns the folder of a new repository with the files of the checkout, and with its packages but not its Node.js. */
+function copyCheckout(terminal: Terminal): string {
+  const copy = join(folder, 'checkout')
+  const files = terminal.run(ROOT, 'git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard')
+  for (const file of files.split('\0'))
+    if (file !== '' && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(copy, file))
+  const author = ['-c', 'user.name=test', '-c', 'user.email=', '-c', 'commit.gpgsign=false']
+  terminal.run(copy, 'git', 'init', '--quiet')
+  terminal.run(copy, 'git', 'add', '--all')
+  terminal.run(copy, 'git', ...author, 'commit', '--quiet', '--no-verify', '--message', 'copy')
+  cpSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'), {
+    recursive: true,
+    verbatimSymlinks: true,
+    filter: (path) => !/^node_modules.(?:\.node|\.cache|\.bin.node$)/.test(relative(ROOT, path))
+  })
+  return copy
+}
+
+/** A checkout that cannot get a newer Node.js is installed all the same. Only `npm test` refuses, and says why. */
+function checkWithoutInstaller({ node }: Terminal, checkout: string): void {
+  const script = (name: 'prepare' | 'pretest'): SpawnSyncReturns<string> => {
+    const env = { PATH: '', npm_lifecycle_event: name }
+    return spawnSync(node, manifest.scripts[name].split(' ').slice(1), {
+      cwd: checkout,
+      env,
+      encoding: 'utf8'
+    })
+  }
+  const [installing, testing] = [script('prepare'), script('pretest')]
+  assert.equal(installing.status, 0, installing.stderr)
+  assert.equal(testing.status, 1, testing.stderr)
+  assert.match(testing.stderr, /tests and benchmarks need Node 24.*no micromamba, mamba or conda/s)
+}
+
+/** Returns the path of the tarball. */
+function pack(terminal: Terminal, checkout: string): string {
+  terminal.run(checkout, 'npm', 'pack', '--pack-destination', folder)
+  assert.ok(!existsSync(join(checkout, 'dist/program')), 'the checkout no longer runs its sources')
+  return join(folder, `${manifest.name}-${manifest.version}.tgz`)
+}
+
+function checkFromGit(terminal: Terminal, home: string, checkout: string): void {
+  const url = `git+${pathToFileURL(checkout)}#${terminal.run(checkout, 'git', 'rev-parse', 'HEAD').trim()}`
+  terminal.run(home, 'npm', ...INSTALL, url)
+  const { project, origin } = terminal.init(join(home, INSTALLED), home, 'notes', '--app')
+  assert.equal(origin, url)
+  terminal.test(project, 'npm', 'test')
+  for (const script of ['types', 'build']) terminal.run(project, 'npm', 'run', script)
+}
+
+function checkFromTarball(terminal: Terminal, home: string, tarball: string): void {
+  terminal.run(home, 'npm', ...INSTALL, tarball)
+  const { project, origin } = terminal.init(join(home, INSTALLED), home, 'counter')
+  assert.match(origin, /^file:vendor\//)
+  assert.ok(existsSync(join(project, origin.slice('file:'.length))))
+  terminal.test(project, 'npm', 'test')
+  terminal.run(project, 'node', join(home, INSTALLED, 'dist/halley.js'), 'demo', '--once')
+}
+
+/** The links of the installed manual lead somewhere, and the tests that it tells readers to save pass. */
+function checkManual(terminal: Terminal, home: string): void {
+  const installed = join(home, INSTALLED)
   const read = (path: string): string | undefined => {
     if (!existsSync(join(installed, path))) return undefined
     return path.endsWith('.md') ? readFileSync(join(installed, path), 'utf8') : ''
   }
-  const pages = globSync('{README.md,{docs,examples,sandbox}/**/*.md}', { cwd: installed })
+  const pages = globSync('{*.md,{docs,examples,sandbox}/**/*.md}', { cwd: installed })
   assertNone(pages.flatMap((page) => checkLinks(page, read(page)!, read)))
+
+  writeFileSync(join(home, 'seats.ts'), pageOf('docs/build/classes.md').blocks[0]!.text)
+  const tests = pageOf('docs/build/testing.md').blocks
+  for (const [at, { text }] of tests.entries()) writeFileSync(join(home, `manual-${at}.test.mjs`), text)
+  terminal.test(home, 'node', '--test', '--test-concurrency=1', 'manual-*.test.mjs')
 }
 
-const install = (cwd: string, ...words: string[]) =>
-  run(cwd, 'npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...words)
-
-/** Returns the folder of the installed package. */
-function installLocally(name: string, source: string): string {
-  const home = join(folder.path, name)
-  mkdirSync(home)
-  writeFileSync(join(home, 'package.json'), '{}')
-  install(home, source)
-  return join(home, 'node_modules', manifest.name)
+function checkEntries(terminal: Terminal, home: string): void {
+  terminal.run(home, 'npm', ...INSTALL, ...specsOf(manifest.peerDependencies))
+  for (const entry of Object.keys(manifest.exports).filter((name) => !name.endsWith('.json')))
+    terminal.run(home, 'node', '--input-type=module', '--eval', `import '${manifest.name}${entry.slice(1)}'`)
 }
 
-/** Makes a project, which must work without the Halley that made it. Returns its folder. */
-function init(installed: string, name: string, kind: string): string {
-  const files = () => globSync('dist/**', { cwd: installed }).sort()
-  const before = files()
-  run(folder.path, process.execPath, join(installed, 'dist/halley.js'), 'init', name, kind)
-  assert.deepEqual(files(), before, 'the installed package has changed')
-  rmSync(installed, { recursive: true })
-  const project = join(folder.path, name)
-  run(project, 'npm', 'test')
-  return project
+/**
+ * Loads the scripts of the installed examples, and compares a few cheap ones with their READMEs. They are copied, because Node.js runs no
+ * TypeScript in node_modules.
+ */
+function checkExamples(terminal: Terminal, home: string): void {
+  const test = 'examples/test/readmes.test.ts'
+  terminal.run(home, 'npm', ...INSTALL, ...specsOf(examples.devDependencies))
+  cpSync(join(home, INSTALLED, 'examples'), join(home, 'examples'), { recursive: true })
+  cpSync(join(ROOT, test), join(home, test))
+  terminal.test(home, 'node', '--test-name-pattern=^(agent|orders|tenants):', test)
+  // That test imports the scripts. Started as a command, a script also needs `import.meta.main`.
+  assert.match(terminal.run(home, 'node', 'examples/seats/run.ts'), /SEAT_TAKEN/)
 }
 
-using folder = mkdtempDisposableSync(join(tmpdir(), 'halley-package-'))
-run(CHECKOUT, 'npm', 'pack', '--silent', '--pack-destination', folder.path)
-const tarball = join(folder.path, readdirSync(folder.path)[0] as string)
+/** A project installs its own packages, and then needs neither the Halley that made it nor the tarball. */
+function checkGlobal(terminal: Terminal, tarball: string): void {
+  const prefix = join(folder, 'global')
+  terminal.run(folder, 'npm', ...INSTALL, '--global', '--prefix', prefix, tarball)
+  rmSync(tarball)
+  const { project } = terminal.init(join(prefix, 'lib', INSTALLED), folder, 'shop', '--react')
+  rmSync(prefix, { recursive: true })
+  terminal.test(project, 'npm', 'test')
+  terminal.run(project, 'npm', 'run', 'types')
+}
 
-const prefix = join(folder.path, 'global')
-install(folder.path, '--global', '--prefix', prefix, tarball)
-const shop = init(join(prefix, 'lib/node_modules', manifest.name), 'shop', '--react')
-run(shop, 'npm', 'run', 'types')
-
-const fromTarball = installLocally('tarball', tarball)
-renameSync(tarball, `${tarball}.moved`)
-const app = init(fromTarball, 'app', '--app')
-checkManual(join(app, 'node_modules', manifest.name))
-for (const script of ['types', 'build']) run(app, 'npm', 'run', script)
-run(app, process.execPath, 'node_modules/halley-dht/dist/halley.js', 'demo', '--once')
-
-// The optional peers come last, to show that everything above works without them.
-install(app, ...Object.entries(manifest.peerDependencies).map(([name, range]) => `${name}@${range}`))
-for (const entry of Object.keys(manifest.exports).filter((name) => !name.endsWith('.json')))
-  run(app, process.execPath, '--input-type=module', '--eval', `import '${manifest.name}${entry.slice(1)}'`)
-
-init(installLocally('git', `git+${pathToFileURL(CHECKOUT)}`), 'notes', '--app')
+function specsOf(ranges: Readonly<Record<string, string>>): string[] {
+  return Object.entries(ranges).map(([name, range]) => `${name}@${range}`)
+}
