@@ -1,5 +1,5 @@
 // A run keeps the rules under which it has begun, and so its streams. Release 0.3.0 has recorded runs of streams.ts, whose races have other
-// winners under today's rules.
+// winners under today's rules. Release 0.4.0 has recorded them under today's.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,8 +15,11 @@ import { NETWORK } from './plays.ts'
 import type { StreamsRecording } from './record-streams.ts'
 
 const read = (name: string) => readFileSync(join(import.meta.dirname, name))
-const saved = JSON.parse(gunzipSync(read('be430ab1-streams.json.gz')).toString())
-const released = fromJson(saved) as unknown as StreamsRecording
+const recordingOf = (commit: string) =>
+  fromJson(
+    JSON.parse(gunzipSync(read(`${commit}-streams.json.gz`)).toString())
+  ) as unknown as StreamsRecording
+const released = recordingOf('be430ab1')
 const SOURCE = read('streams.ts').toString()
 const TODAY = await classCode(SOURCE)
 const FIXED = await classCode(SOURCE.replace('boolean = false', 'boolean = true'))
@@ -24,13 +27,13 @@ const FIXED = await classCode(SOURCE.replace('boolean = false', 'boolean = true'
 const STANDARD_ORDER = 'read written doubled aborted piped, code 20'
 const STANDARD = [STANDARD_ORDER, STANDARD_ORDER]
 
-/** The cluster that the release has left. */
-async function restored(t: TestContext) {
-  const network = await createTestNetwork({ ...NETWORK, nodes: 1, n: 1, r: 1, w: 1, time: released.time })
+/** The cluster that a release has left. */
+async function restored(t: TestContext, { time, objects } = released) {
+  const network = await createTestNetwork({ ...NETWORK, nodes: 1, n: 1, r: 1, w: 1, time })
   t.after(network.close)
   const { ordered, classes, workflow } = network.nodes[0] as TestNode
   const { id } = await ordered.cut({ isImport: true, leaseMs: 60_000 })
-  for (const entry of released.objects) await ordered.import(entry.key, entry.versions, entry)
+  for (const entry of objects) await ordered.import(entry.key, entry.versions, entry)
   await ordered.cut({ id, isImport: true, leaseMs: 0 })
   const send = async (run: string, command: string) => {
     await network.advance(2_000)
@@ -72,6 +75,17 @@ test('runs of 0.3.0 keep their streams after a deploy and a resume, and a new ru
   assert.deepEqual(await finish('new'), STANDARD)
   for (const code of [TODAY, released.code])
     assert.deepEqual(await replayed(code, await run('new').journal()), STANDARD)
+})
+
+test('runs of 0.4.0 replay, continue and resume with the standard streams', async (t) => {
+  const recording = recordingOf('f6bb5149')
+  for (const code of [recording.code, TODAY])
+    assert.deepEqual(await replayed(code, recording.entries), STANDARD)
+  const { deploy, run, finish } = await restored(t, recording)
+  await deploy(FIXED)
+  assert.deepEqual(await finish('waiting'), STANDARD)
+  await run('failed').resume()
+  assert.deepEqual(await run('failed').result(), STANDARD)
 })
 
 test('each round of a run has the rules of the code that it restarts with', async (t) => {

@@ -8,20 +8,30 @@ import { createTestNetwork } from '../../src/index.ts'
 import { PROGRAMS } from './programs.ts'
 import { compile, type Recording, start } from './run.ts'
 
-const recording: Recording = JSON.parse(
-  gunzipSync(readFileSync(new URL('687cd01b.json.gz', import.meta.url))).toString()
-)
-const [then, now] = [await start(createTestNetwork), await start(createTestNetwork)]
-after(() => Promise.all([then.network.close(), now.network.close()]))
+const recordingOf = (commit: string): Recording =>
+  JSON.parse(gunzipSync(readFileSync(new URL(`${commit}.json.gz`, import.meta.url))).toString())
+
+const recording = recordingOf('687cd01b')
+const latestRecording = recordingOf('f6bb5149')
+const [then, latest, now] = [
+  await start(createTestNetwork),
+  await start(createTestNetwork),
+  await start(createTestNetwork)
+]
+after(() => Promise.all([then, latest, now].map(({ network }) => network.close())))
 
 for (const [name, program] of Object.entries(PROGRAMS)) {
-  const { bundles, results } = recording[name]!
+  const [old, recent] = [recording[name]!, latestRecording[name]!]
   test(`${name}, as 0.2.0 has compiled it`, async () => {
-    assert.deepEqual(await then.run(name, bundles), results)
+    assert.deepEqual(await then.run(name, old.bundles), old.results)
   })
-  if (program.isOnlyBundle) continue
+  test(`${name}, as 0.4.0 has compiled it`, async () => {
+    assert.deepEqual(await latest.run(name, recent.bundles), recent.results)
+  })
   test(`${name}, compiled again`, async () => {
-    assert.deepEqual(await now.run(name, await compile(readObject, program)), results)
+    const results = await now.run(name, await compile(readObject, program))
+    assert.deepEqual(results, recent.results)
+    if (!program.isOnlyBundle) assert.deepEqual(results, old.results)
   })
 }
 

@@ -6,7 +6,7 @@ export interface Program {
   /** Made after each deploy: a method and its arguments, or the payload of a get for an object without a class. */
   readonly calls: readonly (readonly [string, ...unknown[]])[]
   readonly files?: Readonly<Record<string, string>>
-  /** Today's compiler gives the source another meaning, and warns of that when it replaces the earlier bundle. */
+  /** Today's compiler gives the source another meaning than that of 0.2.0, and warns of that when it replaces the earlier bundle. */
   readonly isOnlyBundle?: true
 }
 
