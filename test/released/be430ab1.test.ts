@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
-import { pathToFileURL } from 'node:url'
 import type { Client } from '@halley/client'
 import { classCode } from '../support/class-code.ts'
 import { LAUNCHER, Program } from '../support/program.ts'
 import { eventually, until } from '../support/wait.ts'
 import { PENDING_MS, PLACEMENTS, unpack } from './archive.ts'
 import { type Cluster, openCluster } from './be430ab1-nodes.ts'
+import { releasedClient } from './nodes.ts'
 
 /** The methods of the archive's classes that the tests call. */
 interface Instance<Shown> {
@@ -42,12 +42,7 @@ describe('the clusters of be430ab1', { concurrency: true }, () => {
     test(placement, { concurrency: 1 }, async (t) => {
       const cluster = await openCluster(t, placement, 'stored')
       const { folder, expected, client, ask, halley } = cluster
-      const groups = await eventually(async () => {
-        const { groups } = await ask<{ groups: { state: string }[] }>('/v1/groups')
-        assert.deepEqual([...new Set(groups.map(({ state }) => state))], ['serving'])
-        return groups
-      }, PENDING_MS)
-      assert.equal(groups.length, expected.groups)
+      assert.equal(await cluster.servingGroups(), expected.groups)
 
       await t.test('answers repeated calls from its receipts and sessions', async () => {
         for (const { path, args, key, elapsed, ...answered } of expected.receipts) {
@@ -69,12 +64,7 @@ describe('the clusters of be430ab1', { concurrency: true }, () => {
       await checkData(t, cluster)
 
       await t.test('serves the client of that release', async (t) => {
-        const bundle = pathToFileURL(join(folder, 'compiled/client.mjs')).href
-        const released = ((await import(bundle)) as typeof import('@halley/client')).createClient(
-          cluster.options
-        )
-        t.after(() => released.close())
-        await checkLots(released, cluster)
+        await checkLots(await releasedClient(t, folder, cluster.options), cluster)
       })
 
       await t.test('finishes its migration, and meets each row once', async () => {
