@@ -19,6 +19,8 @@ const ROUTERS: readonly (readonly [Router, number])[] = [
 /** The failures allowed per thousand requests. The goal is one, but here ten nodes share one machine. */
 const FAILURES_OF_1000 = 20
 const ROUNDS = 4
+/** Ten nodes that start at once on busy cores miss their first dials, and repeat them with a backoff. */
+const SETTLE_MS = 180_000
 /** Puts in flight when the network changes. */
 const PUTS = 20
 /**
@@ -178,7 +180,11 @@ async function settle(nodes: readonly TestNode[]): Promise<void> {
     peers = await Promise.all(nodes.map(async (node) => (await node.ask<Status>('status')).peers))
     return peers.every((count) => count === nodes.length - 1)
   }
-  await until(areConnected, () => `all nodes to be connected, and not to ${peers.join(', ')} peers`)
+  await until(
+    areConnected,
+    () => `all nodes to be connected, and not to ${peers.join(', ')} peers`,
+    SETTLE_MS
+  )
 }
 
 async function busiestRelay(servers: readonly TestNode[]): Promise<TestNode> {
