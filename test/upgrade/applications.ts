@@ -5,10 +5,15 @@ import { createHash, randomBytes } from 'node:crypto'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePort, Programs } from '../support/program.ts'
+import type { Started } from '../force/processes.ts'
+import { freePorts, LAUNCHER, Programs } from '../support/program.ts'
 import { startServed } from '../support/served.ts'
+import { checkoutOf, launcherIn } from './released.ts'
 
 type Ask = (machine: number, method: string, path: string, body?: string, headers?: object) => Promise<string>
+
+/** The first start of a version also bundles it. */
+const START_MS = 300_000
 
 const hashOf = (content: string) => createHash('sha256').update(content).digest('hex')
 const PACKS = [10, 2_500_000, 70_000].map((bytes) => randomBytes(bytes / 2).toString('hex'))
@@ -52,11 +57,12 @@ export async function upgradeApplications(checkout: string): Promise<string[]> {
   const present = Object.entries(APPLICATIONS).filter(([name]) =>
     existsSync(join(checkout, 'examples', name))
   )
+  const hasCommand = existsSync(join(checkout, 'packages/cli/src/commands/serve.ts'))
   for (const [name, { store, check }] of present) {
     const folder = mkdtempSync(join(tmpdir(), 'halley-applications-'))
     try {
-      await withMachines(join(checkout, 'examples', name, 'serve.ts'), folder, store)
-      await withMachines(name, folder, check)
+      await withMachines(checkout, name, hasCommand, folder, store)
+      await withMachines(checkoutOf(LAUNCHER), name, hasCommand, folder, check)
     } finally {
       rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
     }
@@ -64,27 +70,33 @@ export async function upgradeApplications(checkout: string): Promise<string[]> {
   return present.map(([name]) => name)
 }
 
+/** @param hasCommand whether they run `halley serve`, which is bundled, and so starts at a fraction of the cost of the example's script */
 async function withMachines(
+  checkout: string,
   application: string,
+  hasCommand: boolean,
   folder: string,
   act: (ask: Ask) => Promise<void>
 ): Promise<void> {
   const programs = new Programs()
-  const hosts: string[] = []
+  const port = await freePorts(3)
+  const hosts = [0, 1, 2].map((at) => `127.0.0.1:${port + at}`)
+  /** Returns the flags with which other machines join this one. */
+  const start = async (at: number, joining: readonly string[] = []): Promise<readonly string[]> => {
+    const flags = ['--data', join(folder, String(at)), ...joining]
+    const script = join(checkout, 'examples', application, 'serve.ts')
+    if (!hasCommand) return (await startServed(programs, script, hosts[at]!, ...flags)).bootstrap
+    const serve = ['serve', application, '--address', hosts[at]!, ...flags]
+    const node = ['--http', '127.0.0.1:0', '--workers', '1', '--json']
+    const program = programs.start(process.execPath, [launcherIn(checkout), ...serve, ...node], {
+      limitMs: START_MS
+    })
+    const { addresses } = JSON.parse(await program.says('"started"')) as Pick<Started, 'addresses'>
+    return addresses.flatMap((address) => ['--bootstrap', address])
+  }
   try {
-    let joining: readonly string[] = []
-    for (const name of 'abc') {
-      const host = `127.0.0.1:${await freePort()}`
-      const { bootstrap } = await startServed(
-        programs,
-        application,
-        host,
-        '--data',
-        join(folder, name),
-        ...joining
-      )
-      if (hosts.push(host) === 1) joining = bootstrap
-    }
+    const joining = await start(0)
+    for (const at of [1, 2]) await start(at, joining)
     await act(async (machine, method, path, body, more) => {
       const headers = { authorization: `Basic ${btoa('ann:secret')}`, ...more }
       const answer = await fetch(`http://${hosts[machine]}${path}`, { method, headers, body: body ?? null })

@@ -1,6 +1,5 @@
 // Classes in a cluster that has nodes of two versions. Their instances work, and are upgraded.
 import { counterCode, MERGING } from '../support/class-code.ts'
-import { until } from '../support/wait.ts'
 import type { Network } from './network.ts'
 
 const IDS = Array.from({ length: 24 }, (_, at) => `i${at}`)
@@ -38,11 +37,11 @@ export class Classes {
   }
 
   async #checkSwept(name: string): Promise<void> {
-    const isSwept = async (): Promise<boolean> => {
-      const { instances, outdated } = await this.#network.ask(0, 'GET', `classes/${name}`)
-      return instances === IDS.length && outdated === 0
-    }
-    await until(isSwept, `all instances of ${name} to be upgraded`)
+    await this.#network.poll(
+      0,
+      `classes/${name}`,
+      ({ instances, outdated }) => instances === IDS.length && outdated === 0
+    )
     const { value } = await this.#network.succeed(1, 'POST', `classes/${name}/i0/edition`, [])
     this.#network.expect(`the edition of ${name}`, value, this.#edition)
   }

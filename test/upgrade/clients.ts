@@ -98,6 +98,11 @@ export class Clients {
     if (last !== undefined) last.endedAt = steadyMs()
   }
 
+  /** How many writes were acknowledged in all steps. */
+  get acknowledged(): number {
+    return this.#promised.length
+  }
+
   get #tally(): Tally {
     return this.tallies.at(-1) as Tally
   }

@@ -1,5 +1,5 @@
-// Three current nodes store tagged fields, and go back to the last release. One of them misses writes while it is down, so it gets a part
-// of its data from `halley downgrade`, and the rest from its peers. That release itself then has to read the same from its folder.
+// Three current nodes store tagged fields, and go back to 0.3.0, which has none. One of them misses writes while it is down, so it gets a
+// part of its data from `halley downgrade`, and the rest from its peers. That release itself then has to read the same from its folder.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
@@ -23,7 +23,7 @@ const shop = (fields: string) => `export default class Shop {
   onAnswer() {}
 }`
 
-/** @param released the launcher of 0.3.0 or later */
+/** @param released the launcher of 0.3.0 */
 export async function downgradeFields(
   processes: Processes,
   placement: string,

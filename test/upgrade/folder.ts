@@ -4,6 +4,9 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../force/processes.ts'
 import { padded, prepareFolder } from './released.ts'
 
+/** What another test does with the node in the first three rounds. The node is killed between them. */
+export type Turns = readonly ((node: Started) => Promise<void>)[]
+
 /** An object with state, local state and pending timers. */
 const ACTIVE = `export default {
   sum: 0,
@@ -39,7 +42,8 @@ const WRITES: readonly (readonly [method: string, path: string, body?: object])[
 export async function exchangeFolder(
   processes: Processes,
   placement: string,
-  versions: readonly (readonly [name: string, launcher: string])[]
+  versions: readonly (readonly [name: string, launcher: string])[],
+  further: readonly Turns[]
 ): Promise<string[]> {
   const flags = ['--placement', placement, '--n', '1', '--r', '1', '--w', '1']
   const written = new Map<string, unknown>()
@@ -58,6 +62,7 @@ export async function exchangeFolder(
       const key = `${round}-${path.replace(/\?.*/, '')}`
       written.set(key, await read(node, key))
     }
+    for (const turns of further) await turns[round]?.(node)
     if (round < versions.length) await processes.kill(node)
     else await processes.stop(node)
   }

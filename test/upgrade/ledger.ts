@@ -1,10 +1,10 @@
 // A workload for versions that both have classes: one client keeps calling an ordered instance while the nodes are replaced. Each call
 // writes a row and sends a message, and must take effect exactly once.
-import { setTimeout } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { classCode } from '../support/class-code.ts'
 import { until } from '../support/wait.ts'
 import type { Network } from './network.ts'
+import type { Pace } from './pace.ts'
 
 const LEDGER = `import { comet } from 'halley-dht/object'
 export default class Ledger {
@@ -29,14 +29,14 @@ export class Ledger {
     this.#network = network
   }
 
-  /** Makes calls until `isOver` returns true, and then checks both instances. */
-  async work(isOver: () => boolean): Promise<void> {
+  /** Makes calls until `pace` ends, and then checks both instances. */
+  async work(pace: Pace): Promise<void> {
     const network = this.#network
     if (this.#count === 0) await network.succeed('any', 'PUT', 'classes/ledger', await classCode(LEDGER))
-    while (!isOver()) {
+    while (!pace.isOver) {
       const { value } = await network.succeed('any', 'POST', 'classes/ledger/main/add', [])
       network.expect('the next entry of the ledger', value, ++this.#count)
-      await setTimeout(100)
+      await pace.pause(100)
     }
     for (const id of ['main', 'copy']) {
       let found: unknown

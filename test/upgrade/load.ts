@@ -1,13 +1,13 @@
 // The workload of the rolling upgrade test: every kind of data that a user could lose.
-import { setTimeout } from 'node:timers/promises'
 import type { Clients } from './clients.ts'
+import type { Pace } from './pace.ts'
 import { padded } from './released.ts'
 
-type Worker = (clients: Clients, name: string, until: () => boolean) => Promise<void>
+type Worker = (clients: Clients, name: string, pace: Pace) => Promise<void>
 
 /** Each put supersedes the value that was read before it. */
-const values: Worker = async (clients, name, until) => {
-  for (let count = 1; !until(); count++) {
+const values: Worker = async (clients, name, pace) => {
+  for (let count = 1; !pace.isOver; count++) {
     const key = `value-${name}-${count % 10}`
     const read = await clients.ask({ method: 'GET', path: key, fine: [404] })
     if (read === undefined) continue
@@ -15,7 +15,7 @@ const values: Worker = async (clients, name, until) => {
     // An unacknowledged attempt to put a later value may have succeeded too.
     if (put !== undefined)
       clients.promise(key, `value ${count}`, (seen) => seen.some((value) => Number(value) >= count))
-    await setTimeout(20)
+    await pace.pause(20)
   }
 }
 
@@ -34,11 +34,11 @@ const COUNTER = `export default {
 }`
 
 /** Counters, which merge concurrent increments. */
-const counters: Worker = async (clients, name, until) => {
+const counters: Worker = async (clients, name, pace) => {
   const keys = ['counter-1', 'counter-2', 'counter-3']
   for (const key of keys)
     await clients.ask({ method: 'PUT', path: `${key}-${name}`, body: { code: padded(COUNTER) } })
-  for (let count = 1; !until(); count++) {
+  for (let count = 1; !pace.isOver; count++) {
     const key = `${keys[count % keys.length]}-${name}`
     const payload = encodeURIComponent(JSON.stringify({ name, count }))
     const counted = await clients.ask({ method: 'GET', path: `${key}?payload=${payload}` })
@@ -46,7 +46,7 @@ const counters: Worker = async (clients, name, until) => {
       clients.promise(key, `count ${count}`, (seen) =>
         seen.some((counts) => ((counts as Record<string, number>)[name] ?? 0) >= count)
       )
-    await setTimeout(50)
+    await pace.pause(50)
   }
 }
 
@@ -57,18 +57,18 @@ const ALARM = `export default {
 }`
 
 /** Timers that run once, some while their nodes are replaced. */
-const alarms: Worker = async (clients, name, until) => {
-  for (let count = 1; !until(); count++) {
+const alarms: Worker = async (clients, name, pace) => {
+  for (let count = 1; !pace.isOver; count++) {
     const key = `alarm-${name}-${count}`
     if ((await clients.ask({ method: 'PUT', path: key, body: { code: ALARM } })) !== undefined)
       clients.promise(key, 'the timer', (seen) => seen.some((value) => (value as { rang: boolean }).rang))
-    await setTimeout(500)
+    await pace.pause(500)
   }
 }
 
 /** Objects with lifetimes: some expire at once, and others outlive the test. */
-const lifetimes: Worker = async (clients, name, until) => {
-  for (let count = 1; !until(); count++) {
+const lifetimes: Worker = async (clients, name, pace) => {
+  for (let count = 1; !pace.isOver; count++) {
     const [brief, lasting] = [`brief-${name}-${count}`, `lasting-${name}-${count}`]
     if ((await clients.ask({ method: 'PUT', path: brief, body: { value: count, ttl: '2s' } })) !== undefined)
       clients.promise(brief, 'its end', (seen) => seen.length === 0)
@@ -76,7 +76,7 @@ const lifetimes: Worker = async (clients, name, until) => {
       (await clients.ask({ method: 'PUT', path: lasting, body: { value: count, ttl: '8h' } })) !== undefined
     )
       clients.promise(lasting, 'the value', (seen) => seen.includes(count))
-    await setTimeout(400)
+    await pace.pause(400)
   }
 }
 
@@ -84,11 +84,11 @@ const lifetimes: Worker = async (clients, name, until) => {
  * A retried put may have created two versions at two coordinators. The client knows only one, and only that one must stay deleted. A node
  * of the first release may refuse a delete with that context, and says what to do instead.
  */
-const deletions: Worker = async (clients, name, until) => {
-  for (let count = 1; !until(); count++) {
+const deletions: Worker = async (clients, name, pace) => {
+  for (let count = 1; !pace.isOver; count++) {
     const key = `deleted-${name}-${count}`
     const put = await clients.ask({ method: 'PUT', path: key, body: { value: count } })
-    await setTimeout(200)
+    await pace.pause(200)
     if (put === undefined) continue
     const remove = (context: string | undefined) =>
       clients.ask({ method: 'DELETE', path: key, context, fine: [404, 409] })
@@ -105,7 +105,7 @@ const deletions: Worker = async (clients, name, until) => {
         'the deletion',
         (_, versions) => !versions.some((version) => gone.includes(version))
       )
-    await setTimeout(200)
+    await pace.pause(200)
   }
 }
 
@@ -116,8 +116,8 @@ const UNSUPPORTED = [400, 501]
  * Three clients race to create one object. The condition is in the query, which old nodes refuse, whereas they would ignore the header.
  * While a node joins or leaves, two clients may both succeed (docs/build/objects.md, Conditions); both values must then be present.
  */
-const claims: Worker = async (clients, name, until) => {
-  for (let count = 1; !until(); count++) {
+const claims: Worker = async (clients, name, pace) => {
+  for (let count = 1; !pace.isOver; count++) {
     const key = `claim-${name}-${count}`
     const answers = await Promise.all(
       [1, 2, 3].map(async (value) => {
@@ -129,14 +129,14 @@ const claims: Worker = async (clients, name, until) => {
     const winners = answers.filter((value) => value !== undefined)
     for (const value of winners) clients.promise(key, `value ${value}`, (seen) => seen.includes(value))
     if (winners.length > 1) clients.remark('objects that two clients at once were told to have created')
-    await setTimeout(400)
+    await pace.pause(400)
   }
 }
 
 const WORKERS: Readonly<Record<string, Worker>> = { values, counters, alarms, lifetimes, deletions, claims }
 
-/** Runs all workers until `until` returns true. @param names unused client names */
-export async function load(clients: Clients, names: readonly string[], until: () => boolean): Promise<void> {
-  const working = Object.values(WORKERS).flatMap((work) => names.map((name) => work(clients, name, until)))
+/** Runs all workers until `pace` ends. @param names unused client names */
+export async function load(clients: Clients, names: readonly string[], pace: Pace): Promise<void> {
+  const working = Object.values(WORKERS).flatMap((work) => names.map((name) => work(clients, name, pace)))
   await Promise.all(working)
 }

@@ -1,5 +1,5 @@
-// npm run upgrade [COMMIT …]: tests upgrades from earlier releases. Five nodes of the last release are replaced with current ones and back,
-// one at a time and under load, and nothing may be lost. Nodes of the releases before it must be refused, and are upgraded all at once
+// npm run upgrade [COMMIT …]: tests upgrades from earlier releases. Five nodes of a release are replaced with current ones and back, one at
+// a time and under load, and nothing may be lost. Nodes of the releases before 0.3.0 must be refused, and are upgraded all at once
 // (outdated.ts). For every release, one folder is opened by both versions in turn, and the archive and the topics serve what it has stored.
 //
 //   --placement ring|xor    only this one
@@ -8,31 +8,31 @@
 // Ordered objects, classes and workflows are in use throughout a rolling upgrade. Every second node is killed, and the others are stopped
 // cleanly.
 import { once } from 'node:events'
-import { join } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { steadyMs } from '@halley/clock'
 import { Processes } from '../force/processes.ts'
 import { LAUNCHER } from '../support/program.ts'
+import { LIMIT_MS, until } from '../support/wait.ts'
 import { upgradeApplications } from './applications.ts'
+import { checkOut } from './checkout.ts'
 import { Classes } from './classes.ts'
 import { Clients, type Tally } from './clients.ts'
 import { downgradeFields } from './fields.ts'
 import { exchangeFolder } from './folder.ts'
-import { downgradeIndex } from './indexes.ts'
+import { INDEX_TURNS } from './indexes.ts'
 import { Ledger } from './ledger.ts'
 import { load } from './load.ts'
 import { Network } from './network.ts'
 import { skipReleases } from './outdated.ts'
-import { hasClasses, isModern, releasedLauncher } from './released.ts'
+import { Pace } from './pace.ts'
+import { hasClasses, hasCurrentFormat, isModern, launcherIn, RELEASES } from './released.ts'
 import { Runs } from './runs.ts'
-import { downgradeSession } from './sessions.ts'
+import { sessionTurns } from './sessions.ts'
 
-const EARLIER = ['2a835b8', 'e101958', '687cd01b', 'be430ab1']
 const PLACEMENTS = ['ring', 'xor']
 
-/** How long the load runs while nothing is replaced, before and after. */
-const CALM_MS = 3_000
+/** How many writes must be acknowledged after each replacement, however slow the machine is. */
+const WRITES = 50
 
 /** A program that starts nodes, by the name of its version. */
 type Version = readonly [name: string, launcher: string]
@@ -57,23 +57,38 @@ async function roll(
     say(`${placement}: ${step}`)
   }
   for (const [version, launcher] of isOneWay ? [CURRENT] : [CURRENT, released]) {
-    let over = false
+    const pace = new Pace()
+    /** Returns the load to full speed, and waits until each kind of client has made progress. */
+    const progress = () => {
+      const [writes, calls, started] = [clients.acknowledged, ledger.count, runs.count]
+      pace.hurry()
+      return until(
+        () => clients.acknowledged >= writes + WRITES && ledger.count > calls && runs.count > started,
+        () => `the clients to make progress; faults: ${network.faults.join('; ')}`,
+        3 * LIMIT_MS
+      )
+    }
     begin(`none is ${version}`)
-    const working = load(clients, [`a-${version}`, `b-${version}`], () => over)
-    const booking = ledger.work(() => over).catch((error) => network.faults.push(`${error}`))
-    const running = runs.work(() => over).catch((error) => network.faults.push(`${error}`))
-    await setTimeout(CALM_MS)
+    const working = load(clients, [`a-${version}`, `b-${version}`], pace)
+    const booking = ledger.work(pace).catch((error) => network.faults.push(`${error}`))
+    const running = runs.work(pace).catch((error) => network.faults.push(`${error}`))
+    await progress()
     for (const [at, name] of network.names.entries()) {
       const how = at % 2 === 0 ? 'stop' : 'kill'
       begin(`${name} becomes ${version} (${how})`)
       await network.mayStop()
+      // The node stops with requests in flight.
+      const writes = clients.acknowledged
+      pace.hurry()
+      await until(() => clients.acknowledged > writes)
       await network.replace(name, launcher, how)
+      await progress()
       await classes.deploy(at)
       await network.expectAllUnderstood()
     }
     begin(`all are ${version}`)
-    await setTimeout(CALM_MS)
-    over = true
+    await progress()
+    pace.end()
     await Promise.all([working, booking, running])
     begin('all is read at every node')
     await clients.check()
@@ -106,12 +121,10 @@ async function upgrade(
     await skipReleases(processes, placement, launcher)
     say(`${commit}, placement ${placement}: its nodes are refused, and their folders open`)
   }
-  if (isModern(launcher) && !isOneWay) await downgradeFields(processes, placement, launcher)
-  const faults = await exchangeFolder(processes, placement, [CURRENT, released])
-  if (hasClasses(launcher)) {
-    faults.push(...(await downgradeSession(processes, `session-${placement}`, launcher)))
-    faults.push(...(await downgradeIndex(processes, `index-${placement}`, launcher)))
-  }
+  if (isModern(launcher) && !hasCurrentFormat(launcher) && !isOneWay)
+    await downgradeFields(processes, placement, launcher)
+  const further = hasClasses(launcher) ? [sessionTurns(launcher), INDEX_TURNS] : []
+  const faults = await exchangeFolder(processes, placement, [CURRENT, released], further)
   for (const fault of faults) say(`FAULT ${fault}`)
   return isGood && faults.length === 0
 }
@@ -160,16 +173,17 @@ async function main(signal: AbortSignal): Promise<boolean> {
   const placements = PLACEMENTS.filter((name) => placement === undefined || name === placement)
   if (placements.length === 0)
     throw new Error(`no such placement: ${placement}; there are ${PLACEMENTS.join(' and ')}`)
-  const versions: Version[] = []
-  for (const commit of positionals.length > 0 ? positionals : EARLIER)
-    versions.push([commit, await releasedLauncher(commit, signal)])
   const interrupted = once(signal, 'abort').then(() => signal.throwIfAborted())
   let isGood = true
-  for (const released of versions) {
-    for (const name of await upgradeApplications(join(released[1], '../../../..')))
-      say(`${released[0]}: ${name} has all its data`)
+  for (const commit of positionals.length > 0 ? positionals : RELEASES) {
     const processes = await Processes.create()
     try {
+      const checkout = processes.folderOf('release')
+      const released: Version = [commit, launcherIn(checkout)]
+      // Compiled code is cached by its path, so that of the release would only fill the cache of this checkout.
+      process.env.NODE_COMPILE_CACHE = processes.folderOf('compiled')
+      await Promise.race([checkOut(commit, checkout, signal), interrupted])
+      for (const name of await upgradeApplications(checkout)) say(`${commit}: ${name} has all its data`)
       for (const name of placements) {
         const done = await Promise.race([upgrade(processes, name, released, values['one-way']), interrupted])
         isGood &&= done === true

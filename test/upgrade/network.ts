@@ -1,5 +1,6 @@
 // Five nodes of one network, each of which may run another version. A node keeps its folder, its ports and its flags.
 import assert from 'node:assert/strict'
+import { setTimeout } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../force/processes.ts'
 import { freePorts, LAUNCHER } from '../support/program.ts'
@@ -7,6 +8,8 @@ import { eventually, LIMIT_MS, until } from '../support/wait.ts'
 import { prepareFolder } from './released.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
+
+const POLL_MS = 500
 
 interface Place {
   readonly listen: string
@@ -26,6 +29,8 @@ interface Body {
   readonly counters?: { readonly malformedMessages: number }
   readonly instances?: number
   readonly outdated?: number
+  readonly peers?: number
+  readonly beforeStop?: readonly string[]
 }
 
 export class Network {
@@ -61,21 +66,23 @@ export class Network {
   }
 
   /**
-   * Waits until `halley health --before-stop` lets a node stop. It asks a current node, because those of 0.3.0 take the lazy copies of busy
-   * objects for missing ones. If there is none, no node has been stopped yet.
+   * Waits until no reason speaks against a stop, as `halley health --before-stop` does. It asks a current node, because those of 0.3.0 take
+   * the lazy copies of busy objects for missing ones. If there is none, no node has been stopped yet.
    */
   async mayStop(): Promise<void> {
     const at = NAMES.findLastIndex((name) => this.#place(name).launcher === LAUNCHER)
     if (at === -1) return
-    await eventually(async () => {
-      const { code, out, err } = await this.#processes.run(
-        'health',
-        '--before-stop',
-        '--node',
-        this.urls[at]!
-      )
-      if (code !== 0) throw new Error(`halley health --before-stop at ${NAMES[at]}: ${out}${err}`)
-    }, 2 * LIMIT_MS)
+    await this.poll(at, 'health', ({ beforeStop }) => beforeStop?.length === 0)
+  }
+
+  /** Waits for an answer that satisfies a condition. It asks seldom, because such a question may keep the whole cluster busy. */
+  async poll(at: number, path: string, isDone: (answer: Body) => boolean): Promise<void> {
+    let answer: Body
+    const attempt = async () => {
+      answer = await this.succeed(at, 'GET', path)
+      return isDone(answer) || setTimeout(POLL_MS, false)
+    }
+    await until(attempt, () => `another answer to ${path} than ${JSON.stringify(answer)}`, 3 * LIMIT_MS)
   }
 
   /** Restarts a node with another version. @param how whether it is stopped cleanly or killed */
@@ -154,13 +161,8 @@ export class Network {
   }
 
   async #healthy(names: readonly string[]): Promise<void> {
-    for (const name of names) {
-      const isConnected = async () => {
-        const answer = await fetch(`http://${this.#place(name).http}/v1/status`)
-        return ((await answer.json()) as { peers: number }).peers >= NAMES.length - 1
-      }
-      await until(isConnected, `${name} to be connected to all others`)
-    }
+    for (const name of names)
+      await this.poll(NAMES.indexOf(name), 'status', ({ peers = 0 }) => peers >= NAMES.length - 1)
   }
 
   #said(name: string, text: string): void {

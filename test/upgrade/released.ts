@@ -1,47 +1,34 @@
-// Installs a released version as its users have it: its files from the git history, with its own dependencies. The result is cached in a
-// temporary folder, since installing takes most of the time.
-import { execFile, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+// The releases that can be upgraded from, and how they differ. A release is known by the launcher in its checkout (checkout.ts).
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { SHARED_CODE_CHARACTERS } from '@halley/model'
 import type { Processes } from '../force/processes.ts'
-import { LAUNCHER } from '../support/program.ts'
 
-const ROOT = join(import.meta.dirname, '../..')
+export const RELEASES = ['2a835b8', 'e101958', '687cd01b', 'be430ab1', 'f6bb5149']
 
-/**
- * The program that starts a node of the commit.
- * @param signal ends an installation, which then leaves nothing behind
- * @throws Error that says what is missing
- */
-export async function releasedLauncher(name: string, signal: AbortSignal): Promise<string> {
-  const commit = commitOf(name)
-  const all = join(tmpdir(), `halley-released-${userInfo().username}`)
-  mkdirSync(all, { recursive: true, mode: 0o700 })
-  const { uid, mode } = statSync(all)
-  if (process.getuid !== undefined && (uid !== process.getuid() || (mode & 0o022) !== 0))
-    throw new Error(`${all} can be written by others; remove it`)
-  const folder = join(all, commit)
-  if (!existsSync(folder)) await install(commit, folder, signal)
-  return join(folder, 'packages/cli/bin/halley.js')
+export const launcherIn = (checkout: string): string => join(checkout, 'packages/cli/bin/halley.js')
+
+export const checkoutOf = (launcher: string): string => join(launcher, '../../../..')
+
+function isAtLeast(launcher: string, wanted: string): boolean {
+  const { version } = JSON.parse(readFileSync(join(checkoutOf(launcher), 'package.json'), 'utf8'))
+  return version.localeCompare(wanted, 'en', { numeric: true }) >= 0
 }
 
-/** Whether the launcher is of 0.3.0 or later, which have workflows and sessions. */
-export function isModern(launcher: string): boolean {
-  const { version } = JSON.parse(readFileSync(join(launcher, '../../../../package.json'), 'utf8'))
-  return version.localeCompare('0.3.0', 'en', { numeric: true }) >= 0
-}
+/** Whether current nodes accept the launcher's nodes as peers. These also have workflows and sessions. */
+export const isModern = (launcher: string): boolean => isAtLeast(launcher, '0.3.0')
+
+/** Whether the launcher opens a current node's folder without `halley downgrade`. */
+export const hasCurrentFormat = (launcher: string): boolean => isAtLeast(launcher, '0.4.0')
 
 export function hasClasses(launcher: string): boolean {
   return existsSync(join(launcher, '../../../gateway/src/routes/classes.ts'))
 }
 
-/** Does what the manual asks for before an earlier version starts on a node's folder. */
+/** Does what the manual asks for before a version starts on a node's folder. */
 export async function prepareFolder(processes: Processes, name: string, launcher: string): Promise<void> {
   const folder = processes.folderOf(name)
-  if (launcher === LAUNCHER || !existsSync(folder)) return
+  if (hasCurrentFormat(launcher) || !existsSync(folder)) return
   const { code, err } = await processes.run('downgrade', folder)
   if (code !== 0) throw new Error(`halley downgrade failed for ${name}: ${err}`)
 }
@@ -49,55 +36,4 @@ export async function prepareFolder(processes: Processes, name: string, launcher
 /** Pads code, so that current nodes store and send it by its hash. */
 export function padded(code: string): string {
   return `${code} //`.padEnd(2 * SHARED_CODE_CHARACTERS, '.')
-}
-
-function git(...words: readonly string[]): string | undefined {
-  const { status, stdout, error } = spawnSync('git', words, { cwd: ROOT, encoding: 'utf8' })
-  if (error !== undefined)
-    throw new Error(`git does not start (${error.message}); it is needed for the history`)
-  return status === 0 ? stdout.trim() : undefined
-}
-
-function commitOf(name: string): string {
-  const commit = git('rev-parse', '--verify', '--quiet', `${name}^{commit}`)
-  if (commit !== undefined) return commit
-  const isShallow = git('rev-parse', '--is-shallow-repository')
-  const why =
-    isShallow === undefined
-      ? `${ROOT} is no git repository: clone it to have its history`
-      : isShallow === 'true'
-        ? 'this clone has only a part of the history: git fetch --unshallow'
-        : 'the history has no such commit: git fetch'
-  throw new Error(`there is no commit ${name} here; ${why}`)
-}
-
-const run = promisify(execFile)
-
-/** Installs into a temporary name and then renames, so that the folder is either complete or absent. */
-async function install(commit: string, folder: string, signal: AbortSignal): Promise<void> {
-  process.stdout.write(`installing ${commit.slice(0, 7)} in ${folder}\n`)
-  const draft = mkdtempSync(`${folder}.draft-`)
-  try {
-    const files = join(draft, 'files.tar')
-    await run('git', ['archive', '--output', files, commit], { cwd: ROOT, signal })
-    await run('tar', ['xf', files], { cwd: draft, signal })
-    rmSync(files)
-    // Most packages are in npm's cache, from this checkout. Other fetches fail after a minute instead of hanging.
-    const words = [
-      'ci',
-      '--no-audit',
-      '--no-fund',
-      '--loglevel=error',
-      '--prefer-offline',
-      '--fetch-timeout=60000'
-    ]
-    await run('npm', words, { cwd: draft, signal, shell: process.platform === 'win32' }).catch((error) => {
-      if (signal.aborted) throw error
-      const said = String((error as { stderr?: string }).stderr ?? error).trim()
-      throw new Error(`npm cannot install the dependencies of ${commit.slice(0, 7)}; it says:\n${said}`)
-    })
-    renameSync(draft, folder)
-  } finally {
-    rmSync(draft, { recursive: true, force: true, maxRetries: 5 })
-  }
 }

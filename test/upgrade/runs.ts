@@ -3,6 +3,7 @@
 import { classCode } from '../support/class-code.ts'
 import { until } from '../support/wait.ts'
 import type { Network } from './network.ts'
+import type { Pace } from './pace.ts'
 
 const TILL = `export default class Till {
   count = 0
@@ -26,13 +27,16 @@ export class Runs {
     this.#network = network
   }
 
-  /** Makes runs until `isOver` returns true, and checks their results. */
-  async work(isOver: () => boolean): Promise<void> {
+  /** Makes runs until `pace` ends, and checks their results. */
+  async work(pace: Pace): Promise<void> {
     if (this.#count === 0)
       for (const [name, text] of Object.entries({ till: TILL, visit: VISIT }))
         await this.#network.succeed('any', 'PUT', `classes/${name}`, await classCode(text))
     const patient = await this.#start()
-    while (!isOver()) await this.#finish(await this.#start())
+    while (!pace.isOver) {
+      await this.#finish(await this.#start())
+      await pace.pause(200)
+    }
     await this.#finish(patient)
   }
 

@@ -1,0 +1,84 @@
+// Makes a checkout of a release from the git history, with the dependencies that its lock file names.
+//
+//   node test/upgrade/checkout.ts COMMIT FOLDER      for the commands that record what a release does
+import { execFile, spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { promisify } from 'node:util'
+
+const ROOT = join(import.meta.dirname, '../..')
+
+/** An entry of package-lock.json. A workspace is a `link` to the folder `resolved`. */
+interface Locked {
+  readonly link?: true
+  readonly resolved?: string
+  readonly integrity?: string
+}
+
+const run = promisify(execFile)
+
+/** @throws Error that says what is missing */
+export async function checkOut(name: string, folder: string, signal?: AbortSignal): Promise<void> {
+  const commit = commitOf(name)
+  const options = { cwd: folder, signal }
+  const files = join(folder, 'files.tar')
+  mkdirSync(folder, { recursive: true })
+  await run('git', ['archive', '--output', files, commit], { cwd: ROOT, signal })
+  await run('tar', ['xf', files], options)
+  rmSync(files)
+  if (linkPackages(folder)) {
+    await run(process.execPath, ['build.js', '--sources'], options)
+    return
+  }
+  // Most packages are in npm's cache, from this checkout. Other fetches fail after a minute instead of hanging.
+  const flags = ['--no-audit', '--no-fund', '--loglevel=error', '--prefer-offline', '--fetch-timeout=60000']
+  await run('npm', ['ci', ...flags], { ...options, shell: process.platform === 'win32' })
+}
+
+/** Links the release to the packages of this checkout, which is far cheaper than `npm ci`. Returns false if any of them differs. */
+function linkPackages(folder: string): boolean {
+  const own = packagesOf(ROOT)
+  const wanted = [...packagesOf(folder)]
+  if (wanted.some(([path, { link, integrity }]) => !link && integrity !== own.get(path)?.integrity))
+    return false
+  for (const [path, { link, resolved = '' }] of wanted) {
+    const target = link ? join(folder, resolved) : join(ROOT, path)
+    // Packages for other systems are not installed, and a nested package comes with the one that contains it.
+    if (!existsSync(target) || existsSync(join(folder, path))) continue
+    mkdirSync(dirname(join(folder, path)), { recursive: true })
+    symlinkSync(target, join(folder, path), 'junction')
+  }
+  return true
+}
+
+/** What the lock file puts into node_modules, by path. */
+function packagesOf(checkout: string): Map<string, Locked> {
+  const { packages } = JSON.parse(readFileSync(join(checkout, 'package-lock.json'), 'utf8'))
+  return new Map(Object.entries<Locked>(packages).filter(([path]) => path.includes('node_modules/')))
+}
+
+function git(...words: readonly string[]): string | undefined {
+  const { status, stdout, error } = spawnSync('git', words, { cwd: ROOT, encoding: 'utf8' })
+  if (error !== undefined)
+    throw new Error(`git does not start (${error.message}); it is needed for the history`)
+  return status === 0 ? stdout.trim() : undefined
+}
+
+function commitOf(name: string): string {
+  const commit = git('rev-parse', '--verify', '--quiet', `${name}^{commit}`)
+  if (commit !== undefined) return commit
+  const isShallow = git('rev-parse', '--is-shallow-repository')
+  const why =
+    isShallow === undefined
+      ? `${ROOT} is no git repository: clone it to have its history`
+      : isShallow === 'true'
+        ? 'this clone has only a part of the history: git fetch --unshallow'
+        : 'the history has no such commit: git fetch'
+  throw new Error(`there is no commit ${name} here; ${why}`)
+}
+
+if (process.argv[1] === import.meta.filename) {
+  const [commit, folder] = process.argv.slice(2)
+  if (commit === undefined || folder === undefined) throw new Error('usage: checkout.ts COMMIT FOLDER')
+  await checkOut(commit, resolve(folder))
+}
