@@ -1,6 +1,6 @@
 // Runs the tests of features a second time, with `open: true` for each test network. The files stay as they are: a module hook gives them
 // replacements.ts. If a new test fails only here, and the manual says that it would, name it in features.ts.
-// Tests with the tag '[release]' keep it, so this file runs in the release tier too.
+// Tests with the tag '[release]' keep it, and those outside a sample get it, so this file runs in the release tier too.
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { registerHooks } from 'node:module'
@@ -21,10 +21,10 @@ registerHooks({
 
 // Node starts tests as soon as it finds them. This one makes the others wait until every file is loaded.
 const loaded = Promise.withResolvers<void>()
-test('the files load, and each exception names a test of features.ts', async () => {
+test('the files load, and each sample and exception names a test of features.ts', async () => {
   await loaded.promise
-  const exceptions = FEATURES.flatMap(({ except = {} }) => Object.keys(except))
-  assert.deepEqual(state.matched, new Set(exceptions))
+  const parts = FEATURES.flatMap(({ sample = [], except = {} }) => [...sample, ...Object.keys(except)])
+  assert.deepEqual(state.matched, new Set(parts))
 })
 
 async function load(): Promise<void> {

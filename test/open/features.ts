@@ -6,6 +6,8 @@ export interface Feature {
   readonly files: string
   /** Whether their tests list what all nodes store. Only those get `allowExport`, because it would hide faults in the others. */
   readonly exports?: true
+  /** The tests that run with each change, by a part of their name. The others run before a release. Default: all. */
+  readonly sample?: readonly string[]
   /** The tests that are left out, by a part of their name, each with the reason. */
   readonly except?: Readonly<Record<string, string>>
 }
@@ -16,30 +18,58 @@ const LIMITS = 'it needs the limits of deployed code'
 const SLOW = 'it takes many seconds, and shorter tests cover the feature'
 
 export const FEATURES: readonly Feature[] = [
-  { files: testing('{answers,code,consistency,coordinates,copies,deploy,late,nat,rejected,replication}') },
+  { files: testing('{answers,code,coordinates,copies,nat,rejected,replication,unanswered,value-types}') },
   { files: testing('{methods,ordered,select,timers,update,usage,users,watching}') },
-  { files: testing('{call-order,failing-timers,unanswered,upgrades,value-types}') },
-  { files: testing('failed-sends'), exports: true },
-  { files: 'examples/{access-log,leaderboard,lease,lifetimes,one-time,password,pub-sub}/simulated.test.ts' },
   {
-    files:
-      'examples/{recursive-get,rendezvous,replica-monitor,replication,self-destruct,smart-replication}/simulated.test.ts'
+    files: testing('{call-order,consistency,deploy,failing-timers,late,upgrades}'),
+    sample: [
+      'always-writable: many calls',
+      'no split lets a get miss',
+      'one of many puts with the same condition',
+      'asks the former code for anybody else',
+      'upgrades each of several versions',
+      'a tick at a replica is repeated',
+      'a deploy adds new fields',
+      'the copy for onUpgrade costs'
+    ]
   },
-  { files: testing('migrations'), except: { 'although all nodes crash in turn': SLOW } },
-  { files: testing('outbox'), except: { 'for longer than receipts are kept': SLOW } },
-  { files: testing('rows'), exports: true },
+  { files: testing('failed-sends'), exports: true, sample: ['a failed webhook outlasts crashes'] },
+  { files: 'examples/{access-log,lifetimes,password,pub-sub,recursive-get,rendezvous}/simulated.test.ts' },
+  { files: 'examples/{replica-monitor,replication,self-destruct,smart-replication}/simulated.test.ts' },
+  {
+    files: 'examples/{leaderboard,lease,one-time}/simulated.test.ts',
+    sample: ['after repeated partitions', 'while the leader is cut off']
+  },
+  {
+    files: testing('migrations'),
+    sample: ['rows of the largest size'],
+    except: { 'although all nodes crash in turn': SLOW }
+  },
+  {
+    files: testing('outbox'),
+    sample: ['messages create their receiver', 'a webhook is repeated with one id', 'the largest arguments'],
+    except: { 'for longer than receipts are kept': SLOW }
+  },
+  {
+    files: testing('rows'),
+    exports: true,
+    sample: ['all nodes crashing loses none', 'reading past the limits', 'an import replaces the rows']
+  },
   {
     files: testing('indexes'),
     exports: true,
-    except: { 'a call that an index cannot hold fails': LIMITS, 'the former definition serves until': SLOW }
+    sample: ['an entry carries its fields', 'a query survives the loss of a node'],
+    except: { 'a call that an index cannot hold fails': LIMITS }
   },
   {
     files: testing('classes'),
     exports: true,
+    sample: ['and idle ones by the sweep', 'on each side of a split', 'a visitor creates instances'],
     except: { '(always-writable, ring)': SLOW }
   },
   {
     files: testing('requests'),
+    sample: ['a new leader repeats a request'],
     except: {
       'bodies of 1 MiB': LIMITS,
       'an export has the requests that wait': LIMITS,
@@ -48,6 +78,11 @@ export const FEATURES: readonly Feature[] = [
   },
   {
     files: testing('rooms'),
+    sample: [
+      'peers see each other',
+      'a broadcast reaches all or some',
+      'a change of leader makes nobody leave'
+    ],
     except: {
       'a gateway that falls far behind': LIMITS,
       'of 100,000 joins': SLOW,

@@ -1,12 +1,13 @@
 // What test files import in place of `node:test` and `halley-dht/testing` when features.test.ts runs them on an open network.
 import * as runner from 'node:test'
 import * as testing from '@halley/testing'
+import { forReleaseIf } from '../support/release.ts'
 import type { Feature } from './features.ts'
 
 export { after, before, describe } from 'node:test'
 export { test as it }
 
-/** The feature whose file is being loaded or run, and the exceptions that have matched a test. */
+/** The feature whose file is being loaded or run, and the parts of names that have matched a test. */
 export const state: { feature?: Feature; readonly matched: Set<string> } = { matched: new Set() }
 
 export function createTestNetwork(options: testing.TestNetworkOptions = {}): Promise<testing.TestNetwork> {
@@ -15,7 +16,13 @@ export function createTestNetwork(options: testing.TestNetworkOptions = {}): Pro
 }
 
 export function test(name: string, ...rest: [runner.TestOptions, runner.TestFn]): void {
-  const exception = Object.keys(state.feature?.except ?? {}).find((part) => name.includes(part))
-  if (exception === undefined) void runner.test(`on an open network: ${name}`, ...rest)
-  else state.matched.add(exception)
+  const isAmong = (parts: readonly string[]): boolean => {
+    const found = parts.find((part) => name.includes(part))
+    if (found !== undefined) state.matched.add(found)
+    return found !== undefined
+  }
+  const { except = {}, sample } = state.feature ?? {}
+  if (isAmong(Object.keys(except))) return
+  const canWait = sample !== undefined && !name.endsWith('[release]') && !isAmong(sample)
+  void runner.test(forReleaseIf(canWait, `on an open network: ${name}`), ...rest)
 }
