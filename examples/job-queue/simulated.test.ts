@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/testing'
+import { forReleaseIf } from '../../test/support/release.ts'
 import { compete, FAULTS, MOMENTS, membersOf } from '../test/faults.ts'
 
 const code = await readObject(new URL('./job-queue.aso.ts', import.meta.url))
@@ -80,7 +81,7 @@ test('the job of a worker that is gone goes to another, but not forever', async 
 })
 
 for (const [name, fault] of Object.entries(FAULTS))
-  test(`each job goes to one worker while ${name}`, async () => {
+  test(forReleaseIf(name !== 'the leader crashes', `each job goes to one worker while ${name}`), async () => {
     await using network = await createTestNetwork()
     const { ordered } = network.nodes[0]!
     for (const afterMs of MOMENTS) {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
+import { forReleaseIf } from '../../test/support/release.ts'
 import { compete, FAULTS, MOMENTS } from '../test/faults.ts'
 import type Kanban from './kanban.ts'
 
@@ -11,24 +12,30 @@ const code = await readObject(new URL('./kanban.ts', import.meta.url))
 const board = (node: TestNode, id = 'plans', options = {}) => node.object<Kanban>('kanban', id, options)
 
 for (const [name, fault] of Object.entries(FAULTS))
-  test(`a card that five people move stays one card while ${name}`, async () => {
-    await using network = await createTestNetwork()
-    const node = network.nodes[0]!
-    await node.classes.deploy('kanban', { code })
-    for (const afterMs of MOMENTS) {
-      const id = `board ${afterMs}`
-      const [card = ''] = await board(node, id).add('todo', ['the card'])
-      await compete(network, { key: `kanban/${id}`, fault, afterMs }, (through, user, sent) =>
-        board(through, id, sent).move(card, /[02]$/.test(user) ? 'doing' : 'done')
-      )
-      const columns = await board(node, id).view()
-      assert.deepEqual(
-        columns.flatMap(({ cards }) => cards),
-        [{ id: card, title: 'the card' }]
-      )
-      for (const { count, cards } of columns) assert.equal(count, cards.length)
+  test(
+    forReleaseIf(
+      name !== 'the leader is paused',
+      `a card that five people move stays one card while ${name}`
+    ),
+    async () => {
+      await using network = await createTestNetwork()
+      const node = network.nodes[0]!
+      await node.classes.deploy('kanban', { code })
+      for (const afterMs of MOMENTS) {
+        const id = `board ${afterMs}`
+        const [card = ''] = await board(node, id).add('todo', ['the card'])
+        await compete(network, { key: `kanban/${id}`, fault, afterMs }, (through, user, sent) =>
+          board(through, id, sent).move(card, /[02]$/.test(user) ? 'doing' : 'done')
+        )
+        const columns = await board(node, id).view()
+        assert.deepEqual(
+          columns.flatMap(({ cards }) => cards),
+          [{ id: card, title: 'the card' }]
+        )
+        for (const { count, cards } of columns) assert.equal(count, cards.length)
+      }
     }
-  })
+  )
 
 test('the pages of a column have each card once, and a call that fails adds none', async () => {
   await using network = await createTestNetwork({ nodes: 3 })

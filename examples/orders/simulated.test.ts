@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
+import { forReleaseIf } from '../../test/support/release.ts'
 import { compete, FAULTS } from '../test/faults.ts'
 import type placeOrder from './order.ts'
 import type Stock from './stock.ts'
@@ -30,35 +31,38 @@ const stocksAt = (node: TestNode) =>
   Promise.all(['tea', 'pot'].map((id) => node.object<Stock>('stock', id).available()))
 
 for (const [name, fault] of Object.entries(FAULTS))
-  test(`five buyers compete for three pots while ${name}`, async () => {
-    const charged = new Map<string, string>()
-    await using network = await openShop(async (request) => {
-      const { buyer } = (await request.json()) as { buyer: string }
-      const id = String(request.headers.get('idempotency-key'))
-      if (buyer === 'client 1') return new Response(null, { status: 402 })
-      const isRetry = charged.has(id)
-      charged.set(id, buyer)
-      // The provider charges at the first attempt, but its answer is lost.
-      if (!isRetry) throw new Error('reset')
-      return new Response()
-    })
-    const node = network.nodes[0]!
-    const buyers = await compete(
-      network,
-      { key: 'stock/pot', fault, afterMs: 8 },
-      async (through, buyer, sent) => {
-        await orderOf(through, buyer, sent).start({ tea: 2, pot: 1 })
-        return buyer
-      }
-    )
-    const states = await Promise.all(
-      buyers.map(async (buyer) => ((await orderOf(node, buyer).result()).cents ? 'paid' : 'failed'))
-    )
-    const paid = buyers.filter((_, at) => states[at] === 'paid')
-    assert.deepEqual(new Set(states), new Set(['paid', 'failed']))
-    assert.deepEqual([...charged.values()].sort(), paid)
-    assert.deepEqual(await stocksAt(node), [10 - 2 * paid.length, 3 - paid.length])
-  })
+  test(
+    forReleaseIf(name !== 'the leader crashes', `five buyers compete for three pots while ${name}`),
+    async () => {
+      const charged = new Map<string, string>()
+      await using network = await openShop(async (request) => {
+        const { buyer } = (await request.json()) as { buyer: string }
+        const id = String(request.headers.get('idempotency-key'))
+        if (buyer === 'client 1') return new Response(null, { status: 402 })
+        const isRetry = charged.has(id)
+        charged.set(id, buyer)
+        // The provider charges at the first attempt, but its answer is lost.
+        if (!isRetry) throw new Error('reset')
+        return new Response()
+      })
+      const node = network.nodes[0]!
+      const buyers = await compete(
+        network,
+        { key: 'stock/pot', fault, afterMs: 8 },
+        async (through, buyer, sent) => {
+          await orderOf(through, buyer, sent).start({ tea: 2, pot: 1 })
+          return buyer
+        }
+      )
+      const states = await Promise.all(
+        buyers.map(async (buyer) => ((await orderOf(node, buyer).result()).cents ? 'paid' : 'failed'))
+      )
+      const paid = buyers.filter((_, at) => states[at] === 'paid')
+      assert.deepEqual(new Set(states), new Set(['paid', 'failed']))
+      assert.deepEqual([...charged.values()].sort(), paid)
+      assert.deepEqual(await stocksAt(node), [10 - 2 * paid.length, 3 - paid.length])
+    }
+  )
 
 test('a buyer can neither touch the stock nor order less than one, and an unclear payment keeps its articles', async () => {
   let status = 401

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import type { HalleyError } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNode } from 'halley-dht/testing'
+import { forReleaseIf } from '../../test/support/release.ts'
 import { compete, FAULTS, MOMENTS, membersOf } from '../test/faults.ts'
 import type Seats from './seats.ts'
 
@@ -14,24 +15,27 @@ const seats = (node: TestNode, user: string, id = 'show', options = {}) =>
 const TAKEN = { code: 'SEAT_TAKEN' }
 
 for (const [name, fault] of Object.entries(FAULTS))
-  test(`one of five users gets the seat while ${name}`, async () => {
-    await using network = await createTestNetwork({ placement: 'ring' })
-    const node = network.nodes[0]!
-    await node.classes.deploy('seats', { code })
-    for (const afterMs of MOMENTS) {
-      const id = `show ${afterMs}`
-      const booked = await compete(network, { key: `seats/${id}`, fault, afterMs }, (through, user, sent) =>
-        seats(through, user, id, sent)
-          .book(7)
-          .then(
-            () => true,
-            (error: HalleyError) => (error.code === TAKEN.code ? false : Promise.reject(error))
-          )
-      )
-      assert.equal(booked.filter(Boolean).length, 1)
-      assert.deepEqual((await seats(node, `client ${booked.indexOf(true)}`, id).plan()).yours, [7])
+  test(
+    forReleaseIf(name !== 'the leader is cut off', `one of five users gets the seat while ${name}`),
+    async () => {
+      await using network = await createTestNetwork({ placement: 'ring' })
+      const node = network.nodes[0]!
+      await node.classes.deploy('seats', { code })
+      for (const afterMs of MOMENTS) {
+        const id = `show ${afterMs}`
+        const booked = await compete(network, { key: `seats/${id}`, fault, afterMs }, (through, user, sent) =>
+          seats(through, user, id, sent)
+            .book(7)
+            .then(
+              () => true,
+              (error: HalleyError) => (error.code === TAKEN.code ? false : Promise.reject(error))
+            )
+        )
+        assert.equal(booked.filter(Boolean).length, 1)
+        assert.deepEqual((await seats(node, `client ${booked.indexOf(true)}`, id).plan()).yours, [7])
+      }
     }
-  })
+  )
 
 test('a hold ends after five minutes, also at a new leader, and a booking does not', async () => {
   await using network = await createTestNetwork()

@@ -10,7 +10,7 @@ import { figuresOf, runExample } from './run.ts'
 import { runSwarm } from './swarm.ts'
 import { createWorld } from './world.ts'
 
-test('trackerless: the script prints what the README shows, and draws its picture', async () => {
+test('trackerless: the script prints what the README shows, and draws its picture [release]', async () => {
   let picture = ''
   const tellAll = async (print: Print) => {
     picture = await runExample(print)

@@ -133,28 +133,32 @@ async function simulate(seed: number): Promise<{ faults: string[]; seen: Set<str
 
 const SEEDS = [1, 2, 3]
 
-test('whatever is deployed, a query is right or fails, and answers again in the end', async () => {
+async function assertRight(seeds: readonly number[]): Promise<void> {
   const all = new Set<string>()
-  for (const seed of SEEDS) {
+  for (const seed of seeds) {
     const { faults, seen } = await simulate(seed)
     assert.deepEqual(faults, [])
     for (const one of seen) all.add(one)
   }
   for (const one of ['deploy', 'share', 'rollback', 'import', 'answered', 'blocked'])
     assert.ok(all.has(one), one)
-})
+}
+
+test('whatever is deployed, a query is right or fails, and answers again in the end', () => assertRight([2]))
+
+test('the same holds with further seeds [release]', () => assertRight(SEEDS))
 
 async function assertCaught(): Promise<void> {
   for (const seed of SEEDS) if ((await simulate(seed)).faults.length > 0) return
   assert.fail('no seed has caught the fault')
 }
 
-test('it catches a node that reads instances of any shape', async (t) => {
+test('it catches a node that reads instances of any shape [release]', async (t) => {
   t.mock.method(ShapeChecks.prototype, 'check', async () => ({ missing: {} }))
   await assertCaught()
 })
 
-test('it catches a group that reports only the latest version of its instances', async (t) => {
+test('it catches a group that reports only the latest version of its instances [release]', async (t) => {
   const { get } = Object.getOwnPropertyDescriptor(Census.prototype, 'versions')!
   t.mock.getter(Census.prototype, 'versions', function (this: Census) {
     const versions: Census['versions'] = get!.call(this)

@@ -31,12 +31,12 @@ test('policy: changes on both sides of a partition are all kept, and keys expire
   await a.lists.deny.change(hashes(100, 200), NEVER)
   await b.lists.deny.change(hashes(200, 300), NEVER)
   await b.lists.deny.change(hashes(0, 50), 0)
-  await a.lists.keys.change(keyBytes('short'), Math.ceil(network.time / 1_000) + 200)
+  await a.lists.keys.change(keyBytes('short'), Math.ceil(network.time / 1_000) + 40)
   await b.lists.keys.change(keyBytes('long'), NEVER)
   await a.set({ private: true })
   await b.set({ joinDht: true, interval: 60 })
   network.heal()
-  await network.advance('1m')
+  await network.advance('30s')
   for (const policy of [a, b]) {
     assert.deepEqual(
       [49, 50, 150, 299, 300].map((at) => policy.admits(hash(at))),
@@ -57,7 +57,7 @@ test('policy: changes on both sides of a partition are all kept, and keys expire
   }
   assert.equal(a.secrets[0], b.secrets[0])
   await Promise.all([a.stop(), b.stop()])
-  await network.advance('3m')
+  await network.advance('12s')
   assert.equal(a.stateOf('short'), 'expired')
 })
 

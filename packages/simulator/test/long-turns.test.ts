@@ -31,14 +31,18 @@ function withLongTurns(onTurn: (inputs: number) => void): Build {
   }
 }
 
-test('ordered objects pass all checks when a turn has many inputs', () => {
+function assertPassing(seeds: number): void {
   let longest = 0
   const build = withLongTurns((inputs) => {
     longest = Math.max(longest, inputs)
   })
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (let seed = 1; seed <= seeds; seed++) {
     const result = runSeed(`ordered-${seed}`, {}, build)
     assert.equal(result.violations.length, 0, failure(report(result), true))
   }
   assert.ok(longest >= 20, `${longest}`)
-})
+}
+
+test('ordered objects pass all checks when a turn has many inputs', () => assertPassing(4))
+
+test('they also do with further seeds [release]', () => assertPassing(SEEDS))

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientRequest, type ClientResponse, decodeValue, encodeValue, orderedKey } from '@halley/model'
 import { membersOn, NODE_DEFAULTS, Node } from '@halley/node'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { largeWorld } from '../src/measure/large-world.ts'
 import type { Build } from '../src/world/host.ts'
 
@@ -109,9 +110,10 @@ for (const [name, plan] of Object.entries({
   'crash in a young network': YOUNG_CRASH,
   'crash in an established network': ESTABLISHED_CRASH
 }))
-  test(`nothing is lost with visitors that ${name}`, () => {
-    for (let seed = 1; seed <= SEEDS; seed++) assert.deepEqual(visit(`${seed}`, plan), [], `seed ${seed}`)
-  })
+  for (let seed = 1; seed <= SEEDS; seed++)
+    test(forReleaseIf(seed > 2, `nothing is lost with visitors that ${name}, with seed ${seed}`), () => {
+      assert.deepEqual(visit(`${seed}`, plan), [])
+    })
 
 /** A node whose standing is changed. */
 const planted =
@@ -142,7 +144,7 @@ for (const [fault, build, plan, symptom] of [
     /not found/
   ]
 ] as const)
-  test(`a node that ${fault} is caught`, () => {
+  test(`a node that ${fault} is caught [release]`, () => {
     const problems = ['1', '2'].flatMap((seed) => visit(seed, plan, build))
     assert.match(problems.join('\n'), symptom)
   })

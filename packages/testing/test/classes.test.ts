@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256, stubOf } from '@halley/model'
 import { type Counter, classCode, counterCode, MERGING } from '../../../test/support/class-code.ts'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
 
 const KINDS = [
@@ -34,7 +35,8 @@ for (const { kind, members, placement } of KINDS) {
     const space = kind === 'ordered' ? c.ordered : c
     return { network, a, b, c, deploy, space, [Symbol.asyncDispose]: network.close }
   }
-  const it = (title: string, run: () => Promise<void>) => test(`${title} (${kind}, ${placement})`, run)
+  const it = (title: string, run: () => Promise<void>) =>
+    test(forReleaseIf(placement === 'ring', `${title} (${kind}, ${placement})`), run)
 
   it('an instance exists from its first change, and neither a read nor an error creates it', async () => {
     await using world = await start(

@@ -236,7 +236,7 @@ test('an index is built while the class serves, and names the instances that it 
 
 test('the former definition serves until the changed one is built, also for a share', async () => {
   await using world = await start(`price: { key: ['price'] }`)
-  await world.fill(900)
+  await world.fill(120)
   const states = async () => (await world.b.classes.indexes('lot')).map(({ state }) => state)
   const first = async () => (await world.b.classes.query('lot', 'price', { limit: 1 })).items[0]?.fields
   await world.deploy(`price: { key: ['price'], with: ['title'] }`, '', 50)
@@ -245,12 +245,12 @@ test('the former definition serves until the changed one is built, also for a sh
   assert.deepEqual(await first(), { price: 0, title: 'lot 0' })
   await world.network.advance('10s')
   assert.deepEqual(await states(), ['ready', 'replaced'])
-  assert.deepEqual(await world.ids('price'), upTo(900))
+  assert.deepEqual(await world.ids('price'), upTo(120))
   await world.deploy(`price: { key: ['price'], with: ['title'] }`)
   assert.deepEqual(await states(), ['ready'])
   await world.deploy(`price: { key: ['title'] }`)
   await world.network.until(async () => (await states()).length === 1)
-  assert.deepEqual(await world.ids('price'), upTo(900).sort())
+  assert.deepEqual(await world.ids('price'), upTo(120).sort())
 })
 
 test('an index follows upgrades, failed upgrades, imports and the end of a lifetime', async () => {

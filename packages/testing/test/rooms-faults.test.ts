@@ -4,16 +4,22 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Worker } from 'node:worker_threads'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { runRoom } from './room-faults.ts'
 
-const SEEDS = Array.from({ length: 10 }, (_, at) => at + 1)
+/** These reveal all planted faults. */
+const TELLING_SEEDS = [1, 2, 3, 11]
 
-for (const seed of SEEDS)
-  test(`a room keeps its promises under the faults of seed ${seed}`, () => runRoom(seed))
+for (let seed = 1; seed <= 11; seed++)
+  test(
+    forReleaseIf(!TELLING_SEEDS.includes(seed), `a room keeps its promises under the faults of seed ${seed}`),
+    () => runRoom(seed)
+  )
 
 for (const seed of [1, 3, 5])
-  test(`so does a room with a grace period, under those of seed ${seed}`, () =>
-    runRoom(seed, { hasGrace: true }))
+  test(forReleaseIf(seed !== 5, `so does a room with a grace period, under those of seed ${seed}`), () =>
+    runRoom(seed, { hasGrace: true })
+  )
 
 /** `seed`: where the search begins. */
 const PLANTED = [
@@ -64,16 +70,17 @@ const PLANTED = [
     find: 'pending.inDoubt > 0 && isEmit(pending.query)',
     replace: 'false',
     caught: /has run twice/,
-    seed: 7
+    seed: 11
   }
 ]
 
+test('each planted fault has one place in the source', () => {
+  for (const { file, find } of PLANTED)
+    assert.equal(readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8').split(find).length, 2, find)
+})
+
 for (const { caught, seed, ...fault } of PLANTED)
-  test(`a node that ${fault.what} is caught`, async (t) => {
-    assert.equal(
-      readFileSync(new URL(`../../${fault.file}`, import.meta.url), 'utf8').split(fault.find).length,
-      2
-    )
+  test(`a node that ${fault.what} is caught [release]`, async (t) => {
     const seeds = Array.from({ length: 40 }, (_, at) => seed + at)
     const worker = new Worker(new URL('room-faults-worker.ts', import.meta.url), {
       workerData: { fault, seeds }

@@ -10,10 +10,18 @@ import { replayJournal } from '../src/trial/replay.ts'
 import { TRIAL_SANDBOX } from '../src/trial/run-event.ts'
 import { killAtEveryStep, LEDGER, SAMPLES } from './workflow-samples.ts'
 
-for (const name of Object.keys(SAMPLES) as (keyof typeof SAMPLES)[])
-  test(`the sample "${name}" has the same result and effects, at whichever step its leader dies`, async (t) => {
-    t.diagnostic(`${await killAtEveryStep(name)} kills`)
+/** Kills this far apart still strike at each entry of a journal. */
+const COARSE_MS = 3
+
+for (const name of Object.keys(SAMPLES) as (keyof typeof SAMPLES)[]) {
+  const claim = `the sample "${name}" has the same result and effects`
+  test(`${claim}, at whichever step its leader dies`, async (t) => {
+    t.diagnostic(`${await killAtEveryStep(name, COARSE_MS)} kills`)
   })
+  test(`${claim}, in whichever millisecond its leader dies [release]`, async (t) => {
+    t.diagnostic(`${await killAtEveryStep(name, 1)} kills`)
+  })
+}
 
 /** Texts of the sandbox's scripts, and what replaces them. */
 const PLANTED = {
@@ -32,10 +40,10 @@ const WITH_FAULT = `
       return { ...loaded, source: String(loaded.source).replace("'utf8')", (text) => text + replacing) }
     }
   })
-  await (await import(workerData.samples)).killAtEveryStep('calls')`
+  await (await import(workerData.samples)).killAtEveryStep('calls', ${COARSE_MS})`
 
 for (const [name, fault] of Object.entries(PLANTED))
-  test(`the kills reveal a runtime that ${name}`, async () => {
+  test(`the kills reveal a runtime that ${name} [release]`, async () => {
     const workerData = { fault, samples: import.meta.resolve('./workflow-samples.ts') }
     const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(WITH_FAULT)}`), {
       workerData

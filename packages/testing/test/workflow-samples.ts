@@ -43,10 +43,10 @@ export const SAMPLES = {
 }
 
 /**
- * Runs the sample once for each millisecond that it takes, and kills the leader of its run then. Returns the number of runs.
+ * Runs the sample once for each `everyMs` that it takes, and kills the leader of its run then. Returns the number of runs.
  * @throws AssertionError if a result or an effect differs from that of a run without faults
  */
-export async function killAtEveryStep(name: keyof typeof SAMPLES): Promise<number> {
+export async function killAtEveryStep(name: keyof typeof SAMPLES, everyMs: number): Promise<number> {
   /** For each run, the body of each request by its Idempotency-Key. */
   const requests = new Map<string, Map<string | null, string>>()
   const serve = async (request: Request): Promise<Response> => {
@@ -79,7 +79,7 @@ export async function killAtEveryStep(name: keyof typeof SAMPLES): Promise<numbe
   const steps = (await first.workflow('sample', 'undisturbed').journal()).length
   const killedAt = new Set<number>()
   let delay = 0
-  for (; !killedAt.has(steps); delay++) {
+  for (; !killedAt.has(steps); delay += everyMs) {
     const id = `killed after ${delay} ms`
     const [leaderId] = await first.ordered.lookup(`sample/${id}`)
     const leader = network.nodes.find((node) => node.id === leaderId) as TestNode
@@ -101,5 +101,5 @@ export async function killAtEveryStep(name: keyof typeof SAMPLES): Promise<numbe
     killedAt.size >= steps - 1,
     `the leader was killed only at the entries ${[...killedAt]} of ${steps}`
   )
-  return delay
+  return delay / everyMs
 }

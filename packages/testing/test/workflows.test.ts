@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { warningsIn } from '@halley/model'
 import { classCode } from '../../../test/support/class-code.ts'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { createTestNetwork, type TestNetworkOptions } from '../src/index.ts'
 
 const IMPORT = "import { comet, Refusal } from 'halley-dht/object'\n"
@@ -256,24 +257,30 @@ test('a method that waits is pointed to workflows', async (t) => {
   }
 })
 
-test('a thousand parallel calls each take effect once, while leaders die', async (t) => {
-  const { network, node, run } = await start(
-    t,
-    `const counts = await Promise.all(Array.from({ length: 1000 }, (_, at) => comet.object('ledger', 'l' + (at % 10)).add(at)))
+for (const calls of [200, 1_000])
+  test(
+    forReleaseIf(calls > 200, `${calls} parallel calls each take effect once, while leaders die`),
+    async (t) => {
+      const { network, node, run } = await start(
+        t,
+        `const counts = await Promise.all(Array.from({ length: ${calls} }, (_, at) => comet.object('ledger', 'l' + (at % 10)).add(at)))
     return counts.reduce((sum, count) => sum + count)`,
-    '',
-    { cacheLoss: 0.002 }
+        '',
+        { cacheLoss: 0.002 }
+      )
+      await run.start(null)
+      for (const other of network.nodes) {
+        await network.advance(calls / 10)
+        if (other === node) assert.equal((await run.status()).endedAt, undefined)
+        other.crash()
+        await network.advance('5s')
+        other.restart()
+      }
+      const each = calls / 10
+      assert.equal(await run.result(), (10 * each * (each + 1)) / 2)
+      assert.equal(((await node.object<Ledger>('ledger', 'l3').all()) as unknown[]).length, each)
+    }
   )
-  await run.start(null)
-  for (const other of network.nodes) {
-    await network.advance(100)
-    other.crash()
-    await network.advance('5s')
-    other.restart()
-  }
-  assert.equal(await run.result(), 10 * 5050)
-  assert.equal(((await node.object<Ledger>('ledger', 'l3').all()) as unknown[]).length, 100)
-})
 
 test('a journal that is too large for one event is replayed in several', async (t) => {
   const { network, run, reaches } = await start(

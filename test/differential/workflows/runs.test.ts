@@ -15,5 +15,5 @@ const PLANTED: Record<string, [seed: number, plant: (code: string) => string]> =
 }
 
 for (const [name, [seed, plant]] of Object.entries(PLANTED))
-  test(`the comparison reveals an engine that ${name}`, () =>
+  test(`the comparison reveals an engine that ${name} [release]`, () =>
     assert.rejects(compareRuns(seed, plant), { message: /^seed \d+\nHalley: / }))
