@@ -11,8 +11,6 @@ const DNS_PORT = 5_301
 const CALLS = 100
 const CALLS_A_SECOND = 20
 const PHONES = 300
-/** A request is retransmitted for a minute, and not half of one, so that a busy machine has time for the burst of registrations. */
-const SIPP = ['-nostdin', '-max_non_invite_retrans', '17']
 
 const register = (user: string, sequence: number, proof = '') => `<send retrans="500"><![CDATA[
 REGISTER sip:[remote_host] SIP/2.0
@@ -52,7 +50,7 @@ module_app menu.so
 
 export async function runTelephone(scene: Scene): Promise<void> {
   const sipp = (host: number, through: number, ...args: readonly string[]) =>
-    scene.start('sipp', `${nameOf(through)}:${PORT}`, '-i', hostAt(host), '-p', '5070', ...SIPP, ...args)
+    scene.start('sipp', `${nameOf(through)}:${PORT}`, '-i', hostAt(host), '-p', '5070', '-nostdin', ...args)
   /** Bob answers all calls, which come through this machine. */
   const call = async (through: number) => {
     const count = ['-m', `${CALLS}`, '-r', `${CALLS_A_SECOND}`]
