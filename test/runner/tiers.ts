@@ -18,29 +18,30 @@ const REAL =
 /** Files with real nodes that are quick all the same, so that the quick tier touches every part of the product. */
 const SMOKE: readonly string[] = ['packages/cli/test/demo.test.ts']
 
-/** Files that are long although their sources do not show it: they compute for many seconds, or let the product open sockets. */
+/** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
-  'examples/{auction/simulated,shopping-cart/cart,tenants/simulated,test/readmes,test/strangers,tracker/simulated,trackerless/trackerless}.test.ts',
-  'packages/bittorrent/test/{feed,policy,swarm/swarm-object}.test.ts',
+  'examples/{auction,job-queue,kanban,lifetimes,orders,seats,tenants,tracker}/simulated.test.ts',
+  'examples/{shopping-cart/cart,test/readmes,test/strangers,trackerless/trackerless}.test.ts',
+  'packages/aso/test/packages.test.ts',
+  'packages/bittorrent/test/{feed,items/items,policy,swarm/swarm-object}.test.ts',
   'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
   'packages/client/test/rooms/yjs-{overwritten,refusals,size,storage}.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
-  'packages/order/test/indexes.test.ts',
-  'packages/servers/test/topics/simulated.test.ts',
-  'packages/simulator/test/{groups,kept,mutations,visitors}.test.ts',
+  'packages/order/test/{hostile,indexes}.test.ts',
+  'packages/servers/test/{archive,topics}/simulated.test.ts',
+  'packages/simulator/test/{checkers,determinism,groups,kept,long-absence,long-turns,mutations,seeds,shrink,visitors}.test.ts',
   'packages/storage/test/{log,logged}.test.ts',
-  'packages/testing/test/{large-events,largest-inputs}.test.ts',
-  'packages/testing/test/{asking-all,busy-object,caches,call-order,classes,deployed-limits,failed-sends,failing-timers,indexes,outbox,outbox-exports,rooms,rooms-faults,rows,upgrades,value-types,workflows}.test.ts',
-  'packages/testing/test/{answered-deploys,migrations,released/programs,requests,sdks,steps}.test.ts',
-  'sandbox/test/{attacks/sweep,attempts,caches,faithfulness,isolation,long-runs,thread-choice}.test.ts',
-  'packages/testing/test/reads/*.test.ts',
-  'test/differential/{many,workflows/runs}.test.ts',
-  'packages/testing/test/workflow-{cancel,endings,faults,marks,races,replay}.test.ts',
-  'test/open/*.test.ts',
+  'packages/testing/test/{answered-deploys,asking-all,busy-object,caches,call-order,classes,deploy,deployed-limits}.test.ts',
+  'packages/testing/test/{failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
+  'packages/testing/test/{outbox,outbox-exports,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
+  'packages/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,replay}}.test.ts',
+  'sandbox/test/{attacks/sweep,attempts,batch-lost,caches,chains,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
+  'sandbox/test/{large-states,long-runs,pool-lost,thread-choice}.test.ts',
+  'test/{differential,open}/**/*.test.ts',
+  'test/pages/classes.test.ts',
   'test/queries/{changed-fields,drawn-deploys,filters,simulated,unique}.test.ts',
-  'test/released/journals/{continue,streams}.test.ts',
-  'test/pages/classes.test.ts'
+  'test/released/journals/*.test.ts'
 ]
 
 /** Files that take so long that only a release waits for them. */
@@ -52,25 +53,31 @@ const QUIET: readonly string[] = ['benchmarks/test/counts.test.ts']
 /** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */
 const TAGGED = /\[release\]['`]|\bforReleaseIf\(/
 
-/** The files of each pattern share processes, because loading and warming up the common code takes longer than most tests. */
-const TOGETHER: readonly string[] = [
-  'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
-  '{packages/{testing,console}/test/**,packages/servers/test/*/simulated.test.ts,test/{differential,queries,recovery}/**,examples/*/{simulated,trackerless,cart}.test.ts}',
-  'packages/{model,membership,objects,order,node,replication,simulator,clock,drawing}/test/**',
-  'packages/storage/test/**',
-  'sandbox/test/{chains,contract,coordinates,departures,digests,hot,isolation,limits,readme,repeatable,timers,values}.test.ts',
-  'sandbox/test/{pool,pool-lost,pool-parts,wasm/*}.test.ts',
-  'sandbox/test/*',
-  'packages/{cli,exports,project,shell}/test/**',
-  'packages/{lab,servers}/test/**',
-  'packages/bittorrent/test/**',
-  'packages/{classes,halley,requests}/test/**',
-  'packages/client/test/**',
-  'packages/network/test/**',
-  'packages/gateway/test/**',
-  'test/comet/**',
-  '{test/{architecture,paper},packages/aso/test,benchmarks/test,test/pages/{lab,objects,versions}.test.ts,test/force/**/check.test.ts}{,/**}'
-]
+/** Files that use a simulated network with real handlers. */
+const SIMULATED =
+  '{packages/testing/test/**,packages/servers/test/*/simulated.test.ts,examples/*/{simulated,trackerless,cart}.test.ts,test/{comet,differential,queries}/**}'
+
+const CORES = 'packages/{model,membership,objects,order,node,replication,simulator}/test/**'
+
+/** The files of each pattern share processes, because loading and warming up their common code takes longer than most tests. */
+const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
+  quick: [SIMULATED, 'sandbox/test/**', CORES, ALL],
+  long: [
+    'packages/{cli,exports,project,shell}/test/**',
+    'packages/{classes,halley,requests}/test/**',
+    'packages/client/test/**',
+    'packages/{lab,servers}/test/**/!(simulated.test.ts)',
+    'packages/bittorrent/test/**',
+    'packages/network/test/**',
+    'packages/gateway/test/**',
+    'packages/storage/test/**',
+    '{benchmarks,packages/aso}/test/**',
+    SIMULATED,
+    'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
+    'sandbox/test/*',
+    CORES
+  ]
+}
 
 /** Files that need a process of their own, because they change or measure it. */
 const ALONE: readonly string[] = [
@@ -84,7 +91,7 @@ const ALONE: readonly string[] = [
 ]
 
 /** The most files of a job. Long files take longer, and a job that outlasts the others leaves a core idle. */
-const JOB_FILES: Readonly<Record<Tier, number>> = { quick: 70, long: 15, release: 5 }
+const JOB_FILES = { quick: 80, long: 15 }
 
 export function jobsOfTier(tier: Tier): Job[] {
   const [smoke, slow, slowest, quiet] = [find(SMOKE), find(SLOW), find(SLOWEST), find(QUIET)]
@@ -95,25 +102,24 @@ export function jobsOfTier(tier: Tier): Job[] {
   }
   const all = [...find([ALL])].sort()
   const own = all.filter((file) => tierOf(file) === tier)
-  if (tier !== 'release')
-    return inProcesses(own, JOB_FILES[tier]).map((files) => jobOfFiles(files, 'untagged'))
+  if (tier !== 'release') return inProcesses(own, tier).map((files) => jobOfFiles(files, 'untagged'))
   const tagged = all.filter((file) => !own.includes(file) && TAGGED.test(readFileSync(file, 'utf8')))
   return [
     ...own.map((file) => ({ ...jobOfFiles([file]), needsQuiet: quiet.has(file) })),
-    ...inProcesses(tagged, JOB_FILES[tier]).map((files) => jobOfFiles(files, 'tagged'))
+    ...inProcesses(tagged, 'long').map((files) => jobOfFiles(files, 'tagged'))
   ]
 }
 
-/** Sorts the files into processes. Those with real nodes come first, because they wait; the others then fill the cores until the end. */
-function inProcesses(files: readonly string[], most: number): string[][] {
+/** Sorts the files into processes. Those with real nodes come first, because they wait. The others then fill the cores until the end. */
+function inProcesses(files: readonly string[], tier: 'quick' | 'long'): string[][] {
   const alone = find(ALONE)
-  const together = TOGETHER.map((pattern) => find([pattern]))
+  const together = TOGETHER[tier].map((pattern) => find([pattern]))
   const groups = Map.groupBy(
     files,
     (file) => (!alone.has(file) && together.find((set) => set.has(file))) || file
   )
   const parts = [...groups.values()].flatMap((group) => {
-    const length = Math.ceil(group.length / most)
+    const length = Math.ceil(group.length / JOB_FILES[tier])
     return Array.from({ length }, (_, part) => group.filter((_, at) => at % length === part))
   })
   const real = parts.filter((part) => part.some((file) => isReal(file)))
