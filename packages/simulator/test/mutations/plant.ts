@@ -2,7 +2,7 @@
 import { registerHooks } from 'node:module'
 import type { Mutation } from './table.ts'
 
-export function plant({ file, find, replace }: Mutation): void {
+export function plant({ file, find, replace }: Pick<Mutation, 'file' | 'find' | 'replace'>): void {
   registerHooks({
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context)

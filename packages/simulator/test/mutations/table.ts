@@ -11,20 +11,32 @@ export interface Mutation {
   readonly what: string
   /** The file that is changed, below packages/. */
   readonly file: string
-  /** The text that is replaced. It is in the file exactly once. */
+  /** The text that is replaced. It is in the file exactly once, inside the body of a function. */
   readonly find: string
   readonly replace: string
+  /** A run that catches the fault, which is tried first. Without one, the search takes too long for a test, and only main.ts does it. */
+  readonly caughtBy?: Run
+}
+
+/** A seed, or the name of a plan in ../../seeds. Most plans are cheaper, and a change of the product seldom moves them. */
+export type Run = number | string
+
+/** What the seeds begin with that may catch the fault. */
+export function familyOf({ file, family }: Mutation): string {
+  return family ?? (file.startsWith('order/') ? 'o' : '')
 }
 
 const OWNED_KEYS: readonly Mutation[] = [
   {
     what: 'takes the entries of another node without checking their signatures',
+    caughtBy: 3,
     file: 'replication/src/owned/verifier.ts',
     find: 'return this.#isAuthentic(key, entry) ? yield* this.#refusalOf(key, rules, entry) : FORGED',
     replace: 'return yield* this.#refusalOf(key, rules, entry)'
   },
   {
     what: 'takes an entry that the validator refuses',
+    caughtBy: 1,
     file: 'replication/src/owned/verifier.ts',
     find: "return refusal === undefined ? undefined : { code: 'REFUSED', message: refusal }",
     replace: 'return undefined'
@@ -37,18 +49,21 @@ const OWNED_KEYS: readonly Mutation[] = [
   },
   {
     what: 'merges the version vectors of owned keys',
+    caughtBy: 1,
     file: 'replication/src/replica/replica.ts',
     find: 'if (needsVerifying(key, change))',
     replace: 'if (false)'
   },
   {
     what: 'lets a replayed record replace its copy of an owned key',
+    caughtBy: 1,
     file: 'replication/src/owned/copies.ts',
     find: 'this.#verifier.join(key, record, incoming)',
     replace: 'this.#verifier.join(key, { context: {}, siblings: [] }, incoming)'
   },
   {
     what: 'believes the answer to a read of an owned key',
+    caughtBy: 2,
     file: 'replication/src/rpc.ts',
     find: 'if (!isOwned(key)) return reader.onCopy',
     replace: 'if (true) return reader.onCopy'
@@ -58,6 +73,7 @@ const OWNED_KEYS: readonly Mutation[] = [
 const BATCHES: readonly Mutation[] = [
   {
     what: 'lets the changes of a refused call leak into the next call of its batch',
+    caughtBy: 3,
     family: 'o',
     file: 'objects/src/batch.ts',
     find: 'return hasWritten || !(',
@@ -65,12 +81,14 @@ const BATCHES: readonly Mutation[] = [
   },
   {
     what: 'answers the calls of a batch before their entry is committed',
+    caughtBy: 93,
     file: 'order/src/objects/store.ts',
     find: 'for (let at = 0; at < held.length; at++) leader.afterCommit(held[at] as () => void)',
     replace: 'for (const release of held) release()'
   },
   {
     what: 'reserves no revisions for the earlier calls of a batch',
+    caughtBy: 2,
     file: 'order/src/objects/store.ts',
     find: 'empty < open.length; empty++',
     replace: 'false; empty++'
@@ -93,6 +111,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'direct',
     what: 'lets a handler have side effects on the direct way',
+    caughtBy: 1,
     file: 'node/src/request/coordinator.ts',
     find: "{ ...request, restriction: 'no-side-effects' }",
     replace: 'request'
@@ -100,13 +119,15 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'direct',
     what: 'tells its client that the direct way was declined',
+    caughtBy: 1,
     file: 'node/src/request/origin.ts',
-    find: '...NODE_FAILURES, HEDGE_DECLINED,',
-    replace: '...NODE_FAILURES,'
+    find: 'DIRECT_FAILURES.has(failure.code)',
+    replace: 'DIRECT_FAILURES.has(failure.code) && failure.code !== HEDGE_DECLINED'
   },
   {
     way: 'local',
     what: 'does not look for retries among the requests of its own clients',
+    caughtBy: 1,
     file: 'node/src/request/coordinator.ts',
     find: "if (via === 'local') this.repeats.arrive(",
     replace: "if (via === 'local') objects.arrive("
@@ -114,6 +135,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'checked',
     what: 'accepts a checked get although the second home knows more',
+    caughtBy: 'checked-while-a-home-was-ahead.txt',
     file: 'node/src/request/checked-read.ts',
     find: 'includes({ context: answer.context, siblings: answer.replies }, copy)',
     replace: 'true'
@@ -121,18 +143,21 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'with-copy',
     what: 'sends an empty copy along with a get',
+    caughtBy: 1,
     file: 'node/src/request/origin.ts',
     find: 'this.#forward(route, delivery.to, record)',
     replace: 'this.#forward(route, delivery.to, { context: {}, siblings: [] })'
   },
   {
     what: 'accepts a proof without verifying its signature',
+    caughtBy: 392,
     file: 'node/src/request/proofs.ts',
     find: 'this.#verifier?.isSigned(',
     replace: 'Boolean('
   },
   {
     what: 'changes a signed get on its way',
+    caughtBy: 180,
     file: 'node/src/request/origin.ts',
     find: "{ via: 'checked' })",
     replace: "{ via: 'checked', request: { ...request, alone: true } })"
@@ -145,18 +170,21 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'answers a client twice',
+    caughtBy: 1,
     file: 'node/src/request/origin.ts',
     find: 'this.#init.answer(route.id, response)',
     replace: 'for (const _ of [1, 2]) this.#init.answer(route.id, response)'
   },
   {
     what: 'forgets the answers that it keeps for retries',
+    caughtBy: 1,
     file: 'node/src/request/receipts.ts',
     find: 'if (isFinal(entry, response)) {',
     replace: 'if (false) {'
   },
   {
     what: 'carries out a retry beside the attempt that is in flight',
+    caughtBy: 1,
     file: 'node/src/request/receipts.ts',
     find: 'if (inFlight !== undefined) {',
     replace: 'if (false) {'
@@ -169,12 +197,14 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'carries out an attempt although it finds the receipt of its retry',
+    caughtBy: 'overtaken-across-a-restart.txt',
     file: 'node/src/request/receipts.ts',
     find: 'if (this.#wasOvertaken(entry, object.record, now))',
     replace: 'if (false)'
   },
   {
     what: 'passes a refusal on although an earlier coordinator may write',
+    caughtBy: 53,
     file: 'node/src/request/origin.ts',
     find: 'if (!isOpen) return this.#fail(route, failure)',
     replace: 'if (true) return this.#fail(route, failure)'
@@ -184,18 +214,21 @@ const REQUESTS: readonly Mutation[] = [
 const REPLICATION: readonly Mutation[] = [
   {
     what: 'counts the write quorum one short',
+    caughtBy: 1,
     file: 'replication/src/coordinate/quorum-write.ts',
     find: 'got >= need)',
     replace: 'got >= need - 1)'
   },
   {
     what: 'writes a hint for the fallback that failed, not for the home',
+    caughtBy: 'sent-to-a-sleeper.txt',
     file: 'replication/src/coordinate/quorum-write.ts',
     find: 'this.#standIn(failed.hint ?? failed.node)',
     replace: 'this.#standIn(failed.node)'
   },
   {
     what: 'counts the read quorum one short',
+    caughtBy: 'back-while-the-others-vouched.txt',
     file: 'replication/src/coordinate/quorum-read.ts',
     find: 'this.#counted >= this.#quorum.r &&',
     replace: 'this.#counted >= this.#quorum.r - 1 &&'
@@ -208,6 +241,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'forgets the first answer of a read',
+    caughtBy: 7,
     file: 'replication/src/coordinate/quorum-read.ts',
     find: 'merged = mergeToFit(merged, record)',
     replace: 'merged = record'
@@ -220,12 +254,14 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'acknowledges a write that the disk refused',
+    caughtBy: 293,
     file: 'replication/src/replica/replica.ts',
     find: 'for (const { writer } of refused) writer.refused(failure)',
     replace: 'for (const { writer, dots } of refused) writer.stored((entry.durable as Copy).record, dots)'
   },
   {
     what: 'keeps counting under the same name after its disk refused a write',
+    caughtBy: 293,
     file: 'replication/src/replica/replica.ts',
     find: 'actorOfStart(this.#rules.actor, 1)',
     replace: 'this.#rules.actor'
@@ -238,42 +274,49 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'stores only the last version that it receives',
+    caughtBy: 1,
     file: 'replication/src/replica/serving.ts',
     find: 'const change: Change = { record,',
     replace: 'const change: Change = { record: { ...record, siblings: record.siblings.slice(-1) },'
   },
   {
     what: 'acknowledges a write before it is durable',
+    caughtBy: 1,
     file: 'replication/src/replica/serving.ts',
     find: 'replica.write(key, change, {',
     replace: "this.#answer(from, { type: 'stored', id }); replica.write(key, change, {"
   },
   {
     what: 'stores a copy for another node without a hint',
+    caughtBy: 'both-holders-slept-after-a-partition.txt',
     file: 'replication/src/replica/serving.ts',
     find: 'hint === self ? undefined : hint',
     replace: 'undefined'
   },
   {
     what: 'drops a hint before the home has acknowledged',
+    caughtBy: 3,
     file: 'replication/src/hints/handoff.ts',
     find: 'if (pending === 0) finish()',
     replace: 'finish()'
   },
   {
     what: 'drops a hint although a newer copy was kept meanwhile',
+    caughtBy: 180,
     file: 'replication/src/hints/hints.ts',
     find: 'sent === undefined || sent.isOutdated',
     replace: 'sent === undefined'
   },
   {
     what: 'never moves the copies that it keeps for a dead home',
+    caughtBy: 'left-before-anybody-knew.txt',
     file: 'replication/src/hints/handoff.ts',
     find: 'if (homes.includes(delivery.home)) {',
     replace: 'if (homes.length > 0) {'
   },
   {
     what: 'forgets its hints when it starts',
+    caughtBy: 'both-holders-slept-after-a-partition.txt',
     file: 'replication/src/replication.ts',
     find: 'this.#background.handoff.restore(home, key)',
     replace: ''
@@ -286,6 +329,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'gives permission to write twice',
+    caughtBy: 392,
     file: 'node/src/request/origin.ts',
     find: "if (route === undefined || route.state === 'permitted' || route.asked !== by) return false",
     replace: 'if (route === undefined || route.asked !== by) return false'
@@ -293,12 +337,14 @@ const REPLICATION: readonly Mutation[] = [
   {
     way: 'forwarded',
     what: 'asks another coordinator although one has permission to write',
+    caughtBy: 'back-while-the-others-vouched.txt',
     file: 'node/src/request/origin.ts',
     find: "if (route.state !== 'permitted') {",
     replace: 'if (route.id > 0) {'
   },
   {
     what: 'never renews a preference list',
+    caughtBy: 1,
     file: 'replication/src/preference-lists.ts',
     find: 'const { waiting, ...version } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }',
     replace:
@@ -321,6 +367,7 @@ const WATCHING: readonly Mutation[] = [
   },
   {
     what: 'checks a watched key only once',
+    caughtBy: 392,
     file: 'replication/src/watch/watched-keys.ts',
     find: 'this.#renewBy(watched, now() + this.#renewMs)',
     replace: ''
@@ -348,12 +395,14 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'needs no permission to supersede what the client has not seen',
+    caughtBy: 273,
     file: 'objects/src/next-step.ts',
     find: 'return unseen.some(',
     replace: 'return unseen.length < 0 && unseen.some('
   },
   {
     what: 'needs no permission for a put with conditions',
+    caughtBy: 291,
     file: 'objects/src/next-step.ts',
     find: 'return edits.length > 0',
     replace: 'return edits.length < 0'
@@ -366,24 +415,28 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'lets a put supersede what its client has not seen',
+    caughtBy: 'asked-for-by-several-at-once.txt',
     file: 'objects/src/events/put.ts',
     find: "return request.over === 'set' || covers(context, dot)",
     replace: 'return true'
   },
   {
     what: 'answers a context that covers what the client has not seen',
+    caughtBy: 372,
     file: 'objects/src/edits.ts',
     find: 'hasUnseen ? known : context',
     replace: 'context'
   },
   {
     what: 'deletes more than the context covers',
+    caughtBy: 178,
     file: 'objects/src/events/delete.ts',
     find: 'live.filter((sibling) => dotsOf(ctx, sibling).some((dot) => covers(context, dot)))',
     replace: 'live'
   },
   {
     what: 'runs two events of an object at a time',
+    caughtBy: 293,
     file: 'objects/src/mailbox.ts',
     find: 'if (inside !== undefined ||',
     replace: 'if (inside === turn ||'
@@ -396,6 +449,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'supersedes only one of the versions that it has merged',
+    caughtBy: 'leased-by-the-other-half.txt',
     file: 'objects/src/events/merge.ts',
     find: 'versions.flatMap((version) => dotsOf(ctx, version))',
     replace: 'versions.slice(-1).flatMap((version) => dotsOf(ctx, version))'
@@ -405,12 +459,14 @@ const OBJECTS: readonly Mutation[] = [
 const MODEL: readonly Mutation[] = [
   {
     what: 'uses a dot twice',
+    caughtBy: 'a-delete-overtaken-by-its-retry.txt',
     file: 'model/src/record/record.ts',
     find: 'return { actor, counter: (record.context[actor] ?? 0) + 1 }',
     replace: 'return { actor, counter: Math.max(1, record.context[actor] ?? 0) }'
   },
   {
     what: 'merges differently if the records change places',
+    caughtBy: 293,
     file: 'model/src/record/record.ts',
     find: 'if (!covers(a.context, sibling.dot) || hasSibling(a, sibling.dot))',
     replace: 'if (hasSibling(a, sibling.dot))'
@@ -423,6 +479,7 @@ const MODEL: readonly Mutation[] = [
   },
   {
     what: 'shows values that have expired',
+    caughtBy: 10,
     file: 'model/src/record/record.ts',
     find: 'expiresAt <= now',
     replace: 'expiresAt < 0'
@@ -444,6 +501,7 @@ const MEMBERSHIP: readonly Mutation[] = [
   },
   {
     what: 'prefers the older record of a member',
+    caughtBy: 155,
     file: 'membership/src/ring/members.ts',
     find: 'compareMembers(member, known) <= 0',
     replace: 'compareMembers(member, known) >= 0'
@@ -456,12 +514,14 @@ const MEMBERSHIP: readonly Mutation[] = [
   },
   {
     what: 'counts nodes that have left as members of the ring',
+    caughtBy: 'left-before-anybody-knew.txt',
     file: 'membership/src/ring/membership.ts',
     find: 'this.ring.make(this.#members.joined())',
     replace: 'this.ring.make(this.#members.all())'
   },
   {
     what: 'does not store what it learns about the ring',
+    caughtBy: 'both-holders-slept-after-a-partition.txt',
     file: 'membership/src/ring/membership.ts',
     find: 'if (!this.#isStoring && this.#storeAt === undefined) this.#store()',
     replace: 'if (this.#hasChanged && !this.#isOwnDurable) this.#store()'
@@ -469,11 +529,12 @@ const MEMBERSHIP: readonly Mutation[] = [
   {
     what: 'leaves the ring without handing over its copies',
     file: 'node/src/node.ts',
-    find: 'replication.vacate(this.#now) + this.#objects.size',
+    find: 'this.#replication.vacate(this.#now) + this.#objects.size',
     replace: '0'
   },
   {
     what: 'prefers itself when it assigns partitions',
+    caughtBy: 'both-holders-slept-after-a-partition.txt',
     file: 'membership/src/ring/ring.ts',
     find: 'bid: tokens.bid(partition)',
     replace: 'bid: tokens.bid(partition) + (id === this.#self ? 1 : 0)'
@@ -501,30 +562,35 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'merges concurrent versions only when they are read',
+    caughtBy: 'leased-by-the-other-half.txt',
     file: 'replication/src/duties/merges.ts',
     find: "emit({ type: 'merge', key: pending.key })",
     replace: 'this.merged(pending.key, emit !== undefined)'
   },
   {
     what: 'never compares the last part of a region',
+    caughtBy: 'kept-for-every-home.txt',
     file: 'replication/src/repair/exchange.ts',
     find: 'of parts.entries()) {',
     replace: 'of parts.slice(0, -1).entries()) {'
   },
   {
     what: 'never compares its copies with others',
+    caughtBy: 'kept-for-every-home.txt',
     file: 'replication/src/repair/exchanges.ts',
     find: 'if (plan !== undefined) this.#begin(plan)',
     replace: 'if (plan === undefined) this.#endRound()'
   },
   {
     what: 'drops its copy although a home does not have it',
+    caughtBy: 'back-while-the-others-vouched.txt',
     file: 'replication/src/repair/leftovers.ts',
     find: "if (confirmation === 'no' || down > 0) return this.#done()",
     replace: 'if (down > 0) return this.#done()'
   },
   {
     what: 'drops its copy before the last home has answered',
+    caughtBy: 'sent-to-a-sleeper.txt',
     file: 'replication/src/repair/vouching.ts',
     find: 'if (answers.push(confirmation) < homes.length) return',
     replace: 'if (answers.push(confirmation) !== Math.max(1, homes.length - 1)) return'
@@ -537,6 +603,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'never drops a copy that it need not keep',
+    caughtBy: 'back-while-the-others-vouched.txt',
     file: 'replication/src/repair/leftovers.ts',
     find: 'this.#findLeftovers()\n',
     replace: '\n'
@@ -550,8 +617,8 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   {
     what: 'writes under the same name after each start',
     file: 'model/src/record/version.ts',
-    find: 'start: number): Actor {',
-    replace: 'start: number): Actor { if (start > 1) return database;'
+    find: 'return derived(database, ',
+    replace: 'return start > 1 ? database : derived(database, '
   },
   {
     what: 'keeps dropped copies in its trees',
@@ -561,12 +628,14 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'purges tombstones at once',
+    caughtBy: 'younger-than-the-last-note.txt',
     file: 'replication/src/replica/grace.ts',
     find: 'since + graceMs <= now()',
     replace: 'since <= now()'
   },
   {
     what: 'purges a copy although only some of its versions were deleted',
+    caughtBy: 'granted-on-a-slow-disk.txt',
     file: 'model/src/record/record.ts',
     find: 'if (at === undefined) return undefined\n',
     replace: 'if (at === undefined) continue\n'
@@ -612,6 +681,7 @@ const ABSENCE: readonly Mutation[] = [
   },
   {
     what: 'never compares its copies again with a home that was down for long',
+    caughtBy: 'back-while-the-others-vouched.txt',
     file: 'replication/src/repair/home-ranges.ts',
     find: 'if (this.#skipped.delete(node) && this.#isNeighbour(node))',
     replace: 'if (this.#skipped.has(node) && !this.#isNeighbour(node))'
@@ -633,6 +703,7 @@ const TIMERS: readonly Mutation[] = [
   },
   {
     what: 'runs the timer event of an object at every home',
+    caughtBy: 'answered-for-its-own-retry.txt',
     file: 'replication/src/duties/timers.ts',
     find: '+ homesBefore * options.timerPatienceMs',
     replace: ''
@@ -646,6 +717,7 @@ const TIMERS: readonly Mutation[] = [
   },
   {
     what: 'reads only the first page of its timers',
+    caughtBy: 147,
     file: 'replication/src/duties/timers.ts',
     find: 'if (this.#isReading || this.#isFullyLoaded ||',
     replace: 'if (this.#isReading || this.#isFullyLoaded || this.#isFullyLoaded !== undefined ||'
@@ -658,12 +730,14 @@ const TIMERS: readonly Mutation[] = [
   },
   {
     what: 'loses the timers of versions when it merges them',
+    caughtBy: 147,
     file: 'objects/src/events/merge.ts',
     find: '...sorted(mergeTimers(versions))',
     replace: '...sorted(mergeTimers([]))'
   },
   {
     what: 'never reads the timers from its disk',
+    caughtBy: 'answered-for-its-own-retry.txt',
     file: 'replication/src/duties/timers.ts',
     find: 'if (!this.#isReading) return',
     replace: 'return'
@@ -715,6 +789,7 @@ const BUDGETS: readonly Mutation[] = [
   },
   {
     what: 'exceeds the room for all objects',
+    caughtBy: 17,
     file: 'replication/src/replica/stored-bytes.ts',
     find: 'if (all <= 0 || used <= allowed)',
     replace: 'if (all <= 0 || used <= allowed + 1e9)'
@@ -727,6 +802,7 @@ const BUDGETS: readonly Mutation[] = [
   },
   {
     what: 'does not count the sizes of its copies',
+    caughtBy: 'full-when-it-became-the-latest.txt',
     file: 'replication/src/replica/trees.ts',
     find: 'this.storage.add(held)',
     replace: 'this.storage.add(held.slice(1))'
@@ -736,6 +812,7 @@ const BUDGETS: readonly Mutation[] = [
 const CALLS: readonly Mutation[] = [
   {
     what: 'forgets a handler that waits',
+    caughtBy: 'asked-for-by-several-at-once.txt',
     file: 'objects/src/chains.ts',
     find: 'this.#chains.set(turn.id, chain)',
     replace: ''
@@ -743,12 +820,14 @@ const CALLS: readonly Mutation[] = [
   {
     way: 'one-replica',
     what: 'continues a handler before all its answers have come',
+    caughtBy: 'asked-for-by-several-at-once.txt',
     file: 'node/src/calls.ts',
     find: 'if (answers.size < nodes.length) return',
     replace: 'if (answers.size < nodes.length - 1) return'
   },
   {
     what: 'runs the next event while a handler waits',
+    caughtBy: 13,
     file: 'objects/src/mailbox.ts',
     find: 'if (inside !== undefined ||',
     replace: 'if ((inside !== undefined && queue.length < 2) ||'
@@ -758,12 +837,14 @@ const CALLS: readonly Mutation[] = [
 const LEASES: readonly Mutation[] = [
   {
     what: 'never lets a lease end',
+    caughtBy: 'back-while-the-others-vouched.txt',
     file: 'replication/src/leases/leases.ts',
     find: '!lease.isDead && lease.until > this.#init.now()',
     replace: '!lease.isDead'
   },
   {
     what: 'drops copies while their leases last',
+    caughtBy: 'back-while-the-others-vouched.txt',
     file: 'replication/src/repair/leftovers.ts',
     find: 'handoff.keeps(key) || leases.holds(key)',
     replace: 'handoff.keeps(key)'
@@ -776,6 +857,7 @@ const LEASES: readonly Mutation[] = [
   },
   {
     what: 'empties a leased copy when it receives a write',
+    caughtBy: 'back-while-the-others-vouched.txt',
     file: 'replication/src/replica/serving.ts',
     find: 'const change: Change = { record,',
     replace:
@@ -783,35 +865,39 @@ const LEASES: readonly Mutation[] = [
   }
 ]
 
-/** These are looked for in ordered worlds. */
 /** The textbook faults. Each also fails a test of packages/order (../raft-faults.test.ts). */
 export const RAFT: readonly Mutation[] = [
   {
     what: 'votes for a shorter log',
+    caughtBy: 1,
     file: 'order/src/raft/raft.ts',
     find: 'isFree && !isBehind(last, this.log.last)',
     replace: 'isFree'
   },
   {
     what: 'acknowledges entries before they are durable',
+    caughtBy: 35,
     file: 'order/src/raft/raft.ts',
     find: 'this.whenDurable(this.#init.send.bind(undefined, to, answer, mayWait))',
     replace: 'this.#init.send(to, answer, mayWait)'
   },
   {
     what: 'commits beyond the matched index',
+    caughtBy: 37,
     file: 'order/src/raft/raft.ts',
     find: 'Math.min(commit, index)',
     replace: 'Math.min(commit, log.last.index)'
   },
   {
     what: 'votes twice in a term',
+    caughtBy: 98,
     file: 'order/src/raft/raft.ts',
     find: ' && (this.#votedFor ?? from) === from',
     replace: ''
   },
   {
     what: 'sends its vote before it is durable',
+    caughtBy: 49,
     file: 'order/src/raft/raft.ts',
     find: 'this.whenDurable(() => this.#init.send(from, answer))',
     replace: 'this.#init.send(from, answer)'
@@ -821,6 +907,7 @@ export const RAFT: readonly Mutation[] = [
 const ORDERED: readonly Mutation[] = [
   {
     what: 'keeps its vote in a group although it has lost its disk',
+    caughtBy: 259,
     file: 'order/src/groups/local-groups.ts',
     find: 'const joined = this.groupAt(index, epoch)',
     replace: `if (message.type === 'raft' && message.rpc.type === 'vote' && !this.#places.has(index)) {
@@ -831,60 +918,70 @@ const ORDERED: readonly Mutation[] = [
   },
   {
     what: 'drops a leaving voter that nobody has replaced',
+    caughtBy: 157,
     file: 'order/src/groups/reconfiguration.ts',
     find: 'const leaving = intact.filter((member) => !voters.includes(member))',
     replace: 'const leaving = intact.slice(0, 0)'
   },
   {
     what: 'trusts its own log just after a start',
+    caughtBy: 67,
     file: 'order/src/groups/group.ts',
     find: 'if (others.length > 0) this.#probation',
     replace: 'if (others.length < 0) this.#probation'
   },
   {
     what: 'keeps its memberships when it starts on a backup',
+    caughtBy: 38,
     file: 'order/src/groups/local-groups.ts',
     find: 'return member === undefined ? [] : [[key, MEMBER.encode({ epoch })]]',
     replace: 'return []'
   },
   {
     what: 'answers an ordered read without confirming that it still leads',
+    caughtBy: 'paused-leader-with-waiting-reads.txt',
     file: 'order/src/raft/leader.ts',
     find: 'round: this.#round + 1, release',
     replace: 'round: 0, release'
   },
   {
     what: 'changes the members of a group in one step',
+    caughtBy: 8,
     file: 'order/src/raft/leader.ts',
     find: 'this.append([], { voters, outgoing, ',
     replace: 'this.append([], { voters, '
   },
   {
     what: 'leaves the receipt out of an entry',
+    caughtBy: 2,
     file: 'order/src/objects/service.ts',
     find: 'const changes = [...receipt, ',
     replace: 'const changes = ['
   },
   {
     what: 'forgets the sessions when it becomes the leader',
+    caughtBy: 2,
     file: 'order/src/objects/sessions.ts',
     find: 'const value = this.#view.read(key)',
     replace: 'const value = undefined as Uint8Array | undefined'
   },
   {
     what: 'forgets the answers of a session before its client has them',
+    caughtBy: 1,
     file: 'order/src/objects/sessions.ts',
     find: '    this.#needed.push(page)\n    return [page.key',
     replace: '    this.#pageOf.clear()\n    return [page.key'
   },
   {
     what: 'commits an entry of an earlier term by counting its copies',
+    caughtBy: 2,
     file: 'order/src/raft/leader.ts',
     find: 'index > this.#commit && index >= this.#first',
     replace: 'index > this.#commit'
   },
   {
     what: 'lists only the rows that a checkpoint has stored',
+    caughtBy: 1,
     file: 'order/src/objects/view.ts',
     find: 'return this.#unapplied.over(this.#log.scan(span), span)',
     replace: `if (span.after.startsWith('x')) return this.#log.scan(span)
@@ -892,6 +989,7 @@ const ORDERED: readonly Mutation[] = [
   },
   {
     what: 'uses a cache although another leader has changed the object',
+    caughtBy: 1,
     file: 'objects/src/cache-stamps.ts',
     family: 'o',
     find: 'found.term === ctx?.term && sameDot(found.dot, version.dot)',
@@ -899,6 +997,7 @@ const ORDERED: readonly Mutation[] = [
   },
   {
     what: 'keeps the cache of a run that it has discarded',
+    caughtBy: 4,
     file: 'objects/src/objects.ts',
     family: 'o',
     find: '    this.#chains.ended(id)\n',
@@ -908,6 +1007,7 @@ const ORDERED: readonly Mutation[] = [
   },
   {
     what: 'leaves rows out of a snapshot',
+    caughtBy: 1,
     file: 'order/src/raft/log.ts',
     find: '      pairs.push(pair)',
     replace: "      if (!pair[0].startsWith('x')) pairs.push(pair)"
@@ -917,36 +1017,42 @@ const ORDERED: readonly Mutation[] = [
 const OUTBOX: readonly Mutation[] = [
   {
     what: 'sends before the event is committed',
+    caughtBy: 10,
     file: 'order/src/objects/service.ts',
     find: 'run.afterwards(added.committed)',
     replace: 'added.committed()'
   },
   {
     what: 'forgets the outbox when it becomes the leader',
+    caughtBy: 10,
     file: 'order/src/outbox/outbox.ts',
     find: 'of inherited) this.#enqueue(entry)',
     replace: 'of inherited) this.pending.remove(entry)'
   },
   {
     what: 'runs a repeated message again',
+    caughtBy: 10,
     file: 'order/src/outbox/inbox.ts',
     find: 'received.find(([other]) => other === serial)?.[1] ?? (isOld',
     replace: '(isOld'
   },
   {
     what: 'keeps only the last answer of a batch of messages',
+    caughtBy: 15,
     file: 'order/src/outbox/inbox.ts',
     find: '[...kept, [letter.serial, answer]]',
     replace: '[[letter.serial, answer]]'
   },
   {
     what: 'sweeps the answers to messages before their senders have them',
+    caughtBy: 50,
     file: 'order/src/outbox/inbox.ts',
     find: '([serial]) => serial < floor',
     replace: '() => true'
   },
   {
     what: 'gives a webhook a new id for each attempt',
+    caughtBy: 10,
     file: 'order/src/outbox/outbox.ts',
     find: 'id: this.pending.idOf(entry), from',
     replace: 'id: this.pending.idOf(entry) + attempts, from'
@@ -956,42 +1062,49 @@ const OUTBOX: readonly Mutation[] = [
 const INDEXES: readonly Mutation[] = [
   {
     what: 'keeps the former entry of an index',
+    caughtBy: 6,
     file: 'order/src/indexes/group-indexes.ts',
     find: 'if (!is.entries.has(position)) changes.push(',
     replace: 'if (is.entries.size === 0) changes.push('
   },
   {
     what: 'leaves the calls of a batch out of an index',
+    caughtBy: 6,
     file: 'order/src/objects/open-entry.ts',
     find: '      known.after = after\n',
     replace: '      Object.assign(known, { before: known.after, after })\n'
   },
   {
     what: 'skips the first instance of a build',
+    caughtBy: 6,
     file: 'order/src/indexes/group-indexes.ts',
     find: 'version === undefined ? DAMAGED : indexedIn(',
     replace: 'version === undefined || scanned === 0 ? DAMAGED : indexedIn('
   },
   {
     what: 'answers a query before what it has read is committed',
+    caughtBy: 86,
     file: 'order/src/indexes/server.ts',
     find: 'if (behind.length === 0) return reply(result)',
     replace: 'if (behind.length >= 0) return reply(result)'
   },
   {
     what: 'takes a unique key that another group has announced',
+    caughtBy: 11,
     file: 'order/src/indexes/claims.ts',
     find: 'return this.#announced.has(id + key)',
     replace: 'return false'
   },
   {
     what: 'takes a unique key without announcing it',
+    caughtBy: 11,
     file: 'order/src/indexes/claims.ts',
     find: 'if (obstacle === undefined && claim.isAnnounced)',
     replace: 'if (obstacle === undefined)'
   },
   {
     what: 'keeps its claim to a unique key after the event',
+    caughtBy: 11,
     file: 'order/src/objects/service.ts',
     find: 'if (run.claim !== undefined) this.indexes.claims.release(run.claim)',
     replace: ''

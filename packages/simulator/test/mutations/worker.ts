@@ -1,39 +1,37 @@
-// A thread that loads one source file with a planted fault, and runs seeds until one fails, or runs a kept plan.
-import { parentPort, workerData } from 'node:worker_threads'
-import { plant } from './plant.ts'
-import type { Mutation } from './table.ts'
+// The thread of a Judge (judge.ts). It loads the simulator with all faults of the table, and switches on one at a time.
+import { readFileSync } from 'node:fs'
+import { parentPort } from 'node:worker_threads'
+import type { Violation } from '../../src/check/story.ts'
+import type { Task, Verdict } from './judge.ts'
+import { plantBehindSwitches } from './switches.ts'
+import { familyOf, MUTATIONS, type Mutation } from './table.ts'
 
-/** What the thread has to do: the fault, and a range of seeds or the text of a plan. */
-export type Task = { readonly mutation: Mutation } & (SeedRange | { readonly plan: string })
-
-interface SeedRange {
-  readonly from: number
-  readonly to: number
-}
-
-/** The first seed that failed, and its first violation. Empty if no run failed. */
-export interface Verdict {
-  readonly seed?: number
-  readonly check?: string
-  readonly message?: string
-}
-
-const task = workerData as Task
-const { file, family = file.startsWith('order/') ? 'o' : '' } = task.mutation
-
-plant(task.mutation)
-
+const faultsOn = plantBehindSwitches(MUTATIONS)
 const { runPlan, runSeed } = await import('../../src/run/run.ts')
 const { readPlan } = await import('../../src/plan/plan-text.ts')
 
-parentPort?.postMessage(
-  'plan' in task ? (runPlan(readPlan(task.plan)).violations[0] ?? {}) : firstFailure(task)
-)
+/** Whether a seed or a plan passes without a fault. Many faults share a seed. */
+const passes = new Map<string, boolean>()
 
-function firstFailure({ from, to }: SeedRange): Verdict {
-  for (let seed = from; seed <= to; seed++) {
-    const [violation] = runSeed(`${family}${seed}`).violations
-    if (violation !== undefined) return { seed, check: violation.check, message: violation.message }
+parentPort?.on('message', (task: Task) => parentPort?.postMessage(judge(task)))
+
+function judge({ index, seeds }: Task): Verdict | undefined {
+  const mutation = MUTATIONS[index] as Mutation
+  for (const by of new Set([mutation.caughtBy ?? 1, ...Array.from({ length: seeds }, (_, at) => at + 1)])) {
+    const name = typeof by === 'number' ? familyOf(mutation) + by : by
+    faultsOn.add(index)
+    const violation = firstViolation(name)
+    faultsOn.clear()
+    if (violation === undefined) continue
+    // A run that also fails without the fault proves nothing.
+    if (!passes.has(name)) passes.set(name, firstViolation(name) === undefined)
+    if (passes.get(name)) return { by, violation }
   }
-  return {}
+  return undefined
+}
+
+function firstViolation(seedOrPlan: string): Violation | undefined {
+  if (!seedOrPlan.endsWith('.txt')) return runSeed(seedOrPlan).violations[0]
+  const text = readFileSync(new URL(`../../seeds/${seedOrPlan}`, import.meta.url), 'utf8')
+  return runPlan(readPlan(text)).violations[0]
 }
