@@ -14,6 +14,7 @@ import { globSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { programIn } from '../packages/cli/bin/cached-bundle.js'
 import { cpuSecondsOfChildren } from './runner/cpu.ts'
 import { type Job, jobOfFiles, type Result, runJob } from './runner/job.ts'
 import { sideBySide } from './runner/schedule.ts'
@@ -27,6 +28,9 @@ const QUICK_CPU_S = 450
 /** A run prints its progress this often, so that a log shows where it was. */
 const PROGRESS_MS = 60_000
 
+/** The launcher keeps its bundles and its compiled code here. */
+const CACHE = join(import.meta.dirname, '../node_modules/.cache/halley')
+
 process.chdir(join(import.meta.dirname, '..'))
 
 const { values: flags, positionals } = parseArgs({
@@ -37,9 +41,11 @@ const asked = positionals.length > 0 ? positionals : ['quick']
 const jobs = asked.flatMap(jobsNamed)
 
 const logs = mkdtempSync(join(tmpdir(), 'halley-checks-'))
-// The launcher uses the same compile cache.
-process.env.NODE_COMPILE_CACHE ??= join(process.cwd(), 'node_modules/.cache/halley')
+process.env.NODE_COMPILE_CACHE ??= CACHE
 process.env.HALLEY_SAVES = join(logs, 'saves')
+
+// One build serves all tests that start `halley`. Each would otherwise make its own, if several began at once.
+if (asked.includes('long') || asked.includes('release')) programIn(CACHE)
 
 const interruption = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interruption.abort())

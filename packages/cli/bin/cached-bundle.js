@@ -31,6 +31,9 @@ const SOURCES = fileURLToPath(new URL('../src/main.ts', import.meta.url))
 /** Number of bundles that are kept. A running process may still load a file from an older one. */
 const KEPT = 4
 
+/** An unfinished build that is older than this was killed. */
+const ABANDONED_MS = 3_600_000
+
 /** If the folder cannot be written, the program runs from its sources without a warning. */
 const UNWRITABLE = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOSPC'])
 
@@ -73,7 +76,9 @@ function buildInto(builds, build) {
     throw error
   }
   const others = readdirSync(builds).map((name) => ({ name, at: statSync(join(builds, name)).mtimeMs }))
-  for (const { name } of others.sort((a, b) => b.at - a.at).slice(KEPT))
+  // Other processes may still be building.
+  const done = others.filter(({ name, at }) => !name.startsWith('new-') || Date.now() - at > ABANDONED_MS)
+  for (const { name } of done.sort((a, b) => b.at - a.at).slice(KEPT))
     rmSync(join(builds, name), { recursive: true, force: true })
 }
 
