@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
+import { whyNoNetworkNamespaces } from '../support/namespaces.ts'
 
 function fuzz(t: TestContext, file: string, ...words: string[]): Promise<{ code: unknown; output: string }> {
   const command = [join(import.meta.dirname, file), '--seed', '1', ...words]
@@ -22,7 +23,7 @@ it('the client survives a gateway that sends odd answers', async (t) => {
     assert.ok(output.includes(`${outcome} ×`), output)
 })
 
-describe('the network fuzzer', { concurrency: true }, () => {
+describe('the network fuzzer', { concurrency: true, skip: whyNoNetworkNamespaces() ?? false }, () => {
   it('reaches every protocol, and nodes survive its odd messages', async (t) => {
     const { code, output } = await fuzz(t, 'main.ts', '--quick')
     assert.equal(code, 0, output)

@@ -6,13 +6,14 @@
 //   npm run interop -- archive 1000              with a folder of 1,000 MB for restic
 //   npm run interop -- bittorrent rtorrent udp   only these clients, in these ways
 //
-// The exit code is 1 if a part fails, or cannot run because a client is missing or the machine allows no namespace.
+// A part ends with exit code 1 if it fails, or cannot run because a client is missing or the machine allows no namespace.
 import {
   fail,
   type Need,
+  type PartName,
   program,
   requireInstalled,
-  runSideBySide,
+  runAllParts,
   shareCompiledCode
 } from '../support/parts.ts'
 import { Scene } from './applications/scene.ts'
@@ -33,8 +34,7 @@ const WEBTORRENT: Need = {
     'npm pack webtorrent@3 && tar xf webtorrent-*.tgz && export WEBTORRENT=$PWD/package/dist/webtorrent.min.js'
 }
 
-/** The longest first. */
-const PARTS: Readonly<Record<string, Part>> = {
+const PARTS: Readonly<Record<PartName<'interop'>, Part>> = {
   'web-cache': {
     needs: () => [
       program('curl'),
@@ -97,11 +97,10 @@ async function inNetwork(run: (network: Network) => Promise<void>): Promise<void
 
 const [name, ...words] = process.argv.slice(2)
 shareCompiledCode()
-if (name === undefined) {
-  requireInstalled(Object.values(PARTS).flatMap((part) => part.needs([])))
-  process.exit(await runSideBySide(Object.keys(PARTS)))
-}
-const part = PARTS[name] ?? fail(`there is no part "${name}", only ${Object.keys(PARTS).join(', ')}`)
+if (name === undefined) process.exit(runAllParts('interop'))
+const part =
+  PARTS[name as PartName<'interop'>] ??
+  fail(`there is no part "${name}", only ${Object.keys(PARTS).join(', ')}`)
 if (!isolated()) {
   requireInstalled(part.needs(words))
   process.exit(enterNamespace())

@@ -4,15 +4,24 @@
 //   npm run nat -- rendezvous                      one part
 //   npm run nat -- routers symmetric restricted    only these kinds of routers
 //
-// The exit code is 1 if a part fails, or cannot run because a program is missing or the machine allows no namespace.
-import { fail, program, requireInstalled, runSideBySide, shareCompiledCode } from '../support/parts.ts'
+// A part ends with exit code 1 if it fails, or cannot run because a program is missing or the machine allows no namespace.
+import {
+  fail,
+  type PartName,
+  program,
+  requireInstalled,
+  runAllParts,
+  shareCompiledCode
+} from '../support/parts.ts'
 import { enterInternet, Internet, isInside } from './internet.ts'
 import { formOneNetwork, warnWithoutRelay } from './ip-versions.ts'
 import { runRendezvous } from './rendezvous.ts'
 import { runRouters } from './routers.ts'
 
-/** The longest first. Each throws if it fails. */
-const PARTS: Readonly<Record<string, (internet: Internet, words: readonly string[]) => Promise<void>>> = {
+/** Each throws if it fails. */
+const PARTS: Readonly<
+  Record<PartName<'nat'>, (internet: Internet, words: readonly string[]) => Promise<void>>
+> = {
   routers: runRouters,
   'ip-versions-xor': (internet) => formOneNetwork(internet, 'xor'),
   'ip-versions-ring': (internet) => formOneNetwork(internet, 'ring'),
@@ -22,14 +31,15 @@ const PARTS: Readonly<Record<string, (internet: Internet, words: readonly string
 
 const [name, ...words] = process.argv.slice(2)
 shareCompiledCode()
+if (name === undefined) process.exit(runAllParts('nat'))
 requireInstalled([
   program('unshare', 'util-linux'),
   program('ip', 'iproute2'),
   program('nft', 'nftables'),
-  ...(name === undefined || name === 'rendezvous' ? [program('curl'), program('socat')] : [])
+  ...(name === 'rendezvous' ? [program('curl'), program('socat')] : [])
 ])
-if (name === undefined) process.exit(await runSideBySide(Object.keys(PARTS)))
-const run = PARTS[name] ?? fail(`there is no part "${name}", only ${Object.keys(PARTS).join(', ')}`)
+const run =
+  PARTS[name as PartName<'nat'>] ?? fail(`there is no part "${name}", only ${Object.keys(PARTS).join(', ')}`)
 if (!isInside()) process.exit(enterInternet())
 const internet = new Internet()
 await run(internet, words).finally(() => internet.close())

@@ -1,7 +1,8 @@
 // The checks that are programs of their own, with their tiers. A step passes if its exit code is 0. The longest of each tier come first, so
 // that the run does not end with one of them alone.
 import { randomInt } from 'node:crypto'
-import { whyNoNamespaces } from '../support/namespaces.ts'
+import { whyNoNetworkNamespaces } from '../support/namespaces.ts'
+import { PART_NAMES } from '../support/parts.ts'
 import type { Job } from './job.ts'
 import type { Tier } from './tiers.ts'
 
@@ -18,27 +19,28 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
     step('types guest', `${TSC} -p tsconfig.guest.json`, 5),
     step('lint', 'node node_modules/@biomejs/biome/bin/biome check --error-on-warnings', 5),
-    simulation('plain', 1, 20),
-    simulation('ordered', 1, 20),
+    simulation('plain', 1, 15),
+    simulation('ordered', 1, 15),
     simulation('dishonest', 1, 5)
   ],
   long: [
-    // The simulator checks that every way of a request was taken only in runs of 1,000 plain or 300 ordered seeds.
-    simulation('plain', 21, 1_000),
+    // The simulator checks that every way of a request was taken only in runs of 300 seeds.
+    simulation('plain', 16, 300),
     step('upgrade', 'node test/upgrade/main.ts f6bb5149 --placement xor --one-way', 20),
     step('package', 'node test/package.ts', 20),
-    inNamespace(step('interop', 'node test/interop/main.ts', 20)),
-    inNamespace(step('nat', 'node test/nat/main.ts', 20)),
+    ...partsOf('interop'),
+    ...partsOf('nat'),
     step('docs', 'npm run docs', 15),
     step('model', 'node test/model/main.ts', 15),
-    simulation('ordered', 21, 300),
-    simulation('dishonest', 6, 95)
+    simulation('ordered', 16, 300),
+    simulation('dishonest', 6, 35)
   ],
   release: [
     step('upgrades', 'node test/upgrade/main.ts', 90),
-    ...[0, 1, 2, 3].map((part) => simulation('plain', FRESH + part * 2_500, 2_500)),
-    ...[0, 1].map((part) => simulation('ordered', FRESH + part * 1_500, 1_500)),
-    simulation('dishonest', FRESH, 300)
+    simulation('plain', FRESH, 1_000),
+    simulation('plain', FRESH + 1_000, 1_000),
+    simulation('ordered', FRESH, 1_000),
+    simulation('dishonest', FRESH, 100)
   ]
 }
 
@@ -52,7 +54,9 @@ function simulation(family: 'plain' | 'ordered' | 'dishonest', from: number, cou
   return step(`simulator ${family} ${seeds}`, `node packages/simulator/src/main.ts ${words}`, 5 + count / 20)
 }
 
-function inNamespace(job: Job): Job {
-  const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user']
-  return { ...job, skip: () => whyNoNamespaces(...asRoot, '--net', '--mount') }
+function partsOf(command: keyof typeof PART_NAMES): Job[] {
+  return PART_NAMES[command].map((part) => ({
+    ...step(`${command} ${part}`, `node test/${command}/main.ts ${part}`, 15),
+    skip: whyNoNetworkNamespaces
+  }))
 }

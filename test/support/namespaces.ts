@@ -8,3 +8,7 @@ export function whyNoNamespaces(...options: string[]): string | undefined {
   if (error !== undefined) return 'unshare is not installed'
   return status === 0 ? undefined : 'this machine allows no namespaces'
 }
+
+export function whyNoNetworkNamespaces(): string | undefined {
+  return whyNoNamespaces(...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--net', '--mount')
+}

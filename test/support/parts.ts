@@ -1,9 +1,23 @@
 // For commands whose parts need installed programs, and a network namespace each: `npm run interop` and `npm run nat`.
-import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
-import { availableParallelism } from 'node:os'
+import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
+
+/** The longest first. */
+export const PART_NAMES = {
+  interop: [
+    'web-cache',
+    'bittorrent',
+    'topics',
+    'telephone',
+    'archive',
+    'rendezvous',
+    'webtorrent',
+    'private-tracker'
+  ],
+  nat: ['routers', 'ip-versions-xor', 'ip-versions-ring', 'ip-versions-no-relay', 'rendezvous']
+} as const
+
+export type PartName<Command extends keyof typeof PART_NAMES> = (typeof PART_NAMES)[Command][number]
 
 /** Something that a check cannot run without. */
 export interface Need {
@@ -35,26 +49,8 @@ export function shareCompiledCode(): void {
   process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '../../node_modules/.cache/halley')
 }
 
-/** Runs this program again for each part, with the part's name as its argument. Returns the exit code. */
-export async function runSideBySide(parts: readonly string[]): Promise<number> {
-  const queue = [...parts]
-  const failed: string[] = []
-  const work = async (): Promise<void> => {
-    for (let part = queue.shift(); part !== undefined; part = queue.shift()) {
-      const began = performance.now()
-      const child = spawn(process.execPath, [process.argv[1]!, part], { stdio: ['ignore', 'pipe', 'pipe'] })
-      const [out, err, [code]] = await Promise.all([
-        text(child.stdout),
-        text(child.stderr),
-        once(child, 'close')
-      ])
-      const seconds = Math.round((performance.now() - began) / 1_000)
-      console.log(`── ${part}: ${code === 0 ? 'passed' : 'FAILED'} after ${seconds} s\n${out}${err}`)
-      if (code !== 0) failed.push(part)
-    }
-  }
-  // A part waits for more than half of its time.
-  await Promise.all(Array.from({ length: 2 * availableParallelism() }, work))
-  console.log(failed.length === 0 ? 'all parts passed' : `failed: ${failed.join(', ')}`)
-  return failed.length === 0 ? 0 : 1
+/** Lets the runner of `npm test` run all parts side by side. Returns the exit code. */
+export function runAllParts(command: keyof typeof PART_NAMES): number {
+  const runner = join(import.meta.dirname, '../run.ts')
+  return spawnSync(process.execPath, [runner, '--verbose', command], { stdio: 'inherit' }).status ?? 1
 }
