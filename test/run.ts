@@ -10,26 +10,24 @@
 //   --costs                           prints the CPU and wall time of each step and file
 //
 // With the variable CI set, a test that is skipped fails, unless its reason begins with "this machine".
+import { execFileSync } from 'node:child_process'
 import { globSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { programIn } from '../packages/cli/bin/cached-bundle.js'
 import { cpuSecondsOfChildren } from './runner/cpu.ts'
 import { type Job, jobOfFiles, type Result, runJob } from './runner/job.ts'
 import { sideBySide } from './runner/schedule.ts'
 import { STEPS } from './runner/steps.ts'
 import { costsOf, summarize } from './runner/summary.ts'
 import { jobsOfTier, TIERS, type Tier } from './runner/tiers.ts'
+import { LAUNCHER } from './support/program.ts'
 
 /** Two cores have 300 s of CPU in the two and a half minutes of the quick tier. The rest is room for a slower machine. */
 const QUICK_CPU_S = 450
 
 /** A run prints its progress this often, so that a log shows where it was. */
 const PROGRESS_MS = 60_000
-
-/** The launcher keeps its bundles and its compiled code here. */
-const CACHE = join(import.meta.dirname, '../node_modules/.cache/halley')
 
 process.chdir(join(import.meta.dirname, '..'))
 
@@ -41,11 +39,13 @@ const asked = positionals.length > 0 ? positionals : ['quick']
 const jobs = asked.flatMap(jobsNamed)
 
 const logs = mkdtempSync(join(tmpdir(), 'halley-checks-'))
-process.env.NODE_COMPILE_CACHE ??= CACHE
+// The launcher uses the same compile cache.
+process.env.NODE_COMPILE_CACHE ??= join(process.cwd(), 'node_modules/.cache/halley')
 process.env.HALLEY_SAVES = join(logs, 'saves')
 
 // One build serves all tests that start `halley`. Each would otherwise make its own, if several began at once.
-if (asked.includes('long') || asked.includes('release')) programIn(CACHE)
+if (asked.includes('long') || asked.includes('release'))
+  execFileSync(process.execPath, [LAUNCHER, '--version'])
 
 const interruption = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interruption.abort())

@@ -99,13 +99,16 @@ describe('the runner', { concurrency: true }, () => {
     )
   })
 
-  it('fails a run that exceeds its budget, or is interrupted', () => {
+  it('fails a run that exceeds its budget, is interrupted, or checks nothing', async (t) => {
+    const [passed, skipped] = await Promise.all([
+      step(t, ''),
+      step(t, '', { skip: () => 'this machine is odd' })
+    ])
     const run = { notRun: 0, isStrict: false, wallSeconds: 1, cpuSeconds: 10, cpuBudget: 10 }
-    const runs = [run, { ...run, cpuSeconds: 11 }, { ...run, notRun: 1 }]
-    assert.deepEqual(
-      runs.map((one) => summarize([], one).hasPassed),
-      [true, false, false]
-    )
+    assert.equal(summarize([passed, skipped], run).hasPassed, true)
+    assert.equal(summarize([passed], { ...run, cpuSeconds: 11 }).hasPassed, false)
+    assert.equal(summarize([passed], { ...run, notRun: 1 }).hasPassed, false)
+    assert.equal(summarize([skipped], run).hasPassed, false)
   })
 })
 

@@ -53,6 +53,8 @@ export function summarize(results: readonly Result[], run: Run): { text: string;
 
 function failuresOfRun(results: readonly Result[], { notRun, cpuSeconds = 0, cpuBudget }: Run): Failure[] {
   if (notRun > 0) return [{ where: 'the run', message: `was interrupted before ${notRun} of its jobs` }]
+  if (results.every(({ passed, failures }) => passed + failures.length === 0))
+    return [{ where: 'the run', message: 'checked nothing' }]
   if (cpuBudget === undefined || cpuSeconds <= cpuBudget) return []
   const advice = 'Make these cheaper, or move a file to the long tier (test/runner/tiers.ts):'
   return [{ where: 'the budget of CPU time', message: `${advice}\n${costsOf(results, MOST_EXPENSIVE)}` }]

@@ -109,7 +109,7 @@ export const WAYS = Object.keys({
 /**
  * A search of at least this many runs fails if some way of a request was never taken, because the checks would say nothing about that way.
  */
-const COVERING_RUNS = { plain: 1_000, ordered: 300 }
+const COVERING_RUNS = 300
 
 /** The totals are printed after every so many runs, so that the log of an interrupted search says how far it came. */
 const PROGRESS_RUNS = 500
@@ -168,8 +168,7 @@ export class Tally {
   /** Prints the totals, and returns the exit code. */
   conclude(): number {
     for (const line of this.#digests) console.log(line)
-    const enough = COVERING_RUNS[this.#family === ORDERED_SEED ? 'ordered' : 'plain']
-    const missed = this.#runs < enough ? [] : this.#expected.filter((way) => !this.#ways.has(way))
+    const missed = this.#runs < COVERING_RUNS ? [] : this.#expected.filter((way) => !this.#ways.has(way))
     if (missed.length > 0) console.log(`no request took these ways: ${missed.join(', ')}`)
     console.log(this.#totals())
     return this.#failed.length + missed.length === 0 ? 0 : 1
