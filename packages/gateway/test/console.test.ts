@@ -1,6 +1,7 @@
 // What the gateway does for the console. packages/console tests the console itself, with real nodes.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { createNode } from 'halley'
 import { LastHour } from '../src/monitoring/last-hour.ts'
 import { FakeNode } from './fake-node.ts'
 import { served } from './served.ts'
@@ -45,4 +46,14 @@ test('the last hour is kept in steps of ten seconds', () => {
 
   for (let step = 3; step < 500; step++) hour.take(10_000 * step, 1_000_000 + 10_000 * step)
   assert.equal(hour.columns().at?.length, 360)
+})
+
+test('a node that stops before its gateway ends the sampling, and not the program', async (t) => {
+  const node = await createNode({ listen: [], n: 1 })
+  const hour = new LastHour(node)
+  await node.stop()
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  t.after(hour.begin())
+  t.mock.timers.tick(10_000)
+  assert.deepEqual(hour.columns().at, [])
 })

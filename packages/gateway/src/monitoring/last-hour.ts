@@ -49,7 +49,15 @@ export class LastHour {
 
   /** Takes a sample every ten seconds. @returns a function that stops the sampling */
   begin(): () => void {
-    const timer = setInterval(() => this.take(steadyMs(), wallMs()), EVERY_MS).unref()
+    const timer = setInterval(() => {
+      try {
+        this.take(steadyMs(), wallMs())
+      } catch (error) {
+        // A program may stop its node before the gateway. An error in a timer would end that program.
+        if ((error as { code?: string }).code !== 'CLOSED') throw error
+        clearInterval(timer)
+      }
+    }, EVERY_MS).unref()
     return () => clearInterval(timer)
   }
 
