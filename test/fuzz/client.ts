@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect, parseArgs } from 'node:util'
 import { createPrng, type Prng } from '@halley/model'
 import { WebSocketServer } from 'ws'
@@ -35,8 +36,6 @@ const { values: options } = parseArgs({
   }
 })
 
-/** Rounds at a time. Most of them wait for a timeout or a backoff. */
-const AT_ONCE = 100
 /** Far above the longest wait that a gateway can cause. */
 const HANG_MS = 120_000
 /** The gateway of a round is honest after this many requests. It closes a connection this long after an odd answer. */
@@ -221,13 +220,20 @@ async function play(number: string): Promise<void> {
   rounds.delete(number)
 }
 
+/** Resolves once the process has had nothing to do. */
+async function idle(): Promise<void> {
+  const before = performance.eventLoopUtilization().idle
+  while (performance.eventLoopUtilization().idle === before) await sleep(2)
+}
+
 console.log(`seed ${options.seed}`)
-let begun = 0
-await Promise.all(
-  Array.from({ length: AT_ONCE }, async () => {
-    while (begun < Number(options.rounds)) await play(String(begun++))
-  })
-)
+// Rounds overlap, because most wait for a timeout or a backoff. With more than the machine can serve, they would time out before any answer.
+const played: Promise<void>[] = []
+for (let number = 0; number < Number(options.rounds); number++) {
+  played.push(play(String(number)))
+  await idle()
+}
+await Promise.all(played)
 server.close()
 console.log(
   `passed: ${[...outcomes]

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
 import { whyNoNetworkNamespaces } from '../support/namespaces.ts'
+import { forReleaseIf } from '../support/release.ts'
 
 function fuzz(t: TestContext, file: string, ...words: string[]): Promise<{ code: unknown; output: string }> {
   const command = [join(import.meta.dirname, file), '--seed', '1', ...words]
@@ -16,12 +17,22 @@ function fuzz(t: TestContext, file: string, ...words: string[]): Promise<{ code:
   )
 }
 
-it('the client survives a gateway that sends odd answers', async (t) => {
-  const { code, output } = await fuzz(t, 'client.ts', '--rounds', '1000')
-  assert.equal(code, 0, output)
-  for (const outcome of ['ANSWER_INVALID', 'SIGNATURE_INVALID', 'STEPPED_BACK', 'ok'])
-    assert.ok(output.includes(`${outcome} ×`), output)
-})
+for (const rounds of [300, 1_000])
+  it(
+    forReleaseIf(rounds > 300, `the client survives ${rounds} rounds with a gateway that sends odd answers`),
+    async (t) => {
+      const { code, output } = await fuzz(t, 'client.ts', '--rounds', String(rounds))
+      assert.equal(code, 0, output)
+      // Only one round in some hundreds steps back.
+      for (const outcome of [
+        'ANSWER_INVALID',
+        'SIGNATURE_INVALID',
+        'ok',
+        ...(rounds > 300 ? ['STEPPED_BACK'] : [])
+      ])
+        assert.ok(output.includes(`${outcome} ×`), output)
+    }
+  )
 
 describe('the network fuzzer', { concurrency: true, skip: whyNoNetworkNamespaces() ?? false }, () => {
   it('reaches every protocol, and nodes survive its odd messages', async (t) => {
@@ -30,7 +41,7 @@ describe('the network fuzzer', { concurrency: true, skip: whyNoNetworkNamespaces
     for (const setup of ['open', 'guarded']) assert.match(output, new RegExp(`^${setup}: .* MB live`, 'm'))
   })
 
-  it('fails on a crash, and prints the seed, the last messages and the stack', async (t) => {
+  it('fails on a crash, and prints the seed, the last messages and the stack [release]', async (t) => {
     const folder = temporaryFolder(t)
     const launcher = join(folder, 'halley.mjs')
     writeFileSync(
