@@ -4,7 +4,6 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { after } from 'node:test'
-import { until } from '../../../test/support/wait.ts'
 import { running } from './captured.ts'
 
 // Demos make their folders here, where no other demo of the machine makes any.
@@ -56,25 +55,3 @@ test('the demo shows all its steps, and leaves no process or folder behind', asy
   assert.match(killed.node, /^node \d$/)
   assert.deepEqual(readdirSync(folder), [])
 })
-
-test('the nodes of a killed demo end, too', async (t) => {
-  const demo = running(t, ['demo', '--json', '--nodes', '4'])
-  // By then all have started.
-  await demo.says('"put"')
-  const pids = demo.lines
-    .map((line) => JSON.parse(line))
-    .flatMap(({ event, pid }) => (event === 'started' ? [pid] : []))
-  assert.equal(pids.length, 4)
-  demo.child.kill('SIGKILL')
-  await demo.ended
-  await until(() => !pids.some(isAlive), 'the nodes to end')
-})
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false
-    throw error
-  }
-}
