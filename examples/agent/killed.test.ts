@@ -33,7 +33,7 @@ test('the agent continues when leaders are killed, and refunds once', { timeout:
 
   const urls: string[] = []
   const bootstrap: string[] = []
-  const nodes = new Map<string, { kill(): Promise<unknown>; start(): Promise<void> }>()
+  const nodes = new Map<string, { url: string; kill(): Promise<unknown>; start(): Promise<void> }>()
   for (let at = 0; at < 3; at++) {
     const [http, listen] = [`127.0.0.1:${await freePort()}`, `/ip4/127.0.0.1/tcp/${await freePort()}`]
     const words = ['--data', join(folder, `${at}`), '--http', http, '--listen', listen, ...bootstrap]
@@ -43,6 +43,8 @@ test('the agent continues when leaders are killed, and refunds once', { timeout:
         '--json',
         '--workers',
         '1',
+        '--groups',
+        '1',
         '--secret-file',
         secret,
         '--webhooks',
@@ -51,13 +53,18 @@ test('the agent continues when leaders are killed, and refunds once', { timeout:
       ])
       const { id, addresses } = JSON.parse(await program.says('"started"'))
       if (bootstrap.length === 0) bootstrap.push('--bootstrap', addresses[0])
-      nodes.set(id, { kill: () => program.stop('SIGKILL'), start })
+      nodes.set(id, { url: `http://${http}`, kill: () => program.stop('SIGKILL'), start })
     }
     await start()
     urls.push(`http://${http}`)
   }
+  const liveUrl = () => [...nodes.values()][0]!.url
   const halley = async (...args: string[]) => {
-    const { code, out, err } = await captured(...args, '--node', urls[0]!)
+    // BUSY says that nothing was done. A client then asks again, but a command leaves that to its user.
+    const { code, out, err } = await until(async () => {
+      const result = await captured(...args, '--node', liveUrl())
+      return !result.err.endsWith('(BUSY)') && result
+    })
     assert.equal(code, 0, err)
     return out
   }
@@ -70,19 +77,24 @@ test('the agent continues when leaders are killed, and refunds once', { timeout:
 
   await halley('run', 'start', 'agent', 'ticket', 'Why two pots?', '--user', 'ann')
   const run = client.workflow<typeof agent>('agent', 'ticket')
-  const killLeaderDuring = async (act: () => Promise<unknown>) => {
-    await until(async () => (await captured('health', '--before-stop', '--node', urls[0]!)).code === 0)
-    const leader = nodes.get((await inspect()).coordinator)!
+  const killLeader = async () => {
+    await until(async () => {
+      const health = (await (await fetch(`${liveUrl()}/v1/health`)).json()) as { beforeStop: string[] }
+      return health.beforeStop.length === 0
+    }, 'a cluster that can spare a node')
+    const { coordinator } = await inspect()
+    const leader = nodes.get(coordinator)!
+    nodes.delete(coordinator)
     await leader.kill()
-    await act()
-    await leader.start()
+    return leader
   }
   const operate = async () => {
     await thinking.promise
-    await killLeaderDuring(async () => {
-      for await (const { value } of run.watch<string>()) if (value?.progress?.endsWith('refund R-2')) return
-    })
-    await killLeaderDuring(() => run.signal('approve R-2', true))
+    const first = await killLeader()
+    for await (const { value } of run.watch<string>()) if (value?.progress?.endsWith('refund R-2')) break
+    await first.start()
+    await killLeader()
+    await run.signal('approve R-2', true)
   }
   const [result] = await Promise.all([run.result(), operate()])
 

@@ -72,18 +72,28 @@ async function bank(t: TestContext) {
   return { seen, code, webhooks, start }
 }
 
-test('while leaders are killed under load, no money is lost or made, and exactly the committed webhooks arrive', async (t) => {
+const KILLED = 'no money is lost or made, and exactly the committed webhooks arrive'
+test(`while a leader is killed under load, ${KILLED}`, (t) => killLeaders(t, 1, '--groups', '3'))
+test(`while two leaders of the default groups are killed under load, ${KILLED} [release]`, (t) =>
+  killLeaders(t, 2))
+
+async function killLeaders(t: TestContext, kills: number, ...flags: string[]): Promise<void> {
   const { seen, code, start } = await bank(t)
-  const nodes = [await start('a')]
-  for (const name of 'bc') nodes.push(await start(name, '--bootstrap', nodes[0]!.address))
+  const nodes = [await start('a', ...flags)]
+  for (const name of 'bc') nodes.push(await start(name, ...flags, '--bootstrap', nodes[0]!.address))
   const ask = async (through: number, path: string, body?: unknown) => {
     const sent = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) }
     const response = await fetch(`${nodes[through % 3]!.http}/v1/${path}`, sent)
     assert.equal(response.status, 200, await response.clone().text())
-    return (await response.json()) as { value: Books; coordinator: string; outbox?: { size: number } }
+    return (await response.json()) as {
+      value: Books
+      coordinator: string
+      outbox?: { size: number }
+      beforeStop: string[]
+    }
   }
   const inspect = (id: string) => eventually(() => ask(0, `ordered/account%2F${id}/inspect`))
-  const isSafe = async () => (await captured('health', '--before-stop', '--node', nodes[0]!.http)).code === 0
+  const isSafe = async () => (await ask(0, 'health')).beforeStop.length === 0
   await until(async () => (await captured('deploy', code, '--node', nodes[0]!.http)).code === 0)
   await until(isSafe)
 
@@ -108,14 +118,14 @@ test('while leaders are killed under load, no money is lost or made, and exactly
     wanted = goal + 30
     return until(() => acknowledged >= goal)
   }
-  for (const id of ids.slice(0, 2)) {
+  for (const id of ids.slice(0, kills)) {
     await work(40)
     const { coordinator } = await inspect(id)
     await work(40)
     const at = nodes.findIndex((node) => node.id === coordinator)
     await nodes[at]!.program.stop('SIGKILL')
     await work(40)
-    nodes[at] = await start(nodes[at]!.name, '--bootstrap', nodes[(at + 1) % 3]!.address)
+    nodes[at] = await start(nodes[at]!.name, ...flags, '--bootstrap', nodes[(at + 1) % 3]!.address)
     await until(isSafe)
   }
   isOver = true
@@ -139,7 +149,7 @@ test('while leaders are killed under load, no money is lost or made, and exactly
         received.filter(([from]) => from === `account/${ids[at]}`).map(([, item]) => item),
         sent.filter(([to, amount]) => to === ids[other] && amount !== 7).map(([, , item]) => item)
       )
-})
+}
 
 test('the commands and the metrics show what waits and what failed, and no credential', async (t) => {
   const { code, start } = await bank(t)
