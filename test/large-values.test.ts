@@ -11,10 +11,8 @@ import { acquainted, get, Processes, type Started } from './force/processes.ts'
 const MIB = 1024 * 1024
 
 /** Bytes that do not repeat, so that a piece in a wrong place is noticed. */
-function bytesOf(name: string, length = MIB): Buffer {
-  const parts: Buffer[] = []
-  for (let at = 0; at < length; at += 32) parts.push(createHash('sha256').update(`${name} ${at}`).digest())
-  return Buffer.concat(parts).subarray(0, length)
+function bytesOf(name: string): Buffer {
+  return createHash('shake256', { outputLength: MIB }).update(name).digest()
 }
 
 function jsonOf(bytes: Buffer): { $bytes: string } {
@@ -40,8 +38,7 @@ test('small gets continue beside values of 1 MiB, and all nodes have these after
   t.after(() => processes.close())
   const startAll = async (): Promise<readonly [Started, Started, Started]> => {
     const a = await processes.start('a')
-    const b = await processes.start('b', a.addresses)
-    const c = await processes.start('c', a.addresses)
+    const [b, c] = await Promise.all([processes.start('b', a.addresses), processes.start('c', a.addresses)])
     await acquainted([a, b, c])
     return [a, b, c]
   }

@@ -7,19 +7,22 @@ import { acquainted, get, Processes, put, type Started } from './processes.ts'
 
 const RING = ['--placement', 'ring']
 
+type Ring = readonly [Started, Started]
+
 let processes: Processes
+let production: Ring
 
 before(async () => {
   processes = await Processes.create()
+  production = await ring('production')
 })
 
 after(() => processes.close())
 
-/** Starts a ring of three nodes. */
-async function ring(name: string): Promise<Started[]> {
+/** Starts a ring of two nodes, which is the smallest cluster. */
+async function ring(name: string): Promise<Ring> {
   const first = await processes.start(`${name}-1`, [], RING)
-  const others = [2, 3].map((at) => processes.start(`${name}-${at}`, first.addresses, RING))
-  const nodes = [first, ...(await Promise.all(others))]
+  const nodes = [first, await processes.start(`${name}-2`, first.addresses, RING)] as const
   await acquainted(nodes)
   return nodes
 }
@@ -38,28 +41,28 @@ async function says(log: () => string, text: RegExp): Promise<void> {
 }
 
 test('a node of one cluster that is given an address of another one stays in its own', async () => {
-  const [production, staging] = [await ring('production'), await ring('staging')] as const
-  const [first, last] = [production[0] as Started, staging[2] as Started]
+  const [first] = production
+  const [staying, last] = await ring('staging')
   assert.equal(await put(first, 'db-host', 'db.production'), 200)
   assert.equal(await put(last, 'db-host', 'db.staging'), 200)
   await processes.stop(last)
   let log = ''
-  const wrong = await processes.start('staging-3', first.addresses, RING, {
+  const wrong = await processes.start('staging-2', first.addresses, RING, {
     onError: (text) => {
       log += text
     }
   })
   await says(() => log, /it belongs to another cluster.*Correct --bootstrap/)
-  await acquainted([staging[0] as Started, staging[1] as Started, wrong])
+  await acquainted([staying, wrong])
   await setTimeout(2_000)
-  for (const node of [...production, staging[0] as Started, wrong]) assert.equal(await membersAt(node), 3)
+  for (const node of [...production, staying, wrong]) assert.equal(await membersAt(node), 2)
   assert.deepEqual(await get(first, 'db-host'), { status: 200, value: 'db.production' })
   assert.deepEqual(await get(wrong, 'db-host'), { status: 200, value: 'db.staging' })
   assert.equal(log.split('node-refused').length, 2, log)
 })
 
 test('a node whose --placement was forgotten takes no writes', async () => {
-  const [first] = (await ring('placed')) as [Started]
+  const [first] = production
   let log = ''
   const odd = await processes.start('odd', first.addresses, ['--n', '1', '--r', '1', '--w', '1'], {
     onError: (text) => {

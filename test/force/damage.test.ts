@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { createPrng } from '@halley/model'
 import { openLmdbStorage } from '@halley/storage'
+import { forReleaseIf } from '../support/release.ts'
 import { until } from '../support/wait.ts'
 import { damageFile } from './disk-faults.ts'
 import { get, Processes, put, type Started } from './processes.ts'
@@ -57,16 +58,22 @@ describe('a node with a damaged data file', () => {
   })
 
   for (const how of ['leaf', 'short'] as const)
-    it(`refuses a file with a damaged structure (${how}), and gets all records again with --refill`, async () => {
-      damageFile(folder, createPrng(how), how)
-      const bootstrap = (others[0] as Started).addresses
-      const refused = await processes.startRefused('c', bootstrap, [])
-      assert.equal(refused.code, 1)
-      assert.match(refused.err, /"code":"(DAMAGED|TRUNCATED)"/)
-      assert.match(refused.err, /halley\.mdb .*--refill/)
-      struck = await processes.start('c', bootstrap, ['--refill'])
-      await whole()
-    })
+    it(
+      forReleaseIf(
+        how === 'short',
+        `refuses a file with a damaged structure (${how}), and gets all records again with --refill`
+      ),
+      async () => {
+        damageFile(folder, createPrng(how), how)
+        const bootstrap = (others[0] as Started).addresses
+        const refused = await processes.startRefused('c', bootstrap, [])
+        assert.equal(refused.code, 1)
+        assert.match(refused.err, /"code":"(DAMAGED|TRUNCATED)"/)
+        assert.match(refused.err, /halley\.mdb .*--refill/)
+        struck = await processes.start('c', bootstrap, ['--refill'])
+        await whole()
+      }
+    )
 
   /** Waits until each key can be read through every node, and all three homes have the same version. */
   async function whole(): Promise<void> {

@@ -9,6 +9,7 @@ import { readObject } from '@halley/aso'
 import { createClient, createUser, type KeySpace, type Value } from '@halley/client'
 import { startGateway } from '@halley/gateway'
 import { createNode, createOperatorKey, type ObjectStore, signText } from 'halley'
+import { forReleaseIf } from '../support/release.ts'
 import { pageOf, ROOT } from './blocks.ts'
 
 interface Target {
@@ -39,6 +40,9 @@ const ODD: readonly Value[] = [
   ...[null, true, -1, 0.5, 1e308, 2n ** 70n, Number.NaN, '', '__proto__', 'constructor', 'x'.repeat(40_000)],
   ...[[], [[]], {}, { length: 1e9 }, new Uint8Array(3)]
 ]
+
+/** Those that are tried with each change. All are tried before a release. */
+const FEW_ODD: readonly Value[] = [null, 1e308, '__proto__', 'x'.repeat(40_000), { length: 1e9 }]
 
 const shows =
   (expected: Value, payload?: Value): Target['check'] =>
@@ -255,15 +259,22 @@ async function codeOf({ source }: Target): Promise<string> {
 }
 
 /** The requests, odd values in their place, and the requests with an odd value for one property. */
-function variantsOf(requests: readonly Record<string, Value>[] = []): Value[] {
+function variantsOf(odds: readonly Value[], requests: readonly Record<string, Value>[] = []): Value[] {
   const [first = {}] = requests
-  const spoilt = Object.keys(first).flatMap((name) => ODD.map((odd) => ({ ...first, [name]: odd })))
-  return [...requests, ...ODD, ...spoilt]
+  const spoilt = Object.keys(first).flatMap((name) => odds.map((odd) => ({ ...first, [name]: odd })))
+  return [...requests, ...odds, ...spoilt]
 }
 
-function* attemptsOf(eve: KeySpace, key: string, code: string, { puts, gets }: Target, context: string) {
+function* attemptsOf(
+  eve: KeySpace,
+  key: string,
+  code: string,
+  { puts, gets }: Target,
+  context: string,
+  odds: readonly Value[]
+) {
   const [value = {}] = puts ?? []
-  for (const payload of ODD) yield () => eve.delete(key, { payload })
+  for (const payload of odds) yield () => eve.delete(key, { payload })
   yield () => eve.delete(key)
   yield () => eve.delete(key, { context })
   for (const other of [code, OTHER_CODE]) {
@@ -275,8 +286,8 @@ function* attemptsOf(eve: KeySpace, key: string, code: string, { puts, gets }: T
   yield () => eve.set(key, value)
   yield () => eve.put(key, { value, ttl: '1h', n: 2, r: 1, w: 1 })
   yield () => eve.put(key, { value: { ...value, replication: { n: 2, lifetime: '1h' } } })
-  for (const value of variantsOf(puts)) yield () => eve.put(key, { value })
-  for (const payload of variantsOf(gets)) yield () => eve.get(key, { payload })
+  for (const value of variantsOf(odds, puts)) yield () => eve.put(key, { value })
+  for (const payload of variantsOf(odds, gets)) yield () => eve.get(key, { payload })
 }
 
 /** What no attacker may change of any object. */
@@ -317,22 +328,34 @@ for (const [name, isOrdered] of RUNS)
     const [own, others] = [inSpace(owner), attackers.map(inSpace)]
     const { value = {}, begin, fill, check, watcher } = target
 
-    it('cannot be taken over, read or broken', async () => {
-      const [code, maker] = [await codeOf(target), handle(own, name)]
-      await own.put(name, { code, value })
-      await begin?.(maker)
-      const frame = await frameOf(store, name)
-      for (const eve of others)
-        for (const attempt of attemptsOf(eve, name, code, target, (await store.inspect(name)).context)) {
-          const answer = await attempt().catch(({ code, message }) => {
-            assert.ok(!NO_VERDICT.has(code), message)
-            return { value: message }
-          })
-          assert.ok(!JSON.stringify(answer.value ?? null).includes(SECRET), `${attempt}`)
-          assert.deepEqual(await frameOf(store, name), frame, `${attempt}`)
+    for (const odds of [FEW_ODD, ODD])
+      it(
+        forReleaseIf(odds === ODD, `cannot be taken over, read or broken with ${odds.length} odd values`),
+        async () => {
+          const key = `${name} ${odds.length}`
+          const [code, maker] = [await codeOf(target), handle(own, key)]
+          await own.put(key, { code, value })
+          await begin?.(maker)
+          const frame = await frameOf(store, key)
+          for (const eve of others)
+            for (const attempt of attemptsOf(
+              eve,
+              key,
+              code,
+              target,
+              (await store.inspect(key)).context,
+              odds
+            )) {
+              const answer = await attempt().catch(({ code, message }) => {
+                assert.ok(!NO_VERDICT.has(code), message)
+                return { value: message }
+              })
+              assert.ok(!JSON.stringify(answer.value ?? null).includes(SECRET), `${attempt}`)
+              assert.deepEqual(await frameOf(store, key), frame, `${attempt}`)
+            }
+          await check(maker)
         }
-      await check(maker)
-    })
+      )
 
     if (fill !== undefined)
       it('works when it is full', async () => {

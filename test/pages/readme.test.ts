@@ -54,7 +54,7 @@ test('the commands for the object of the README work word for word', { skip: NO_
   assert.match(await follow(t, OWN), /Burn after reading\. You are reader 1\./)
 })
 
-test('the commands of the leaderboard work word for word', { skip: NO_SHELL }, async (t) => {
+test('the commands of the leaderboard work word for word [release]', { skip: NO_SHELL }, async (t) => {
   assert.match(
     await follow(t, commandsOf(sectionWith(leaderboard, 'halley start'))),
     /"name": "Ada",\s+"score": 120/

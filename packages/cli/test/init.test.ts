@@ -17,7 +17,7 @@ async function folderWithPackages(t: TestContext): Promise<string> {
   return folder
 }
 
-test('init makes a project that runs, compiles, and passes its test', async (t) => {
+test('init makes a project that runs, and passes its test', async (t) => {
   const folder = join(await folderWithPackages(t), 'far', 'word-count')
   const made = await captured('init', folder)
   assert.equal(made.code, 0, made.err)
@@ -31,22 +31,22 @@ test('init makes a project that runs, compiles, and passes its test', async (t) 
   const tested = spawnSync('npm test', { cwd: folder, encoding: 'utf8', env, shell: true })
   assert.equal(tested.status, 0, tested.stdout + tested.stderr)
   assert.match(tested.stdout, /pass 3/)
-
-  const checked = spawnSync('npm run --silent types', {
-    cwd: folder,
-    encoding: 'utf8',
-    shell: true
-  })
-  assert.deepEqual([checked.stdout, checked.status], ['', 0])
 })
 
-test('lab init makes a project that compiles, and whose protocol runs', async (t) => {
+// With each change, the templates are compiled as a part of the checkout, and the guide's project with its own settings.
+for (const command of [['init'], ['lab', 'init']])
+  test(`${command.join(' ')} makes a project that compiles [release]`, async (t) => {
+    const folder = join(await folderWithPackages(t), 'word-count')
+    assert.equal((await captured(...command, folder)).code, 0)
+    const checked = spawnSync('npm run --silent types', { cwd: folder, encoding: 'utf8', shell: true })
+    assert.deepEqual([checked.stdout, checked.status], ['', 0])
+  })
+
+test('lab init makes a project whose protocol runs', async (t) => {
   const folder = join(await folderWithPackages(t), 'mine')
   const made = await captured('lab', 'init', folder)
   assert.equal(made.code, 0, made.err)
   assert.match(made.out, /npx halley lab run experiment\.yaml/)
-  const checked = spawnSync('npm run --silent types', { cwd: folder, encoding: 'utf8', shell: true })
-  assert.deepEqual([checked.stdout, checked.status], ['', 0])
 
   const file = join(folder, 'experiment.yaml')
   await writeFile(file, (await readFile(file, 'utf8')).replace('seeds: 3', 'seeds: 1'))

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
 import type { HalleyError, Value } from 'halley'
+import { forReleaseIf } from '../../../../test/support/release.ts'
 import { SwarmKeeper } from '../../src/swarm/keeper.ts'
 import { knownPeer, recordOf } from '../../src/swarm/record.ts'
 import type { SwarmPeer } from '../../src/swarms.ts'
@@ -237,5 +238,10 @@ test('swarm object: refuses malformed announcements', async () => {
 })
 
 for (const family of [4, 6] as const)
-  test(`swarm object: 10,000 peers of IPv${family} are shared by several objects, and none is missing`, () =>
-    checkCrowdedSwarm(family, 10_000, '/0'))
+  test(
+    forReleaseIf(
+      family === 4,
+      `swarm object: 10,000 peers of IPv${family} are shared by several objects, and none is missing`
+    ),
+    () => checkCrowdedSwarm(family, 10_000, '/0')
+  )
