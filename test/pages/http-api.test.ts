@@ -1,23 +1,21 @@
 // Runs each curl line of docs/reference/http-api.md in order, against a member of a ring.
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { promisify } from 'node:util'
 import { readObject } from '@halley/aso'
 import { startBittorrent } from '@halley/bittorrent'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { classCode } from '../support/class-code.ts'
 import { temporaryFolder } from '../support/folder.ts'
+import { Program } from '../support/program.ts'
+import { LIMIT_MS } from '../support/wait.ts'
 import { pageOf } from './blocks.ts'
 import { NO_SHELL } from './checkout.ts'
 
-const run = promisify(execFile)
-
 test('each curl line of the HTTP API is answered as the page says', { skip: NO_SHELL }, async (t) => {
-  const options = { placement: 'ring', n: 1, r: 1, w: 1 }
+  const options = { placement: 'ring', n: 1, r: 1, w: 1, tuning: { requestTimeoutMs: LIMIT_MS } }
   const other = await createNode(options)
   t.after(() => other.stop())
   const node = await createNode({ ...options, bootstrap: other.addresses() })
@@ -53,13 +51,13 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   assert.ok(routes.length > 10 && commands.length === routes.length)
   for (const { section, text: command } of commands) {
     const here = command.trim().replaceAll('http://127.0.0.1:7070', gateway.url)
-    // A watch never ends, so curl gives it up, with the exit code 28.
-    const seconds = command.includes(' -N ') || section.endsWith('/watch') ? 3 : 20
-    const words = `${here} --silent --max-time ${seconds} --write-out '\n%{http_code}' || test $? = 28`
-    const { stdout } = await run('sh', ['-c', words], { cwd })
-    const [, status] = /\n(\d+)$/.exec(stdout) ?? []
+    const curl = new Program('sh', ['-c', `exec ${here} --silent --dump-header -`], { cwd })
+    t.after(() => curl.stop())
+    const [, status] = await curl.matches(/^HTTP\/\S+ ([2-5]\d\d)/m)
+    // A watch never ends.
+    await (command.includes(' -N ') || section.endsWith('/watch') ? curl.stop() : curl.succeeds())
     const [, rest = ''] = text.split(`\n## ${section}\n`)
     const [described = ''] = rest.split('\n## ')
-    assert.ok(described.includes(`| \`${status}\` | status |`), `${command}${stdout}`)
+    assert.ok(described.includes(`| \`${status}\` | status |`), `${command}${curl.out}`)
   }
 })

@@ -1,4 +1,5 @@
 // Gateways of one network find each other's Mainline nodes, on real sockets.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createNode } from 'halley'

@@ -1,4 +1,5 @@
 // Backups of running nodes: their copies work as data folders, and their objects come back to a network.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

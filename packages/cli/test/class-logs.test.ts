@@ -1,4 +1,5 @@
 // The logs, failures and calls of a class, gathered from three real nodes.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'

@@ -1,4 +1,5 @@
 // The commands for classes: against a real node, and `try` without one.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
 // An import that succeeds leaves instances that work, and a request that is refused leaves the cluster as it was.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

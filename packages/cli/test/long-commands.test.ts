@@ -1,4 +1,5 @@
 // Export, import, backup, restore and keys against a real node behind a faulty proxy: they finish whole, or fail and can be resumed.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import http from 'node:http'

@@ -1,4 +1,5 @@
 // halley deploy for a whole project, and its dry run, against a real node.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'

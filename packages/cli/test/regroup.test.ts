@@ -1,4 +1,5 @@
 // The manual's way to another number of groups: an export, a new cluster, and an import.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'

@@ -1,4 +1,5 @@
 // Runs of workflows by command and over plain HTTP, against a real node.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

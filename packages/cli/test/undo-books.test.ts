@@ -1,4 +1,5 @@
 // Money moves between accounts during a bad deploy and its undo, and the sum has to stay the same.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
 // halley undo and halley restore after a migration that destroys data, and scheduled backups.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

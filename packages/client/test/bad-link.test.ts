@@ -1,4 +1,5 @@
 // A client behind a proxy that stalls, joins, splits and resets at random. Each reported result is checked against what the node did.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -6,6 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { setTimeout as after } from 'node:timers/promises'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { createClient, type HalleyError } from '../src/index.ts'
 
 const LEDGER = 'export default { made: [], onUpdate(name) { this.made.push(name) } }'
@@ -50,43 +52,46 @@ async function badLink(t: TestContext, gateway: string, random: () => number): P
 }
 
 for (const seed of [1, 2, 3])
-  test(`an acknowledged write is made once, and a refused one never (seed ${seed})`, async (t) => {
-    const random = seeded(seed)
-    const node = await createNode({ n: 1, r: 1, w: 1 })
-    const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
-    const client = createClient({ nodes: await badLink(t, gateway.url, random), timeoutMs: 60_000 })
-    t.after(async () => {
+  test(
+    forReleaseIf(seed > 1, `an acknowledged write is made once, and a refused one never (seed ${seed})`),
+    async (t) => {
+      const random = seeded(seed)
+      const node = await createNode({ n: 1, r: 1, w: 1 })
+      const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+      const client = createClient({ nodes: await badLink(t, gateway.url, random), timeoutMs: 60_000 })
+      t.after(async () => {
+        client.close()
+        await gateway.stop()
+        await node.stop()
+      })
+      for (const space of [node, node.ordered]) await space.put('ledger', { code: LEDGER })
+      const results = new Map<string, 'made' | 'refused' | 'unknown'>()
+      const write = async (writer: number) => {
+        for (let count = 0; count < 10; count++) {
+          const name = `${writer}.${count}`
+          // The first writer of each key space never aborts.
+          const options =
+            writer > 1 && random() < 0.4 ? { signal: AbortSignal.timeout(Math.floor(random() * 40)) } : {}
+          await (writer % 2 === 0 ? client : client.ordered).set('ledger', name, options).then(
+            () => results.set(name, 'made'),
+            (error: Partial<HalleyError>) => results.set(name, error.details?.outcome ? 'unknown' : 'refused')
+          )
+        }
+      }
+      const writers = Array.from({ length: 8 }, (_, writer) => write(writer))
+      await Promise.all(writers.slice(0, 2))
       client.close()
-      await gateway.stop()
-      await node.stop()
-    })
-    for (const space of [node, node.ordered]) await space.put('ledger', { code: LEDGER })
-    const results = new Map<string, 'made' | 'refused' | 'unknown'>()
-    const write = async (writer: number) => {
-      for (let count = 0; count < 10; count++) {
-        const name = `${writer}.${count}`
-        // The first writer of each key space never aborts.
-        const options =
-          writer > 1 && random() < 0.4 ? { signal: AbortSignal.timeout(Math.floor(random() * 40)) } : {}
-        await (writer % 2 === 0 ? client : client.ordered).set('ledger', name, options).then(
-          () => results.set(name, 'made'),
-          (error: Partial<HalleyError>) => results.set(name, error.details?.outcome ? 'unknown' : 'refused')
+      await Promise.all(writers)
+      const made: string[] = []
+      for (const space of [node, node.ordered])
+        made.push(...((await space.get('ledger')).value as { made: string[] }).made)
+      assert.ok([...results.values()].includes('made'))
+      for (const [name, result] of results) {
+        const times = made.filter((one) => one === name).length
+        assert.ok(
+          { made: [1], refused: [0], unknown: [0, 1] }[result].includes(times),
+          `${name}: ${result}, made ${times} times`
         )
       }
     }
-    const writers = Array.from({ length: 8 }, (_, writer) => write(writer))
-    await Promise.all(writers.slice(0, 2))
-    client.close()
-    await Promise.all(writers)
-    const made: string[] = []
-    for (const space of [node, node.ordered])
-      made.push(...((await space.get('ledger')).value as { made: string[] }).made)
-    assert.ok([...results.values()].includes('made'))
-    for (const [name, result] of results) {
-      const times = made.filter((one) => one === name).length
-      assert.ok(
-        { made: [1], refused: [0], unknown: [0, 1] }[result].includes(times),
-        `${name}: ${result}, made ${times} times`
-      )
-    }
-  })
+  )

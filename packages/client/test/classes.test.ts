@@ -59,6 +59,16 @@ async function reaches(results: AsyncGenerator<Watched<number>>, value: number):
   }
 }
 
+/** On busy cores, a client may leave a node that is slow to answer its ping. It then reports TIMEOUT, which is not the node's verdict. */
+function refusalOf(attempt: () => Promise<unknown>): Promise<HalleyError> {
+  return until(() =>
+    attempt().then(
+      () => assert.fail(`${attempt} was accepted`),
+      (error: HalleyError) => error.code !== 'TIMEOUT' && error
+    )
+  )
+}
+
 test('classes', async (t) => {
   await using provider = await IdentityProvider.start()
   await using nodes = new Nodes(provider.options)
@@ -220,9 +230,9 @@ test('classes', async (t) => {
         () => space.put(key, { code: 'export default { count: 9 }' }),
         () => space.set(key, { count: 9 })
       ])
-        await assert.rejects(attempt, { code: 'REFUSED' }, String(attempt))
-      await assert.rejects(space.get(key), { message: /not public/ })
-      await assert.rejects(space.deploy(key, { code }), { code: 'RIGHT_MISSING' })
+        assert.equal((await refusalOf(attempt)).code, 'REFUSED', String(attempt))
+      assert.match((await refusalOf(() => space.get(key))).message, /not public/)
+      assert.equal((await refusalOf(() => space.deploy(key, { code }))).code, 'RIGHT_MISSING')
       const watched = await space
         .watch(key, { payload: ['read'] })
         .next()

@@ -1,4 +1,5 @@
 // The client, against a real node, and against gateways that fail.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { type Gateway, startGateway } from '@halley/gateway'

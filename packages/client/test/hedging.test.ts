@@ -1,4 +1,5 @@
 // Ordered requests while nodes fail. Most tests put several gateways in front of one real node, and give some of them a fault.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'

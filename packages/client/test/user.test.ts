@@ -1,4 +1,5 @@
 // Users who sign their requests, at two nodes that hold each object together.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { createPrivateKey, sign } from 'node:crypto'
 import { readFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
 // A watch follows the user of its client: through a sign-out, a change of user, and renewals.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'

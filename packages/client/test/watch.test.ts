@@ -1,4 +1,5 @@
 // Watching objects through gateways that come and go.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { type Gateway, startGateway } from '@halley/gateway'

@@ -1,4 +1,5 @@
 // HTTP that comes in to a class, and the package `stripe` both ways, at a real node with tokens.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'

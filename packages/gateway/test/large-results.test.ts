@@ -1,4 +1,5 @@
 // A large result reaches the client on every route without being built on the node's main thread.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { Agent } from 'node:http'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
 // The address that serves an application's page, and the releases behind it, with real nodes.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'

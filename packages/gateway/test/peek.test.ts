@@ -1,4 +1,5 @@
 // HEAD requests at a real node: they use nothing up, and give away nothing that a get would have to pay for.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { sha256 } from '@halley/model'

@@ -1,5 +1,6 @@
 // Every right against every route and every generated method, on every transport. A new route or method needs a row here.
 
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'

@@ -1,4 +1,5 @@
 // Objects leave a network and come into another one as they were.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { positionOf } from '@halley/model'

@@ -1,4 +1,5 @@
 // Whatever a handler fails at, its object's log says so.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createNode } from '../src/index.ts'

@@ -1,4 +1,5 @@
 // `local` never goes back in time: a node on a backup, a copy or a snapshot of its data folder begins without it.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { cp, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
 // Rooms on real nodes: the wire between them, users whose JWT ends, and a peer that lies.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { readObject } from '@halley/aso'

@@ -1,4 +1,5 @@
 // Code is stored once on a node, and is left out of messages.
+import '../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'

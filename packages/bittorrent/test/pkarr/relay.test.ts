@@ -1,4 +1,5 @@
 // The pkarr relay of a real node, by HTTP.
+import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { after, test } from 'node:test'

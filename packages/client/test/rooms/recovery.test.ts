@@ -1,4 +1,5 @@
 // Rooms and React's hooks at a real node, through stale JWTs, sign-outs, refusals and a broken deploy.
+import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
