@@ -85,7 +85,7 @@ export const FEATURES: readonly Feature[] = [
     ],
     except: {
       'a gateway that falls far behind': LIMITS,
-      'of 100,000 joins': SLOW,
+      'joins from one address': SLOW,
       'an export of a crowded room': SLOW
     }
   }

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { createPrng } from '@halley/model'
 import { nonEmpty } from '../../../test/support/non-empty.ts'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import type { Settings } from '../src/experiment/settings.ts'
 import { listExperiments } from '../src/results/catalogue.ts'
 import { Tally } from '../src/results/metrics.ts'
@@ -79,8 +80,9 @@ async function measure(
 
 const listed = await listExperiments()
 
+// Churn takes longer than all others together. nodes.test.ts also runs whole nodes that come and go.
 for (const { name, experiment } of listed)
-  test(`a small form of ${name} measures what it expects`, async () => {
+  test(forReleaseIf(name === 'churn', `a small form of ${name} measures what it expects`), async () => {
     const form = SMALL[name] ?? {}
     const [metric = 'lookups', ...variants] = form.rising ?? form.between?.slice(0, 1).map(String) ?? []
     const all = new Map(experiment.runs.map(({ variant, settings }) => [variant, settings]))

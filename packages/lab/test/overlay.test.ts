@@ -7,6 +7,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { createPrng } from '@halley/model'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { nonEmpty } from '../../../test/support/non-empty.ts'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { readExperiment } from '../src/experiment/read.ts'
 import { createDraw } from '../src/overlay/churn.ts'
 import { SortedIds } from '../src/overlay/ids.ts'
@@ -83,28 +84,28 @@ describe('positions', () => {
 describe('shares of the keys', () => {
   const prng = createPrng('shares')
   const list = Int32Array.from({ length: 60 }, () => prng.below(SPACE)).sort()
-  /** The share of many keys all over the space for which each position is among those that are chosen. */
-  const counted = (choose: (key: number) => readonly number[]) => {
-    const KEYS = 2 ** 14
-    const shares = new Map<number, number>()
-    for (let at = 0; at < KEYS; at++)
-      for (const one of choose(Math.floor((at + prng.next()) * (SPACE / KEYS))))
-        shares.set(one, (shares.get(one) ?? 0) + 1 / KEYS)
-    return Array.from(list, (position) => shares.get(position) ?? 0)
+  const KEYS = 2 ** 14
+  /** Tells for what share of many keys all over the space each position is among the `count` nearest. */
+  const counting = (distance: (key: number, position: number) => number) => {
+    const ranks = new Map(Array.from(list, (position) => [position, Array<number>(list.length).fill(0)]))
+    for (let at = 0; at < KEYS; at++) {
+      const key = Math.floor((at + prng.next()) * (SPACE / KEYS))
+      const nearest = [...list].sort((a, b) => distance(key, a) - distance(key, b))
+      for (const [rank, position] of nearest.entries()) ranks.get(position)![rank]!++
+    }
+    return (count: number) =>
+      Array.from(ranks.values(), (keys) => keys.slice(0, count).reduce((sum, one) => sum + one) / KEYS)
   }
 
   it('are those that one counts', () => {
+    const byXor = counting((key, position) => key ^ position)
+    const after = counting(clockwise)
+    const around = counting((a, b) => Math.min(clockwise(a, b), clockwise(b, a)))
     for (const count of [1, 3, 20, 59, 70]) {
-      const byXor = counted((key) => [...list].sort((a, b) => (a ^ key) - (b ^ key)).slice(0, count))
-      const after = counted((key) =>
-        [...list].sort((a, b) => clockwise(key, a) - clockwise(key, b)).slice(0, count)
-      )
-      const apart = (a: number, b: number) => Math.min(clockwise(a, b), clockwise(b, a))
-      const around = counted((key) => [...list].sort((a, b) => apart(a, key) - apart(b, key)).slice(0, count))
       for (const [exact, expected] of [
-        [sharesByXor(list, count), byXor],
-        [sharesOnCircle(list, count), after],
-        [sharesOnCircle(list, count, true), around]
+        [sharesByXor(list, count), byXor(count)],
+        [sharesOnCircle(list, count), after(count)],
+        [sharesOnCircle(list, count, true), around(count)]
       ] as const)
         for (const [at, share] of exact.entries())
           assert.ok(Math.abs(share - (expected[at] as number)) < 0.003, `${count}: ${share}`)
@@ -215,13 +216,14 @@ describe('the overlay', () => {
     'replacement: ping, attempts: 3, timeout: 3 rtt',
     'proximity: both, routing: recursive, k: 8'
   ])
-    it(`continues through churn with ${overlay}`, async () => {
-      const { lookups } = await run(
-        `nodes: 200\nduration: 10 min\nworkload.every: 30 s\n${CHURN}\noverlay: { ${overlay} }`
-      )
-      assert.ok(lookups.length > 3_000)
-      assert.ok(mean(lookups.map(({ ok }) => Number(ok))) > 0.75)
-    })
+    for (const nodes of [60, 200])
+      it(forReleaseIf(nodes > 60, `continues through churn of ${nodes} nodes with ${overlay}`), async () => {
+        const { lookups } = await run(
+          `nodes: ${nodes}\nduration: 10 min\nworkload.every: 30 s\n${CHURN}\noverlay: { ${overlay} }`
+        )
+        assert.ok(lookups.length > 15 * nodes)
+        assert.ok(mean(lookups.map(({ ok }) => Number(ok))) > 0.75)
+      })
 
   it('waits longer for nodes that it has no connection to', async () => {
     const text = 'nodes: 300\nlatency: { model: constant, roundTrip: 100 ms }\nworkload.lookups: 100'

@@ -4,6 +4,7 @@ import fs, { existsSync, mkdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import type { Engine } from '../src/engine.ts'
 import { StorageError } from '../src/errors.ts'
 import { LOG_BLOCK_BYTES, LOG_BLOCKING_BYTES, LOG_FRAME_MAX_BYTES, LOG_WAIT_MS } from '../src/limits.ts'
@@ -62,12 +63,15 @@ async function failingDisk(t: TestContext): Promise<{ fails: boolean }> {
 
 describe('the log under random writes, checkpoints, failures and kills', () => {
   for (let seed = 1; seed <= 8; seed++)
-    it(`seed ${seed}: is at any time, and after any kill, what was acknowledged`, (t) =>
-      withFolder(async (parent) => {
-        t.mock.timers.enable({ apis: ['setTimeout'] })
-        const disk = await failingDisk(t)
-        await live(seed, join(parent, 'first'), disk, () => t.mock.timers.tick(LOG_WAIT_MS))
-      }))
+    it(
+      forReleaseIf(seed > 4, `seed ${seed}: is at any time, and after any kill, what was acknowledged`),
+      (t) =>
+        withFolder(async (parent) => {
+          t.mock.timers.enable({ apis: ['setTimeout'] })
+          const disk = await failingDisk(t)
+          await live(seed, join(parent, 'first'), disk, () => t.mock.timers.tick(LOG_WAIT_MS))
+        })
+    )
 })
 
 /** Commits, great commits, checkpoints, failures, kills and reopenings, drawn from a seed, compared with a model after each. */

@@ -6,6 +6,7 @@ import { sessionOf, warningsIn } from '@halley/model'
 import type { ExportedObject, RoomHandle, RoomUpdate } from 'halley'
 import type Board from '../../../test/support/board.ts'
 import { classCode, counterCode } from '../../../test/support/class-code.ts'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
 const code = await readObject(`${import.meta.dirname}/../../../test/support/board.ts`)
@@ -297,22 +298,29 @@ test('a flood of emits is dropped at its gateway', async () => {
   assert.equal(await bob.call.say('still here'), 1)
 })
 
-test('of 100,000 joins from one address 1,000 succeed, and another visitor does not wait for them', async () => {
-  await using world = await start(3)
-  const { network, a } = world
-  await a.classes.deploy('hall', { code: await roomCode('static roomOptions = { presence: false }') })
-  const ends: Record<string, number> = {}
-  const count = (update: RoomUpdate): void => {
-    const end = update.type === 'left' ? String(update.error?.code) : update.type
-    ends[end] = (ends[end] ?? 0) + 1
-  }
-  for (let joins = 0; joins < 100_000; joins++)
-    a.classes.join('hall', 'h', { isVisitor: true, address: '10.1.1.1' }, count)
-  await a.room('hall', 'h', { isVisitor: true, address: '10.2.2.2' }).ready
-  assert.ok((ends.joined ?? 0) < 300, `${ends.joined} have joined first`)
-  await network.advance('5s')
-  assert.deepEqual(ends, { joined: 1_000, BUSY: 99_000 })
-})
+for (const flood of [2_000, 100_000])
+  test(
+    forReleaseIf(
+      flood > 2_000,
+      `of ${flood} joins from one address 1000 succeed, and another visitor does not wait for them`
+    ),
+    async () => {
+      await using world = await start(3)
+      const { network, a } = world
+      await a.classes.deploy('hall', { code: await roomCode('static roomOptions = { presence: false }') })
+      const ends: Record<string, number> = {}
+      const count = (update: RoomUpdate): void => {
+        const end = update.type === 'left' ? String(update.error?.code) : update.type
+        ends[end] = (ends[end] ?? 0) + 1
+      }
+      for (let joins = 0; joins < flood; joins++)
+        a.classes.join('hall', 'h', { isVisitor: true, address: '10.1.1.1' }, count)
+      await a.room('hall', 'h', { isVisitor: true, address: '10.2.2.2' }).ready
+      assert.ok((ends.joined ?? 0) < 300, `${ends.joined} have joined first`)
+      await network.advance('5s')
+      assert.deepEqual(ends, { joined: 1_000, BUSY: flood - 1_000 })
+    }
+  )
 
 test('a paused connection hears nothing, and then all peers and that it has missed events', async () => {
   await using world = await start()

@@ -4,10 +4,17 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Worker } from 'node:worker_threads'
+import { forReleaseIf } from '../../../../test/support/release.ts'
 import { runReads } from './faults.ts'
 
+/** These reveal all planted faults. */
+const TELLING_SEEDS = [1, 4]
+
 for (const seed of [1, 2, 3, 4, 5, 6])
-  test(`reads keep their promises under the faults of seed ${seed}`, () => runReads(seed))
+  test(
+    forReleaseIf(!TELLING_SEEDS.includes(seed), `reads keep their promises under the faults of seed ${seed}`),
+    () => runReads(seed)
+  )
 
 /** `seed`: where the search begins. */
 const PLANTED = [
@@ -38,10 +45,17 @@ const PLANTED = [
   }
 ]
 
+test('each planted fault has one place in the source', () => {
+  for (const { file, find } of PLANTED)
+    assert.equal(
+      readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8').split(find).length,
+      2,
+      find
+    )
+})
+
 for (const { caught, seed, ...fault } of PLANTED)
-  test(`a node that ${fault.what} is caught`, async (t) => {
-    const source = readFileSync(new URL(`../../../${fault.file}`, import.meta.url), 'utf8')
-    assert.equal(source.split(fault.find).length, 2)
+  test(`a node that ${fault.what} is caught [release]`, async (t) => {
     const worker = new Worker(new URL('faults-worker.ts', import.meta.url), {
       workerData: { fault, seeds: [seed, seed + 30] }
     })
