@@ -10,7 +10,7 @@ import { replayJournal } from '../src/trial/replay.ts'
 import { TRIAL_SANDBOX } from '../src/trial/run-event.ts'
 import { killAtEveryStep, LEDGER, SAMPLES } from './workflow-samples.ts'
 
-/** Kills this far apart still strike at each entry of a journal. */
+/** Kills this far apart still reveal the planted faults. */
 const COARSE_MS = 3
 
 for (const name of Object.keys(SAMPLES) as (keyof typeof SAMPLES)[]) {
