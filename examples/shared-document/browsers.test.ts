@@ -71,12 +71,14 @@ test('shared document: two browsers keep all edits through the loss of the leade
   const leader = nodes.find(({ id }) => id === leaderId) as Started
   const [second, third] = nodes.filter((node) => node !== leader) as [Started, Started]
 
+  // Each page has a browser context of its own, and so shares nothing with the other.
+  const browser = await startBrowser(t)
   const open = async (name: string, ...gateways: Started[]) => {
     served = html.replace(
       /["']http:\/\/127\.0\.0\.1:7070["'](?=\])/,
       gateways.map(({ http }) => `"${http}"`).join()
     )
-    const page = await (await startBrowser(t)).newPage()
+    const page = await browser.newPage()
     // A client begins at a random one of its nodes.
     await page.addInitScript('const { random } = Math; Math.random = () => random() / 2')
     await page.goto(origin)

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode, type Value } from 'halley'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { until } from '../../../test/support/wait.ts'
 import { createClient, createUser, type User } from '../src/index.ts'
 import { prove } from '../src/user.ts'
@@ -141,33 +142,36 @@ async function keyAt(nodes: readonly HalleyNode[], place: number): Promise<[stri
 }
 
 for (const placement of ['xor', 'ring'] as const)
-  test(`every request is answered on every way (${placement})`, async (t) => {
-    const nodes = await fourNodes(t, placement)
-    const gateways = await Promise.all(
-      nodes.map((node) => startGateway(node, { host: '127.0.0.1', port: 0 }))
-    )
-    t.after(() => Promise.all(gateways.map((gateway) => gateway.stop())))
-    for (const user of [undefined, await createUser()])
-      for (const [role, place] of Object.entries({ coordinator: 0, home: 1, stranger: 3 }))
-        for (const name of ['library', 'HTTP', 'WebSocket'] as const) {
-          const [key, at] = await keyAt(nodes, place)
-          const [node, url] = [nodes[at] as HalleyNode, gateways[at]?.url as string]
-          const client = createClient({ nodes: url, timeoutMs: 120_000, ...(user && { user }) })
-          t.after(() => client.close())
-          const sign = signer(node, user)
-          const way = {
-            library: byMethods(node, sign),
-            HTTP: byHttp(url, sign),
-            WebSocket: byMethods(client)
-          }[name]
-          for (const [step, [asked, value]] of STEPS.entries()) {
-            const where = `step ${step} (${asked.method}), ${user ? 'signed' : 'unsigned'}, ${name}, at a ${role}`
-            const answer = await way(key, asked).catch((error) => error)
-            assert.deepEqual(
-              answer,
-              value === USER ? (user?.id ?? 'nobody') : value,
-              `${where}: ${JSON.stringify(answer)}`
-            )
+  test(
+    forReleaseIf(placement === 'ring', `every request is answered on every way (${placement})`),
+    async (t) => {
+      const nodes = await fourNodes(t, placement)
+      const gateways = await Promise.all(
+        nodes.map((node) => startGateway(node, { host: '127.0.0.1', port: 0 }))
+      )
+      t.after(() => Promise.all(gateways.map((gateway) => gateway.stop())))
+      for (const user of [undefined, await createUser()])
+        for (const [role, place] of Object.entries({ coordinator: 0, home: 1, stranger: 3 }))
+          for (const name of ['library', 'HTTP', 'WebSocket'] as const) {
+            const [key, at] = await keyAt(nodes, place)
+            const [node, url] = [nodes[at] as HalleyNode, gateways[at]?.url as string]
+            const client = createClient({ nodes: url, timeoutMs: 120_000, ...(user && { user }) })
+            t.after(() => client.close())
+            const sign = signer(node, user)
+            const way = {
+              library: byMethods(node, sign),
+              HTTP: byHttp(url, sign),
+              WebSocket: byMethods(client)
+            }[name]
+            for (const [step, [asked, value]] of STEPS.entries()) {
+              const where = `step ${step} (${asked.method}), ${user ? 'signed' : 'unsigned'}, ${name}, at a ${role}`
+              const answer = await way(key, asked).catch((error) => error)
+              assert.deepEqual(
+                answer,
+                value === USER ? (user?.id ?? 'nobody') : value,
+                `${where}: ${JSON.stringify(answer)}`
+              )
+            }
           }
-        }
-  })
+    }
+  )
