@@ -3,6 +3,8 @@
 //
 // HALLEY_OLDEST_NODE is the path of that Node.js. The npm beside it is used too. All work is done in a temporary copy of the checkout, which
 // includes uncommitted changes.
+//
+//   --local     leaves out the global installation and its React project, which take a third of the time
 import assert from 'node:assert/strict'
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process'
 import {
@@ -91,7 +93,7 @@ try {
   checkEntries(oldest, home)
   checkExamples(oldest, home)
 
-  checkGlobal(recent, tarball)
+  if (!process.argv.includes('--local')) checkGlobal(recent, tarball)
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }

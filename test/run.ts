@@ -15,7 +15,7 @@ import { globSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { cpuSecondsOfChildren } from './runner/cpu.ts'
+import { cpuSecondsOfChildren, measureSlowness } from './runner/cpu.ts'
 import { type Job, jobOfFiles, type Result, runJob } from './runner/job.ts'
 import { sideBySide } from './runner/schedule.ts'
 import { STEPS } from './runner/steps.ts'
@@ -23,8 +23,8 @@ import { costsOf, summarize } from './runner/summary.ts'
 import { jobsOfTier, TIERS, type Tier } from './runner/tiers.ts'
 import { LAUNCHER } from './support/program.ts'
 
-/** Two cores have 300 s of CPU in the two and a half minutes of the quick tier. The rest is room for a slower machine. */
-const QUICK_CPU_S = 450
+/** Two cores have this much CPU time in the two and a half minutes of the quick tier. A slower machine gets more (runner/cpu.ts). */
+const QUICK_CPU_S = 300
 
 /** A run prints its progress this often, so that a log shows where it was. */
 const PROGRESS_MS = 60_000
@@ -50,6 +50,7 @@ if (asked.includes('long') || asked.includes('release'))
 const interruption = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interruption.abort())
 
+const slowness = measureSlowness()
 const results: Result[] = []
 const running = new Set<Job>()
 const progress = setInterval(() => {
@@ -75,7 +76,8 @@ const { text, hasPassed } = summarize(results, {
   isStrict: Boolean(process.env.CI),
   wallSeconds: process.uptime(),
   cpuSeconds: cpuSecondsOfChildren(),
-  cpuBudget: hasBudget ? QUICK_CPU_S : undefined
+  slowness: slowness(),
+  cpuBudget: hasBudget ? QUICK_CPU_S * Math.max(1, slowness()) : undefined
 })
 if (flags.costs) console.log(costsOf(results))
 console.log(text)
@@ -83,6 +85,8 @@ if (results.every(({ failures }) => failures.length === 0)) rmSync(logs, { recur
 process.exitCode = hasPassed ? 0 : 1
 
 function jobsNamed(name: string): Job[] {
+  // The type checker and the linter use all cores, so they leave none idle at the end.
+  if (name === 'quick') return [...jobsOfTier(name), ...STEPS.quick]
   if (TIERS.includes(name as Tier)) return [...STEPS[name as Tier], ...jobsOfTier(name as Tier)]
   const ofChanges = [...STEPS.quick, ...STEPS.long]
   const steps = ofChanges.filter((step) => `${step.name} `.startsWith(`${name} `))

@@ -104,7 +104,7 @@ describe('the runner', { concurrency: true }, () => {
       step(t, ''),
       step(t, '', { skip: () => 'this machine is odd' })
     ])
-    const run = { notRun: 0, isStrict: false, wallSeconds: 1, cpuSeconds: 10, cpuBudget: 10 }
+    const run = { notRun: 0, isStrict: false, wallSeconds: 1, cpuSeconds: 10, slowness: 1, cpuBudget: 10 }
     assert.equal(summarize([passed, skipped], run).hasPassed, true)
     assert.equal(summarize([passed], { ...run, cpuSeconds: 11 }).hasPassed, false)
     assert.equal(summarize([passed], { ...run, notRun: 1 }).hasPassed, false)

@@ -3,6 +3,7 @@
 import { randomInt } from 'node:crypto'
 import { whyNoNetworkNamespaces } from '../support/namespaces.ts'
 import { PART_NAMES } from '../support/parts.ts'
+import { RELEASES } from '../upgrade/releases.ts'
 import type { Job } from './job.ts'
 import type { Tier } from './tiers.ts'
 
@@ -19,28 +20,36 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
     step('types guest', `${TSC} -p tsconfig.guest.json`, 5),
     step('lint', 'node node_modules/@biomejs/biome/bin/biome check --error-on-warnings', 5),
-    simulation('plain', 1, 15),
-    simulation('ordered', 1, 15),
-    simulation('dishonest', 1, 5)
+    simulation('plain', 1, 8),
+    simulation('ordered', 1, 8),
+    simulation('dishonest', 1, 2)
   ],
   long: [
     // The simulator checks that every way of a request was taken only in runs of 300 seeds.
-    simulation('plain', 16, 300),
-    step('upgrade', 'node test/upgrade/main.ts f6bb5149 --placement xor --one-way', 20),
-    step('package', 'node test/package.ts', 20),
+    simulation('plain', 9, 300),
+    step(
+      'upgrade',
+      `node test/upgrade/main.ts ${RELEASES.at(-1)} --placement xor --one-way --no-applications`,
+      20
+    ),
+    step('package', 'node test/package.ts --local', 20),
     ...partsOf('interop'),
     ...partsOf('nat'),
     step('docs', 'npm run docs', 15),
     step('model', 'node test/model/main.ts', 15),
-    simulation('ordered', 16, 300),
-    simulation('dishonest', 6, 35)
+    simulation('ordered', 9, 300),
+    simulation('dishonest', 3, 30)
   ],
   release: [
-    step('upgrades', 'node test/upgrade/main.ts', 90),
     simulation('plain', FRESH, 1_000),
     simulation('plain', FRESH + 1_000, 1_000),
     simulation('ordered', FRESH, 1_000),
-    simulation('dishonest', FRESH, 100)
+    simulation('dishonest', FRESH, 100),
+    step('faults', 'node packages/simulator/test/mutations/main.ts', 90),
+    ...RELEASES.toReversed().map((commit) =>
+      step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)
+    ),
+    step('package', 'node test/package.ts', 20)
   ]
 }
 

@@ -10,6 +10,8 @@ export interface Run {
   readonly isStrict: boolean
   readonly wallSeconds: number
   readonly cpuSeconds: number | undefined
+  /** How many times as long as the reference machine this one takes for the same work. */
+  readonly slowness: number
   readonly cpuBudget: number | undefined
 }
 
@@ -36,7 +38,7 @@ export function summarize(results: readonly Result[], run: Run): { text: string;
   failures.push(...failuresOfRun(results, run))
 
   const cpu = run.cpuSeconds === undefined ? '' : `, ${run.cpuSeconds.toFixed(0)} s of CPU`
-  const budget = cpu && run.cpuBudget ? ` (the budget is ${run.cpuBudget})` : ''
+  const budget = cpu && run.cpuBudget ? ` (the budget is ${run.cpuBudget.toFixed(0)})` : ''
   const passed = results.reduce((sum, result) => sum + result.passed, 0)
   const lines = [
     ...partsOf(results),
@@ -45,7 +47,7 @@ export function summarize(results: readonly Result[], run: Run): { text: string;
         `not run, because ${reason}: ${first?.where}${others.length > 0 ? `, and ${others.length} more` : ''}`
     ),
     ...failures.map(({ where, message }) => `\nFAILED ${where}\n${message.replace(/^/gm, '    ')}`),
-    `\n${run.wallSeconds.toFixed(0)} s${cpu}${budget}`,
+    `\n${run.wallSeconds.toFixed(0)} s${cpu}${budget}, at ${(1 / run.slowness).toFixed(2)} times the speed of the reference machine`,
     `${passed} passed, ${failures.length} failed, ${skips.length} skipped`
   ]
   return { text: lines.join('\n'), hasPassed: failures.length === 0 }

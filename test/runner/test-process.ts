@@ -3,6 +3,7 @@
 // It is also the reporter of node:test for that process.
 import { subscribe } from 'node:diagnostics_channel'
 import { writeSync } from 'node:fs'
+import { flushCompileCache } from 'node:module'
 import { relative, resolve } from 'node:path'
 import { test } from 'node:test'
 import type { TestEvent } from 'node:test/reporters'
@@ -90,6 +91,8 @@ async function load(turnTo: (file: string) => void): Promise<void> {
     test(file, () => turnTo(file))
     await import(pathToFileURL(file).href)
   }
+  // Node would save the compiled code only at the exit, too late for the jobs that start meanwhile.
+  flushCompileCache()
 }
 
 tellProgress()

@@ -20,32 +20,37 @@ const SMOKE: readonly string[] = ['packages/cli/test/demo.test.ts']
 
 /** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
-  'examples/{auction,job-queue,kanban,lifetimes,orders,seats,tenants,tracker}/simulated.test.ts',
+  'examples/!(access-log|counter|password|pub-sub|recursive-get|self-destruct|time-release)/simulated.test.ts',
   'examples/{shopping-cart/cart,test/readmes,test/strangers,trackerless/trackerless}.test.ts',
-  'packages/aso/test/packages.test.ts',
-  'packages/bittorrent/test/{feed,items/items,policy,swarm/swarm-object}.test.ts',
+  'packages/aso/test/{meaning,packages}.test.ts',
+  'packages/bittorrent/test/{feed,items/items,policy,swarm/{keeper,swarm-object}}.test.ts',
   'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
   'packages/client/test/rooms/yjs-{overwritten,refusals,size,storage}.test.ts',
   'packages/lab/test/!(matrix|metrics|read).test.ts',
   'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/order/test/{hostile,indexes}.test.ts',
-  'packages/servers/test/{archive,topics}/simulated.test.ts',
+  'packages/servers/test/{archive,topics,web-cache}/simulated.test.ts',
   'packages/simulator/test/{checkers,determinism,groups,kept,long-absence,long-turns,mutations,seeds,shrink,visitors}.test.ts',
   'packages/storage/test/{log,logged}.test.ts',
-  'packages/testing/test/{answered-deploys,asking-all,busy-object,caches,call-order,classes,deploy,deployed-limits}.test.ts',
+  'packages/testing/test/{answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
   'packages/testing/test/{failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
   'packages/testing/test/{outbox,outbox-exports,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
   'packages/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,replay}}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,batch-lost,caches,chains,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
   'sandbox/test/{large-states,long-runs,pool-lost,thread-choice}.test.ts',
+  'test/comet/{merge-answers,select-replicas}.test.ts',
   'test/{differential,open}/**/*.test.ts',
-  'test/pages/classes.test.ts',
+  'test/pages/{classes,lab}.test.ts',
   'test/queries/{changed-fields,drawn-deploys,filters,simulated,unique}.test.ts',
   'test/released/journals/*.test.ts'
 ]
 
 /** Files that take so long that only a release waits for them. */
-const SLOWEST: readonly string[] = ['packages/bittorrent/test/swarm/largest-swarm.test.ts']
+const SLOWEST: readonly string[] = [
+  'examples/{agent/killed,shared-document/browsers}.test.ts',
+  'packages/bittorrent/test/swarm/largest-swarm.test.ts',
+  'test/pages/three-nodes.test.ts'
+]
 
 /** Files of the release tier whose results depend on how much CPU they get. */
 const QUIET: readonly string[] = ['benchmarks/test/counts.test.ts']

@@ -4,6 +4,7 @@
 //
 //   --placement ring|xor    only this one
 //   --one-way               the five nodes are not rolled back
+//   --no-applications       leaves out the archive and the topics
 //
 // Ordered objects, classes and workflows are in use throughout a rolling upgrade. Every second node is killed, and the others are stopped
 // cleanly.
@@ -25,7 +26,8 @@ import { load } from './load.ts'
 import { Network } from './network.ts'
 import { skipReleases } from './outdated.ts'
 import { Pace } from './pace.ts'
-import { hasClasses, hasCurrentFormat, isModern, launcherIn, RELEASES } from './released.ts'
+import { hasClasses, hasCurrentFormat, isModern, launcherIn } from './released.ts'
+import { RELEASES } from './releases.ts'
 import { Runs } from './runs.ts'
 import { sessionTurns } from './sessions.ts'
 
@@ -167,7 +169,12 @@ function say(line: string): void {
 async function main(signal: AbortSignal): Promise<boolean> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { placement: { type: 'string' }, 'one-way': { type: 'boolean', default: false } }
+    allowNegative: true,
+    options: {
+      placement: { type: 'string' },
+      'one-way': { type: 'boolean', default: false },
+      applications: { type: 'boolean', default: true }
+    }
   })
   const { placement } = values
   const placements = PLACEMENTS.filter((name) => placement === undefined || name === placement)
@@ -183,7 +190,8 @@ async function main(signal: AbortSignal): Promise<boolean> {
       // Compiled code is cached by its path, so that of the release would only fill the cache of this checkout.
       process.env.NODE_COMPILE_CACHE = processes.folderOf('compiled')
       await Promise.race([checkOut(commit, checkout, signal), interrupted])
-      for (const name of await upgradeApplications(checkout)) say(`${commit}: ${name} has all its data`)
+      if (values.applications)
+        for (const name of await upgradeApplications(checkout)) say(`${commit}: ${name} has all its data`)
       for (const name of placements) {
         const done = await Promise.race([upgrade(processes, name, released, values['one-way']), interrupted])
         isGood &&= done === true

@@ -1,10 +1,8 @@
-// The releases that can be upgraded from, and how they differ. A release is known by the launcher in its checkout (checkout.ts).
+// How the releases differ. A release is known by the launcher in its checkout (checkout.ts).
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SHARED_CODE_CHARACTERS } from '@halley/model'
 import type { Processes } from '../force/processes.ts'
-
-export const RELEASES = ['2a835b8', 'e101958', '687cd01b', 'be430ab1', 'f6bb5149']
 
 export const launcherIn = (checkout: string): string => join(checkout, 'packages/cli/bin/halley.js')
 
