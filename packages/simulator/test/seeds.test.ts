@@ -1,4 +1,4 @@
-// A few worlds without faults. The long tier also runs a thousand worlds with faults.
+// A few worlds without faults. The long tier also runs hundreds of worlds with faults.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { forReleaseIf } from '../../../test/support/release.ts'
