@@ -10,7 +10,7 @@ import { HttpError } from '../common/http.ts'
 import type { Packet, Request } from './trigger.aso.ts'
 
 /** The long-poll timeout. It is short so that a node that takes over the object soon learns of the listener. */
-const WAIT_MS = 5_000
+export const WAIT_MS = 5_000
 const PAUSE_MS = 200
 /** Names whose prefix is remembered, and for how long: a longer one may get a listener. */
 const NAMES = 10_000

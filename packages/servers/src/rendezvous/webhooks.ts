@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { request as ask, type IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
+import { LRUCache } from 'lru-cache'
 import { clientOf, hostOf, protocolOf, unmapped } from '../common/forwarded.ts'
 import { retried } from '../common/front-end.ts'
 import { bodyOf, HttpError } from '../common/http.ts'
@@ -11,7 +12,7 @@ import type { Inbox } from './inbox.ts'
 import type { Address } from './links.ts'
 import { LARGEST } from './sessions.ts'
 import type { Packet } from './trigger.aso.ts'
-import type { Sent, Triggers } from './triggers.ts'
+import { type Sent, type Triggers, WAIT_MS } from './triggers.ts'
 
 /** The maximum number of names that a request may pass through. */
 const HOPS = 8
@@ -28,6 +29,8 @@ const RECEIPTS_MS = 15_000
 const PAUSE_MS = 100
 /** Packets for one name that are offered again at a time. A whole burst would leave the name's object no time for its listeners. */
 const QUEUES = 4
+/** How many names are remembered to have had listeners, and for how long. */
+const HEARD = { max: 10_000, ttl: 20_000 }
 
 export class Webhooks {
   readonly #triggers: Triggers
@@ -35,6 +38,7 @@ export class Webhooks {
   /** The last packet in each queue. */
   readonly #queues = new Map<string, Promise<unknown>>()
   #queued = 0
+  readonly #heard = new LRUCache<string, true>(HEARD)
 
   constructor(triggers: Triggers, inbox: Inbox) {
     this.#triggers = triggers
@@ -54,7 +58,7 @@ export class Webhooks {
       wake()
     })
     try {
-      const sent = await this.#offer(name, packet, late)
+      const sent = await this.#reach(name, packet, late)
       if (typeof sent !== 'number') throw new HttpError(503, 'a listener does not keep up')
       if (sent === 0) throw new HttpError(404, 'nobody listens to this name')
       while (receipts.length < sent && !late.aborted) await new Promise<void>((resolve) => (wake = resolve))
@@ -80,6 +84,21 @@ export class Webhooks {
       return failure === '' ? undefined : console.error(failure)
     const receipt = { data: new TextEncoder().encode(failure), type: 'text/plain', id }
     await this.#offer(from, receipt, AbortSignal.timeout(RECEIPTS_MS))
+  }
+
+  /**
+   * Only the node that runs a name's object knows its listeners. If that node is slow, another one answers, and finds none until they poll
+   * again. So a name that had listeners a moment ago is asked for as long as a poll takes.
+   */
+  async #reach(name: string, packet: Packet, late: AbortSignal): Promise<Sent> {
+    const polled = AbortSignal.timeout(WAIT_MS + 1_000)
+    let sent = await this.#offer(name, packet, late)
+    while (sent === 0 && this.#heard.has(name) && !polled.aborted) {
+      await delay(5 * PAUSE_MS)
+      sent = await this.#offer(name, packet, late)
+    }
+    if (sent !== 0) this.#heard.set(name, true)
+    return sent
   }
 
   /** Sends a packet. While a listener has no room for it, it waits in a queue, until the signal is aborted. */

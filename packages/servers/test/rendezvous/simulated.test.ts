@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'
+import type { Inbox } from '../../src/rendezvous/inbox.ts'
 import type { Packet } from '../../src/rendezvous/trigger.aso.ts'
 import { Triggers } from '../../src/rendezvous/triggers.ts'
+import { Webhooks } from '../../src/rendezvous/webhooks.ts'
 
 const packet = (text: string): Packet => ({ data: new TextEncoder().encode(text) })
 
@@ -63,4 +65,19 @@ test('datagrams that find no room on their way are dropped, which is logged once
   assert.match(`${logged.mock.calls[0]!.arguments}`, /^datagrams for game are dropped/)
   await network.advance('1s')
   assert.deepEqual(cast(70), [128, 1])
+})
+
+test('a webhook is not refused while a node that knows no listener runs the name', async () => {
+  const inbox = { name: async () => 'reply/a', waiting: new Map() }
+  const listeners = [0, 1, 0, 0, 1]
+  const send = async (_name: string, { id }: Packet) => {
+    const count = listeners.shift()!
+    if (count > 0) inbox.waiting.get(id)(packet(''))
+    return count
+  }
+  const webhooks = new Webhooks({ send } as unknown as Triggers, inbox as unknown as Inbox)
+  await assert.rejects(webhooks.send('builds', packet('before any listener')), { status: 404 })
+  assert.equal(await webhooks.send('builds', packet('one')), 1)
+  assert.equal(await webhooks.send('builds', packet('two')), 1)
+  assert.deepEqual(listeners, [])
 })
