@@ -80,6 +80,8 @@ interface Request extends RequestOptions, LinkRequestOptions {
   sentMs: number
   /** An earlier attempt may have been executed. */
   mayHaveRun: boolean
+  /** An attempt at a write has failed in a way after which a plain value may still appear. */
+  mayAppear?: true
   /** Why the last attempt failed. */
   error: HalleyError | undefined
 }
@@ -239,13 +241,15 @@ export class Connection implements Transport {
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isRefused || (isTransient && isSafeToRetry(request))) {
       if (!isRefused && (isUndecided || !hasId)) request.mayHaveRun = true
+      if (effectOf(error) === 'value' && request.http.method !== 'GET') request.mayAppear = true
       this.#retry(request, error, retryAfterMs(error))
     } else if (isAboutCaller(error) || (code === 'PRECONDITION_FAILED' && !hasId)) {
       // Without the id, the condition may have been broken by an earlier attempt.
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
     } else {
       // Without the id, a node judges each attempt by itself.
-      const isOpen = request.mayHaveRun && !(hasId && isVerdict(reply)) && code !== 'NOT_FOUND'
+      const isOpen =
+        (request.mayHaveRun || request.mayAppear) && !(hasId && isVerdict(reply)) && code !== 'NOT_FOUND'
       request.done((isOpen || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply)
     }
   }

@@ -257,6 +257,16 @@ test('an error of the node is its answer, unless it may pass', async (t) => {
   })
 })
 
+test('a write that finds no room has an unknown outcome if an earlier attempt may still appear', async (t) => {
+  const full = { ...failing('STORAGE_EXCEEDED'), status: 507 }
+  let answers = [failing('READ_QUORUM_UNMET'), full]
+  const connection = connect(t, await serve(t, () => answers.shift()))
+  const put = () => connection.ask(PUT, { ...ONCE, idempotencyKey: 'one' })
+  await assert.rejects(put(), { code: 'STORAGE_EXCEEDED', details: { outcome: 'unknown' } })
+  answers = [{ ...failing('BUSY'), status: 429 }, full]
+  assert.equal((await put()).status, 507)
+})
+
 test('every request ends, also without any node', async (t) => {
   const gone = await serve(t, () => undefined)
   gone.server.close()

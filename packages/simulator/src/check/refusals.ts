@@ -2,9 +2,11 @@
 // coordinator: it must not refuse for good what the first one has written, or is about to write.
 //
 // A refusal with `details.outcome` promises nothing. If the client has retried, the refusal speaks for the last attempt only if it is for
-// load or for a signature. A refusal for lack of room speaks for all attempts. So does any other, except for an attempt that was carried
-// out by another coordinator, whose write the refusing one had not seen (docs/build/client.md, "Retries").
+// load or for a signature. A refusal for lack of room speaks for all attempts, unless the client itself has marked it. So does any other,
+// except for an attempt that was carried out by another coordinator, whose write the refusing one had not seen (docs/build/client.md,
+// "Retries").
 import { type Dot, type Failure, includesDot, type Key, type Millis, type NodeId } from '@halley/model'
+import { effectOf } from '@halley/model/retries'
 import type { Plan } from '../plan/plan.ts'
 import { missesOtherWriters } from './once.ts'
 import type { Checker, Operation, Story, Violation } from './story.ts'
@@ -30,6 +32,7 @@ export const refusals: Checker = (story, plan) => {
     if (details?.outcome !== undefined) return []
     if (!OF_ALL_ATTEMPTS.test(code) && (isRetry || !OF_ONE_ATTEMPT.test(code))) return []
     const attempt = story.byCall.get(call) as Operation
+    if (code === 'STORAGE_EXCEEDED' && isRetry && isMarkedByClient(story, attempt)) return []
     const isExcused = (dot: Dot): boolean =>
       isRetry &&
       code !== 'STORAGE_EXCEEDED' &&
@@ -40,7 +43,19 @@ export const refusals: Checker = (story, plan) => {
   })
 }
 
-/** Those of a tag's versions that the put itself has made. An object that collects tags passes them on to its later versions. */
+/** The client adds `details.outcome` if the failure of an earlier attempt has said that its value may still appear (client/connection.ts). */
+function isMarkedByClient({ byCall }: Story, { id, call }: Operation): boolean {
+  return byCall
+    .values()
+    .some(
+      (earlier) =>
+        earlier.id === id &&
+        earlier.call < call &&
+        earlier.answers.some(({ response }) => !response.ok && effectOf(response.failure) === 'value')
+    )
+}
+
+/** The versions with a tag that the put itself has made. An object that collects tags passes them on to its later versions. */
 function firstVersions({ stores }: Story, key: Key, dots: readonly Dot[]): Dot[] {
   return dots.filter((dot) => {
     const first = stores.find(
