@@ -1,19 +1,8 @@
 // Runs the checks, side by side, and ends with a summary. CONTRIBUTING.md describes the tiers.
-//
-//   npm test                          the quick tier
-//   npm test -- long                  the rest of what a change has to pass
-//   npm run test:release              what a release has to pass besides
-//   npm test -- types lint            only these steps (runner/steps.ts)
-//   npm test -- FILE …                only these test files; the files of a quoted pattern share a process
-//
-//   --verbose                         prints the output of checks that pass, too
-//   --costs                           prints the CPU and wall time of each step and file
-//
-// With the variable CI set, a test that is skipped fails, unless its reason begins with "this machine".
 import { execFileSync } from 'node:child_process'
 import { globSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { cpuSecondsOfChildren, measureSlowness } from './runner/cpu.ts'
 import { type Job, jobOfFiles, type Result, runJob } from './runner/job.ts'
@@ -23,18 +12,25 @@ import { costsOf, summarize } from './runner/summary.ts'
 import { jobsOfTier, TIERS, type Tier } from './runner/tiers.ts'
 import { LAUNCHER } from './support/program.ts'
 
+const USAGE = `Usage: npm test -- [options] [tier | step | file | folder | 'pattern'] …
+  quick         the default
+  long          the rest of what a change has to pass
+  release       what a release has to pass besides
+  --verbose     prints the output of checks that pass, too
+  --costs       prints the CPU and wall time of each step and file
+The files of a folder or a pattern share a process.`
+
 /** Two cores have this much CPU time in the two and a half minutes of the quick tier. A slower machine gets more (runner/cpu.ts). */
 const QUICK_CPU_S = 300
 
 /** A run prints its progress this often, so that a log shows where it was. */
 const PROGRESS_MS = 60_000
 
+/** Paths are relative to where npm was called. */
+const CALLED_IN = process.env.INIT_CWD ?? process.cwd()
 process.chdir(join(import.meta.dirname, '..'))
 
-const { values: flags, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { verbose: { type: 'boolean' }, costs: { type: 'boolean' } }
-})
+const { values: flags, positionals } = readArguments()
 const asked = positionals.length > 0 ? positionals : ['quick']
 const jobs = asked.flatMap(jobsNamed)
 
@@ -84,6 +80,23 @@ console.log(text)
 if (results.every(({ failures }) => failures.length === 0)) rmSync(logs, { recursive: true, force: true })
 process.exitCode = hasPassed ? 0 : 1
 
+function readArguments() {
+  try {
+    const options = {
+      verbose: { type: 'boolean' },
+      costs: { type: 'boolean' },
+      help: { type: 'boolean' }
+    } as const
+    const parsed = parseArgs({ allowPositionals: true, options })
+    if (!parsed.values.help) return parsed
+    console.log(USAGE)
+    process.exit(0)
+  } catch (error) {
+    console.error(`${(error as Error).message.split('. ')[0]}\n${USAGE}`)
+    process.exit(2)
+  }
+}
+
 function jobsNamed(name: string): Job[] {
   // The type checker and the linter use all cores, so they leave none idle at the end.
   if (name === 'quick') return [...jobsOfTier(name), ...STEPS.quick]
@@ -91,9 +104,10 @@ function jobsNamed(name: string): Job[] {
   const ofChanges = [...STEPS.quick, ...STEPS.long]
   const steps = ofChanges.filter((step) => `${step.name} `.startsWith(`${name} `))
   if (steps.length > 0) return steps
-  const files = name.endsWith('.ts') ? globSync(name).sort() : []
+  const found = globSync(name.endsWith('.ts') ? name : `${name}/**/*.test.ts`, { cwd: CALLED_IN })
+  const files = found.map((file) => relative('', resolve(CALLED_IN, file))).sort()
   if (files.length > 0) return [jobOfFiles(files)]
   const known = new Set([...TIERS, ...ofChanges.map((step) => step.name.split(' ')[0])])
-  console.error(`${name} is no test file, and none of these: ${[...known].join(', ')}`)
+  console.error(`${name} has no test file, and is none of these: ${[...known].join(', ')}`)
   process.exit(2)
 }

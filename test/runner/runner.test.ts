@@ -15,7 +15,7 @@ const SECONDS = 20
 function runner(t: TestContext, samples: string, env: NodeJS.ProcessEnv = {}) {
   const words = ['test/run.ts', `test/runner/samples/${samples}.ts`]
   return new Program(process.execPath, words, {
-    env: { ...process.env, CI: '', TMPDIR: temporaryFolder(t), ...env }
+    env: { ...process.env, CI: '', INIT_CWD: process.cwd(), TMPDIR: temporaryFolder(t), ...env }
   }).result()
 }
 
@@ -121,6 +121,16 @@ describe('the tiers', () => {
       exclude: ['**/node_modules', 'packages/cli/template']
     })
     assert.deepEqual([...new Set(TIERS.flatMap(filesOf))].sort(), all.sort())
+  })
+
+  it('have no test that hides from them, or passes by failing', () => {
+    // A tagged subtest would run in no tier: its parent has no tag.
+    const hiding = /\bt\.test\(\s*(forReleaseIf|.*\[release\])|\.runOnly\(|\bexpectFailure\b/
+    const files = TIERS.flatMap(filesOf).filter((file) => !import.meta.filename.endsWith(file))
+    assert.deepEqual(
+      files.filter((file) => hiding.test(readFileSync(file, 'utf8'))),
+      []
+    )
   })
 
   it('have a quick test of every package', () => {

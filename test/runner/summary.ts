@@ -24,17 +24,15 @@ const MESSAGE_LINES = 30
 /** How many of the most expensive checks are named if the budget is exceeded. */
 const MOST_EXPENSIVE = 10
 
-export function summarize(results: readonly Result[], run: Run): { text: string; hasPassed: boolean } {
+export function summarize(all: readonly Result[], run: Run): { text: string; hasPassed: boolean } {
+  const results = run.isStrict ? all.map(withSkipsAsFailures) : all
   const failures = results.flatMap(({ failures, log }) =>
     failures.map(({ where, message }) => ({
       where,
       message: [...message.trimEnd().split('\n').slice(0, MESSAGE_LINES), `output: ${log}`].join('\n')
     }))
   )
-  const allSkips = results.flatMap(({ skips }) => skips)
-  const skips = allSkips.filter(({ reason }) => !run.isStrict || reason.startsWith(BEYOND_THE_MACHINE))
-  for (const { where, reason } of allSkips.filter((skip) => !skips.includes(skip)))
-    failures.push({ where, message: `did not run, which CI does not allow: ${reason}` })
+  const skips = results.flatMap(({ skips }) => skips)
   failures.push(...failuresOfRun(results, run))
 
   const cpu = run.cpuSeconds === undefined ? '' : `, ${run.cpuSeconds.toFixed(0)} s of CPU`
@@ -53,6 +51,14 @@ export function summarize(results: readonly Result[], run: Run): { text: string;
   return { text: lines.join('\n'), hasPassed: failures.length === 0 }
 }
 
+function withSkipsAsFailures(result: Result): Result {
+  const skips = result.skips.filter(({ reason }) => reason.startsWith(BEYOND_THE_MACHINE))
+  const missed = result.skips
+    .filter((skip) => !skips.includes(skip))
+    .map(({ where, reason }) => ({ where, message: `did not run, which CI does not allow: ${reason}` }))
+  return { ...result, skips, failures: [...result.failures, ...missed] }
+}
+
 function failuresOfRun(results: readonly Result[], { notRun, cpuSeconds = 0, cpuBudget }: Run): Failure[] {
   if (notRun > 0) return [{ where: 'the run', message: `was interrupted before ${notRun} of its jobs` }]
   if (results.every(({ passed, failures }) => passed + failures.length === 0))
@@ -62,7 +68,7 @@ function failuresOfRun(results: readonly Result[], { notRun, cpuSeconds = 0, cpu
   return [{ where: 'the budget of CPU time', message: `${advice}\n${costsOf(results, MOST_EXPENSIVE)}` }]
 }
 
-/** A line for each kind of step, with its last line of output if it has one job, and a line for all test files. */
+/** A line for each kind of step, which names its parts, and a line for all test files. */
 function partsOf(results: readonly Result[]): string[] {
   const parts = Map.groupBy(results, ({ job }) => (job.files ? 'tests' : `${job.name.split(' ')[0]}`))
   return [...parts]

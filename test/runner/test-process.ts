@@ -5,7 +5,7 @@ import { subscribe } from 'node:diagnostics_channel'
 import { writeSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { relative, resolve } from 'node:path'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import type { TestEvent } from 'node:test/reporters'
 import { pathToFileURL } from 'node:url'
 import { cpuSecondsOfChildren } from './cpu.ts'
@@ -88,7 +88,11 @@ function tellCosts(): (next: string) => void {
 async function load(turnTo: (file: string) => void): Promise<void> {
   for (const file of files) {
     // Tests run in the order in which they were found, so this one marks where those of the file begin.
-    test(file, () => turnTo(file))
+    test(file, () => {
+      // A mock that an earlier file has left could hide a failure of this one.
+      mock.reset()
+      turnTo(file)
+    })
     await import(pathToFileURL(file).href)
   }
   // Node would save the compiled code only at the exit, too late for the jobs that start meanwhile.

@@ -56,7 +56,7 @@ const SLOWEST: readonly string[] = [
 const QUIET: readonly string[] = ['benchmarks/test/counts.test.ts']
 
 /** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */
-const TAGGED = /\[release\]['`]|\bforReleaseIf\(/
+const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 
 /** Files that use a simulated network with real handlers. */
 const SIMULATED =
