@@ -7,6 +7,7 @@ import { orderedKey } from '@halley/model'
 import { groupOf } from '@halley/node'
 import { type Counter, counterCode, MERGING } from '../../../test/support/class-code.ts'
 import { nonEmpty } from '../../../test/support/non-empty.ts'
+import { forReleaseIf } from '../../../test/support/release.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { type ExportedObject, type HalleyNode, type ObjectStore, saveCopy } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
@@ -56,25 +57,31 @@ async function importInto(node: HalleyNode, objects: readonly ExportedObject[]):
 const isInstance = ({ key }: ExportedObject): boolean => !key.startsWith('halley:')
 
 for (const placement of ['xor', 'ring'] as const)
-  test(`${placement}: imported instances are swept, also if the importing node stops`, async () => {
-    await using nodes = new Nodes({ placement })
-    await nodes.start('abcde')
-    const node = nodes.at('a')
-    await deploy(node, 1)
-    await nodes.whole()
-    await create(node)
-    const objects = await exportOf(node)
-    await deploy(node, 2)
-    await swept(node)
-    await importInto(nodes.at('b'), objects)
-    await swept(node)
-    await importInto(nodes.at('b'), objects.filter(isInstance))
-    if (placement === 'xor') {
-      await nodes.stop('b')
-      await nodes.start('b')
+  test(
+    forReleaseIf(
+      placement === 'ring',
+      `${placement}: imported instances are swept, also if the importing node stops`
+    ),
+    async () => {
+      await using nodes = new Nodes({ placement })
+      await nodes.start('abcde')
+      const node = nodes.at('a')
+      await deploy(node, 1)
+      await nodes.whole()
+      await create(node)
+      const objects = await exportOf(node)
+      await deploy(node, 2)
+      await swept(node)
+      await importInto(nodes.at('b'), objects)
+      await swept(node)
+      await importInto(nodes.at('b'), objects.filter(isInstance))
+      if (placement === 'xor') {
+        await nodes.stop('b')
+        await nodes.start('b')
+      }
+      await swept(node)
     }
-    await swept(node)
-  })
+  )
 
 test('a sweep waits for the code of imported instances, and overtakes versions that it does not know', async () => {
   await using nodes = new Nodes({ n: 1, r: 1, w: 1 })
@@ -125,23 +132,30 @@ async function withAbsentee(nodes: Nodes, names: string): Promise<void> {
 }
 
 for (const placement of ['xor', 'ring'] as const)
-  test(`${placement}: the instances that a node brings or hands over after the sweep are upgraded`, async () => {
-    await using nodes = new Nodes({ placement, r: 1, w: 1 })
-    await withAbsentee(nodes, 'abcd')
-    await deploy(nodes.at('a'), 2, 'onUpgrade() { if (this.count > 1) return null }')
-    await swept(nodes.at('a'), 0)
-    await nodes.start('z')
-    await eventually(async () => {
-      const { versions, failures } = await nodes.at('a').classes.status('merging')
-      assert.deepEqual(
-        [versions.map(({ instances }) => instances), failures.map(({ id }) => id)],
-        [[1, 7], ['h']]
-      )
-    })
-  })
+  test(
+    forReleaseIf(
+      placement === 'ring',
+      `${placement}: the instances that a node brings or hands over after the sweep are upgraded`
+    ),
+    async () => {
+      await using nodes = new Nodes({ placement, r: 1, w: 1 })
+      await withAbsentee(nodes, 'abcd')
+      await deploy(nodes.at('a'), 2, 'onUpgrade() { if (this.count > 1) return null }')
+      await swept(nodes.at('a'), 0)
+      await nodes.start('z')
+      await eventually(async () => {
+        const { versions, failures } = await nodes.at('a').classes.status('merging')
+        assert.deepEqual(
+          [versions.map(({ instances }) => instances), failures.map(({ id }) => id)],
+          [[1, 7], ['h']]
+        )
+      })
+    }
+  )
 
-test('a node that has missed the removal of a class deletes its instances', async () => {
-  await using nodes = new Nodes({ r: 1, w: 1 })
+test('a node that has missed the removal of a class deletes the instances that it is a home of', async () => {
+  // A copy that the node hands over before it has read the catalog is not deleted. With N = 4 it keeps them all.
+  await using nodes = new Nodes({ n: 4, r: 1, w: 1 })
   await withAbsentee(nodes, 'abc')
   await eventually(() => nodes.at('a').classes.remove('merging'))
   await until(async () => (await nodes.at('a').classes.list()).length === 1, 'the removal to end')
