@@ -4,7 +4,7 @@
 // HALLEY_OLDEST_NODE is the path of that Node.js. The npm beside it is used too. All work is done in a temporary copy of the checkout, which
 // includes uncommitted changes.
 //
-//   --local     leaves out the global installation and its React project, which take a third of the time
+//   --tarball   installs only the tarball, into a project; the git URL and the global installation take half of the time
 import assert from 'node:assert/strict'
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process'
 import {
@@ -71,6 +71,7 @@ class Terminal {
   }
 }
 
+const isOnlyTarball = process.argv.includes('--tarball')
 const folder = mkdtempSync(join(tmpdir(), 'halley-package-'))
 try {
   const recent = new Terminal(process.execPath)
@@ -85,7 +86,7 @@ try {
     join(home, 'package.json'),
     JSON.stringify({ type: 'module', devDependencies: template.devDependencies })
   )
-  checkFromGit(oldest, home, checkout)
+  if (!isOnlyTarball) checkFromGit(oldest, home, checkout)
   const tarball = pack(recent, checkout)
   checkFromTarball(oldest, home, tarball)
   checkManual(oldest, home)
@@ -93,7 +94,7 @@ try {
   checkEntries(oldest, home)
   checkExamples(oldest, home)
 
-  if (!process.argv.includes('--local')) checkGlobal(recent, tarball)
+  if (!isOnlyTarball) checkGlobal(recent, tarball)
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }

@@ -8,8 +8,8 @@ import type { Job } from './job.ts'
 
 const CORES = availableParallelism()
 
-/** Bounds the memory, and the load if all waiting jobs wake up at once. */
-const MAX_JOBS = 4 * CORES
+/** Bounds the load when waiting jobs wake up. With twice as many jobs as cores, nodes were paused long enough to doubt their peers. */
+const MAX_JOBS = Math.ceil(1.5 * CORES)
 
 /** One more job starts if half a core was idle for this long. */
 const SAMPLE_MS = 1_000

@@ -49,6 +49,11 @@ const SLOW: readonly string[] = [
 const SLOWEST: readonly string[] = [
   'examples/{agent/killed,shared-document/browsers}.test.ts',
   'packages/bittorrent/test/swarm/largest-swarm.test.ts',
+  'packages/cli/test/{dev-app,long-commands,undo-books}.test.ts',
+  'packages/client/test/rooms/yjs-size.test.ts',
+  'packages/halley/test/large-classes.test.ts',
+  'packages/lab/test/overlay.test.ts',
+  'packages/network/test/patched-stack.test.ts',
   'test/pages/three-nodes.test.ts'
 ]
 
@@ -70,7 +75,6 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
   long: [
     'packages/{cli,exports,project,shell}/test/**',
     'packages/{classes,halley,requests}/test/**',
-    'packages/client/test/**',
     'packages/{lab,servers}/test/**/!(simulated.test.ts)',
     'packages/bittorrent/test/**',
     'packages/network/test/**',
