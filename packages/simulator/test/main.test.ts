@@ -37,7 +37,7 @@ test('300 seeds fail if some way was never taken', (t) => {
   for (let seed = 1; seed <= 300; seed++) tally.note({ ...PASSED, seed: String(seed), ways })
   assert.equal(tally.conclude(), 1)
   assert.deepEqual(log.mock.calls.at(-2)?.arguments, ['no request took these ways: checked'])
-  tally.note({ ...PASSED, seed: '1001', ways: ['checked'] })
+  tally.note({ ...PASSED, seed: '301', ways: ['checked'] })
   assert.equal(tally.conclude(), 0)
 })
 
