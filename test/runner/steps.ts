@@ -35,7 +35,6 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     step('package', 'node test/package.ts --tarball', 20),
     ...partsOf('interop'),
     ...partsOf('nat'),
-    step('model', 'node test/model/main.ts', 15),
     simulation('ordered', 9, 300),
     simulation('dishonest', 3, 30)
   ],
@@ -49,7 +48,8 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
       step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)
     ),
     step('package', 'node test/package.ts', 30),
-    step('docs', 'npm run docs', 15)
+    step('docs', 'npm run docs', 15),
+    step('model', 'node test/model/main.ts', 15)
   ]
 }
 

@@ -47,14 +47,16 @@ const SLOW: readonly string[] = [
 
 /** Files that take so long that only a release waits for them. */
 const SLOWEST: readonly string[] = [
-  'examples/{agent/killed,shared-document/browsers}.test.ts',
+  'examples/{agent/killed,shared-document/browsers,test/pages}.test.ts',
   'packages/bittorrent/test/swarm/largest-swarm.test.ts',
-  'packages/cli/test/{dev-app,long-commands,undo-books}.test.ts',
+  'packages/cli/test/{dev-app,launcher,long-commands,outbox,undo-books}.test.ts',
   'packages/client/test/rooms/yjs-size.test.ts',
   'packages/halley/test/large-classes.test.ts',
-  'packages/lab/test/overlay.test.ts',
+  'packages/lab/test/{local,overlay}.test.ts',
   'packages/network/test/patched-stack.test.ts',
-  'test/pages/three-nodes.test.ts'
+  'packages/servers/test/{telephone,web-cache}/serve.test.ts',
+  'test/fuzz/fuzz.test.ts',
+  'test/pages/{react,three-nodes}.test.ts'
 ]
 
 /** Files of the release tier whose results depend on how much CPU they get. */
