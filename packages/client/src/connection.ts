@@ -241,7 +241,8 @@ export class Connection implements Transport {
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isRefused || (isTransient && isSafeToRetry(request))) {
       if (!isRefused && (isUndecided || !hasId)) request.mayHaveRun = true
-      if (effectOf(error) === 'value' && request.http.method !== 'GET') request.mayAppear = true
+      if (effectOf(error) === 'value' && ['PUT', 'DELETE'].includes(request.http.method))
+        request.mayAppear = true
       this.#retry(request, error, retryAfterMs(error))
     } else if (isAboutCaller(error) || (code === 'PRECONDITION_FAILED' && !hasId)) {
       // Without the id, the condition may have been broken by an earlier attempt.
