@@ -41,6 +41,14 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'A busy object',
     load: () => import('./suites/counters.ts')
   },
+  compare: {
+    what: 'the CPU time of a call and the memory of a node in several versions of Halley, in alternating slices; needs wrk',
+    takes: '2 min',
+    input:
+      'commits or folders of checkouts, of which the first is the baseline and . is this one, and rows of counters; by default HEAD,.,one',
+    isPart: () => true,
+    load: () => import('./suites/compare.ts')
+  },
   counts: {
     what: 'the bytes, buffers, promises and function calls of one call, by layer',
     takes: '2 min',

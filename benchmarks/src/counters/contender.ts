@@ -3,6 +3,7 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import { createPrng } from '@halley/model'
 import { Pipe } from '../../../test/force/proxy/pipe.ts'
 import { FAIR } from '../../../test/force/proxy/weather.ts'
+import { eventually } from '../../../test/support/wait.ts'
 import type { ClassName } from './classes.ts'
 
 /** A POST. In its path and body, `%s` stands for the counter's name, which is four digits. */
@@ -63,4 +64,11 @@ export async function raise(url: string, change: Change, counter: string, limitM
   const body = await answer.text()
   if (!answer.ok) throw new Error(`${answer.url}: ${body}`)
   return body
+}
+
+export const FIRST_COUNTER = '0000'
+
+/** Waits until each node has raised a counter. */
+export async function untilServing({ urls, change }: Contender, className?: ClassName): Promise<void> {
+  for (const url of urls) await eventually(() => raise(url, change(className), FIRST_COUNTER))
 }

@@ -1,6 +1,6 @@
 // Halley as a contender: `halley start` with default flags, and deployed classes.
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
-import { freePort } from '../../../test/support/program.ts'
+import { freePort, LAUNCHER } from '../../../test/support/program.ts'
 import { eventually } from '../../../test/support/wait.ts'
 import { sum } from '../figures.ts'
 import { CLASSES, type ClassName } from './classes.ts'
@@ -9,7 +9,11 @@ import { type Contender, type Layout, PEER_HOST, portForPeers, raise } from './c
 const ALONE = ['--n', '1', '--r', '1', '--w', '1']
 
 /** @param classes those to deploy. The first one serves the loads that name none. */
-export async function startHalley(layout: Layout, classes: readonly ClassName[]): Promise<Contender> {
+export async function startHalley(
+  layout: Layout,
+  classes: readonly ClassName[],
+  launcher = LAUNCHER
+): Promise<Contender> {
   const processes = await Processes.create()
   const nodes: Started[] = []
   while (nodes.length < layout.nodes) {
@@ -18,7 +22,11 @@ export async function startHalley(layout: Layout, classes: readonly ClassName[])
     const flags = layout.nodes === 1 ? ALONE : announce
     const listen = `/ip4/${PEER_HOST}/tcp/${port}`
     nodes.push(
-      await processes.start(`n${nodes.length}`, nodes[0]?.addresses, flags, { listen, hasAllWorkers: true })
+      await processes.start(`n${nodes.length}`, nodes[0]?.addresses, flags, {
+        listen,
+        launcher,
+        hasAllWorkers: true
+      })
     )
   }
   await acquainted(nodes)

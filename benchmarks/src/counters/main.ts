@@ -6,17 +6,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { enterNamespace, isolated } from '../../../test/interop/namespace.ts'
-import { eventually } from '../../../test/support/wait.ts'
 import { figure, isLevel, median, sum } from '../figures.ts'
-import { usageOf } from '../network/usage.ts'
 import { type Cost, FIRST_SECONDS, type Figures, ROUNDS, type Row } from '../suites/counters.ts'
-import { type Contender, type Layout, raise } from './contender.ts'
+import { type Contender, FIRST_COUNTER, type Layout, raise, untilServing } from './contender.ts'
 import { startEtcd } from './etcd.ts'
 import { startHalley } from './halley.ts'
 import { CASES, type Case, COLUMNS, type Load } from './loads.ts'
-import { callOverSockets } from './socket.ts'
+import { measure } from './measure.ts'
 import { startWorkerd } from './workerd.ts'
-import { callOverHttp } from './wrk.ts'
 
 const LAYOUTS: readonly Layout[] = [
   { nodes: 1, rttMs: 0 },
@@ -27,8 +24,6 @@ const LAYOUTS: readonly Layout[] = [
 const isShort = process.argv.includes('--short')
 const chosen = process.argv.filter((word) => Object.hasOwn(CASES, word))
 const isFull = chosen.length === 0
-
-const FIRST_COUNTER = '0000'
 
 /** After a kill, a new attempt starts this often, because an earlier one may wait for the dead node. */
 const ATTEMPT_MS = 50
@@ -105,9 +100,7 @@ async function startSystems(
 
 /** The trials take turns in each round, so that noise hits all alike. */
 async function run(trials: readonly Trial[], { rttMs }: Layout, script: string): Promise<void> {
-  for (const { contender, load } of trials)
-    for (const url of contender.urls)
-      await eventually(() => raise(url, contender.change(load.className), FIRST_COUNTER))
+  for (const { contender, load } of trials) await untilServing(contender, load.className)
   // With distant nodes the round trip decides, so neither noise nor the compiler matters much.
   const isBrief = isShort || rttMs > 0
   for (const own of Map.groupBy(trials, (trial) => trial.contender).values()) {
@@ -136,31 +129,10 @@ async function warm(trial: Trial, windowSeconds: number, script: string): Promis
 /** The CPU time of a call in the first seconds of new nodes, which meet the whole load at once. */
 async function firstCost(layout: Layout, load: Load, script: string): Promise<number> {
   const contender = await startHalley(layout, ['counter'])
-  for (const url of contender.urls) await eventually(() => raise(url, contender.change(), FIRST_COUNTER))
+  await untilServing(contender)
   const { cpuUs } = await measure({ contender, load }, FIRST_SECONDS, script)
   await contender.stop()
   return figure(cpuUs)
-}
-
-async function measure(
-  { contender, load }: Pick<Trial, 'contender' | 'load'>,
-  seconds: number,
-  script: string
-): Promise<Figures> {
-  const { urls, pids, change } = contender
-  const counted = await contender.counts?.()
-  const before = usageOf(pids)
-  const { succeeded, ...rate } = load.isSocket
-    ? await callOverSockets(urls, load, seconds)
-    : await callOverHttp(urls, change(load.className), load, seconds, script)
-  const after = usageOf(pids)
-  const { messages = 0, commits = 0 } = (await contender.counts?.()) ?? {}
-  const work = counted && {
-    messages: (messages - counted.messages) / succeeded,
-    commits: (commits - counted.commits) / succeeded,
-    writtenKb: (after.writtenBytes - before.writtenBytes) / 1_000 / succeeded
-  }
-  return { ...rate, cpuUs: (1e6 * (after.cpuSeconds - before.cpuSeconds)) / succeeded, ...work }
 }
 
 function summary({ rounds }: Trial): Figures {
