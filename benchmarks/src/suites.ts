@@ -42,7 +42,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/counters.ts')
   },
   compare: {
-    what: 'the CPU time of a call and the memory of a node in several versions of Halley, in alternating slices; needs wrk',
+    what: 'the CPU time of a call and the memory of a node in several versions of Halley, in alternating slices; needs Linux',
     takes: '2 min',
     input:
       'commits or folders of checkouts, of which the first is the baseline and . is this one, and rows of counters; by default HEAD,.,one',

@@ -11,15 +11,14 @@ export async function measure(
   { contender, load }: { readonly contender: Contender; readonly load: Load },
   seconds: number,
   script: string
-): Promise<Figures & { readonly succeeded: number }> {
+): Promise<Figures> {
   const { urls, pids, change } = contender
   const counted = await contender.counts?.()
   const before = usageOf(pids)
-  const rate = load.isSocket
+  const { succeeded, ...rate } = load.isSocket
     ? await callOverSockets(urls, load, seconds)
     : await callOverHttp(urls, change(load.className), load, seconds, script)
   const after = usageOf(pids)
-  const { succeeded } = rate
   const { messages = 0, commits = 0 } = (await contender.counts?.()) ?? {}
   const work = counted && {
     messages: (messages - counted.messages) / succeeded,

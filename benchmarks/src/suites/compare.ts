@@ -1,5 +1,5 @@
-// Compares versions of Halley: what a call costs, and how much memory a node takes. A machine's speed drifts by a quarter within minutes,
-// so all versions run at once and are loaded in turn, in short slices. Each slice is compared with the baseline's slice of the same round.
+// Compares versions of Halley: what a call costs, and how much memory a node takes. A machine's speed drifts by a quarter within seconds,
+// so all versions run at once and are loaded in turn, in short slices. Each round is compared with the baseline's same round.
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,28 +9,29 @@ import { checkOut } from '../../../test/upgrade/checkout.ts'
 import { type Contender, untilServing } from '../counters/contender.ts'
 import { startHalley } from '../counters/halley.ts'
 import { CASES, type Case, type Load } from '../counters/loads.ts'
-import { measure } from '../counters/measure.ts'
-import { figure, median, quantile, sum, table } from '../figures.ts'
+import { type CallFor, connectClients } from '../counters/slices.ts'
+import { figure, median, quantile, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
-import { isInstalled } from '../systems/program.ts'
-import type { Figures } from './counters.ts'
 
 const LAUNCHER = 'packages/cli/bin/halley.js'
 
-/** V8 compiles by the number of calls. A lone client would need minutes for these, so the time is limited too. */
-const WARM = { calls: 40_000, seconds: 60, sliceSeconds: 3 }
-const ROUNDS = 12
+/**
+ * By `settledMs`, an idle node has freed the memory of its start. V8 compiles by the number of calls, but a lone client would need minutes
+ * for `warmCalls`, so the warm-up has a time limit too.
+ */
+const FULL = { settledMs: 6_000, warmCalls: 40_000, warmMs: 60_000, rounds: 12 }
+const SHORT: typeof FULL = { settledMs: 0, warmCalls: 1, warmMs: 10_000, rounds: 1 }
 
-/** By then an idle node has freed the memory of its start. */
-const SETTLED_MS = 6_000
+const SLICE_MS = 250
+const SLICES_IN_ROUND = 4
 
-/** One version under one load. */
+/** One version under one load. CPU times are those of all nodes for one call. */
 export interface Line {
   readonly version: string
-  /** The CPU time of all nodes for one call, during the warm-up. */
-  readonly coldUs: number
-  readonly slices: readonly Figures[]
-  /** The resident memory of a node, before the first call and after the last. */
+  readonly warmingUs: number
+  /** For each round. */
+  readonly cpuUs: readonly number[]
+  /** The resident memory of a node, before the load and after it. */
   readonly idleMb: number
   readonly loadedMb: number
 }
@@ -38,19 +39,13 @@ export interface Line {
 /** By the titles of cases. The first line of each is the baseline. */
 export type CompareResult = Readonly<Record<string, readonly Line[]>>
 
-interface Trial {
-  readonly version: string
-  readonly contender: Contender
-  readonly load: Load
-  readonly script: string
-}
-
 export async function bench(input = 'HEAD,.', isShort = false): Promise<CompareResult> {
   const words = input.split(',')
   const names = words.filter((word) => Object.hasOwn(CASES, word))
   const versions = words.filter((word) => !names.includes(word))
   if (versions.length < 2) throw new RangeError(`${input} does not name two versions.`)
-  if (!isInstalled('wrk')) throw new RangeError('This suite needs wrk. Debian has it in the package wrk.')
+  if (names.some((name) => CASES[name]?.load.isSocket))
+    throw new RangeError('This suite calls over HTTP only.')
   const folder = await mkdtemp(join(tmpdir(), 'halley-compare-'))
   try {
     const launchers: string[] = []
@@ -59,19 +54,14 @@ export async function bench(input = 'HEAD,.', isShort = false): Promise<CompareR
     const result: Record<string, Line[]> = {}
     for (const name of names.length === 0 ? ['one'] : names) {
       const { title, nodes, load } = CASES[name] as Case
-      const trials: Trial[] = []
+      const contenders: Contender[] = []
       try {
-        for (const [at, version] of versions.entries()) {
-          const contender = await startHalley(
-            { nodes, rttMs: 0 },
-            [load.className ?? 'counter'],
-            launchers[at]
-          )
-          trials.push({ version, contender, load, script: join(folder, `${at}.lua`) })
-        }
-        result[title] = await compare(trials, isShort)
+        for (const launcher of launchers)
+          contenders.push(await startHalley({ nodes, rttMs: 0 }, [load.className ?? 'counter'], launcher))
+        const lines = await compare(contenders, load, isShort ? SHORT : FULL)
+        result[title] = lines.map((line, at) => ({ version: versions[at] as string, ...line }))
       } finally {
-        await Promise.all(trials.map(({ contender }) => contender.stop()))
+        await Promise.all(contenders.map((contender) => contender.stop()))
       }
     }
     return result
@@ -87,49 +77,66 @@ async function launcherOf(version: string, folder: string): Promise<string> {
   return join(folder, LAUNCHER)
 }
 
-async function compare(trials: readonly Trial[], isShort: boolean): Promise<Line[]> {
-  await setTimeout(SETTLED_MS)
-  const runs = trials.map((trial) => ({ trial, idleMb: memoryOf(trial), coldUs: 0, slices: [] as Figures[] }))
-  await Promise.all(
-    runs.map(async (run) => {
-      run.coldUs = await warm(run.trial, isShort ? 0 : WARM.calls)
-    })
-  )
-  // The order is reversed in every other round, so that a steady drift favours no version.
-  for (let round = 0; round < (isShort ? 1 : ROUNDS); round++)
-    for (const { trial, slices } of round % 2 === 0 ? runs : runs.toReversed())
-      slices.push(await measure(trial, 1, trial.script))
-  return runs.map(({ trial, ...run }) => ({ version: trial.version, ...run, loadedMb: memoryOf(trial) }))
+class Trial {
+  readonly cpuUs: number[] = []
+  calls = 0
+  readonly #pids: readonly number[]
+  readonly #callFor: CallFor
+  #cpuSeconds: number
+
+  constructor(pids: readonly number[], callFor: CallFor) {
+    this.#pids = pids
+    this.#callFor = callFor
+    this.#cpuSeconds = usageOf(pids).cpuSeconds
+  }
+
+  async load(ms: number): Promise<void> {
+    this.calls += await this.#callFor(ms)
+  }
+
+  /** A round includes the slices of the others, because a node collects garbage and writes to its disk after its own. */
+  endRound(): void {
+    const { cpuSeconds } = usageOf(this.#pids)
+    this.cpuUs.push((1e6 * (cpuSeconds - this.#cpuSeconds)) / this.calls)
+    this.#cpuSeconds = cpuSeconds
+    this.calls = 0
+  }
 }
 
-/** Returns the CPU time of a call meanwhile. */
-async function warm(trial: Trial, wanted: number): Promise<number> {
-  await untilServing(trial.contender)
-  const end = performance.now() + 1_000 * WARM.seconds
-  let [calls, cpuUs] = [0, 0]
-  do {
-    const slice = await measure(trial, WARM.sliceSeconds, trial.script)
-    calls += slice.succeeded
-    cpuUs += slice.succeeded * slice.cpuUs
-  } while (calls < wanted && performance.now() < end)
-  return cpuUs / calls
-}
-
-function memoryOf({ contender: { pids } }: Trial): number {
-  return usageOf(pids).residentBytes / 1e6 / pids.length
+async function compare(
+  contenders: readonly Contender[],
+  load: Load,
+  plan: typeof FULL
+): Promise<Omit<Line, 'version'>[]> {
+  const memory = (): number[] => contenders.map(({ pids }) => usageOf(pids).residentBytes / 1e6 / pids.length)
+  await setTimeout(plan.settledMs)
+  const idle = memory()
+  const trials: Trial[] = []
+  for (const contender of contenders) {
+    await untilServing(contender, load.className)
+    trials.push(new Trial(contender.pids, await connectClients(contender, load)))
+  }
+  const end = performance.now() + plan.warmMs
+  while (trials.some(({ calls }) => calls < plan.warmCalls) && performance.now() < end)
+    await Promise.all(trials.map((trial) => trial.load(SLICE_MS)))
+  for (const trial of trials) trial.endRound()
+  for (let round = 0; round < plan.rounds; round++) {
+    // The order is reversed each time, so that a steady drift favours no version.
+    for (let slice = 0; slice < SLICES_IN_ROUND; slice++)
+      for (const trial of slice % 2 === 0 ? trials : trials.toReversed()) await trial.load(SLICE_MS)
+    for (const trial of trials) trial.endRound()
+  }
+  const loaded = memory()
+  return trials.map(({ cpuUs: [warmingUs = 0, ...cpuUs] }, at) => ({
+    warmingUs,
+    cpuUs,
+    idleMb: idle[at] as number,
+    loadedMb: loaded[at] as number
+  }))
 }
 
 export function show(result: CompareResult): string {
-  const heads = [
-    'CPU, µs',
-    'ratio',
-    'quartiles',
-    'warm-up, µs',
-    'calls a second',
-    'idle, MB',
-    'loaded, MB',
-    'failed'
-  ]
+  const heads = ['CPU, µs', 'ratio', 'quartiles', 'warm-up, µs', 'idle, MB', 'loaded, MB']
   const tables = Object.entries(result).map(([title, lines]) =>
     table(
       [title, ...heads],
@@ -137,17 +144,16 @@ export function show(result: CompareResult): string {
     )
   )
   return [
-    'The CPU time is that of all nodes for one call, and the memory is that of one node. The ratio is the median of the slices’ CPU times, each divided by the baseline’s in the same round. Half of these quotients lie between the quartiles.',
+    'The CPU time is that of all nodes for one call, and the memory is that of one node. The ratio is the median of the rounds’ CPU times, each divided by the baseline’s in the same round. Half of these quotients lie between the quartiles.',
     ...tables
   ].join('\n\n')
 }
 
-function cellsOf({ version, coldUs, slices, idleMb, loadedMb }: Line, baseline: Line): (string | number)[] {
-  const ratios = slices.map(({ cpuUs }, round) => cpuUs / (baseline.slices[round] as Figures).cpuUs)
+function cellsOf({ version, warmingUs, cpuUs, idleMb, loadedMb }: Line, baseline: Line): (string | number)[] {
+  const ratios = cpuUs.map((own, round) => own / (baseline.cpuUs[round] as number))
   const ratioAt = (share: number): string => quantile(ratios, share).toFixed(2)
-  const middle = (name: 'cpuUs' | 'perSecond'): number => figure(median(slices.map((slice) => slice[name])))
   return [
-    ...[version, middle('cpuUs'), ratioAt(0.5), `${ratioAt(0.25)} to ${ratioAt(0.75)}`, figure(coldUs)],
-    ...[middle('perSecond'), figure(idleMb), figure(loadedMb), sum(slices.map(({ failed }) => failed))]
+    ...[version, figure(median(cpuUs)), ratioAt(0.5), `${ratioAt(0.25)} to ${ratioAt(0.75)}`],
+    ...[warmingUs, idleMb, loadedMb].map(figure)
   ]
 }
