@@ -153,14 +153,15 @@ for (const placement of ['xor', 'ring'] as const)
     }
   )
 
-test('a node that has missed the removal of a class deletes the instances that it is a home of', async () => {
-  // A copy that the node hands over before it has read the catalog is not deleted. With N = 4 it keeps them all.
-  await using nodes = new Nodes({ n: 4, r: 1, w: 1 })
+test('a node that has missed the removal of a class deletes its instances, also those that it hands over', async () => {
+  await using nodes = new Nodes({ r: 1, w: 1 })
   await withAbsentee(nodes, 'abc')
   await eventually(() => nodes.at('a').classes.remove('merging'))
   await until(async () => (await nodes.at('a').classes.list()).length === 1, 'the removal to end')
   await nodes.start('z')
-  await until(async () => (await nodes.at('z').export()).objects.length === 0, 'the instances to go')
+  const isEmpty = async (name: string) => (await nodes.at(name).export()).objects.length === 0
+  await until(() => isEmpty('z'), 'the instances to leave z')
+  await until(async () => (await Promise.all([...'abc'].map(isEmpty))).every(Boolean), 'the instances to go')
 })
 
 test('a recovery that takes instances back before a sweep begins that again', async () => {

@@ -2,6 +2,8 @@
 //
 // - It looks through them when it starts, and when it learns that a sweep has ended. So a node that was away catches up.
 // - It notices an outdated copy when it stores one, as in a hand-over or a repair.
+// - If it has missed the removal of a class, it deletes the instances that it holds, and those that it handed over before it knew. Their
+//   receivers cannot do that: to them such a copy looks like that of an import, which may bring the instances before their class.
 //
 // Ordered instances are listed once more some time after a sweep, because a call that began before the deploy may have created one.
 import { CodedError, type Key, LruMap, type ObjectRecord, parseStub } from '@halley/model'
@@ -23,6 +25,8 @@ const SETTLE_MS = 1_000
 /** By then the calls that began before the deploy have ended. */
 const RELIST_MS = 15_000
 const REMEMBERED_FAILURES = 10_000
+/** More copies than a node hands over in the seconds before it reads the catalog. */
+const REMEMBERED_HANDOVERS = 50_000
 
 export class Stragglers {
   readonly #parts: ClassParts
@@ -31,6 +35,8 @@ export class Stragglers {
   readonly #noticed = new Map<string, Set<Key>>()
   /** The version to which an instance failed to upgrade. Each call stores it again, and has just tried that upgrade itself. */
   readonly #failed = new LruMap<Key, number>(REMEMBERED_FAILURES)
+  /** The keys of the instances whose copies this node has dropped. */
+  readonly #handedOver = new LruMap<Key, Key>(REMEMBERED_HANDOVERS)
   /** Whether the catalog has changed since the start. Until then this node's copy of it may be from long ago. */
   #hasReviewed = false
 
@@ -47,6 +53,11 @@ export class Stragglers {
       if (stub && target && stub.version < target.version && this.#failed.get(key) !== target.version)
         this.#notice(this.#catalog.nameOf(key), key)
     }
+  }
+
+  /** This node drops its copy of an always-writable object. */
+  dropped(key: Key): void {
+    if (this.#catalog.records.has(this.#catalog.nameOf(key))) this.#handedOver.set(key, key)
   }
 
   /**
@@ -81,6 +92,13 @@ export class Stragglers {
         for (const { key } of objects.filter(isOutdated)) {
           if (!isDue()) return
           await this.#visit(name, record, key)
+        }
+      // Last, because the node continues to hand copies over while it lists them.
+      if (record.state === 'removed')
+        for (const key of this.#handedOver.values()) {
+          if (this.#catalog.nameOf(key) !== name || !isDue()) continue
+          await this.#visit(name, record, key)
+          this.#handedOver.delete(key)
         }
     })
   }

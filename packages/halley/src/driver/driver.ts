@@ -423,7 +423,8 @@ export class Driver {
       case 'placement.find':
         return this.#feedWhenDone(closest(network, effect.key), request)
       case 'storage.store':
-        if (effect.store.record !== undefined)
+        if (effect.store.forgotten) this.#init.classes?.().stragglers.dropped(effect.store.key)
+        else if (effect.store.record !== undefined)
           this.#init.classes?.().stragglers.stored(effect.store.key, effect.store.record)
         return this.#feedWhenDone(store(storage, effect.id, effect.store), request)
       case 'storage.load':
