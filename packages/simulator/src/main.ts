@@ -7,6 +7,7 @@
 //   … --seeds 1..200 --digest                                   also a hash of each run, to compare before and after a refactoring
 //   … --ordered                                                 the same for worlds with ordered objects, which have seeds of their own
 //   … --dishonest                                               the same for worlds with owned keys and nodes that lie
+//   … --odd                                                     the same for worlds with odd participants
 //   node packages/simulator/src/main.ts --minutes 10            new seeds until the time is up; failures are kept as tests
 //   node packages/simulator/src/main.ts --measure NAME          a measurement, as JSON (see measure/)
 import { readFileSync } from 'node:fs'

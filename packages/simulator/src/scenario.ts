@@ -35,7 +35,7 @@ import {
 } from '@halley/node'
 import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
-import type { Build } from './world/host.ts'
+import type { Build, Host } from './world/host.ts'
 import { exactly } from './world/latency.ts'
 import { OVERLAY_DEFAULTS } from './world/network/overlay.ts'
 import { NOTHING_OUTSIDE, type Outside } from './world/outside.ts'
@@ -43,6 +43,7 @@ import { type Handle, handleAtOnce, type OnRejected } from './world/sandbox.ts'
 import type { TraceEvent } from './world/trace.ts'
 import { line } from './world/trace-text.ts'
 import {
+  type Machine,
   type OperatorQuery,
   type Report,
   type RequestOptions,
@@ -106,7 +107,17 @@ export interface Watch {
 
 type Without<T extends ClientRequest> = Omit<T, 'op'>
 
+/** A node that joins later. */
+export interface Newcomer extends Machine {
+  /** The node that it dials first. */
+  readonly via: NodeId
+  /** How far its wall clock is ahead of that of the first nodes. */
+  readonly aheadMs?: Millis
+  readonly behindNat?: boolean
+}
+
 export interface Simulation {
+  /** All nodes so far, in the order in which they have joined. */
   readonly nodes: readonly NodeId[]
   /** Virtual milliseconds since the beginning. */
   readonly now: Millis
@@ -152,6 +163,12 @@ export interface Simulation {
    * @throws Error if the node crashed before, or if no answer came within a minute of virtual time
    */
   answer(call: Call): ClientResponse
+  /** Starts a node with an empty disk. It is cut off from the same nodes as `via`. */
+  join(node: NodeId, how: Newcomer): void
+  /** Stops the node in good order. With `leave` it first hands over what it holds, which takes time, and never returns. */
+  stop(node: NodeId, options?: { leave?: boolean }): void
+  /** The node's machine, as far as it concerns a test. */
+  machine(node: NodeId): Pick<Host, 'isUp' | 'role' | 'address'>
   /** Ends the node as `kill -9` does. With `forGood`, the disk is lost as well. */
   crash(node: NodeId, options?: { forGood?: boolean }): void
   restart(node: NodeId): void
@@ -188,7 +205,7 @@ export function createSimulation({
   classOf,
   outside = NOTHING_OUTSIDE
 }: SimulationOptions = {}): Simulation {
-  const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : nodes
+  const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
   const worldOptions: WorldOptions = {
     node: {
@@ -339,6 +356,26 @@ export function createSimulation({
       if (call.response !== undefined) return call.response
       throw new Error(call.broken ? 'the node crashed before it answered' : 'no answer within a minute')
     },
+    join: fault((node, { via, aheadMs = 0, behindNat = false, ...machine }) => {
+      for (const other of names.filter((name) => world.links.isCut(via, name))) {
+        world.links.cut(node, other)
+        world.links.cut(other, node)
+      }
+      names.push(node)
+      world.add(
+        node,
+        [via],
+        { offsetMs: time - EPOCH_MS + skippedMs + aheadMs, drift: 0 },
+        behindNat,
+        machine
+      )
+    }),
+    stop: fault((node, { leave = false } = {}) => {
+      if (!leave) world.close(node, false)
+      else if (worldOptions.node.placement === 'ring') world.leave(node, node)
+      else world.depart(node)
+    }),
+    machine: (node) => world.host(node),
     crash: fault((node, { forGood = false } = {}) => world.crash(node, forGood)),
     restart: fault((node) => world.start(node)),
     stall: (node, ms) => world.host(node).stall(ms),

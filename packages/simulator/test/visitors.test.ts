@@ -153,7 +153,7 @@ test('a newcomer stores after its probation, a visitor never, and groups follow 
   const { world, stable, problems, pass, write, read, holds, grow } = network('roles')
   pass(probationMs / 4)
   const [newcomer] = grow(1) as [string]
-  world.add('visitor', [newcomer], CLOCK, false, true)
+  world.add('visitor', [newcomer], CLOCK, false, { options: { isVisitor: true } })
   pass(probationMs - 10_000)
   write(ALL, [newcomer, 'visitor'])
   assert.equal(holds(newcomer), 0)

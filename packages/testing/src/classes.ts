@@ -39,7 +39,8 @@ export function testClasses(
   const cached = new Map<string, string>()
   const wall = (): number => simulation.clock(parts.self)
   // With no more nodes than copies, each node is a home of every key.
-  const listsAll = mayExport(parts.trust, parts.self) || simulation.nodes.length <= parts.quorum.n
+  const listsAll = (): boolean =>
+    mayExport(parts.trust, parts.self) || simulation.nodes.length <= parts.quorum.n
   return new NodeClasses({
     ...parts,
     readByAll: () => simulation.readByAll(parts.self),
@@ -50,7 +51,7 @@ export function testClasses(
       write: async (name, text) => void (text === null ? cached.delete(name) : cached.set(name, text))
     },
     scanPlain: async (prefix) => {
-      const nodes = listsAll ? simulation.nodes : [parts.self]
+      const nodes = listsAll() ? simulation.nodes : [parts.self]
       const keys = new Set(nodes.flatMap((node) => simulation.keys(node)))
       const objects = [...keys].flatMap((key) => {
         const copies = key.startsWith(prefix) ? nodes.map((node) => simulation.copy(node, key).record) : []

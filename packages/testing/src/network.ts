@@ -26,13 +26,15 @@ import {
   orderedKey,
   parseDuration,
   parseQuorum,
+  type Quorum,
   sandboxLimits,
   type Value
 } from '@halley/model'
 import { isNearMiss, type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
-import { createSandbox, type Limits } from '@halley/sandbox'
+import { createSandbox, type Limits, type Sandbox } from '@halley/sandbox'
 import { createSimulation, type Handle } from '@halley/simulator'
 import { evaluate, evaluateJob, type LogLine, Logs, Operators, type RoomHandle } from 'halley'
+import { JOIN_MS, type JoinOptions, newcomerOf } from './join.ts'
 import { type TestNode, testNode } from './node.ts'
 import { replicasOf, type TestReplica } from './replicas.ts'
 import { dropConnection } from './rooms.ts'
@@ -59,6 +61,10 @@ export interface TestNetworkOptions {
    * stranger's, and a node shows its copies only to their other homes. Default: false.
    */
   readonly open?: boolean
+  /**
+   * With `open`: the probation of nodes that join later, as `tuning.probationMs`. Real nodes have 600,000. Default: 0, which is none.
+   */
+  readonly probationMs?: number
   /** With `open`: names of the nodes that may list and read all copies, as with `halley start --allow-export`; * for all. Default: none. */
   readonly allowExport?: readonly string[]
   /** Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1. */
@@ -92,7 +98,13 @@ export interface TestNetworkOptions {
 type Named = Pick<TestNode, 'id'>
 
 export interface TestNetwork extends AsyncDisposable {
+  /** All nodes so far, also those that are down. */
   readonly nodes: readonly TestNode[]
+  /**
+   * Starts a further node with an empty disk, and lets a second pass.
+   * @throws ModelError QUORUM_INVALID; RangeError for invalid options, or if no node can be dialled
+   */
+  join(options?: JoinOptions): Promise<TestNode>
   /** Milliseconds of simulated time since the network was made. */
   readonly now: number
   /** The time that the clocks of the nodes show, and `Date` in handlers: milliseconds since 1970. */
@@ -156,25 +168,23 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   if (strict && placement !== 'ring') throw new RangeError("strict needs placement: 'ring'")
   const operators = new Operators(options.operatorKeys ?? [], [])
   const quorum = parseQuorum(options, DEFAULT_QUORUM)
-  const { codeBytes: _, ...ofSandbox } = limits
-  const { limits: ofObjects, deployedLimits } = objectLimits(limits)
-  const sandbox = await createSandbox({
-    workers: 0,
-    limits: { ...sandboxLimits(ofObjects), ...ofSandbox },
-    deployedLimits: { ...deployedSandboxLimits(deployedLimits), ...ofSandbox }
-  })
+  const usual = await handlersWith(limits)
+  /** The nodes whose limits differ. */
+  const unusual = new Map<string, Handlers>()
+  const handlersOf = (id: string): Handlers => unusual.get(id) ?? usual
   const names = Array.from({ length: count }, (_, at) => `n${at}`)
   const { open = false, allowExport = [] } = options
+  const probationMs = options.probationMs ? checkDuration(options.probationMs) : 0
   const exporters = allowExport.map((name) => (name === '*' ? name : known('allowExport', name, names)))
   const trust = { isPrivate: !open, limitsCopies: open, guardsCopies: open, exporters }
-  const addressOf = (id: string): string => `10.0.0.${names.indexOf(id) + 1}`
+  const addressOf = (id: string): string => simulation.machine(id).address
   const drops = createPrng(`${seed} caches`)
   const dropsCache = (): boolean => drops.chance(options.cacheLoss ?? 0.1)
   const time = new Time(async (id, invocation, behind) => {
-    const [outcome, ...later] = await evaluateJob(sandbox, invocation, behind, {
+    const [outcome, ...later] = await evaluateJob(handlersOf(id).sandbox, invocation, behind, {
       id,
       address: addressOf(id),
-      whereabouts: () => new Map(names.map((name) => [name, addressOf(name)])),
+      whereabouts: () => new Map(simulation.nodes.map((name) => [name, addressOf(name)])),
       coordinates: simulation.coordinates(id),
       logs: logs.get(id),
       readByAll: () => simulation.readByAll(id),
@@ -202,11 +212,12 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   )
   const destinationUrls = new Map(Object.keys(servers).map((url) => [url, baseOf(new URL(url))]))
   const eventRules = { destinations }
+  const { limits: ofObjects, deployedLimits } = usual
   const nodeOptions = { quorum, placement, strict, limits: ofObjects, destinations, destinationTimeouts }
   const simulation = createSimulation({
     seed,
     nodes: names,
-    options: { ...nodeOptions, destinationUrls, deployedLimits, ...trust },
+    options: { ...nodeOptions, destinationUrls, deployedLimits, probationMs, ...trust },
     latencyMs,
     coordinates,
     behindNat: behindNat.map((name) => known('behindNat', name, names)),
@@ -229,7 +240,9 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     story
   })
   time.begin(simulation)
-  const logs = new Map(names.map((id) => [id, new Logs(() => simulation.clock(id))]))
+  const logs = new Map<string, Logs>()
+  const made = new Map<string, ReturnType<typeof testNode>>()
+  const nodes: TestNode[] = []
   const announceFrom = (id: string, revision: number): void => {
     for (const { classes } of made.values()) classes.catalog.heard(revision, id)
   }
@@ -237,32 +250,38 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const reconnected = (): void => {
     for (const [id, { classes }] of made) announceFrom(id, classes.catalog.revision)
   }
-  const made = new Map(
-    [...logs].map(([id, kept]) => {
-      const announce = (revision: number): void => announceFrom(id, revision)
-      const parts = {
-        id,
-        simulation,
-        time,
-        quorum,
-        limits: ofObjects,
-        logs: kept,
-        announce,
-        reconnected,
-        trust,
-        eventRules
-      }
-      const facts = { id, address: addressOf(id) }
-      return [id, testNode({ ...parts, evaluate: (invocation) => evaluate(sandbox, invocation, facts) })]
+  const make = (id: string, own: Quorum): TestNode => {
+    const [{ sandbox, limits }, kept] = [handlersOf(id), new Logs(() => simulation.clock(id))]
+    const parts = testNode({
+      ...{ id, simulation, time, quorum: own, limits, logs: kept, reconnected, trust, eventRules },
+      announce: (revision) => announceFrom(id, revision),
+      evaluate: (invocation) => evaluate(sandbox, invocation, { id, address: addressOf(id) })
     })
-  )
+    logs.set(id, kept)
+    made.set(id, parts)
+    nodes.push(parts.node)
+    return parts.node
+  }
+  for (const id of names) make(id, quorum)
+  const join = async (wanted: JoinOptions = {}): Promise<TestNode> => {
+    const newcomer = newcomerOf(wanted, nodes, quorum, placement)
+    const handlers = wanted.limits && (await handlersWith({ ...limits, ...wanted.limits }))
+    const id = `n${nodes.length}`
+    if (handlers !== undefined) unusual.set(id, handlers)
+    const { sandbox: _, ...ownLimits } = handlersOf(id)
+    simulation.join(id, { ...newcomer, options: { ...newcomer.options, ...ownLimits } })
+    const node = make(id, newcomer.options.quorum)
+    await time.wait(() => false, simulation.now + JOIN_MS + 4 * newcomer.delayMs)
+    reconnected()
+    return node
+  }
   time.maySkip = () =>
     [...made.values()].some(({ classes }) =>
       classes.catalog.records.values().some(({ isWorkflow }) => isWorkflow)
     )
-  const close = (): Promise<void> => {
+  const close = async (): Promise<void> => {
     time.end()
-    return sandbox.close()
+    await Promise.all([usual, ...unusual.values()].map(({ sandbox }) => sandbox.close()))
   }
   const idsOf = (group: readonly Named[]) => group.map(({ id }) => id)
   const views = (inSpace: (key: string) => string): TestNetwork['ordered'] => ({
@@ -273,7 +292,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
         .sort((a, b) => a.at - b.at)
   })
   return {
-    nodes: [...made.values()].map(({ node }) => node),
+    nodes,
+    join,
     get now() {
       return simulation.now
     },
@@ -292,11 +312,12 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     },
     partition: (group) => simulation.partition(idsOf(group)),
     cut: (one, other) => simulation.cut(one.id, other.id),
-    drop: (share, group) => simulation.lose(group === undefined ? names : idsOf(group), probability(share)),
+    drop: (share, group) =>
+      simulation.lose(group === undefined ? simulation.nodes : idsOf(group), probability(share)),
     dropConnection,
     heal: () => {
       simulation.heal()
-      simulation.lose(names, 0)
+      simulation.lose(simulation.nodes, 0)
       reconnected()
     },
     ...views((key) => key),
@@ -310,7 +331,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
 const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
   ...{ nodes: true, seed: true, n: true, r: true, w: true, placement: true, strict: true, latencyMs: true },
   ...{ coordinates: true, behindNat: true, time: true, loss: true, cacheLoss: true, story: true },
-  ...{ limits: true, operatorKeys: true, webhooks: true, servers: true, open: true, allowExport: true }
+  ...{ limits: true, operatorKeys: true, webhooks: true, servers: true, open: true, allowExport: true },
+  probationMs: true
 }
 
 const warn = warnOnce((line) => console.warn(line))
@@ -321,6 +343,8 @@ function mistakesIn(options: TestNetworkOptions): string[] {
   const { placement = 'xor', webhooks = {}, servers = {} } = options
   const fault = optionFault('placement', NODE_OPTIONS.placement, placement)
   if (fault !== undefined) mistakes.push(`createTestNetwork: ${fault}`)
+  if (options.probationMs !== undefined && options.open !== true)
+    mistakes.push('createTestNetwork: probationMs has no effect without open: true')
   for (const name of ['loss', 'cacheLoss'] as const) {
     const share = options[name] ?? 0
     if (!(share >= 0 && share <= 1))
@@ -338,6 +362,20 @@ function mistakesIn(options: TestNetworkOptions): string[] {
 
 /** How often `until` checks its condition, in simulated milliseconds. */
 const CHECK_MS = 100
+
+/** A sandbox, and the limits that its nodes check themselves. */
+type Handlers = ReturnType<typeof limitsByAuthor> & { readonly sandbox: Sandbox }
+
+async function handlersWith(given: Partial<Limits & ObjectLimits>): Promise<Handlers> {
+  const { codeBytes: _, ...ofSandbox } = given
+  const { limits, deployedLimits } = objectLimits(given)
+  const sandbox = await createSandbox({
+    workers: 0,
+    limits: { ...sandboxLimits(limits), ...ofSandbox },
+    deployedLimits: { ...deployedSandboxLimits(deployedLimits), ...ofSandbox }
+  })
+  return { sandbox, limits, deployedLimits }
+}
 
 /** The sandbox checks the others. */
 function objectLimits(given: Partial<ObjectLimits>): ReturnType<typeof limitsByAuthor> {

@@ -1,4 +1,4 @@
-// A node of the simulated network. It has the interface of a real node, and functions that crash, restart and pause it.
+// A node of the simulated network. It has the interface of a real node, and functions that stop, crash, restart and pause it.
 import {
   bareKey,
   type Caller,
@@ -44,6 +44,8 @@ export interface TestNode
     > {
   /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
   readonly isReachable: boolean
+  /** Why the node stores nothing, as in the `status()` of a real one. Undefined if it is a home, or down. */
+  readonly role: 'visitor' | 'probation' | 'leaving' | undefined
   /**
    * A client of this node whose requests a user signs, so that handlers see `caller.user`.
    * @param user any name, or a user of `halley-dht/client`
@@ -59,6 +61,11 @@ export interface TestNode
    * lost, too, and the node never comes back.
    */
   crash(options?: { readonly forGood?: boolean }): void
+  /**
+   * Stops the node in good order, like one with a data folder. With `leave` it first hands over what it holds, and never comes back.
+   * @throws Error if a ring does not let the node leave
+   */
+  stop(options?: { readonly leave?: boolean }): Promise<void>
   /** Starts the node again from its disk. */
   restart(): void
   /** Pauses the node for some milliseconds of simulated time, like a machine that sleeps. Messages to it wait. */
@@ -222,6 +229,16 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     coordinates: () => simulation.coordinates(id),
     get isReachable() {
       return simulation.isReachable(id)
+    },
+    get role() {
+      const { role } = simulation.machine(id)
+      return role === 'home' ? undefined : role
+    },
+    stop: async (how) => {
+      simulation.stop(id, how)
+      const machine = simulation.machine(id)
+      await answered('wait', () => !machine.isUp)
+      if (machine.isUp) throw new Error(`${id} could not leave: too few nodes are up to take its place`)
     },
     crash: (how) => simulation.crash(id, how),
     restart: () => {

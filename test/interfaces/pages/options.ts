@@ -85,6 +85,12 @@ ${libraryTable('createClient', of('@halley/client ClientOptions'))}
 
 ${libraryTable('createTestNetwork', of('@halley/testing TestNetworkOptions'))}
 
+### join
+
+\`network.join(options)\`:
+
+${libraryTable('join', of('@halley/testing JoinOptions'))}
+
 ## createSandbox
 
 \`createSandbox(options)\` of \`halley-dht/sandbox\` ([sandbox.md](../internals/sandbox.md)).

@@ -12,7 +12,7 @@
 // The protocols of a program wait only if the node requires a secret. Without one, any plain libp2p peer is admitted anyway.
 //
 // Admission only opens the streams. A peer influences this node's cluster id and settings only after it has answered the probe, a test read
-// that shows that it stores objects (`enrol`, ../peers/probe.ts, votes.ts).
+// that shows that it stores objects (`enrol`, ../peers/probe.ts, model/src/quorum-vote.ts).
 //
 // No greeting is sent before identify has told the peer's version. A Halley node that is too old is refused without one, so it cannot take
 // this node for a member. A libp2p peer without the handshake is admitted as a stranger, unless this node requires a secret.
@@ -22,6 +22,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { outvotedBy, type Vote } from '@halley/model'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
@@ -54,7 +55,6 @@ import {
 } from './greeting.ts'
 import { isVisitorBy, type OwnRole } from './roles.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
-import { outvotedBy, type Vote } from './votes.ts'
 
 export interface GateEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>> {
   /** The peer has become a visitor, or has ceased to be one. */

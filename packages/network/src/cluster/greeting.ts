@@ -9,6 +9,7 @@
 //   otherwise                                              refused: these are two clusters
 //
 // A node is also refused if its name, placement or secret does not match.
+import type { QuorumSettings } from '@halley/model'
 
 /** The id of a cluster that began with the first release, whose nodes have none. Only a name tells such clusters apart. */
 export const FIRST_RELEASE_CLUSTER_ID = 'none'
@@ -24,9 +25,6 @@ export interface StoredCluster {
   /** The node that generated the id. Undefined if that was a version which did not record it. */
   readonly maker?: string
 }
-
-/** N, R and W for objects without their own, and whether the quorum is strict: fallbacks do not count. */
-export type QuorumSettings = readonly [n: number, r: number, w: number, strict?: 'strict']
 
 /** See peers/probe.ts. */
 export interface ProbeFrames {

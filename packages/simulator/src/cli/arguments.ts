@@ -1,9 +1,9 @@
 // Parses and validates the arguments of the simulator's command line.
 import { parseArgs } from 'node:util'
-import { DISHONEST_SEED, ORDERED_SEED } from '../plan/plan.ts'
+import { DISHONEST_SEED, ODD_SEED, ORDERED_SEED } from '../plan/plan.ts'
 
 export const USAGE =
-  'use --seed N [--trace], --plan FILE [--trace], --shrink N, --seeds A..B [--digest], --minutes M or --measure NAME; --fair runs without faults; --ordered draws worlds with ordered objects, --dishonest with owned keys and nodes that lie; --workers N sets the number of threads'
+  'use --seed N [--trace], --plan FILE [--trace], --shrink N, --seeds A..B [--digest], --minutes M or --measure NAME; --fair runs without faults; --ordered draws worlds with ordered objects, --dishonest with owned keys and nodes that lie, --odd with odd participants; --workers N sets the number of threads'
 
 export type Command =
   | { readonly what: 'seed'; readonly seed: string; readonly trace: boolean; readonly fair: boolean }
@@ -51,11 +51,18 @@ export function readCommand(args: string[], threads: number): Command {
       digest: { type: 'boolean', default: false },
       fair: { type: 'boolean', default: false },
       dishonest: { type: 'boolean', default: false },
+      odd: { type: 'boolean', default: false },
       ordered: { type: 'boolean', default: false }
     }
   })
   const { seed, plan, shrink, seeds, minutes, trace, digest, fair } = values
-  const family = values.ordered ? ORDERED_SEED : values.dishonest ? DISHONEST_SEED : ''
+  const family = values.ordered
+    ? ORDERED_SEED
+    : values.dishonest
+      ? DISHONEST_SEED
+      : values.odd
+        ? ODD_SEED
+        : ''
   if ([seed, plan, shrink, seeds, minutes].filter((value) => value !== undefined).length !== 1)
     throw new Error('name exactly one thing to run')
   if (trace && seed === undefined && plan === undefined) throw new Error('--trace goes with --seed or --plan')

@@ -2,7 +2,7 @@
 import type { NodeId } from '@halley/model'
 import type { Way } from '@halley/node'
 import { ORDERED_WAYS } from '../ordered/ways.ts'
-import { DISHONEST_SEED, ORDERED_SEED } from '../plan/plan.ts'
+import { DISHONEST_SEED, ODD_SEED, ORDERED_SEED } from '../plan/plan.ts'
 import { type RunResult, runSeed } from '../run/run.ts'
 import { digestRun } from '../world/digest.ts'
 import { hashOf } from '../world/trace-text.ts'
@@ -83,7 +83,8 @@ export function summary({ plan, trace, violations, tookMs }: RunResult): string 
 
 const FLAG_OF_FAMILY: Readonly<Record<string, string>> = {
   [ORDERED_SEED]: '--ordered ',
-  [DISHONEST_SEED]: '--dishonest '
+  [DISHONEST_SEED]: '--dishonest ',
+  [ODD_SEED]: '--odd '
 }
 
 /** A failed seed: the first violation, and the command that repeats the run. */
@@ -131,7 +132,7 @@ export class Tally {
   #writes = 0
 
   constructor({ fair, family, from }: { fair: boolean; family: string; from: number }) {
-    this.#expected = family === ORDERED_SEED ? ORDERED_WAYS : family === DISHONEST_SEED ? [] : WAYS
+    this.#expected = family === ORDERED_SEED ? ORDERED_WAYS : family === '' ? WAYS : []
     this.#fair = fair
     this.#family = family
     this.#from = from

@@ -4,6 +4,7 @@
 // failing one can be shrunk (shrink.ts) and kept as text (plan-text.ts).
 
 import type { Key, Millis, NodeId, Quorum } from '@halley/model'
+import type { Oddity } from '../odd/oddities.ts'
 import type { ClockOptions } from '../world/clock.ts'
 import type { Program } from '../world/programs.ts'
 import type { WorldOptions } from '../world/world.ts'
@@ -159,6 +160,8 @@ export type FaultStep =
   | (At & { readonly do: 'recover'; readonly node: NodeId })
   /** The node is dishonest about owned keys, throughout the run (dishonest/liar.ts). */
   | (At & { readonly do: 'lie'; readonly node: NodeId; readonly how: Lie })
+  /** The node is odd from its `join` on (odd/oddities.ts). */
+  | (At & { readonly do: 'odd'; readonly node: NodeId; readonly how: Oddity })
   | Aim
 
 /**
@@ -178,6 +181,9 @@ export const ORDERED_SEED = 'o'
 
 /** Seeds that begin with this letter draw worlds with owned keys and dishonest nodes (dishonest/). */
 export const DISHONEST_SEED = 'd'
+
+/** Seeds that begin with this letter draw worlds with odd participants (odd/). */
+export const ODD_SEED = 'x'
 
 export const LIES = ['alter', 'replay', 'drop', 'vector', 'transplant', 'intrude', 'vouch'] as const
 export type Lie = (typeof LIES)[number]

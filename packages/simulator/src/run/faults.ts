@@ -1,5 +1,6 @@
 // Injects the faults of a simulation's plan (../plan/plan.ts) at their times, and ends them all when the clients are done.
 import type { Millis, NodeId } from '@halley/model'
+import { addParticipant } from '../odd/oddities.ts'
 import { type FaultStep, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Host } from '../world/host.ts'
 import { steady } from '../world/latency.ts'
@@ -129,6 +130,7 @@ export class Faults {
         return this.#at(step.node)?.groups === undefined ? undefined : this.recover(step.node)
       case 'aim':
       case 'lie':
+      case 'odd':
         return
       default:
         return this.#disk(step)
@@ -207,7 +209,9 @@ export class Faults {
     const at = this.#plan.nodes.indexOf(node)
     const clock = this.#plan.clocks[at]
     if (clock === undefined || this.#at(node) !== undefined) return
-    this.#world.add(node, [via], clock, this.#plan.behindNat.includes(node))
+    const { faults, behindNat } = this.#plan
+    const [oddity] = faults.flatMap((fault) => (fault.do === 'odd' && fault.node === node ? fault.how : []))
+    addParticipant(this.#world, node, [via], clock, { oddity, behindNat: behindNat.includes(node) })
     // An unplugged node does not reach a newcomer either. The cut ends just after it is plugged in again.
     for (const [other, until] of this.#unplugged) {
       this.#cut([node], [other], until + 1 - this.#world.agenda.now)

@@ -16,6 +16,8 @@ import type { Violation } from '../check/story.ts'
 import { drawDishonestPlan } from '../dishonest/draw.ts'
 import { withLiars } from '../dishonest/liar.ts'
 import { runDishonest } from '../dishonest/run.ts'
+import { drawOddPlan } from '../odd/draw.ts'
+import { runOdd } from '../odd/run.ts'
 import { drawOrderedPlan } from '../ordered/draw.ts'
 import { runOrdered } from '../ordered/run.ts'
 import type { OrderedWay } from '../ordered/ways.ts'
@@ -24,6 +26,7 @@ import {
   DISHONEST_SEED,
   FOUNDING_MS,
   isRoomy,
+  ODD_SEED,
   ORDERED_SEED,
   PLENTY,
   type Plan,
@@ -59,6 +62,7 @@ export function runSeed(seed: string, wishes: DrawOptions = {}, build?: Build): 
 }
 
 export function planOf(seed: string, wishes: DrawOptions): Plan {
+  if (seed.startsWith(ODD_SEED)) return drawOddPlan(seed, wishes.fair === true)
   if (seed.startsWith(DISHONEST_SEED)) return drawDishonestPlan(seed, wishes.fair === true)
   return seed.startsWith(ORDERED_SEED) ? drawOrderedPlan(seed, wishes.fair === true) : drawPlan(seed, wishes)
 }
@@ -76,6 +80,8 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   const phase = (name: Phase): void => world.trace.add('', { type: 'phase', name })
 
   startInitialNodes(plan, world)
+  if (plan.seed.startsWith(ODD_SEED))
+    return { plan, ways: [], violations: runOdd(plan, world), trace: world.trace, tookMs: world.agenda.now }
   if (plan.keys.some(({ key }) => isOrdered(key)))
     return { plan, ...runOrdered(plan, world), trace: world.trace, tookMs: world.agenda.now }
   if (plan.keys.some(({ key }) => isOwned(key)))

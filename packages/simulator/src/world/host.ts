@@ -19,6 +19,7 @@ import {
   type Effect,
   type Input,
   InputQueue,
+  type Node,
   type NodeInit,
   type NodeOptions,
   type PeerVersions,
@@ -39,7 +40,7 @@ export interface NodeLike {
   /** The number of groups of ordered objects, if the node knows of their founding. */
   readonly groups?: number | undefined
   readonly counts?: Readonly<Record<string, number>>
-  readonly standing?: { readonly isEstablished: boolean } | undefined
+  readonly standing?: Pick<NonNullable<Node['standing']>, 'isEstablished' | 'role'> | undefined
   readonly waysTaken?: ReadonlySet<Way>
   readonly peers?: {
     readonly coordinates: { readonly own: Coordinate | undefined }
@@ -57,6 +58,8 @@ export interface HostInit {
   /** Draws the number at which the message ids of the next start begin. */
   readonly boot: () => number
   readonly options: NodeOptions
+  /** The machine's IP address. */
+  readonly address: string
   /** In a ring: what the node tells the other members about itself. */
   readonly profile: RingStart['profile']
   /** In a ring: the nodes that it asks for the members. */
@@ -102,6 +105,19 @@ export class Host {
 
   get isUp(): boolean {
     return this.#node !== undefined
+  }
+
+  get options(): NodeOptions {
+    return this.#init.options
+  }
+
+  get address(): string {
+    return this.#init.address
+  }
+
+  /** Undefined in a ring, and while the node is down. */
+  get role(): NonNullable<NodeLike['standing']>['role'] | undefined {
+    return this.#node?.standing?.role
   }
 
   get load(): Load | undefined {

@@ -44,6 +44,7 @@ import { Neighbours } from './network/neighbours.ts'
 import { Overlay, type OverlayOptions } from './network/overlay.ts'
 import { Presence, type PresenceOptions } from './network/presence.ts'
 import { Roles } from './network/roles.ts'
+import { Votes } from './network/votes.ts'
 import { NOTHING_OUTSIDE } from './outside.ts'
 import { type Handle, handleAtOnce, type OnRejected, Sandbox } from './sandbox.ts'
 import { MALFORMED, Trace } from './trace.ts'
@@ -68,6 +69,15 @@ export const SIMULATED_DEFAULTS: NodeOptions = {
   ...NODE_DEFAULTS,
   probationMs: 0,
   coordinatesEveryMs: 365 * 24 * 3_600_000
+}
+
+/** How one machine differs from the others. */
+export interface Machine {
+  readonly options?: Partial<NodeOptions>
+  /** Its IP address. By default, no two nodes have the same. */
+  readonly address?: string
+  /** Milliseconds that its link adds to each message. */
+  readonly delayMs?: Millis
 }
 
 /** The callbacks that run handlers, and that learn which outcomes a node rejects. */
@@ -134,6 +144,7 @@ export class World {
   readonly #operators = new Calls<Operator>(1)
   readonly #neighbours: Neighbours
   readonly #roles: Roles
+  readonly #votes: Votes
   /** Nodes that have joined later, and have not heard about groups from any node of the cluster yet. Real ones would lack its id. */
   readonly #strangers = new Set<NodeId>()
 
@@ -159,32 +170,41 @@ export class World {
       prng.fork('links'),
       (from, to, message) => this.#arrive(from, to, message)
     )
+    this.#votes = new Votes(this.hosts, this.overlay)
     this.presence = new Presence(
       options.presence,
       this.hosts,
       this.links,
       this.overlay,
+      this.#votes,
       agenda,
       trace,
       prng.fork('presence')
     )
     const { hosts, overlay, presence } = this
     const roundTrip = (from: NodeId, to: NodeId) => this.#roundTrip(from, to)
-    this.#roles = new Roles({ hosts, overlay, presence, neighbours: this.#neighbours, agenda, roundTrip })
+    this.#roles = new Roles({
+      hosts,
+      overlay,
+      presence,
+      neighbours: this.#neighbours,
+      votes: this.#votes,
+      agenda,
+      roundTrip
+    })
   }
 
   /**
    * Adds a machine with an empty disk, and starts it.
    * @param contacts the nodes that it knows
    * @param behindNat whether the machine is behind NAT, so that nobody can dial it (network/nat.ts)
-   * @param isVisitor whether it takes part without storing
    */
   add(
     id: NodeId,
     contacts: readonly NodeId[],
     clock: ClockOptions,
     behindNat = false,
-    isVisitor = false
+    { options, address = addressOf(this.hosts.size), delayMs }: Machine = {}
   ): void {
     const { agenda, trace } = this
     const { node, disk } = this.#options
@@ -194,7 +214,8 @@ export class World {
       database: sha256(`actor of ${id}`).slice(0, 16),
       // Far apart, and yet short enough to be read in a trace.
       boot: () => 10_000 * boots.below(100_000),
-      options: isVisitor ? { ...node, isVisitor } : node,
+      options: options === undefined ? node : { ...node, ...options },
+      address,
       profile: this.#options.areAlike
         ? { weight: 1, addresses: [] }
         : profileOf(this.#prng.fork(`profile of ${id}`)),
@@ -213,6 +234,7 @@ export class World {
     // The first node is not alone any more.
     if (this.hosts.size === 2) this.hosts.values().next().value?.feedCreationFacts()
     if (behindNat) this.links.nat.hide(id)
+    if (delayMs !== undefined) this.links.delay(id, delayMs)
     for (const contact of contacts) this.overlay.meet(id, contact)
     this.start(id, contacts)
   }
@@ -227,6 +249,7 @@ export class World {
       return host.leave()
     this.links.nat.ended(id)
     host.start()
+    this.#votes.started(host, contacts)
     if (host.isVisitor || (this.#options.node.guardsCopies && this.#options.node.probationMs > 0))
       this.#roles.started(host, contacts)
     this.overlay.join(id, this.agenda.now, (from, to) => this.#roundTrip(from, to))
@@ -536,6 +559,11 @@ const LISTING_MS = 1
 
 /** How long a node that has left the ring stays up. */
 const RETIRING_MS = 2_000
+
+/** 10.0.0.1 for the first machine, and so on. */
+function addressOf(index: number): string {
+  return `10.${(index + 1) >> 16}.${((index + 1) >> 8) & 255}.${(index + 1) & 255}`
+}
 
 /** Draws a node's weight and zone in a ring. */
 function profileOf(prng: Prng): RingStart['profile'] {

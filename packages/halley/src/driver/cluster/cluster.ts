@@ -6,6 +6,7 @@ import {
   encodeMessage,
   type Membership,
   ModelError,
+  quorumSettingsOf,
   whyOutdated
 } from '@halley/model'
 import {
@@ -67,7 +68,6 @@ export async function clusterOptions({
   onKept,
   onFailure
 }: ClusterInit) {
-  const { n, r, w } = chosen.quorum
   const members = (known?.members ?? []).flatMap(({ id }) => (id === self ? [] : id))
   const others = new Set([...book.nodes.keys(), ...members])
   const keep = async (kept: StoredCluster): Promise<void> => {
@@ -93,7 +93,7 @@ export async function clusterOptions({
     probe: PROBE,
     whyOutdated,
     placement: chosen.placement === 'ring' ? `ring ${chosen.partitions}` : chosen.placement,
-    quorum: chosen.strict ? ([n, r, w, 'strict'] as const) : ([n, r, w] as const),
+    quorum: quorumSettingsOf(chosen),
     ...clusterSettings(options)
   } as const
 }

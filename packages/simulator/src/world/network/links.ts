@@ -53,6 +53,8 @@ export class Links {
   readonly #freeAt = new Map<NodeId, Millis>()
   /** By what factor a fault slows down the links of a node. */
   readonly #slow = new Map<NodeId, number>()
+  /** What a node's own link adds to each message. */
+  readonly #delays = new Map<NodeId, Millis>()
   /** The share of a node's messages that a fault loses. */
   readonly #lossy = new Map<NodeId, number>()
 
@@ -106,10 +108,17 @@ export class Links {
 
   #takesDirectly(from: NodeId, to: NodeId): Millis {
     const { latency, between } = this.options
-    const usual = between?.(from, to) ?? draw(latency, this.#prng) * this.#link(from, to).pair.factor
+    const delay = Math.max(this.#delays.get(from) ?? 0, this.#delays.get(to) ?? 0)
+    const usual =
+      delay + (between?.(from, to) ?? draw(latency, this.#prng) * this.#link(from, to).pair.factor)
     if (this.#slow.size === 0) return usual
     const slowness = Math.max(this.#slow.get(from) ?? 1, this.#slow.get(to) ?? 1)
     return Math.min(usual * slowness, usual + SLOWEST_MS)
+  }
+
+  /** Adds to the latency of all links from and to the node, for good. */
+  delay(node: NodeId, ms: Millis): void {
+    this.#delays.set(node, ms)
   }
 
   /** Multiplies the latency of all links from and to the node. A factor of 1 ends this. */

@@ -7,6 +7,7 @@ import { draw, type Latency } from '../latency.ts'
 import type { Trace } from '../trace.ts'
 import type { Links } from './links.ts'
 import type { Overlay } from './overlay.ts'
+import type { Votes } from './votes.ts'
 
 export interface PresenceOptions {
   /** Probability that a broken connection is reported to a node. */
@@ -36,6 +37,7 @@ export class Presence {
   readonly #hosts: ReadonlyMap<NodeId, Host>
   readonly #links: Links
   readonly #overlay: Overlay
+  readonly #votes: Votes
   readonly #agenda: Agenda
   readonly #trace: Trace
   readonly #prng: Prng
@@ -47,6 +49,7 @@ export class Presence {
     hosts: ReadonlyMap<NodeId, Host>,
     links: Links,
     overlay: Overlay,
+    votes: Votes,
     agenda: Agenda,
     trace: Trace,
     prng: Prng
@@ -55,6 +58,7 @@ export class Presence {
     this.#hosts = hosts
     this.#links = links
     this.#overlay = overlay
+    this.#votes = votes
     this.#agenda = agenda
     this.#trace = trace
     this.#prng = prng
@@ -171,6 +175,7 @@ export class Presence {
     if (host?.isUp !== true) return
     if (what === 'connected') this.#overlay.meet(node, peer)
     this.#trace.add(node, { type: what, peer })
+    this.#votes.changed(node, peer, what === 'connected')
     host.take({ type: 'placement.changed', lost: what === 'lost' })
     const version = { ...OWN_VERSION, forms: this.#options.forms?.[peer] ?? OWN_VERSION.forms }
     host.take(

@@ -7,6 +7,7 @@ import type { Host } from '../host.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { Overlay, RoundTrip } from './overlay.ts'
 import type { Presence } from './presence.ts'
+import type { Votes } from './votes.ts'
 
 /** As in packages/network/src/overlay/overlay.ts. */
 const JOIN_AGAIN_MS = 1_000
@@ -16,6 +17,7 @@ export interface RolesInit {
   readonly overlay: Overlay
   readonly presence: Presence
   readonly neighbours: Neighbours
+  readonly votes: Votes
   readonly agenda: Agenda
   readonly roundTrip: RoundTrip
 }
@@ -44,10 +46,13 @@ export class Roles {
 
   /** Executes `placement.declare`. */
   declare(host: Host, stores: boolean): void {
-    const { hosts, overlay, presence, neighbours, agenda, roundTrip } = this.#init
+    const { hosts, overlay, presence, neighbours, votes, agenda, roundTrip } = this.#init
     const { id, life } = host
     const tell = (told: Host): void => {
-      if (told.isUp && host.life === life) told.take({ type: 'placement.role', node: id, stores })
+      if (told.isUp && host.life === life) {
+        told.take({ type: 'placement.role', node: id, stores })
+        votes.changed(told.id, id, host.isUp)
+      }
       neighbours.report(told)
     }
     overlay.setVisitor(id, !stores)

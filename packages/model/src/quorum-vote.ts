@@ -5,8 +5,21 @@
 //   1. Only nodes that have answered the probe (peers/probe.ts) vote.
 //   2. A quorum counts only if there are enough nodes to meet it. Otherwise nobody would serve.
 //   3. A node that can serve alone (R = W = 1) yields only to a majority that includes a trusted node.
-import type { NodeId } from '../port.ts'
-import type { QuorumSettings } from './greeting.ts'
+import type { Quorum } from './quorum.ts'
+import type { NodeId } from './request.ts'
+
+/** N, R and W for objects without their own, and whether the quorum is strict: fallbacks do not count. */
+export type QuorumSettings = readonly [n: number, r: number, w: number, strict?: 'strict']
+
+export function quorumSettingsOf({
+  quorum: { n, r, w },
+  strict
+}: {
+  quorum: Quorum
+  strict: boolean
+}): QuorumSettings {
+  return strict ? [n, r, w, 'strict'] : [n, r, w]
+}
 
 export interface Vote {
   readonly node: NodeId

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { QuorumSettings } from '../src/cluster/greeting.ts'
-import { outvotedBy } from '../src/cluster/votes.ts'
+import { outvotedBy, type QuorumSettings } from '../src/quorum-vote.ts'
 
 const quorumOf = (text: string): QuorumSettings => [Number(text[0]), Number(text[1]), Number(text[2])]
 
