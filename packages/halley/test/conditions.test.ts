@@ -47,7 +47,7 @@ describe('clients that count together, each from what it read', () => {
 })
 
 describe('a node that takes another one for down', () => {
-  it('lets that one decide nevertheless, if others can hear it', async (t) => {
+  it('cannot win beside it, if others can hear it', async (t) => {
     const cluster = clusterOf(t, {})
     const { client, driver } = cluster.member(1)
     const orders = await Promise.all(
@@ -59,7 +59,10 @@ describe('a node that takes another one for down', () => {
     ) as (typeof orders)[0]
     const first = replicas[0]?.node as string
     driver.feed({ type: 'peer.lost', peer: first })
-    assert.equal((await client.put(key, { value: 1, ifAbsent: true })).coordinator, first)
+    const rival = cluster.member(Number(first.at(-1))).client
+    const puts = [client, rival].map((one, value) => one.put(key, { value, ifAbsent: true }))
+    const ends = (await Promise.allSettled(puts)).map((end) => ('reason' in end ? end.reason.code : 'ok'))
+    assert.deepEqual(ends.sort(), [FAILED.code, 'ok'])
   })
 })
 

@@ -48,8 +48,11 @@ export interface Cluster extends AsyncDisposable {
   stop(): Promise<void>
 }
 
+/** The options of all nodes, or of each. */
+type Tuning = Partial<NodeOptions> | ((at: number) => Partial<NodeOptions>)
+
 /** Clusters of three for the tests of a file, on one sandbox; each ends with its test. */
-export function clusters(): (t: TestContext, tuning: Partial<NodeOptions>) => Cluster {
+export function clusters(): (t: TestContext, tuning: Tuning) => Cluster {
   let sandbox: Sandbox
   before(async () => {
     sandbox = await createSandbox({ workers: 1 })
@@ -65,7 +68,7 @@ export function clusters(): (t: TestContext, tuning: Partial<NodeOptions>) => Cl
 export function createCluster(
   size: number,
   sandbox: Sandbox,
-  tuning: Partial<NodeOptions> = {},
+  tuning: Tuning = {},
   operators = new Operators([], [])
 ): Cluster {
   const hub = createMemoryNetwork()
@@ -81,7 +84,7 @@ export function createCluster(
       boot: 4_096 * ++boots,
       secret: id,
       sources: diskSources(storage),
-      options: { ...NODE_DEFAULTS, ...PATIENT, ...tuning },
+      options: { ...NODE_DEFAULTS, ...PATIENT, ...(typeof tuning === 'function' ? tuning(at) : tuning) },
       verifier: { isSigned, isOwnCluster: () => false }
     })
     const counters = new Counters()

@@ -127,8 +127,16 @@ async function fillUp({ ordered }: HalleyNode): Promise<void> {
     })
 }
 
-test('a full node that has sent an owned key to another home does not say that nothing was written', async () => {
+test('a full node writes an owned key if the other homes suffice', async () => {
   await using nodes = new Nodes({ n: 2, r: 1, w: 1 })
+  await nodes.start('a', { tuning: { storageBytes: TEXT.length / 2 } })
+  await nodes.start('b')
+  await nodes.at('a').owned.write(...signedNote())
+  assert.ok(nodes.at('b').status().budgets.storedBytes > TEXT.length)
+})
+
+test('a full node that has sent an owned key to another home does not say that nothing was written', async () => {
+  await using nodes = new Nodes({ n: 2, r: 1, w: 2 })
   await nodes.start('a', { tuning: { storageBytes: TEXT.length / 2 } })
   await nodes.start('b')
   await assert.rejects(nodes.at('a').owned.write(...signedNote()), ({ code, details }: HalleyError) => {

@@ -51,7 +51,7 @@ export const FAILURES = {
   },
   CLOCK_OFF: {
     means:
-      'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to handle objects with lifetimes and timers; details: aheadMs',
+      'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to run the handlers, and to serve objects with lifetimes and timers; details: aheadMs',
     advice: 'Set the clock of the node, preferably with NTP.'
   },
   CLUSTER_MISMATCH: {

@@ -50,6 +50,13 @@ export type Message =
   | { readonly type: 'confirm'; readonly id: MessageId; readonly request: MessageId }
   | { readonly type: 'confirmed'; readonly id: MessageId }
   /**
+   * A coordinator borrows the node's lock of the key (packages/node/src/request/locks.ts). Answered by `confirmed` once it has the lock, or
+   * by `failed`.
+   */
+  | { readonly type: 'lock'; readonly id: MessageId; readonly key: Key }
+  /** Ends the `lock` with the same id, whether it was granted or not. There is no answer to this message. */
+  | { readonly type: 'unlock'; readonly id: MessageId; readonly key: Key }
+  /**
    * An object answers a client of the receiving node later, with the capability of an earlier request. There is no answer to this message.
    */
   | {

@@ -1,6 +1,6 @@
 // The version that a node announces to a peer when they connect: its release, and its protocol level.
 //
-//   halley/0.5.0 forms/36
+//   halley/0.5.0 forms/37
 //
 // A release has one protocol level, which it raises if it adds formats of messages or records ("forms"). A node uses the new formats only
 // once all members of its cluster have that level (packages/membership/src/peers/versions.ts). It refuses peers before OLDEST_PEER,
@@ -22,11 +22,13 @@ export const OLDEST_PEER: PeerVersion = { version: '0.3.0', forms: 35 }
 export const FORMS = {
   /** Ordered objects. Only the command line asks, because it also talks to the nodes of earlier releases. */
   ordered: 14,
-  /** Tagged optional fields in records and messages. This is the level of releases 0.4.0 and 0.5.0. */
-  fields: 36
+  /** Tagged optional fields in records and messages. This is the level of release 0.4.0. */
+  fields: 36,
+  /** The messages `lock` and `unlock`. This is the level of release 0.5.0. */
+  locks: 37
 } as const
 
-export const OWN_FORMS: number = FORMS.fields
+export const OWN_FORMS: number = FORMS.locks
 
 export function ownPeerVersion(version: string): PeerVersion {
   return { version, forms: OWN_FORMS }

@@ -52,6 +52,10 @@ export interface Caller extends Extensible {
   readonly watching?: true
   /** The call comes from a connection of the instance's room, or makes one join or leave. */
   readonly connection?: ConnectionTerms
+  /** The mark with which an earlier coordinator has declined the request (packages/node/src/request/declining.ts). */
+  readonly declined?: string
+  /** An earlier coordinator has fallen silent, and may still make the write. */
+  readonly isInDoubt?: true
 }
 
 /** One attempt at a request that has an id. */

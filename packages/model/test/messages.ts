@@ -345,6 +345,8 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
       dots: [dot('a2')]
     }
   ],
+  ['a lock', { type: 'lock', id: 26, key: 'k' }],
+  ['the end of a lock', { type: 'unlock', id: 26, key: 'k' }],
   ['a lease', { type: 'lease', id: 26, key: 'k', forMs: 1_800_000, bytes: 2_048 }],
   ['a lease of somebody who has a copy', { type: 'leased', id: 26, digest: new Uint8Array(8).fill(7) }],
   ['a lease of somebody who has none', { type: 'leased', id: 26, digest: new Uint8Array(0) }],

@@ -6,7 +6,7 @@ import type { CoordinatorInit } from './request/coordinator.ts'
 
 type BackgroundEventsInit = Pick<
   CoordinatorInit,
-  'self' | 'objects' | 'replication' | 'nextTurn' | 'declines' | 'firstUp' | 'broken' | 'now'
+  'self' | 'objects' | 'replication' | 'nextTurn' | 'declines' | 'isDown' | 'broken' | 'now'
 >
 
 type MergeOrTimer = ReplicationEffect & { type: 'merge' | 'timer' }
@@ -33,9 +33,9 @@ export class BackgroundEvents {
 
   /** The object wants to choose the nodes for its extra copies. Only its coordinator runs that event. */
   select(key: Key, now: Millis): void {
-    const { objects, replication, self, declines, nextTurn, firstUp } = this.#init
+    const { objects, replication, self, declines, nextTurn, isDown } = this.#init
     replication.nodesOf(key, now, (list) => {
-      if (firstUp(list) !== self || declines() !== undefined) return
+      if (list.find((node) => node === self || !isDown(node)) !== self || declines() !== undefined) return
       const turn = nextTurn()
       this.#byTurn.set(turn, { type: 'select' })
       const request = { op: 'select' as const, key, neighbors: list.slice(0, REPLICAS) }

@@ -30,6 +30,7 @@ import {
   type Deadline,
   earliestOf,
   type Failure,
+  FORMS,
   isOrdered,
   isOwned,
   type Key,
@@ -57,6 +58,7 @@ import type { Input } from './inputs.ts'
 import type { NodeOptions } from './options.ts'
 import { NO_DISK, Ordered } from './ordered.ts'
 import { Coordinator } from './request/coordinator.ts'
+import { digestOfLimits } from './request/declining.ts'
 import { Intake } from './request/intake.ts'
 import { KeyHints } from './request/key-hints.ts'
 import { Origin } from './request/origin.ts'
@@ -201,6 +203,7 @@ export class Node {
       options,
       wall,
       clockAhead,
+      isClockWrong: () => this.clockAhead(this.#now, wall()) !== 0,
       // With one copy, the node may well be alone.
       isClockUnchecked: () => options.quorum.n > 1 && this.peers.clocks.isUnchecked(this.#now),
       classOf,
@@ -214,7 +217,7 @@ export class Node {
       objects: this.#objects,
       replication: this.#replication,
       hints: new KeyHints(),
-      proofs: new Proofs(options.quorum, (key) => (isOrdered(key) ? agreedWall() : wall()), verifier),
+      proofs: new Proofs(options.quorum, agreedWall, verifier),
       now: () => this.#now,
       wall,
       coordinates,
@@ -223,7 +226,9 @@ export class Node {
         if (this.membership?.leaving !== undefined) return LEAVING
         return standings.isVisitor(self) && !storesNothing ? VISITOR : mismatchFailure(this.#clusterMismatch)
       },
-      firstUp: (list: readonly NodeId[]) => list.find((node) => node === self || !this.isDown(node)),
+      limits: digestOfLimits(options),
+      isDown: (node: NodeId) => this.isDown(node),
+      lendsLocks: (node: NodeId) => this.peers.versions.reads(node, FORMS.locks),
       permits: (client: number) => this.#origin.permits(client, self),
       broken: (message: string) => this.#emit({ type: 'invariant.broken', message }),
       took: (way: Way) => void this.waysTaken.add(way),
@@ -315,6 +320,7 @@ export class Node {
       this.#intake.replies,
       this.#origin,
       this.#replication,
+      this.#coordinator.locks,
       this.#ordered.order,
       this.#watchers,
       this.#sources
@@ -546,6 +552,8 @@ export class Node {
     if (message.type === 'members' && !this.peers.versions.hasMet(from)) return
     if (message.type === 'request') this.#coordinator.fromPeer(from, message)
     else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)
+    else if (message.type === 'lock' || message.type === 'unlock')
+      this.#coordinator.locks.receive(from, message)
     else if (message.type === 'reply') this.#intake.replies.received(from, message, now)
     else if (message.type === 'ordered') this.#ordered.order.receive(from, message.body)
     else if (isGossip(message)) this.membership?.receive(from, message, now)
@@ -624,7 +632,7 @@ export class Node {
       case 'refresh':
         return this.#replication.refresh(effect.turn, effect.key)
       case 'call':
-        if (effect.call.type !== 'lookup') this.#coordinator.repeats.acts(effect.turn, 'call')
+        if (effect.call.type !== 'lookup') this.#coordinator.acts(effect.turn, 'call')
         return this.#calls.make(effect, this.#now)
       case 'spread':
       case 'place':
@@ -636,8 +644,7 @@ export class Node {
       case 'permit':
         return this.#coordinator.permit(effect.turn)
       case 'commit':
-        for (const turn of [effect.turn, ...(effect.sharers ?? [])])
-          this.#coordinator.repeats.acts(turn, 'write')
+        for (const turn of [effect.turn, ...(effect.sharers ?? [])]) this.#coordinator.acts(turn, 'write')
         return this.#replication.write(effect.turn, effect.commit, this.#now)
       case 'readInstance':
         return this.#emit({

@@ -90,7 +90,7 @@ describe('routing a request', () => {
     `)
   })
 
-  it('the next coordinator is asked if the disk of one fails or it is stopping, and any other failure is the answer', () => {
+  it('the next coordinator is asked if the disk of one fails or it is stopping, and a verdict is the answer', () => {
     scenario(`
       > request 5 put k
         locate k
@@ -100,8 +100,8 @@ describe('routing a request', () => {
         to B: request 1 put k
       > from B response 1 STOPPING
         to C: request 2 put k
-      > from C response 2 READ_QUORUM_UNMET
-        answer 5: READ_QUORUM_UNMET
+      > from C response 2 REFUSED
+        answer 5: REFUSED
     `)
   })
 
@@ -116,10 +116,90 @@ describe('routing a request', () => {
       > lost B
         to C: request 3 put k
         to C: request 4 put k
-      > from C response 3 BUSY
+      > from C response 3 REFUSED
         answer 5: TIMEOUT
-      > from C response 4 BUSY
+      > from C response 4 REFUSED
+        answer 6: REFUSED
+    `)
+  })
+
+  it('any other failure then says that the outcome is unknown', () => {
+    scenario(`
+      > request 5 plain k
+        locate k
+      > located k BC
+        to B: request 1 put k
+      > lost B
+        to C: request 2 put k
+      > from C response 2 CLOCK_OFF
+        answer 5: CLOCK_OFF outcome unknown
+    `)
+  })
+
+  it('a node’s trouble sends the request on, to N nodes that are up, whether its release marks the failure or not', () => {
+    scenario(`
+      > request 5 put k
+        locate k
+      > located k BCDE
+        to B: request 1 put k
+      > from B response 1 SANDBOX_FAULT!
+        to C: request 2 put k
+      > from C response 2 READ_QUORUM_UNMET
+        to D: request 3 put k
+      > from D response 3 BUSY!
+        answer 5: BUSY
+      > down C
+      > down D
+      > down E
+      > request 6 put k
+        to B: request 4 put k
+      > from B response 4 BUSY!
         answer 6: BUSY
+    `)
+  })
+
+  it('a limit counts once another node has the limits of this one', () => {
+    scenario(`
+      > request 5 put k
+        locate k
+      > located k ABCD
+        coordinate 5: put k
+      > coordinated 5 CODE_TOO_LARGE!usual
+        to B: request 1 put k
+      > from B response 1 STATE_TOO_LARGE!low
+        to C: request 2 put k
+      > from C response 2 HEDGE_DECLINED!usual
+        answer 5: STATE_TOO_LARGE
+    `)
+  })
+
+  it('a coordinator with permission is replaced only if it declines', () => {
+    scenario(`
+      > request 5 put k
+        locate k
+      > located k BCD
+        to B: request 1 put k
+      > from B confirm 7 1
+        to B: confirmed 7
+      > from B response 1 STORAGE_EXCEEDED!low
+        to C: request 2 put k
+      > from C confirm 8 2
+        to C: confirmed 8
+      > from C response 2 STORAGE_EXCEEDED
+        answer 5: STORAGE_EXCEEDED
+    `)
+  })
+
+  it('a node that has refused is not asked again because another one names it', () => {
+    scenario(`
+      > request 5 put k
+        locate k
+      > located k BCD
+        to B: request 1 put k
+      > from B response 1 CLUSTER_MISMATCH
+        to C: request 2 put k
+      > from C response 2 NO_REPLICA@B
+        to D: request 3 put k
     `)
   })
 

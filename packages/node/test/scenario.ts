@@ -34,6 +34,7 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
       ...link,
       self: 'A',
       hints: new KeyHints(),
+      limits: 'usual',
       took: () => {},
       broken: (message) => say(`broken: ${message}`),
       serve: (id, { op, key }, _, via) =>

@@ -1,5 +1,6 @@
 // Guards against clock skew. A node whose clock is wrong cannot tell whether an object has expired or a timer is due. It refuses such
-// events, so that another coordinator takes them.
+// events, so that another coordinator takes them. Once most nodes confirm that its clock is wrong, it runs no handler at all, because any
+// of them may read the clock.
 import type { Content, Edit, Failure, Millis, ObjectRecord } from '@halley/model'
 import type { TurnRequest } from './turn-request.ts'
 
@@ -18,7 +19,7 @@ export function clockFailure(
     request.op === 'tick' ||
     (request.op === 'put' && request.expiresAt !== undefined) ||
     siblings.some(dependsOnTime)
-  return isTimed ? failure(aheadMs) : undefined
+  return isTimed ? clockOff(aheadMs) : undefined
 }
 
 /** Ends a tick at a node that has just started. Timers that were due meanwhile would otherwise run before any peer has told its time. */
@@ -31,15 +32,15 @@ export const CLOCK_UNCHECKED: Failure = {
 export function lifetimeFailure(aheadMs: Millis, edits: readonly Edit[]): Failure | undefined {
   if (aheadMs === 0) return undefined
   const isTimed = edits.some(({ content }) => content !== undefined && dependsOnTime(content))
-  return isTimed ? failure(aheadMs) : undefined
+  return isTimed ? clockOff(aheadMs) : undefined
 }
 
 function dependsOnTime({ expiresAt, timers }: Content): boolean {
   return expiresAt !== undefined || timers !== undefined
 }
 
-function failure(aheadMs: Millis): Failure {
+export function clockOff(aheadMs: Millis): Failure {
   const [seconds, side] = [Math.round(Math.abs(aheadMs) / 1_000), aheadMs > 0 ? 'behind' : 'ahead of']
-  const message = `the clock of this node is ${seconds} s ${side} those of most other nodes, so it leaves objects with lifetimes and timers to them; set its clock`
+  const message = `the clock of this node is ${seconds} s ${side} those of most other nodes, so it leaves handlers, lifetimes and timers to them; set its clock`
   return { code: 'CLOCK_OFF', message, details: { aheadMs: -aheadMs } }
 }

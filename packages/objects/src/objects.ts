@@ -52,7 +52,7 @@ import { WritingMethods } from './budgets/writing-methods.ts'
 import { CacheStamps } from './cache-stamps.ts'
 import type { CallResult, Waiting } from './calls.ts'
 import { Chains } from './chains.ts'
-import { CLOCK_UNCHECKED, clockFailure, lifetimeFailure } from './clock-off.ts'
+import { CLOCK_UNCHECKED, clockFailure, clockOff, lifetimeFailure } from './clock-off.ts'
 import { OBJECTS_COUNTS } from './counts.ts'
 import { packedLocal } from './edits.ts'
 import type { ObjectsEffect } from './effects.ts'
@@ -98,6 +98,8 @@ export interface ObjectsInit {
   readonly wall: () => Millis
   /** By how much the clock that most nodes agree on is ahead of this node's. Default: 0. */
   readonly clockAhead?: () => Millis
+  /** Whether most nodes confirm that. Otherwise this node only suspects it. Default: false. */
+  readonly isClockWrong?: () => boolean
   /** Whether the node still waits for the time of its first peers. Default: false. */
   readonly isClockUnchecked?: () => boolean
   readonly emit: (effect: ObjectsEffect) => void
@@ -616,6 +618,8 @@ export class Objects {
     if (step.do !== 'invoke') return step
     turn.trigger = triggerOf(ctx, step.invocation.source)
     if (outcomes.length > 0) return step
+    if (!isOrdered(request.key) && this.#init.isClockWrong?.())
+      return { do: 'fail', failure: clockOff(this.#clockAhead(turn)) }
     const spender = spenderOf(ctx, step.invocation)
     const failure = this.spending.refusal(spender, turn.trigger, this.#now)
     if (failure === undefined) return step

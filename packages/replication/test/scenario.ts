@@ -152,6 +152,7 @@ const ANSWERED = {
 } as const
 
 // `ok`, `alone {a1} a1=x`: from its own copy, `STOPPING`, `NO_REPLICA@B`: B decides
+/** `NO_REPLICA@B` names the node that decides. `BUSY!` is declined for trouble, and `CODE_TOO_LARGE!low` under the limits `low`. */
 export function responseOf(text: string): ClientResponse {
   if (text.startsWith('alone ')) {
     const { context, siblings } = record(text.slice(6))
@@ -159,8 +160,9 @@ export function responseOf(text: string): ClientResponse {
     return { ...ANSWERED, op: 'get', context, replies, alone: true }
   }
   if (text === 'ok') return { ...ANSWERED, op: 'get', replies: [] }
-  const [code = '', decides] = text.split('@')
-  return { ok: false, failure: { code, message: '', ...(decides && { details: { decides } }) } }
+  const [, code = '', sign, detail = ''] = /^(\w+)([@!]?)(.*)$/.exec(text) ?? []
+  const details = { [sign === '@' ? 'decides' : 'declined']: detail }
+  return { ok: false, failure: { code, message: '', ...(sign && { details }) } }
 }
 
 export function messageOf(type: string, [id, ...rest]: string[]): Message {

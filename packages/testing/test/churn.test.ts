@@ -78,9 +78,6 @@ test('a node has its own link, limits, storage and clock', async () => {
 
   const small = await network.join({ storageBytes: 1 })
   await network.advance('1m')
-  for (const key of KEYS)
-    await network.nodes[0]!.set(key, 'x'.repeat(1_000)).catch(({ code }) =>
-      assert.equal(code, 'STORAGE_EXCEEDED')
-    )
+  for (const key of KEYS) await network.nodes[0]!.set(key, 'x'.repeat(1_000))
   assert.equal(holdersIn(network).has(small.id), false)
 })

@@ -10,6 +10,7 @@ import { CAPABILITY_CHARACTERS, IDEMPOTENCY_KEY_CHARACTERS } from '../limits.ts'
 import { LOGIN } from '../login.ts'
 import type { Mutable } from '../mutable.ts'
 import type { Attempt, Caller } from '../request.ts'
+import { PRESENCE, text } from './codecs.ts'
 import { TaggedFields } from './fields.ts'
 import { readCoordinate, readKey, readNode, writeCoordinate } from './parts.ts'
 import type { Reader } from './reader.ts'
@@ -30,7 +31,9 @@ const CALLER = {
 }
 
 export const CALLER_FIELDS = new TaggedFields<Caller>({
-  login: { tag: 1, codec: LOGIN, isRequired: true }
+  login: { tag: 1, codec: LOGIN, isRequired: true },
+  declined: { tag: 2, codec: text(16) },
+  isInDoubt: { tag: 3, codec: PRESENCE }
 })
 
 /**

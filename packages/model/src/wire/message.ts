@@ -44,7 +44,9 @@ const TYPES = {
   fetch: 29,
   source: 30,
   inquiry: 32,
-  report: 33
+  report: 33,
+  lock: 34,
+  unlock: 35
 } as const satisfies Record<Message['type'], number>
 
 /** A `record` has no byte for flags, so one with `full` has a number of its own. */

@@ -121,6 +121,8 @@ export const RARE_MESSAGES = {
   known: struct({ home: BOOLEAN, since: whole(), context: VECTOR, dots: DOTS }),
   lease: struct({ key: KEY, forMs: whole(1), bytes: whole(0, RECORD_BYTES) }),
   leased: struct({ digest: DIGEST_OR_NONE }),
+  lock: struct({ key: KEY }),
+  unlock: struct({ key: KEY }),
   traced: struct({ request: text(REQUEST_ID_CHARACTERS) }),
   watch: struct({ key: KEY, forMs: whole(1) }),
   present: flagged({

@@ -8,10 +8,11 @@
 //                 └──┘ the coordinator is lost, silent or unable to serve: the next one is asked
 //
 // A coordinator that is late gets a ping. If it does not answer that either, the next one is asked long before the request times out.
-// In the state `permitted`, the origin waits for its coordinator and asks no other (permission.ts).
+// In the state `permitted`, the origin waits for its coordinator, and asks no other unless that one declines (permission.ts,
+// declining.ts).
 //
 // A coordinator that the origin has left behind may still make a write that needs no permission. A refusal by the next one then becomes a
-// TIMEOUT, because a refusal tells the client that nothing was written.
+// TIMEOUT, because a refusal tells the client that nothing was written. Any other failure then says that the outcome is unknown.
 import {
   type Caller,
   type Cancel,
@@ -26,10 +27,15 @@ import {
   HEDGE_DECLINED,
   IdMap,
   type Millis,
-  type NodeId
+  NO_ITEMS,
+  type NodeId,
+  OUTCOME_UNKNOWN,
+  withUnknownOutcome
 } from '@halley/model'
+import { effectOf } from '@halley/model/retries'
 import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
 import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
+import { isLimit, isNodesOwn, OUT_OF_SERVICE, TROUBLE, unmarked } from './declining.ts'
 import { declinedHint, type KeyHints } from './key-hints.ts'
 import { mayWriteUnasked } from './permission.ts'
 import { type OriginView, type Progress, plan, type Way } from './plan.ts'
@@ -40,6 +46,8 @@ export interface OriginInit {
   readonly options: ReplicationOptions
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
   readonly hints: KeyHints
+  /** The digest of this node's limits (declining.ts). */
+  readonly limits: string
   readonly now: () => Millis
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
@@ -65,9 +73,16 @@ interface Route extends Progress {
   triedDirect: boolean
   readonly tried: Set<NodeId>
   wasRedirected: boolean
+  /** What the client is told if no further node serves it. */
+  refusal: Failure | undefined
+  /** The coordinators that have refused it. */
+  refusers: readonly NodeId[]
+  /** How many of them did so for a limit or for trouble (declining.ts), and the mark that the next one is told. */
+  declines: number
+  mark: string | undefined
   /** A node that was asked earlier fell silent, or its disk failed after it may have sent copies. */
   mayHaveRun: boolean
-  /** How often permission was granted. It is counted apart from `state`, for assertions. */
+  /** How often permission was granted, and not given back. It is counted apart from `state`, for assertions. */
   grants: number
   readonly cancelTimeout: Cancel
   cancelPing: Cancel
@@ -81,20 +96,12 @@ interface Due {
 /** A coordinator gets a ping if it has not answered within this time. */
 const PING_AFTER_MS = 250
 
-/** Failures of the node that was asked, not of the request: another coordinator may succeed. */
-const NODE_FAILURES: ReadonlySet<string> = new Set([
-  'STORAGE_FAILED',
-  'CLOCK_OFF',
-  'CLUSTER_MISMATCH',
-  'STOPPING'
-])
-
-/** Failures of the direct way that might not recur at the coordinator. Nothing was written. A handler that throws would throw there too. */
-const DIRECT_FAILURES: ReadonlySet<string> = new Set([...NODE_FAILURES, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
+/** Failures of the direct way that might not recur at the coordinator. Nothing was written. */
+const DIRECT_FAILURES: ReadonlySet<string> = new Set([...OUT_OF_SERVICE, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
 
 /** Failures that do not promise the client that nothing was written. */
 const INCONCLUSIVE: ReadonlySet<string> = new Set([
-  ...NODE_FAILURES,
+  ...OUT_OF_SERVICE,
   'TIMEOUT',
   'NO_REPLICA',
   'READ_QUORUM_UNMET',
@@ -105,6 +112,21 @@ const INCONCLUSIVE: ReadonlySet<string> = new Set([
 const ABANDONED: Failure = {
   code: 'TIMEOUT',
   message: 'the client has stopped waiting; a write may or may not have been made'
+}
+
+/** Whether a coordinator that the origin has left behind may still make the write. */
+function isInDoubt({ mayHaveRun, request }: Route): boolean {
+  return mayHaveRun && mayWriteUnasked(request)
+}
+
+/**
+ * Whether a failure without a mark is the node's own, and has left nothing behind. A node of 0.4.0 marks none. It may answer any attempt
+ * but the first from memory, with the failure of a handler that has called other nodes.
+ */
+function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
+  const mayHaveWritten = ['TIMEOUT', 'WRITE_QUORUM_UNMET'].includes(failure.code)
+  const isFirst = attempt === undefined || attempt.elapsedMs === 0
+  return isFirst && !mayHaveWritten && failure.details?.outcome === undefined && isNodesOwn(failure)
 }
 
 export class Origin {
@@ -157,6 +179,10 @@ export class Origin {
       triedDirect: false,
       tried: new Set(),
       wasRedirected: false,
+      refusal: undefined,
+      refusers: NO_ITEMS,
+      declines: 0,
+      mark: undefined,
       mayHaveRun: false,
       grants: 0,
       cancelTimeout: this.#deadlines.set(until, 'request times out', { id, what: 'timeout' }),
@@ -185,7 +211,10 @@ export class Origin {
     const { id, request } = route
     const { self, replication, serve, took } = this.#init
     const delivery = plan(route, this.#view, after?.redirect)
-    if (delivery === undefined) return this.#fail(route, after?.failure ?? this.#unreachable(route))
+    const isHopeless =
+      route.declines > 0 && delivery !== undefined && 'to' in delivery && this.#view.isDown(delivery.to)
+    if (delivery === undefined || isHopeless)
+      return this.#refused(route, route.refusal ?? this.#unreachable(route))
     if (route.grants > 0) this.#init.broken('a coordinator was asked although another one has permission')
     took(delivery.via)
     if (after !== undefined) replication.counts.add(after.failure ? 'movedOnRefusal' : 'movedOnSilence')
@@ -254,9 +283,12 @@ export class Origin {
   }
 
   // The coordinator judges a retry by its age (receipts.ts). Nothing tells how long a request has waited for the end of a pause.
-  #callerOf({ caller, startedAt }: Route): Caller {
+  #callerOf(route: Route): Caller {
+    const { startedAt, mark } = route
     const mayHaveWaited = startedAt < this.#backlogUntil
-    return aged(caller, mayHaveWaited ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt)
+    let caller = aged(route.caller, mayHaveWaited ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt)
+    if (mark !== undefined) caller = { ...caller, declined: mark }
+    return isInDoubt(route) ? { ...caller, isInDoubt: true } : caller
   }
 
   // If the ping times out, the node is suspected, and every request that waits for it moves on (Rpcs.silent).
@@ -313,7 +345,7 @@ export class Origin {
 
   // ── permitted ──
 
-  /** A node asks for permission to write. It is granted once, and only to the node that is asked now. */
+  /** A node asks for permission to write. Only the node that is asked now gets it. */
   permits(id: number, by: NodeId): boolean {
     const route = this.#routes.get(id)
     if (route === undefined || route.state === 'permitted' || route.asked !== by) return false
@@ -329,30 +361,62 @@ export class Origin {
     const route = this.#routes.get(id)
     if (route?.asked !== by) return
     if (response.ok || 'ownCopy' in route.request) return this.#finish(route, response)
-    const { failure } = response
-    if (route.state === 'permitted') return this.#refused(route, failure)
-    if (failure.code === 'STORAGE_FAILED') route.mayHaveRun = true
-    if (route.state === 'direct' && DIRECT_FAILURES.has(failure.code)) {
+    const { failure, mark } = unmarked(response.failure)
+    if (route.state === 'permitted') {
+      if (mark === undefined) return this.#refused(route, failure)
+      route.grants--
+    }
+    if (failure.code === 'STORAGE_FAILED' && mark === undefined) route.mayHaveRun = true
+    if (route.state === 'direct' && (mark !== undefined || DIRECT_FAILURES.has(failure.code))) {
       if (failure.code === HEDGE_DECLINED)
         this.#init.hints.set(route.request.key, declinedHint(route.request))
+      else route.refusal = failure
+      if (mark !== TROUBLE) route.mark = mark
       this.#init.replication.counts.add('directDeclined')
       return this.#tryNext(route)
     }
-    // Only one node decides about a request with conditions, and any other names it. The request goes there even if this node considers
-    // it down, but only once: the other node may be wrong.
-    const decider =
-      failure.code === 'NO_REPLICA' && !route.wasRedirected ? failure.details?.decides : undefined
-    if (typeof decider === 'string' && route.list.includes(decider)) {
-      route.wasRedirected = true
-      return this.#tryNext(route, { failure, redirect: decider })
+    const decider = failure.code === 'NO_REPLICA' ? failure.details?.decides : undefined
+    if (typeof decider === 'string') return this.#redirected(route, decider, failure)
+    route.refusers = [...route.refusers, by]
+    if (OUT_OF_SERVICE.has(failure.code)) {
+      if (route.declines === 0) route.refusal = failure
+      return this.#tryNext(route, { failure })
     }
-    if (NODE_FAILURES.has(failure.code)) this.#tryNext(route, { failure })
+    // Only the first node can tell that no earlier attempt has taken effect, so a retry has to wait until that node has room.
+    if (route.refusal?.code === 'BUSY' && failure.message === OUTCOME_UNKNOWN.message)
+      return this.#refused(route, withUnknownOutcome(route.refusal))
+    if (mark !== undefined || isHarmless(route, failure)) this.#declined(route, by, failure, mark ?? TROUBLE)
     else this.#refused(route, failure)
   }
 
+  // A coordinator that gets no lock for a request with conditions names the node that decides. The request goes there even if this node
+  // considers it down, but only once: the other node may be wrong.
+  #redirected(route: Route, decider: NodeId, failure: Failure): void {
+    route.refusal ??= failure
+    if (route.refusers.includes(decider)) return this.#declined(route, decider, route.refusal, TROUBLE)
+    if (route.wasRedirected || !route.list.includes(decider)) return this.#refused(route, failure)
+    route.wasRedirected = true
+    this.#tryNext(route, { failure, redirect: decider })
+  }
+
+  /** The node has done nothing, because of a limit or of trouble. declining.ts says how many more are asked. */
+  #declined(route: Route, by: NodeId, failure: Failure, mark: string): void {
+    const { self, limits, options } = this.#init
+    const isOverLimit = route.refusal !== undefined && isLimit(route.refusal)
+    // A limit tells the client more than the trouble of a later node, which may not even be a home.
+    if (failure.code !== HEDGE_DECLINED && (!isOverLimit || isLimit(failure))) route.refusal = failure
+    if (mark !== TROUBLE || route.mark === undefined) route.mark = mark
+    const { refusal = this.#unreachable(route) } = route
+    const most = Math.max(2, options.quorum.n) * (isLimit(refusal) ? 2 : 1)
+    if (++route.declines >= most || (mark === limits && by !== self)) this.#refused(route, refusal)
+    else this.#tryNext(route, { failure })
+  }
+
   #refused(route: Route, failure: Failure): void {
-    const isOpen = route.mayHaveRun && mayWriteUnasked(route.request) && !INCONCLUSIVE.has(failure.code)
+    const isOpen = isInDoubt(route)
     if (!isOpen) return this.#fail(route, failure)
+    if (INCONCLUSIVE.has(failure.code))
+      return this.#fail(route, effectOf(failure) === 'unknown' ? failure : withUnknownOutcome(failure))
     const message = `one coordinator failed, and may or may not have made the write; the next one refused it with ${failure.code}`
     this.#fail(route, { code: 'TIMEOUT', message })
   }
@@ -376,6 +440,10 @@ export class Origin {
   }
 
   #timeOut(route: Route): void {
+    if (route.declines > 0 && route.refusal !== undefined && route.state !== 'permitted') {
+      route.mayHaveRun = true
+      return this.#refused(route, route.refusal)
+    }
     const allowed = this.#init.options.requestTimeoutMs
     const tried = route.tried.size
     this.#init.replication.counts.add('requestsTimedOut')

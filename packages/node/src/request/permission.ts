@@ -1,4 +1,4 @@
-// Permission to write. The origin (the node that the client asked) grants it once per request, and the coordinator (the node that carries
+// Permission to write. The origin (the node that the client asked) grants it to one node at a time, and the coordinator (the node that carries
 // the request out) asks for it before a write that must not happen twice.
 //
 // An origin that gets no answer asks the next coordinator, so two coordinators may work on the same request. For a plain put that is
@@ -10,7 +10,8 @@
 //   - a write with conditions
 //   - any write after the coordinator was paused
 //
-// Once the origin has granted it, it asks no other coordinator, and waits for this one until the request times out.
+// Once the origin has granted it, it asks no other coordinator, and waits for this one until the request times out. A coordinator
+// that has written nothing gives the permission back when it declines (declining.ts).
 //
 // Asking takes a round trip. If the last request of the same kind for a key needed permission, the coordinator asks while it reads the
 // object, so that the events of a busy object can share a commit. It does not if the request has to queue behind a handler that waits for

@@ -45,8 +45,8 @@
 // The other files of this folder, in the order in which a request passes them:
 //
 //   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (plan.ts, checked-read.ts)
-//   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts) ──► the objects core ──► permission.ts
-//   at the origin again  replies.ts, if the client waits for a later reply
+//   at the coordinator   coordinator.ts (proofs.ts, admission.ts, receipts.ts, locks.ts) ──► the objects core ──► permission.ts
+//   at the origin again  declining.ts, if it has failed; replies.ts, if the client waits for a later reply
 import { type Caller, type ClientRequest, isGetOrCall, type NodeId, type Quorum } from '@halley/model'
 import type { PreferenceList } from '@halley/replication'
 import { declinedHint, type KeyHints } from './key-hints.ts'

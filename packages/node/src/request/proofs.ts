@@ -24,7 +24,6 @@ import {
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
   isWeakKey,
-  type Key,
   type Millis,
   PLAIN_VALUE_BYTES,
   type PutRequest,
@@ -64,15 +63,15 @@ export interface Verifier {
 
 export class Proofs {
   readonly #quorum: Quorum
-  readonly #wall: (key: Key) => Millis
+  readonly #wall: () => Millis
   readonly #verifier: Verifier | undefined
 
   /**
    * @param quorum the nodes' N, R and W, which fill in those that a user has left out
-   * @param wall the clock by which proofs for this key expire
+   * @param wall the clock by which proofs expire
    * @param verifier without one, every proof is refused
    */
-  constructor(quorum: Quorum, wall: (key: Key) => Millis, verifier?: Verifier) {
+  constructor(quorum: Quorum, wall: () => Millis, verifier?: Verifier) {
     this.#quorum = quorum
     this.#wall = wall
     this.#verifier = verifier
@@ -91,7 +90,7 @@ export class Proofs {
     const { sub: user, jti, aud, ttl } = claims
     if (aud !== undefined && ![aud].flat().some((name) => this.#verifier?.isOwnCluster(String(name))))
       return OTHER_CLUSTER
-    const expired = expiryFailure(claims, this.#wall(request.key))
+    const expired = expiryFailure(claims, this.#wall())
     if (expired !== undefined) return expired
     // A replayed proof must not repeat a write or a call.
     if (request.op === 'get' || request.op === 'inspect') return { ...caller, user }

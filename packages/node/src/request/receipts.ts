@@ -53,6 +53,8 @@ import {
   withUnknownOutcome
 } from '@halley/model'
 import { REPEAT_COUNTS } from '../counts.ts'
+import { isLimit } from './declining.ts'
+import { mayWriteUnasked } from './permission.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
 
 export interface RepeatsInit {
@@ -103,7 +105,7 @@ const CLOCK_SKEW_MS = 60_000
 export const BACKLOG_MS = 5_000
 
 /** Failures of a write that has stored nothing, unless they say that its outcome is unknown. */
-const NOTHING_STORED: ReadonlySet<string> = new Set(['STORAGE_FAILED', 'STORAGE_EXCEEDED'])
+export const NOTHING_STORED: ReadonlySet<string> = new Set(['STORAGE_FAILED', 'STORAGE_EXCEEDED'])
 
 export class Repeats {
   readonly counts = new Counts(REPEAT_COUNTS)
@@ -219,7 +221,7 @@ export class Repeats {
   ended(turn: number, outcome: ClientResponse, now: Millis): ClientResponse {
     const entry = this.#byTurn.get(turn)
     if (entry === undefined) return outcome
-    const response = entry.firstSentAt === undefined ? outcome : answerToRetry(outcome)
+    const response = withDoubt(entry, outcome)
     const { names, caller, attempt, waiting } = entry
     this.#byTurn.delete(turn)
     for (const name of names) this.#byName.delete(name)
@@ -248,10 +250,16 @@ export function aged(caller: Caller, ms: Millis): Caller {
   return { ...caller, attempt: { ...attempt, elapsedMs } }
 }
 
-/** A lack of room is this node's own. The first attempt may still be on its way, and may reach a coordinator that has room. */
-function answerToRetry(response: ClientResponse): ClientResponse {
-  if (response.ok || response.failure.code !== 'STORAGE_EXCEEDED') return response
-  return { ok: false, failure: withUnknownOutcome(response.failure) }
+/**
+ * A lasting refusal speaks for all attempts, unless an earlier one may still be on its way to a write. That one may reach a coordinator
+ * that has room, or, if it needs no permission, one that finds other versions.
+ */
+function withDoubt({ request, caller, firstSentAt }: OpenRequest, response: ClientResponse): ClientResponse {
+  if (response.ok || (firstSentAt === undefined && caller.isInDoubt === undefined)) return response
+  const { failure } = response
+  const isOpen =
+    failure.code === 'STORAGE_EXCEEDED' || (mayWriteUnasked(request) && !isTemporary(failure.code))
+  return isOpen ? { ok: false, failure: withUnknownOutcome(failure) } : response
 }
 
 /** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
@@ -270,7 +278,8 @@ function isFinal(
     const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
     return hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
   }
-  return response.ok || (code !== undefined && Object.hasOwn(FAILURES, code) && !isTemporary(code))
+  // The next coordinator may have had higher limits.
+  return response.ok || (Object.hasOwn(FAILURES, code) && !isTemporary(code) && !isLimit(response.failure))
 }
 
 /**

@@ -100,6 +100,14 @@ export class QuorumWrite {
     this.#updatePhase()
   }
 
+  /** This node has refused its own copy of a write that can do without it. Returns which node gets one instead. */
+  unstoredHere(): Recipient[] {
+    const { self } = this.#plan
+    this.#isStoredHere = true
+    this.#pending.set(self, { node: self, ...(this.#ownHint === undefined ? {} : { hint: this.#ownHint }) })
+    return this.unstored(self)
+  }
+
   /** The request's time is up: no further fallback is asked, but those already asked may still answer. */
   stopAsking(): void {
     this.#fallbacks.drop()

@@ -183,6 +183,7 @@ export class OwnedRequests {
     const hint = write.ownHint
     const keepsCopy = hint !== undefined || list.slice(0, quorum.n).includes(self)
     let isAnswered = false
+    let ownFailure: Failure | undefined
     const answerOnce = (failure?: Failure): void => {
       if (!isAnswered) done(failure)
       isAnswered = true
@@ -190,8 +191,8 @@ export class OwnedRequests {
     const advance = (): void => {
       if (write.phase === 'replicating') return
       if (write.phase === 'unmet') counts.add('writeQuorumsUnmet')
-      answerOnce(write.phase === 'unmet' ? quorumUnmet(write.count) : undefined)
-      if (write.phase !== 'acknowledged' && keepsCopy)
+      answerOnce(write.phase === 'unmet' ? (ownFailure ?? quorumUnmet(write.count)) : undefined)
+      if (write.phase !== 'acknowledged' && keepsCopy && ownFailure === undefined)
         for (const home of write.unserved) handoff.keepForUnserved(home, key)
     }
     const send = (recipients: readonly Recipient[]): void => {
@@ -214,9 +215,13 @@ export class OwnedRequests {
       advance()
     }
     const recipients = write.begin()
-    // The other nodes may store their copies although this one refuses its own.
-    const refused = (failure: Failure): void =>
-      answerOnce(recipients.length === 0 ? failure : withUnknownOutcome(failure))
+    // Signed entries need no coordinator, so the copies of other nodes can make up for this one's.
+    const refused = (failure: Failure): void => {
+      const standIns = write.unstoredHere()
+      ownFailure = recipients.length + standIns.length === 0 ? failure : withUnknownOutcome(failure)
+      send(standIns)
+      advance()
+    }
     send(recipients)
     if (keepsCopy) replica.write(key, { record, ...(hint && { hint }) }, { stored, refused })
     else stored()

@@ -12,7 +12,7 @@ import { nameOf, VersionAuthors } from './versions.ts'
  * client's node:
  *
  * 1. Only one coordinator gets permission, and only once: it may work on the request twice, because the message arrived twice.
- * 2. From then on, no other coordinator is asked.
+ * 2. From then on, no other coordinator is asked, unless that one declines the request, and so gives the permission back.
  * 3. A delete without a context needs permission, unless the coordinator is also the client's node. All attempts at a call get the
  *    answer to the one that was carried out, and that may be a retry which has overtaken the first.
  */
@@ -32,6 +32,11 @@ export const permission: Checker = ({ only, byCall }, plan) => {
     if (event.type === 'received' && event.message.type === 'confirm') {
       const request = handed.get(`${event.node} ${event.message.request}`)
       if (request !== undefined) wanted.set(`${event.node} ${event.from} ${event.message.id}`, request)
+    }
+    if (event.type === 'received' && event.message.type === 'response' && !event.message.response.ok) {
+      const request = handed.get(`${event.node} ${event.message.id}`)
+      const isDeclined = event.message.response.failure.details?.declined !== undefined
+      if (request !== undefined && isDeclined && granted.get(request) === event.from) granted.delete(request)
     }
     if (event.type !== 'sent') continue
     const { node, to, message, at } = event

@@ -1,0 +1,65 @@
+// Tells the failures of one node from those of the request. A coordinator that has failed for a reason of its own, and has done nothing,
+// declines: it marks its failure, and the origin asks the next node, even if it had given this one permission to write.
+//
+//   kind      for example                               the origin gives up
+//   ────────  ────────────────────────────────────────  ─────────────────────────────────────────────────────────────────────────────
+//   verdict   a handler refuses, a condition fails      at once: every node would say the same
+//   limit     state, instructions, budgets, storage     when another node with the origin's own limits refuses, or after 2N nodes
+//   trouble   load, a slow link, a fault of the sandbox after N nodes
+//   out of service, such as with a wrong clock          at the end of the list
+//
+// The mark of a limit is a digest of the node's limits. The next node does not even try if it has the same. So where all nodes are alike,
+// a handler that exceeds a limit runs once, and a budget is not multiplied.
+import { type Failure, sha256 } from '@halley/model'
+import { causeOf } from '@halley/model/retries'
+import type { NodeOptions } from '../options.ts'
+
+/** The node coordinates no such request at the moment, whoever asks. */
+export const OUT_OF_SERVICE: ReadonlySet<string> = new Set([
+  'STORAGE_FAILED',
+  'CLOCK_OFF',
+  'CLUSTER_MISMATCH',
+  'STOPPING'
+])
+
+const LIMIT_CODES = /_(EXCEEDED|TOO_LARGE|UNSUPPORTED)$|^(CODE|DURATION|QUORUM|TIMER)_INVALID$/
+
+/** Whether the failure may be due to the settings or the release of the node. */
+export function isLimit({ code, details }: Failure): boolean {
+  // A method may throw any code. A worker that has not answered in time has met no setting.
+  return details?.method === undefined && LIMIT_CODES.test(code) && code !== 'WALL_CLOCK_EXCEEDED'
+}
+
+/** Whether another node may serve the request. */
+export function isNodesOwn(failure: Failure): boolean {
+  return causeOf(failure) !== undefined || isLimit(failure)
+}
+
+const LIMIT_OPTIONS = [
+  ...['limits', 'deployedLimits', 'isClosed', 'isPrivate', 'mailboxEvents', 'requestsAtMost', 'turns'],
+  ...['objectCpuMs', 'objectBytes', 'ownerCpuMs', 'ownerBytes', 'operations', 'ownerOperations'],
+  ...['storageBytes', 'ownerStorageBytes', 'replicasAtMost', 'lifetimeLeastMs', 'lifetimeMostMs'],
+  ...['timerLeastMs', 'selectLeastMs']
+] as (keyof NodeOptions)[]
+
+/** Equal for nodes that have the same limits. */
+export function digestOfLimits(options: NodeOptions): string {
+  return sha256(JSON.stringify(LIMIT_OPTIONS.map((name) => options[name]))).slice(0, 16)
+}
+
+/** Instead of a digest: the node's limits are not the reason. */
+export const TROUBLE = ''
+
+/** @param mark the digest of this node's limits, or TROUBLE */
+export function declined(failure: Failure, mark: string): Failure {
+  return { ...failure, details: { declined: mark, ...failure.details } }
+}
+
+/** The inverse of `declined`. Clients do not see the mark. */
+export function unmarked(marked: Failure): { readonly failure: Failure; readonly mark?: string } {
+  if (marked.details?.declined === undefined) return { failure: marked }
+  const { code, message } = marked
+  const { declined: mark, ...details } = marked.details
+  const failure = Object.keys(details).length === 0 ? { code, message } : { code, message, details }
+  return { failure, mark: String(mark).slice(0, 16) }
+}

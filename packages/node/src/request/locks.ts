@@ -1,0 +1,283 @@
+// Keeps two coordinators that are both up from deciding about one object at the same time. Each node has a lock for each key, which one
+// node holds at a time, for any number of its turns.
+//
+//   - A coordinator holds its own lock during every turn that may write.
+//   - If the request has conditions, or another node has refused it, the coordinator first borrows the lock of the first node of the key's
+//     list that is up. So that node still orders these requests, although it does not serve them.
+//   - A lender or a holder that does not answer a ping is passed over, like any node that is down. Then two nodes may write.
+//
+// Locks are taken in the order of the list, so no two nodes wait for each other. A node of 0.4.0 or earlier lends none. It keeps the
+// requests with conditions, unless it is silent or coordinates nothing.
+import {
+  type Deadline,
+  Deadlines,
+  type Failure,
+  IdMap,
+  type Key,
+  LruMap,
+  type Message,
+  type MessageId,
+  type Millis,
+  type NodeId,
+  TransitMap
+} from '@halley/model'
+import type { Replication, ReplicationOptions } from '@halley/replication'
+import { OUT_OF_SERVICE } from './declining.ts'
+
+export interface LocksInit {
+  readonly self: NodeId
+  readonly options: Pick<ReplicationOptions, 'replicaTimeoutMs' | 'coordinatorTimeoutMs' | 'requestTimeoutMs'>
+  readonly replication: Pick<Replication, 'shared' | 'nodesOf'>
+  readonly isDown: (node: NodeId) => boolean
+  /** Whether the node's release has these locks. */
+  readonly lendsLocks: (node: NodeId) => boolean
+  readonly now: () => Millis
+  readonly send: (to: NodeId, message: Message) => void
+}
+
+/** Why a turn borrows a lock. */
+export type Need = 'conditions' | 'refused'
+
+/** A turn of this node, or a peer's `lock` message. */
+interface Claim {
+  readonly node: NodeId
+  readonly id: number
+  readonly granted: () => void
+}
+
+interface Lock {
+  readonly key: Key
+  holder: NodeId
+  /** The ids of the holder's claims. */
+  ids: Set<number>
+  /** From then on, the holder loses the lock to those that wait. */
+  until: Millis
+  waiting: Claim[]
+  isWatched: boolean
+  isPinging: boolean
+}
+
+/** The locks that a turn holds, or waits for. */
+interface Held {
+  readonly key: Key
+  loan?: { readonly from: NodeId; readonly id: MessageId }
+}
+
+/** How often a lock that is lent or awaited is checked. */
+const CHECK_MS = 250
+
+/** The claims that a lock may have when a peer adds one. */
+const CLAIMS = 4_096
+
+/** Keys whose last loan is remembered. */
+const LENT_KEYS = 10_000
+
+const NOT_LENT: Failure = { code: 'BUSY', message: 'this node does not lend you its lock of the key now' }
+
+export class Locks {
+  readonly #init: LocksInit
+  readonly #locks = new TransitMap<Key, Lock>()
+  readonly #turns = new IdMap<Held>()
+  readonly #returnedAt = new LruMap<Key, Millis>(LENT_KEYS)
+  readonly #checks = new Deadlines<Lock>()
+
+  constructor(init: LocksInit) {
+    this.#init = init
+  }
+
+  // ── for this node's turns ──
+
+  /** `release` has to follow. @param done gets the node that has to decide instead, if that one lends no lock */
+  acquire(turn: number, key: Key, need: Need | undefined, done: (decider?: NodeId) => void): void {
+    const { self, replication, now } = this.#init
+    const held: Held = { key }
+    this.#turns.set(turn, held)
+    const takeOwn = (): void => this.#claim(key, { node: self, id: turn, granted: done })
+    if (need === undefined) return takeOwn()
+    replication.nodesOf(key, now(), (list) => {
+      const earlier = list.includes(self) ? list.slice(0, list.indexOf(self)) : list
+      this.#borrow(held, earlier, need, (decider) =>
+        decider === undefined || need === 'refused' ? takeOwn() : done(decider)
+      )
+    })
+  }
+
+  /** The turn is about to write. Returns false if it has lost its lock. */
+  renew(turn: number): boolean {
+    const held = this.#turns.get(turn)
+    if (held === undefined) return true
+    const lock = this.#locks.get(held.key)
+    if (lock?.holder !== this.#init.self || !lock.ids.has(turn)) return false
+    lock.until = this.#leaseEnd
+    return true
+  }
+
+  /** Whether another node may have coordinated the key just before the turn. Its write need not be in this node's copy yet. */
+  followsAnother(turn: number): boolean {
+    const held = this.#turns.get(turn)
+    if (held === undefined) return false
+    const { now, options } = this.#init
+    const returnedAt = this.#returnedAt.get(held.key) ?? Number.NEGATIVE_INFINITY
+    return held.loan !== undefined || now() - returnedAt < options.requestTimeoutMs
+  }
+
+  release(turn: number): void {
+    const held = this.#turns.get(turn)
+    if (held === undefined) return
+    this.#turns.delete(turn)
+    this.#giveBack(held)
+    this.#withdraw(held.key, this.#init.self, turn)
+  }
+
+  /** @param earlier the nodes that precede this one in the key's list */
+  #borrow(held: Held, earlier: readonly NodeId[], need: Need, done: (decider?: NodeId) => void): void {
+    const { replication, options, isDown, lendsLocks, now } = this.#init
+    const lender = earlier.find((node) => !isDown(node))
+    if (lender === undefined) return done()
+    const passOver = (): void => this.#borrow(held, earlier.slice(earlier.indexOf(lender) + 1), need, done)
+    if (!lendsLocks(lender)) {
+      if (need === 'refused') return done()
+      // The answer also tells the release of a node that this one had not met.
+      const serves = (): void => (lendsLocks(lender) ? this.#borrow(held, earlier, need, done) : done(lender))
+      return this.#probe(lender, held.key, serves, passOver)
+    }
+    const message = (id: MessageId): Message => {
+      held.loan = { from: lender, id }
+      return { type: 'lock', id, key: held.key }
+    }
+    replication.shared.rpcs.ask(lender, now() + options.requestTimeoutMs, message, {
+      answered: ({ type }) => done(type === 'confirmed' ? undefined : lender),
+      unanswered: () => {
+        this.#giveBack(held)
+        passOver()
+      }
+    })
+    // The lender may take long to answer. If the ping times out, the lender is suspected, and that ends the wait (Rpcs.silent).
+    this.#ping(lender, () => {})
+  }
+
+  #giveBack(held: Held): void {
+    const { key, loan } = held
+    delete held.loan
+    if (loan !== undefined) this.#init.send(loan.from, { type: 'unlock', id: loan.id, key })
+  }
+
+  /** Asks a node that lends no lock whether it coordinates, by a get that runs no handler. */
+  #probe(node: NodeId, key: Key, serves: () => void, servesNot: () => void): void {
+    const { self, replication, options, now } = this.#init
+    const probe = { request: { op: 'get', key, alone: true, source: true }, caller: { id: self } } as const
+    const until = now() + options.replicaTimeoutMs
+    replication.shared.rpcs.ask(node, until, (id) => ({ type: 'request', id, ...probe }), {
+      answered: (answer) => {
+        const failure = answer.type === 'response' && !answer.response.ok && answer.response.failure
+        if (failure && OUT_OF_SERVICE.has(failure.code)) servesNot()
+        else serves()
+      },
+      unanswered: servesNot
+    })
+  }
+
+  #ping(node: NodeId, done: (isUp: boolean) => void): void {
+    const { replication, options, now } = this.#init
+    replication.shared.rpcs.ask(node, now() + options.replicaTimeoutMs, (id) => ({ type: 'ping', id }), {
+      background: true,
+      answered: () => done(true),
+      unanswered: () => done(false)
+    })
+  }
+
+  // ── for peers ──
+
+  /** Only a node of the key's list may borrow its lock, because a borrower delays all others. */
+  receive(from: NodeId, { type, id, key }: Message & { type: 'lock' | 'unlock' }): void {
+    const { replication, now, send } = this.#init
+    // An `unlock` waits for the list too, so that it does not overtake its `lock`.
+    replication.nodesOf(key, now(), (list) => {
+      if (type === 'unlock') return this.#withdraw(key, from, id)
+      const lock = this.#locks.get(key)
+      const isFull = lock !== undefined && lock.ids.size + lock.waiting.length >= CLAIMS
+      if (isFull || !list.includes(from)) return send(from, { type: 'failed', id, failure: NOT_LENT })
+      this.#claim(key, { node: from, id, granted: () => send(from, { type: 'confirmed', id }) })
+    })
+  }
+
+  // ── this node's locks ──
+
+  get #leaseEnd(): Millis {
+    return this.#init.now() + this.#init.options.coordinatorTimeoutMs
+  }
+
+  #claim(key: Key, claim: Claim): void {
+    let lock = this.#locks.get(key)
+    if (lock === undefined) {
+      const holder = claim.node
+      lock = { key, holder, ids: new Set(), until: 0, waiting: [], isWatched: false, isPinging: false }
+      this.#locks.set(key, lock)
+    }
+    if (lock.holder === claim.node && lock.waiting.length === 0) return this.#grant(lock, [claim])
+    lock.waiting.push(claim)
+    this.#watch(lock)
+  }
+
+  #grant(lock: Lock, claims: readonly Claim[]): void {
+    lock.until = this.#leaseEnd
+    for (const { id } of claims) lock.ids.add(id)
+    this.#watch(lock)
+    for (const { granted } of claims) granted()
+  }
+
+  #withdraw(key: Key, node: NodeId, id: number): void {
+    const lock = this.#locks.get(key)
+    if (lock === undefined) return
+    if (lock.holder === node && lock.ids.delete(id)) {
+      if (lock.ids.size === 0) this.#pass(lock)
+    } else lock.waiting = lock.waiting.filter((claim) => claim.node !== node || claim.id !== id)
+  }
+
+  /** The node that has waited longest gets the lock, for all its claims. */
+  #pass(lock: Lock): void {
+    const { key, waiting } = lock
+    if (lock.holder !== this.#init.self) this.#returnedAt.set(key, this.#init.now())
+    const next = waiting[0]?.node
+    if (next === undefined) return void this.#locks.delete(key)
+    lock.holder = next
+    lock.ids = new Set()
+    lock.waiting = waiting.filter(({ node }) => node !== next)
+    this.#grant(
+      lock,
+      waiting.filter(({ node }) => node === next)
+    )
+  }
+
+  #watch(lock: Lock): void {
+    if (lock.isWatched || (lock.holder === this.#init.self && lock.waiting.length === 0)) return
+    lock.isWatched = true
+    this.#checks.set(this.#init.now() + CHECK_MS, 'a lock is lent or awaited', lock)
+  }
+
+  deadline(): Deadline | undefined {
+    return this.#checks.next()
+  }
+
+  tick(now: Millis): void {
+    for (const lock of this.#checks.due(now)) {
+      lock.isWatched = false
+      const [isLent, isAwaited] = [lock.holder !== this.#init.self, lock.waiting.length > 0]
+      if (this.#locks.get(lock.key) !== lock || !(isLent || isAwaited)) continue
+      if (now >= lock.until) this.#pass(lock)
+      else {
+        this.#watch(lock)
+        if (isLent && isAwaited && !lock.isPinging) this.#checkHolder(lock)
+      }
+    }
+  }
+
+  #checkHolder(lock: Lock): void {
+    const { holder } = lock
+    lock.isPinging = true
+    this.#ping(holder, (isUp) => {
+      lock.isPinging = false
+      if (!isUp && this.#locks.get(lock.key) === lock && lock.holder === holder) this.#pass(lock)
+    })
+  }
+}
